@@ -137,7 +137,7 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 	case r.err != nil:
 		return r.err
 	case r.response.op == opBusy:
-		return fail(ErrBusy, "%s is at a limit, and has no room for %s", r.conn.server, quote(a.key))
+		return fail(ErrBusy, "%s is at a resource limit and cannot accept %s", r.conn.server, quote(a.key))
 	case a.wantsHolder && ctx.Err() != context.Canceled:
 		return heldError(a.key, a.pool.firstHolder(r.conn, a.key))
 	}
@@ -145,7 +145,7 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 }
 
 func (a *acquisition) unknown(why *Error) *Error {
-	err := why.as(ErrUnknown, "the outcome of acquiring %s is unknown", quote(a.key))
+	err := why.as(ErrUnknown, "it is unknown whether %s was acquired", quote(a.key))
 	if a.pool.isClosing() {
 		return err.because(ErrClosed)
 	}
@@ -161,7 +161,7 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 				return lock, nil
 			}
 		}
-		why = fail(ErrUnknown, "it was granted too late, and is given back")
+		why = fail(ErrUnknown, "it was granted too late and is being released")
 	}
 	a.pool.mu.Lock()
 	a.pool.releaseInBackground(a.key, r.response.token, a.lease)
@@ -182,7 +182,7 @@ func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error
 	deadline := time.Now().Add(min(maximum, time.Until(a.deadline)))
 	got := a.pool.retryIdempotent(ctx, request{requestFrame: extension(a.key, r.response.token, a.lease), deadline: deadline})
 	if got.op == opNotHeld {
-		return t, fail(ErrUnknown, "it was granted, and was gone when that was known")
+		return t, fail(ErrUnknown, "the lock was lost before the grant could be confirmed")
 	}
 	if got.err != nil && a.isLong() { // The grant has only the initial one-minute lease, not the requested lease.
 		return t, got.err

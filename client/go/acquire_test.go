@@ -29,7 +29,7 @@ func TestBusyIsNotHeld(t *testing.T) {
 	c, _ := setUp(t, "--max-keys", "1")
 	acquire(t, c, "a")
 	_, _, err := c.TryAcquire(background, "b")
-	failsWith(t, err, "at a limit", ErrBusy)
+	failsWith(t, err, "at a resource limit", ErrBusy)
 }
 
 func TestReadersAndLongLeases(t *testing.T) {
@@ -50,7 +50,7 @@ func TestMutualExclusionAmongGoroutines(t *testing.T) {
 		go func() {
 			results <- c.Do(background, "k", func(_ context.Context, token uint64) error {
 				if other := inside.Swap(token); other != 0 || last.Swap(token) >= token {
-					return fmt.Errorf("token %d is out of turn (inside: %d)", token, other)
+					return fmt.Errorf("token %d is out of order or overlaps with token %d", token, other)
 				}
 				time.Sleep(100 * time.Microsecond)
 				inside.Store(0)

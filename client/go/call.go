@@ -56,7 +56,7 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 		}
 	}
 	if got.unanswered {
-		got.err = got.err.as(ErrUnknown, "the outcome for %s is unknown", quote(q.key))
+		got.err = got.err.as(ErrUnknown, "it is unknown whether the request for %s was executed", quote(q.key))
 	}
 	got.err = withContextErr(ctx, got.err)
 	return got
@@ -105,7 +105,7 @@ func contextErr(ctx context.Context) error {
 // checkContext returns an error if ctx is already done before a call starts.
 func checkContext(ctx context.Context) *Error {
 	if err := contextErr(ctx); err != nil {
-		return withContextErr(ctx, fail(ErrUnavailable, "no server was asked: %v", err))
+		return withContextErr(ctx, fail(ErrUnavailable, "request not sent: %v", err))
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func withContextErr(ctx context.Context, err *Error) *Error {
 		return err
 	}
 	if errors.Is(ended, context.Canceled) && err.Kind != ErrUnknown {
-		err = fail(context.Canceled, "given up: %v", context.Cause(ctx))
+		err = fail(context.Canceled, "call canceled: %v", context.Cause(ctx))
 	}
 	return err.because(ended, context.Cause(ctx))
 }

@@ -52,7 +52,7 @@ fuzz() {
 }
 
 command -v go >/dev/null || give_up "go is not in PATH: run deploy/install-deps.sh clients"
-[ -x "$LOQUETD" ] || give_up "there is no server at $LOQUETD: build it, or set LOQUETD"
+[ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
 cd "$root/client/go" || exit 1
 
 check is_formatted . "$driver"

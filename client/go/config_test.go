@@ -19,7 +19,7 @@ func TestEndpoints(t *testing.T) {
 	for list, text := range map[string]string{
 		" ,": "no endpoint", `"a"`: "quotes", "a;b": "commas", "redis://a": "HOST:PORT", "[::1": "']'", "::1": "brackets",
 		":1": "host", "me@a": "host", "a\x1b": "'a?'", "a:": "port", "a:0": "port", "a:65536": "port", "a:+1": "port",
-		strings.Repeat("a,", 17): "more than 16", "a 7400": "a port alone",
+		strings.Repeat("a,", 17): "more than 16", "a 7400": "missing host before",
 	} {
 		_, err := New(Config{Endpoints: list})
 		failsWith(t, err, text, ErrInvalid)

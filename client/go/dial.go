@@ -17,7 +17,7 @@ func (p *pool) lookUp(e endpoint) error {
 		return err
 	}
 	if len(ips) == 0 {
-		return errors.New("the name has no address")
+		return errors.New("the host name has no addresses")
 	}
 	p.mu.Lock()
 	defer p.unlock()

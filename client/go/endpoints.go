@@ -25,12 +25,12 @@ func parseEndpoints(list string) ([]endpoint, *Error) {
 	for _, text := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
 		e, err := parseEndpoint(stripURL(text))
 		if err != nil {
-			return nil, fail(ErrInvalid, "endpoint %s: %v", quote(text), err)
+			return nil, fail(ErrInvalid, "invalid endpoint %s: %v", quote(text), err)
 		}
 		all = append(all, e)
 	}
 	if len(all) == 0 {
-		return nil, fail(ErrInvalid, "no endpoint is named; write HOST:PORT")
+		return nil, fail(ErrInvalid, "no endpoints given; expected HOST:PORT")
 	}
 	if len(all) > maxEndpoints {
 		return nil, fail(ErrInvalid, "more than %d endpoints", maxEndpoints)
@@ -52,15 +52,15 @@ func parseEndpoint(text string) (endpoint, error) {
 	bracketed := strings.HasPrefix(text, "[")
 	switch {
 	case strings.ContainsAny(text, `"'`):
-		return endpoint{}, errors.New("leave out the quotes; write HOST:PORT")
+		return endpoint{}, errors.New("remove the quotes; expected HOST:PORT")
 	case text != "" && strings.Trim(text, "0123456789") == "":
-		return endpoint{}, errors.New("a port alone names no server; write HOST:PORT")
+		return endpoint{}, errors.New("missing host before the port; expected HOST:PORT")
 	case strings.Contains(text, ";"):
-		return endpoint{}, errors.New("commas stand between endpoints; write HOST:PORT,HOST:PORT")
+		return endpoint{}, errors.New("separate endpoints with commas; expected HOST:PORT,HOST:PORT")
 	case strings.Contains(text, "://"):
-		return endpoint{}, errors.New("write HOST:PORT; TLS is used as soon as a CA or a certificate is given")
+		return endpoint{}, errors.New("remove the scheme (set a CA or a certificate to enable TLS); expected HOST:PORT")
 	case bracketed && !strings.Contains(text, "]"):
-		return endpoint{}, errors.New("a ']' is missing behind the IPv6 address")
+		return endpoint{}, errors.New("missing ']' after the IPv6 address")
 	case !bracketed && strings.Count(text, ":") > 1:
 		return endpoint{}, errors.New("put an IPv6 address in brackets, as in [::1]:7311")
 	case !strings.Contains(text, ":") || strings.HasSuffix(text, "]"):
@@ -69,10 +69,10 @@ func parseEndpoint(text string) (endpoint, error) {
 	host, port, err := net.SplitHostPort(text)
 	odd := func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune(`/@\`, r) }
 	if err != nil || host == "" || len(host) > 255 || strings.ContainsFunc(host, odd) {
-		return endpoint{}, errors.New("the host is missing or cannot be a name; write HOST:PORT")
+		return endpoint{}, errors.New("missing or invalid host; expected HOST:PORT")
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return endpoint{}, errors.New("the port must be a number from 1 to 65535; write HOST:PORT")
+		return endpoint{}, errors.New("the port must be a number from 1 to 65535; expected HOST:PORT")
 	}
 	return endpoint{host, port}, nil
 }

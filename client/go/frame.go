@@ -57,7 +57,7 @@ const (
 
 var (
 	wire        = binary.BigEndian
-	errProtocol = errors.New("it does not speak Loquet's protocol: is that the port for clients?")
+	errProtocol = errors.New("protocol error: is this the client port of a Loquet server?")
 )
 
 // A requestFrame is a frame from client to server.

@@ -28,7 +28,7 @@ func (h Holder) String() string {
 		text = h.Address
 	}
 	if text == "" {
-		text = "another"
+		text = "another client"
 	}
 	if h.Held >= 0 {
 		text += " for " + h.Held.Round(time.Second).String()
@@ -49,7 +49,7 @@ func (c *Client) Who(ctx context.Context, key string, index int) (Holder, error)
 		return Holder{}, err
 	}
 	if index < 0 || index >= maxListed {
-		return Holder{}, fail(ErrInvalid, "the index must be from 0 to %d, not %d", maxListed-1, index)
+		return Holder{}, fail(ErrInvalid, "index must be from 0 to %d, not %d", maxListed-1, index)
 	}
 	got := c.pool.call(ctx, requestFrame{op: opWho, number: uint64(index), key: key})
 	if got.err != nil {
@@ -71,7 +71,7 @@ func (p *pool) firstHolder(via *conn, key string) *Holder {
 
 func heldError(key string, holder *Holder) *Error {
 	if holder == nil || holder.Holders == 0 {
-		return fail(ErrHeld, "%s is held by another", quote(key))
+		return fail(ErrHeld, "%s is held by another client", quote(key))
 	}
 	err := fail(ErrHeld, "%s is held by %s", quote(key), holder)
 	err.Holder = holder

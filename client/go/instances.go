@@ -7,7 +7,7 @@ import (
 
 // errInstanceConflict fails an acquire that was not sent because the connections lead to two cluster instances, which
 // would grant the same keys independently.
-var errInstanceConflict = fail(ErrUnavailable, "the connections lead to two cluster instances")
+var errInstanceConflict = fail(ErrUnavailable, "connected to two different cluster instances")
 
 // identified returns the connections whose instance ID is known. The caller must hold p.mu.
 func (p *pool) identified() []*conn {
@@ -19,7 +19,7 @@ func (p *pool) identified() []*conn {
 func conflict(conns []*conn) *Error {
 	for _, c := range conns {
 		if first := conns[0]; c.instance != first.instance {
-			return fail(ErrUnavailable, "the endpoints lead to two cluster instances: %s is in %016x, %s is in %016x",
+			return fail(ErrUnavailable, "the endpoints belong to two different cluster instances: %s is in %016x, %s is in %016x",
 				first.server, first.instance, c.server, c.instance)
 		}
 	}

@@ -53,7 +53,7 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 		return nil, got.err
 	}
 	if got.op == opNotHeld {
-		return nil, fail(ErrLost, "the token %d does not hold %s", token, quote(key)).because(ErrNotHeld)
+		return nil, fail(ErrLost, "token %d does not hold %s", token, quote(key)).because(ErrNotHeld)
 	}
 	if got.mayShorten { // Other processes that have the token cannot allow for a delayed renewal.
 		return nil, unansweredRenewalError(key)
@@ -96,9 +96,9 @@ func (l *Lock) remaining() time.Duration {
 	case left > 0:
 		return left
 	case l.renewErr != nil:
-		l.end(l.lost("its lease could not be renewed: " + l.renewErr.text))
+		l.end(l.lost("no renewal was confirmed in time: " + l.renewErr.text))
 	default:
-		l.end(l.lost("no renewal of its lease was confirmed in time"))
+		l.end(l.lost("no renewal was confirmed in time"))
 	}
 	return 0
 }
@@ -139,9 +139,9 @@ func (l *Lock) end(cause error) {
 }
 
 func (l *Lock) lost(why string) *Error {
-	return fail(ErrLost, "the lock on %s is lost: %s", quote(l.key), why)
+	return fail(ErrLost, "lock %s is no longer held: %s", quote(l.key), why)
 }
 
 func (l *Lock) notHeldError() *Error {
-	return l.lost("the server says that its token holds it no longer").because(ErrNotHeld)
+	return l.lost("its lease expired, or another client released it").because(ErrNotHeld)
 }

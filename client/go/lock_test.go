@@ -48,8 +48,8 @@ func TestLossIsReportedBeforeTheNextGrant(t *testing.T) {
 	lock := acquire(t, c, "k", NoRenewal())
 	ok(t, lock.Renew(background, 3*time.Second))
 	acquire(t, c, "k", Wait(20*time.Second))
-	failsWith(t, lock.Err(), "'k' is lost", ErrLost)
-	failsWith(t, lock.Release(), "'k' is lost", ErrLost)
+	failsWith(t, lock.Err(), "'k' is no longer held", ErrLost)
+	failsWith(t, lock.Release(), "'k' is no longer held", ErrLost)
 }
 
 func TestLossOfTheServerCancelsTheContext(t *testing.T) {
@@ -57,7 +57,7 @@ func TestLossOfTheServerCancelsTheContext(t *testing.T) {
 	lock := acquire(t, c, "k", Lease(3*time.Second))
 	server.kill()
 	receive(t, lock.Context().Done())
-	failsWith(t, context.Cause(lock.Context()), "'k' is lost", ErrLost)
+	failsWith(t, context.Cause(lock.Context()), "'k' is no longer held", ErrLost)
 }
 
 func TestDoReportsALossThatTheWorkIgnores(t *testing.T) {

@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 		stacks = string(buffer[:runtime.Stack(buffer, true)])
 		return !strings.Contains(stacks, "loquet.(*")
 	}) {
-		fmt.Println("goroutines are left:", stacks)
+		fmt.Println("leaked goroutines:", stacks)
 		status = 1
 	}
 	os.Exit(status)
@@ -59,7 +59,7 @@ func failsWith(t *testing.T, err error, text string, kinds ...error) {
 	t.Helper()
 	for _, kind := range kinds {
 		if !errors.Is(err, kind) || !strings.Contains(err.Error(), text) {
-			t.Fatalf("got %v, want %q with the words %q", err, kind, text)
+			t.Fatalf("got %v, want %q with the text %q", err, kind, text)
 		}
 	}
 }
@@ -69,7 +69,7 @@ func receive[T any](t *testing.T, from <-chan T) (value T) {
 	select {
 	case value = <-from:
 	case <-time.After(timeout):
-		t.Fatal("nothing came")
+		t.Fatal("timed out waiting on a channel")
 	}
 	return value
 }

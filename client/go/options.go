@@ -44,10 +44,10 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 		option(&o)
 	}
 	if o.wait < 0 || o.wait > maxTime {
-		return o, fail(ErrInvalid, "the wait must be from 0 to a day, not %v", o.wait)
+		return o, fail(ErrInvalid, "wait must be from 0 to 24h, not %v", o.wait)
 	}
 	if o.limit < 1 || o.limit > maxHolders {
-		return o, fail(ErrInvalid, "the limit must be from 1 to %d, not %d", maxHolders, o.limit)
+		return o, fail(ErrInvalid, "limit must be from 1 to %d, not %d", maxHolders, o.limit)
 	}
 	if err := checkLease(o.lease); err != nil {
 		return o, err
@@ -57,7 +57,7 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 
 func checkLease(lease time.Duration) *Error {
 	if lease < minLease || lease > maxTime {
-		return fail(ErrInvalid, "the lease must be from a second to a day, not %v", lease)
+		return fail(ErrInvalid, "lease must be from 1s to 24h, not %v", lease)
 	}
 	return nil
 }
@@ -65,13 +65,13 @@ func checkLease(lease time.Duration) *Error {
 func checkKey(key string) *Error {
 	switch {
 	case key == "":
-		return fail(ErrInvalid, "the key is empty")
+		return fail(ErrInvalid, "key must not be empty")
 	case len(key) > maxText:
-		return fail(ErrInvalid, "the key has %d bytes, and may have %d", len(key), maxText)
+		return fail(ErrInvalid, "key is %d bytes long; the maximum is %d", len(key), maxText)
 	case strings.Contains(key, "\n"):
-		return fail(ErrInvalid, "the key %s has a line feed in it", quote(key))
+		return fail(ErrInvalid, "key %s contains a line feed", quote(key))
 	case !utf8.ValidString(key):
-		return fail(ErrInvalid, "the key %s is not UTF-8", quote(key))
+		return fail(ErrInvalid, "key %s is not valid UTF-8", quote(key))
 	}
 	return nil
 }

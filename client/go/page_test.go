@@ -47,7 +47,7 @@ func TestDocumentationExamples(t *testing.T) {
 		}
 		name := strings.ToLower(strings.Fields(block[2])[1])
 		if tidy, _ := format.Source([]byte(block[2])); programs[name] == nil || string(tidy) != block[2] {
-			t.Fatalf("this has no test, or is not formatted:\n%s", block[2])
+			t.Fatalf("this example has no test or is not formatted:\n%s", block[2])
 		}
 		ok(t, os.Mkdir(filepath.Join(u.dir, name), 0o700))
 		ok(t, os.WriteFile(filepath.Join(u.dir, name, "main.go"), []byte(block[2]), 0o600))

@@ -28,7 +28,7 @@ func (c *conn) read() {
 		a, err := c.next()
 		c.pool.mu.Lock()
 		if err != nil {
-			c.closeFailed(fail(ErrUnavailable, "the connection to %s broke: %v", c.server, err).because(err))
+			c.closeFailed(fail(ErrUnavailable, "lost the connection to %s: %v", c.server, err).because(err))
 		} else if !c.closed {
 			c.handle(&a)
 		}
@@ -79,7 +79,7 @@ func (c *conn) match(a *response) *request {
 func (c *conn) handleResponse(a *response) {
 	switch r := c.match(a); {
 	case r == nil:
-		c.closeFailed(fail(ErrUnavailable, "%s answered what was not asked", c.server))
+		c.closeFailed(fail(ErrUnavailable, "%s sent a response that matches no request", c.server))
 	case r.abandoned && r.acquires():
 		if a.op == opAcquire {
 			c.pool.releaseInBackground(r.key, a.token, r.lease)
@@ -142,9 +142,9 @@ func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 		}
 		return fail(ErrDenied, "%s lacks the right '%s' on %s", identity(c.config), right, quote(q.key))
 	case reasonRange:
-		return fail(ErrInvalid, "a lease of %v is longer than the servers allow (their option max_lease)", q.lease)
+		return fail(ErrInvalid, "the servers do not allow a lease of %v (see max_lease)", q.lease)
 	case reasonLevel:
-		return fail(ErrInvalid, "the cluster's level must be raised for %s", features).because(errors.ErrUnsupported)
+		return fail(ErrInvalid, "the cluster's feature level is too low for %s: upgrade all servers, then raise the level", features).because(errors.ErrUnsupported)
 	case reasonNoLeader:
 		return c.noLeader()
 	case reasonStopping:
@@ -152,17 +152,17 @@ func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 	case reasonQuarantine:
 		return c.quarantine()
 	}
-	return fail(ErrUnavailable, "%s refused for a reason that this client does not know (%d)", c.server, reason)
+	return fail(ErrUnavailable, "%s refused the request (reason %d)", c.server, reason)
 }
 
-const features = "several holders, names of holders, times above 255 s and leases that are no whole seconds"
+const features = "shared locks, holder queries, fractional leases and times above 255 s"
 
 func (c *conn) tooOld() *Error {
-	return fail(ErrInvalid, "%s is too old for %s", c.server, features).because(errors.ErrUnsupported)
+	return fail(ErrInvalid, "%s is too old: %s require Loquet 0.2.0", c.server, features).because(errors.ErrUnsupported)
 }
 
 func (c *conn) noLeader() *Error {
-	return fail(ErrUnavailable, "%s has no leader, or is about to stop", c.server).because(errNoLeader)
+	return fail(ErrUnavailable, "%s has no leader, or is stopping", c.server).because(errNoLeader)
 }
 
 func (c *conn) quarantine() *Error {
@@ -171,5 +171,5 @@ func (c *conn) quarantine() *Error {
 }
 
 func (c *conn) timeoutError() *Error {
-	return fail(ErrUnavailable, "%s did not answer in time", c.server)
+	return fail(ErrUnavailable, "%s did not respond in time", c.server)
 }

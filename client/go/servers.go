@@ -191,7 +191,7 @@ func (p *pool) unsentError() *Error {
 		}
 	}
 	if why == nil {
-		return fail(ErrUnavailable, "%s was not reached in time", p.servers[p.at])
+		return fail(ErrUnavailable, "timed out connecting to %s", p.servers[p.at])
 	}
 	return &Error{Kind: kind, text: why.text, cause: why.cause}
 }

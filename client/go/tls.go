@@ -31,7 +31,7 @@ func newCredentials(config Config) (*credentials, *Error) {
 	}
 	switch {
 	case c.cert == "" && c.key != "":
-		return nil, fail(ErrInvalid, "a key is given without its certificate: set CertFile or LOQUET_TLS_CERT")
+		return nil, fail(ErrInvalid, "a TLS key is set without its certificate: set CertFile or LOQUET_TLS_CERT")
 	case c.base == nil && c.cert == "" && c.ca == "":
 		return nil, nil
 	case c.base == nil:
@@ -78,7 +78,7 @@ func (c *credentials) load() error {
 	if c.ca != "" {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM([]byte(pems[2])) {
-			return fmt.Errorf("CA file %s holds no certificate in PEM form", c.ca)
+			return fmt.Errorf("CA file %s contains no certificate in PEM format", c.ca)
 		}
 	}
 	c.pems, c.config = pems, config
@@ -138,19 +138,19 @@ func firstName(cert *x509.Certificate) string {
 // alerts maps TLS alerts from a server to messages. The keys are strings because crypto/tls exposes a received alert
 // only as text.
 var alerts = map[string]string{
-	"expired certificate":            "refused our certificate: it has expired",
-	"bad certificate":                "refused our certificate: it is not valid yet, is malformed, or has no name",
-	"unknown certificate authority":  "refused our certificate: it is self-signed, or from an unknown CA",
-	"error decrypting message":       "refused our certificate: its signature is not that of a CA which the server trusts",
-	"unsupported certificate":        "refused our certificate: its key usage is not that of a client",
-	"revoked certificate":            "refused our certificate: it is revoked",
-	"unknown certificate":            "refused our certificate",
-	"certificate required":           "requires a certificate: set CertFile and KeyFile, or LOQUET_TLS_CERT and LOQUET_TLS_KEY",
-	"handshake failure":              "refused the TLS handshake: it may require a certificate",
-	"protocol version not supported": "refused our versions of TLS",
+	"expired certificate":            "rejected the client certificate: it has expired",
+	"bad certificate":                "rejected the client certificate: it is not valid yet, has no name, or is malformed",
+	"unknown certificate authority":  "rejected the client certificate: it is self-signed or from an untrusted CA",
+	"error decrypting message":       "rejected the client certificate: it is not signed by a CA that the server trusts",
+	"unsupported certificate":        "rejected the client certificate: it lacks the key usage clientAuth",
+	"revoked certificate":            "rejected the client certificate: it is revoked",
+	"unknown certificate":            "rejected the client certificate",
+	"certificate required":           "requires a client certificate: set CertFile and KeyFile, or LOQUET_TLS_CERT and LOQUET_TLS_KEY",
+	"handshake failure":              "rejected the TLS handshake: it may require a client certificate",
+	"protocol version not supported": "requires a different TLS version",
 }
 
-var errNeedsTLS = errors.New("needs TLS: set CAFile or LOQUET_TLS_CA")
+var errNeedsTLS = errors.New("requires TLS: set CAFile or LOQUET_TLS_CA")
 
 // dialError returns an error that explains why connecting to e failed.
 func dialError(e endpoint, err error) *Error {
@@ -171,10 +171,10 @@ func dialError(e endpoint, err error) *Error {
 	case errors.As(err, &unverified):
 		return fail(ErrTLS, "the certificate of %s is not trusted: %v", e, unverified.Err).because(err)
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return fail(ErrTLS, "%s does not speak TLS", e).because(err)
+		return fail(ErrTLS, "%s does not use TLS", e).because(err)
 	// Do not wrap err, because it would match context.DeadlineExceeded and look like the caller's deadline.
 	case os.IsTimeout(err):
-		return fail(ErrUnavailable, "could not connect to %s: no answer", e)
+		return fail(ErrUnavailable, "cannot connect to %s: timed out", e)
 	}
-	return fail(ErrUnavailable, "could not connect to %s: %v", e, detail).because(err)
+	return fail(ErrUnavailable, "cannot connect to %s: %v", e, detail).because(err)
 }

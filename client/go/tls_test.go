@@ -65,12 +65,12 @@ func TestTLSRefusalsEndAWait(t *testing.T) {
 	stranger, misnamed := other.config(endpoint, "web"), a.config(endpoint, "web")
 	stranger.CAFile, misnamed.TLS = a.file("ca.pem"), &tls.Config{ServerName: "elsewhere"}
 	for text, config := range map[string]Config{
-		"needs TLS":               {Endpoints: endpoint},
-		"requires a certificate":  {Endpoints: endpoint, CAFile: a.file("ca.pem")},
-		"does not speak TLS":      a.config(plain, "web"),
-		"is not trusted":          other.config(endpoint, "web"),
-		"refused our certificate": stranger,
-		"elsewhere":               misnamed,
+		"requires TLS":                    {Endpoints: endpoint},
+		"requires a client certificate":   {Endpoints: endpoint, CAFile: a.file("ca.pem")},
+		"does not use TLS":                a.config(plain, "web"),
+		"is not trusted":                  other.config(endpoint, "web"),
+		"rejected the client certificate": stranger,
+		"elsewhere":                       misnamed,
 	} {
 		failsWith(t, receive(t, begin(background, open(t, config), "web/1", WaitForever())), text, ErrTLS)
 	}
@@ -84,7 +84,7 @@ func TestTLSRefusalBesideADeadAddress(t *testing.T) {
 	defer mute.Close()
 	c := open(t, Config{Endpoints: "locks.invalid:" + port})
 	c.pool.resolve = func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.1"}, nil }
-	failsWith(t, receive(t, begin(background, c, "k", WaitForever())), "needs TLS", ErrTLS)
+	failsWith(t, receive(t, begin(background, c, "k", WaitForever())), "requires TLS", ErrTLS)
 }
 
 // This test is not parallel, because all tests share the working directory.
@@ -115,7 +115,7 @@ func TestTLSFilesRotate(t *testing.T) {
 func TestInvalidTLSFiles(t *testing.T) {
 	for text, config := range map[string]Config{
 		"go.mod with key go.mod": {CertFile: "go.mod"}, "without its certificate": {KeyFile: "go.mod"},
-		"missing.pem": {CAFile: "missing.pem"}, "go.mod holds no certificate": {CAFile: "go.mod"},
+		"missing.pem": {CAFile: "missing.pem"}, "go.mod contains no certificate": {CAFile: "go.mod"},
 	} {
 		_, err := New(config)
 		failsWith(t, err, text, ErrInvalid)

@@ -15,7 +15,7 @@ tools=$build/node
 LOQUETD=${LOQUETD:-$build/release/server/loquetd}
 for program in node npm openssl "$LOQUETD"; do
     if ! command -v "$program" >/dev/null; then
-        echo "check.sh: there is no $program: run deploy/install-deps.sh, and build the preset release" >&2
+        echo "check.sh: $program not found: run deploy/install-deps.sh, and build the preset release" >&2
         exit 1
     fi
 done

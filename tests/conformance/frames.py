@@ -47,7 +47,7 @@ def take(buffer):
     if not buffer:
         return None
     op = chr(buffer[0])
-    need(op in HEADERS, f"no request begins with {bytes(buffer[:20])}")
+    need(op in HEADERS, f"invalid opcode at the start of {bytes(buffer[:20])}")
     layout, names = HEADERS[op]
     size = 1 + struct.calcsize(layout)
     end = buffer.find(b"\n", size)
@@ -63,13 +63,13 @@ def take(buffer):
 
 def _check(request):
     least, most = {"P": (0, 0), "I": (0, 1024)}.get(request.op, (1, 1024))
-    need(least <= len(request.key) <= most, f"{request.op} with {len(request.key)} bytes behind its header")
+    need(least <= len(request.key) <= most, f"{request.op} with {len(request.key)} bytes after its header")
     need(request.lease or request.op not in "AK", f"{request.op} with the lease 0")
     if request.op != "I":
         try:
             request.key.decode()
         except UnicodeDecodeError:
-            raise Failure(f"a key that is no UTF-8: {request}") from None
+            raise Failure(f"key is not valid UTF-8: {request}") from None
 
 
 def grant(request, token):

@@ -166,7 +166,7 @@ def count_failures(events, schedule, done):
     for name, counts in done.items():
         print(f"{name}: " + ", ".join(f"{count} {what}" for what, count in sorted(counts.items())))
         if counts["acquired"] < SECONDS / 2 or not would_be_caught(events, name):
-            print(f"FAILED: {name} did too little for a lie to show")
+            print(f"FAILED: {name} did too little work to expose a violation")
             failed += 1
     return failed
 

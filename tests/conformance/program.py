@@ -37,7 +37,7 @@ def summary(passed=0, failed=0, skipped=0, retried=0):
 
 async def arrival(future, what, seconds=TIMEOUT):
     await asyncio.wait([future], timeout=seconds)
-    need(future.done(), f"not within {seconds:g} s: {what}")
+    need(future.done(), f"timed out after {seconds:g} s waiting for: {what}")
     return future.result()
 
 
@@ -61,7 +61,7 @@ class Driver:
         if "build" in self.entry:
             self.out.mkdir(parents=True, exist_ok=True)
             if subprocess.run(self.command("build"), cwd=self.folder, env=self.environment).returncode != 0:
-                sys.exit(f"the driver {self.name} could not be built")
+                sys.exit(f"cannot build the driver {self.name}")
         return self
 
 
@@ -71,7 +71,7 @@ def drivers(names):
              for path in sorted(HERE.glob("drivers/*/driver.json")) for name, entry in json.loads(path.read_text()).items()}
     for name in names:
         if name not in found:
-            sys.exit(f"there is no driver {name!r}, only {', '.join(found)}")
+            sys.exit(f"unknown driver {name!r}; available: {', '.join(found)}")
     return [found[name].build() for name in names or [name for name in found if name != "planted"]]
 
 
@@ -124,7 +124,7 @@ class Program:
                 *self.driver.command("run"), cwd=self.driver.folder, env=self.driver.environment,
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors)
         except OSError as error:
-            raise Failure(f"the driver {self.driver.name} does not start: {error}") from None
+            raise Failure(f"cannot start the driver {self.driver.name}: {error}") from None
         self.reading = asyncio.create_task(self._read())
         self.can_cancel = (await self.echo()).word != "unsupported"
         return self
@@ -153,7 +153,7 @@ class Program:
         line = " ".join([call.number, verb, *words])
         note(line)
         if self.reading.done() or self.process.stdin.is_closing():
-            call.end("nothing", {"text": "the driver has ended"})
+            call.end("nothing", {"text": "the driver has exited"})
         else:
             self.calls[call.number] = call
             self.process.stdin.write(line.encode() + b"\n")
@@ -169,9 +169,9 @@ class Program:
                 else:
                     self.calls.pop(number).end(word, fields)
             except (ValueError, KeyError):
-                self.protocol_errors.append(f"this is no result of an open command: {line!r}")
+                self.protocol_errors.append(f"not the result of a pending command: {line!r}")
         for call in self.calls.values():
-            call.end("nothing", {"text": "the driver has ended"})
+            call.end("nothing", {"text": "the driver has exited"})
 
 
 class Client:

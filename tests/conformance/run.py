@@ -88,7 +88,7 @@ class Run:
                 if retries:
                     print(f"retried {title}: {'; '.join(retries)}", flush=True)
                 return
-            problem = problem or "it was not caught"
+            problem = problem or "the mutant was not caught"
             if not tries_left or any(isinstance(each, Lie) for each in scene.problems):
                 break
             stall = await self.stall_since(scene.began)
@@ -135,14 +135,15 @@ async def run_drivers(chosen_drivers, chosen, monitor):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="DRIVER")
-    parser.add_argument("-k", dest="words", metavar="WORD", action="append", help="only cases with this in their name; may be repeated")
+    parser.add_argument("-k", dest="words", metavar="WORD", action="append",
+                        help="run only cases whose name contains WORD; may be repeated")
     parser.add_argument("--list", action="store_true", help="print the cases and their rules")
     options = parser.parse_args()
     chosen = [case for case in CASES.values() if any(word in case.name for word in options.words or [""])]
     if not chosen:
-        parser.error("no case has such a name; see --list")
+        parser.error("no case matches; see --list")
     if os.environ.get("LQ_TLS"):
-        parser.error("the cases choose for themselves where TLS is spoken: unset LQ_TLS")
+        parser.error("each case decides whether to use TLS: unset LQ_TLS")
     if options.list:
         print("\n".join(f"{case.name:56} {case.rule}" for case in chosen))
         return 0

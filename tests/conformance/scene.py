@@ -58,7 +58,7 @@ async def until(what, holds, seconds=TIMEOUT):
     """Polls `holds` until it returns a true value, and returns that value."""
     deadline = now() + seconds
     while not (value := holds()):
-        need(now() < deadline, f"not within {seconds:g} s: {what}")
+        need(now() < deadline, f"timed out after {seconds:g} s waiting for: {what}")
         await asyncio.sleep(POLL)
     return value
 
@@ -76,7 +76,7 @@ async def together(coroutines):
 
 def between(what, seconds, least, most):
     """Checks that a duration is within bounds. Clients may fire timers 10% early to allow for a slow clock."""
-    need(0.9 * least <= seconds <= most + SLACK, f"{what} after {seconds:.2f} s, not after {least:g} to {most:g} s")
+    need(0.9 * least <= seconds <= most + SLACK, f"{what} after {seconds:.2f} s; expected {least:g} to {most:g} s")
 
 
 def took(call, least, most):

@@ -99,8 +99,8 @@ class Connection(asyncio.Protocol):
     def _take(self, request):
         self.note(f"got {request}")
         need(self.is_established or request.op in "PI", f"{request.op} was sent before the first pong")
-        need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not know it")
-        need(request.op != "X" or self.level >= 3, "X was sent without an I of level 3")
+        need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not support it")
+        need(request.op != "X" or self.level >= 3, "extend-only (X) was sent before an INFO frame announced feature level 3")
         self.scene.requests.append(request)
         if request.op == "I":
             self.name = request.key

@@ -23,7 +23,7 @@ from program import Client, Program, Failure, drivers, need, summary
 async def rate(client, options):
     key = f"{client.program.driver.name}-"
     call = await client.call("pairs", client=client.name, key=key, callers=options.callers, time=options.seconds).gives("ok")
-    need(call["pairs"] > 0, f"{client.program.driver.name} made no pair")
+    need(call["pairs"] > 0, f"{client.program.driver.name} completed no acquire/release pair")
     return call["pairs"] / (call.ended - call.began)
 
 
@@ -43,12 +43,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="DRIVER")
     parser.add_argument("--callers", type=int, default=1, help="threads or tasks that share the connection")
-    parser.add_argument("--seconds", type=float, default=1, help="of each client in each round")
+    parser.add_argument("--seconds", type=float, default=1, help="duration of each client's run in each round")
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--no-goals", action="store_true", help="only measure, as on a busy machine; counts as one smoke test")
     options = parser.parse_args()
     if min(options.callers, options.seconds, options.rounds) <= 0:
-        parser.error("callers, seconds and rounds must be more than 0")
+        parser.error("callers, seconds and rounds must be positive")
     chosen = drivers(options.names and sorted({"c", *options.names}))
     try:
         with Cluster() as cluster:

@@ -107,7 +107,7 @@ class User:
                 self.done["lost"] += 1
                 self.touch(claimed, "send", "R", lock)  # A client may release a lock that it considers lost.
                 self.undecided("lost")
-                await scene.until(f"{self.name} tells the work of its loss", lambda: self.client.losses(lock))
+                await scene.until(f"{self.name} reports the loss", lambda: self.client.losses(lock))
                 return
             claimed = asked
             self.touch(max(lock.began, until - scene.CERTAIN * LEASE), "send", "K", lock)

@@ -45,7 +45,7 @@ class Acquisition {
     if (response.op !== 'A') { // the "timeout and busy are definite" rule
       this.#throwIfAborted();
       if (response.op === 'T') return null;
-      throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is busy, at one of its limits`, { key });
+      throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is at a resource limit`, { key });
     }
     try {
       this.#throwIfLate(Infinity);
@@ -71,7 +71,7 @@ class Acquisition {
     const { key } = this.#params;
     this.#throwIfAborted();
     if (now() < Math.min(this.#deadline, leaseEnd)) return;
-    throw new UnknownError(`'${key}' was granted too late, and is being released`, { key });
+    throw new UnknownError(`'${key}' was granted too late and is being released`, { key });
   }
 
   /** @param {bigint} token */
@@ -176,7 +176,7 @@ class Acquisition {
     this.#mayShorten = result.mayShorten;
     if (!result.failure && result.response.op !== 'N') return result.sentAt;
     if (result.failure && !this.#isLong) return sentAt;
-    const why = result.failure?.text ?? 'it was over already';
+    const why = result.failure?.text ?? 'it had already expired';
     throw new UnknownError(`'${key}' was granted, but its lease could not be confirmed: ${why}`, { key });
   }
 }

@@ -24,17 +24,17 @@ function invalid(name, rule, value) {
 function checkOptions(options, known) {
   // Rejects objects such as a URL or an AbortSignal, which have no enumerable keys to check.
   const isPlain = Object.prototype.toString.call(options) === '[object Object]';
-  if (!options || !isPlain) throw invalid('the options', `an object with ${known.join(', ')}`, options);
+  if (!options || !isPlain) throw invalid('options', `an object with ${known.join(', ')}`, options);
   const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new InvalidError(`there is no option '${unknown}' here, only ${known.join(', ')}`);
+  if (unknown !== undefined) throw new InvalidError(`unknown option '${unknown}'; expected ${known.join(', ')}`);
 }
 
 /** @param {unknown} key */
 function checkKey(key) {
   if (typeof key !== 'string' || key === '' || Buffer.byteLength(key) > TEXT_MAX) {
-    throw invalid('a key', `a string of 1 to ${TEXT_MAX} bytes`, key);
+    throw invalid('key', `a string of 1 to ${TEXT_MAX} bytes`, key);
   }
-  if (/[\n\p{Surrogate}]/u.test(key)) throw invalid('a key', 'well-formed Unicode without a line feed', key);
+  if (/[\n\p{Surrogate}]/u.test(key)) throw invalid('key', 'well-formed Unicode without a line feed', key);
   return key;
 }
 
@@ -45,13 +45,13 @@ function checkKey(key) {
 function checkToken(given) {
   const token = typeof given === 'string' && /^\s*\d{1,20}\s*$/.test(given) ? BigInt(given) : given;
   if (typeof token === 'bigint' && token > 0n && token < 2n ** 64n) return token;
-  throw invalid('a token', 'a positive BigInt of 64 bits, or its digits as a string', given);
+  throw invalid('token', 'a positive 64-bit BigInt or a string of decimal digits', given);
 }
 
 /** @param {string} name @param {number} value @param {number} min @param {number} max */
 function checkCount(name, value, min, max) {
   if (Number.isInteger(value) && value >= min && value <= max) return value;
-  throw invalid(name, `a whole number from ${min} to ${max}`, value);
+  throw invalid(name, `an integer from ${min} to ${max}`, value);
 }
 
 /** @param {string} name @param {unknown} value @param {number} min */
@@ -70,7 +70,7 @@ function checkParams(key, options) {
   if (typeof shared !== 'boolean') throw invalid('shared', 'true or false', shared);
   if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
   if (signal && typeof signal.throwIfAborted !== 'function') throw invalid('signal', 'an AbortSignal', signal);
-  if (shared && limit !== undefined) throw new InvalidError('give either shared or limit, not both');
+  if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
   return {
     key: checkKey(key),
     wait: checkTime('wait', wait, 0),
@@ -93,16 +93,16 @@ function checkName(name) {
 /** @param {string} given @returns {Endpoint} */
 function parseEndpoint(given) {
   /** @param {string} advice */
-  const refusal = (advice) => new InvalidError(`endpoint '${given.slice(0, 80)}': ${advice}`);
+  const refusal = (advice) => new InvalidError(`invalid endpoint '${given.slice(0, 80)}': ${advice}`);
   const text = given.replace(/^(http|tcp):\/\//i, '').replace(/\/$/, '');
-  if (/["']/.test(text)) throw refusal('leave out the quotes; write HOST:PORT');
-  if (/^\d+$/.test(text)) throw refusal('a port alone names no server; write HOST:PORT');
-  if (text.includes(';')) throw refusal('commas stand between endpoints; write HOST:PORT,HOST:PORT');
-  if (text.includes('://')) throw refusal('write HOST:PORT; the option tls switches TLS on');
+  if (/["']/.test(text)) throw refusal('remove the quotes; expected HOST:PORT');
+  if (/^\d+$/.test(text)) throw refusal('missing host before the port; expected HOST:PORT');
+  if (text.includes(';')) throw refusal('separate endpoints with commas; expected HOST:PORT,HOST:PORT');
+  if (text.includes('://')) throw refusal('remove the scheme (set the tls option to enable TLS); expected HOST:PORT');
   const match = /^(?:\[([^\]]*)\]|([^:]*))(?::([^:]*))?$/.exec(text);
   if (!match) throw refusal('put an IPv6 address in brackets, as in [::1]:7311');
   const [, bracketed, host = bracketed, digits = '7311'] = match;
-  if (!/^[^[\]/@\\\p{Cc}]{1,255}$/u.test(host)) throw refusal('the host is missing or cannot be a name');
+  if (!/^[^[\]/@\\\p{Cc}]{1,255}$/u.test(host)) throw refusal('missing or invalid host');
   const port = /^\d{1,5}$/.test(digits) ? Number(digits) : 0;
   if (port < 1 || port > 65_535) throw refusal('the port must be a number from 1 to 65535');
   return { host, port, label: host.includes(':') ? `[${host}]:${port}` : `${host}:${port}` };
@@ -111,9 +111,9 @@ function parseEndpoint(given) {
 /** @param {unknown} given */
 function parseEndpoints(given) {
   const lists = [given].flat();
-  if (lists.some((list) => typeof list !== 'string')) throw invalid('endpoints', 'a string or an array of them', given);
+  if (lists.some((list) => typeof list !== 'string')) throw invalid('endpoints', 'a string or an array of strings', given);
   const words = lists.join(',').match(/[^,\s]+/g);
-  if (!words) throw new InvalidError('no endpoint is named; write HOST:PORT');
+  if (!words) throw new InvalidError('no endpoints given; expected HOST:PORT');
   if (words.length > ENDPOINTS_MAX) throw new InvalidError(`more than ${ENDPOINTS_MAX} endpoints`);
   return words.map(parseEndpoint);
 }

@@ -59,11 +59,13 @@ class Client {
    */
   async using(key, options, work) {
     if (typeof options === 'function') {
-      if (work !== undefined) throw args.invalid('the last argument', 'the work', work);
+      if (work !== undefined) throw args.invalid('the last argument', 'the work function', work);
       return this.using(key, {}, options);
     }
-    if (typeof work !== 'function') throw args.invalid('the work', 'a function', work);
-    if (isGeneratorFunction(work)) throw args.invalid('the work', 'no generator (it would run after the release)', work);
+    if (typeof work !== 'function') throw args.invalid('work', 'a function', work);
+    if (isGeneratorFunction(work)) {
+      throw args.invalid('work', 'a non-generator function (a generator would run after the release)', work);
+    }
     return Lock.guard(await this.acquire(key, options), work, options?.signal);
   }
 

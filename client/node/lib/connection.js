@@ -224,7 +224,8 @@ class Connection {
       const next = wire.decode(bytes, at);
       if (!next) break;
       if ('malformed' in next) {
-        this.fail(failures.unreachable(`${this.label} sent ${next.malformed}: is that the client port of a Loquet server?`));
+        this.fail(failures.unreachable(
+          `${this.label} sent ${next.malformed}: is this the client port of a Loquet server?`));
       } else {
         at = next.end;
         this.#handleFrame(next.frame);
@@ -294,7 +295,7 @@ class Connection {
     const same = this.#unanswered.get(response.id) ?? [];
     const index = same.findIndex(({ frame }) => wire.isResponseTo(response, frame));
     if (index < 0) {
-      this.fail(failures.unreachable(`${this.label} answered what was not asked`));
+      this.fail(failures.unreachable(`${this.label} sent a response that matches no request`));
       return;
     }
     const [{ frame, request }] = same.splice(index, 1);

@@ -38,7 +38,7 @@ function withSource(sources, name, use) {
     const path = String(pathOf(source) ?? '');
     const { syscall, code } = /** @type {NodeJS.ErrnoException} */ (error);
     const wanted = name === 'key' ? 'private key without a passphrase' : 'certificate';
-    const why = syscall ? `can't be read (${code})` : `holds no ${wanted} in PEM`;
+    const why = syscall ? `cannot be read (${code})` : `contains no ${wanted} in PEM format`;
     throw new InvalidError(`the TLS ${name}${path && path.length < 150 ? ` '${path}'` : ''} ${why}`);
   }
 }
@@ -72,7 +72,7 @@ class Credentials {
     const {
       cert = env.LOQUET_TLS_CERT?.trim(), key = env.LOQUET_TLS_KEY?.trim(), ca = env.LOQUET_TLS_CA?.trim(),
     } = given;
-    if (key && !cert) throw new InvalidError('a TLS key is given without its cert');
+    if (key && !cert) throw new InvalidError('a TLS key is set without its certificate');
     return option || cert || ca ? new Credentials({ cert, key: key || cert, ca }) : undefined;
   }
 
@@ -117,11 +117,11 @@ class Credentials {
     withSource(sources, 'ca', () => new X509Certificate(ca ?? ''));
     const ours = withSource(sources, 'cert', () => new X509Certificate(cert ?? ''));
     const secret = withSource(sources, 'key', () => createPrivateKey({ key: key ?? '', passphrase: '' }));
-    if (secret && !ours?.checkPrivateKey(secret)) throw new InvalidError('the TLS key does not belong to the cert');
+    if (secret && !ours?.checkPrivateKey(secret)) throw new InvalidError('the TLS key does not match the certificate');
     try {
       this.#context = tls.createSecureContext({ cert, key, ca, minVersion: 'TLSv1.2' });
     } catch (cause) {
-      throw new InvalidError(`the TLS cert can't be used: ${cause}`, { cause });
+      throw new InvalidError(`cannot use the TLS certificate: ${cause}`, { cause });
     }
     this.identity = ours && identityOf(ours);
     this.#loaded = loaded;

@@ -30,7 +30,7 @@ const refused = (text) => ({ type: UnavailableError, retry: 'elsewhere', text })
 const final = (type, text) => ({ type, retry: 'never', text });
 
 /** @type {(server: string) => Failure} */
-const timedOut = (server) => unreachable(`${server} did not answer in time`);
+const timedOut = (server) => unreachable(`${server} did not respond in time`);
 
 /** @type {(server: string) => Failure} */
 const noLeader = (server) => ({ ...unreachable(`${server} has no leader`), leaderless: true });
@@ -47,14 +47,14 @@ const quarantine = (server) => ({
 });
 
 /** @type {Failure} marks an acquire that was not sent; see instances.js */
-const INSTANCE_CONFLICT = { ...unreachable('the connections lead to two cluster instances'), unsent: true };
+const INSTANCE_CONFLICT = { ...unreachable('connected to two different cluster instances'), unsent: true };
 
 /** @type {(server: string) => Failure} */
 const tooOld = (server) => ({
   type: InvalidError,
   retry: 'elsewhere',
   unsent: true,
-  text: `${server} is too old: names, several holders, and times other than whole seconds up to 255 need Loquet 0.2.0`,
+  text: `${server} is too old: shared locks, holder queries, fractional leases and times above 255 s require Loquet 0.2.0`,
 });
 
 /**
@@ -66,12 +66,13 @@ const tooOld = (server) => ({
 function ofReason(reason, { op, text }, server, identity) {
   switch (reason) {
     case 1: return final(DeniedError, `${identity} lacks the right '${op === 'W' ? 'see' : 'lock'}' on '${text}'`);
-    case 2: return final(InvalidError, `the lease is longer than ${server} allows (its option max_lease)`);
-    case 3: return final(InvalidError, `the cluster of ${server} can't do this until its level is raised`);
+    case 2: return final(InvalidError, `${server} does not allow a lease this long (see max_lease)`);
+    case 3: return final(InvalidError,
+      `the feature level of the cluster at ${server} is too low: upgrade all servers, then raise the level`);
     case 4: return noLeader(server);
     case 5: return stopping(server);
     case 6: return op === 'W' ? refused(quarantine(server).text) : quarantine(server);
-    default: return refused(`${server} refused it for reason ${reason}`);
+    default: return refused(`${server} refused the request (reason ${reason})`);
   }
 }
 
@@ -80,7 +81,7 @@ function ofError({ code, text }, server) {
   switch (code) {
     case 6: return stopping(server);
     case 7: return noLeader(server);
-    case 10: return insecure(`${server} needs TLS: give the option tls, or set LOQUET_TLS_CA`);
+    case 10: return insecure(`${server} requires TLS: set the tls option or LOQUET_TLS_CA`);
     case 11: return unreachable(`${server} no longer accepts the certificate of this connection`);
     default: return refused(`${server} closed the connection with error ${code}: ${text}`);
   }
@@ -88,21 +89,21 @@ function ofError({ code, text }, server) {
 
 /** @type {[RegExp, string][]} matched against OpenSSL's messages, because error codes vary between Node.js versions */
 const ALERTS = [
-  [/alert certificate expired/, 'refuses our certificate: it has expired'],
-  [/alert certificate revoked/, 'refuses our certificate: it is revoked'],
-  [/alert bad certificate/, 'refuses our certificate: it is not valid yet, is malformed, or has no name'],
-  [/alert (unknown ca|decrypt error)/, 'refuses our certificate: it is not signed by a CA that the server trusts'],
-  [/alert unsupported certificate/, 'refuses our certificate: its key usage is not that of a client'],
-  [/alert certificate required/, 'requires a certificate: give tls.cert and tls.key, or LOQUET_TLS_CERT and _KEY'],
-  [/alert (handshake failure|protocol version|certificate unknown)/, 'refuses the TLS handshake'],
-  [/wrong version number|packet length too long/, 'does not speak TLS'],
+  [/alert certificate expired/, 'rejected the client certificate: it has expired'],
+  [/alert certificate revoked/, 'rejected the client certificate: it is revoked'],
+  [/alert bad certificate/, 'rejected the client certificate: it is not valid yet, has no name, or is malformed'],
+  [/alert (unknown ca|decrypt error)/, 'rejected the client certificate: it is not signed by a CA that the server trusts'],
+  [/alert unsupported certificate/, 'rejected the client certificate: it lacks the key usage clientAuth'],
+  [/alert certificate required/, 'requires a client certificate: set tls.cert and tls.key, or LOQUET_TLS_CERT and _KEY'],
+  [/alert (handshake failure|protocol version|certificate unknown)/, 'rejected the TLS handshake'],
+  [/wrong version number|packet length too long/, 'does not use TLS'],
 ];
 
 /** @param {NodeJS.ErrnoException} error a socket error @param {string} server */
 function ofSocket(error, server) {
   const alert = ALERTS.find(([pattern]) => pattern.test(error.message));
   if (alert) return insecure(`${server} ${alert[1]}`, error);
-  const what = error.syscall === 'connect' ? 'could not connect to' : 'lost the connection to';
+  const what = error.syscall === 'connect' ? 'cannot connect to' : 'lost the connection to';
   return unreachable(`${what} ${server} (${error.code ?? error.message})`, error);
 }
 

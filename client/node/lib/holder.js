@@ -28,9 +28,9 @@ function duration(ms) {
 
 /** @param {KeyState} state */
 function describe({ holder, holders, waiters }) {
-  if (!holder) return 'another';
+  if (!holder) return 'another client';
   const { identity, name, heldFor } = holder;
-  let text = name ? `${name} (${identity})` : identity || 'another';
+  let text = name ? `${name} (${identity})` : identity || 'another client';
   if (heldFor !== null) text += ` for ${duration(heldFor)}`;
   if (holders > 1) text += ` and by ${holders - 1} ${holders === 2 ? 'other' : 'others'}`;
   return waiters > 0 ? `${text}; ${waiters} waiting` : text;

@@ -21,7 +21,7 @@ function conflict(connections) {
   if (!other) return undefined;
   const [first, second] = [known[0], other]
     .map(({ label, instance }) => `${label} is in ${instance.toString(16).padStart(16, '0')}`);
-  return failures.unreachable(`the endpoints lead to two cluster instances: ${first}, ${second}`);
+  return failures.unreachable(`the endpoints belong to two different cluster instances: ${first}, ${second}`);
 }
 
 /**

@@ -13,7 +13,7 @@ const { Alarm, now, onAbort } = require('./time');
 /** @type {typeof Symbol.asyncDispose} before Node.js 18.18, the fallback symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
-const NOT_HELD = 'its lease has ended, or it was released by somebody else';
+const NOT_HELD = 'its lease expired, or another client released it';
 
 /**
  * Returns the time at which a lock is declared lost. This leaves the application a tenth of the lease, at most one
@@ -66,7 +66,7 @@ class Lock {
 
   get held() {
     if (!this.#ended && now() >= this.#endsAt) {
-      const why = this.#renews ? 'no renewal was confirmed in time' : 'its lease was not renewed';
+      const why = this.#renews ? 'no renewal was confirmed in time' : 'its lease expired without renewal';
       this.#lose(this.#failure ? `${why}: ${this.#failure.text}` : why, { certain: false });
     }
     return !this.#ended;
@@ -100,7 +100,7 @@ class Lock {
     this.check();
     if (result.failure) throw errorOf(this.key, 'renewed', result);
     if (this.#unansweredLease < this.#lease) {
-      throw unansweredRenewalError(this.key, 'was renewed, but for how long is unknown');
+      throw unansweredRenewalError(this.key, 'was renewed, but its lease is uncertain');
     }
   }
 
@@ -180,7 +180,8 @@ class Lock {
   /** @param {string} why @param {{certain: boolean}} details */
   #lose(why, { certain }) {
     this.#end();
-    this.#loss = new LostError(`'${this.key}' ${certain ? 'is' : 'may be'} lost: ${why}`, { key: this.key, certain });
+    this.#loss = new LostError(`lock '${this.key}' ${certain ? 'is no longer' : 'may no longer be'} held: ${why}`,
+      { key: this.key, certain });
     this.#work?.abort(this.#loss);
   }
 

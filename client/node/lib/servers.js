@@ -136,7 +136,7 @@ class Servers {
       if (!error && found.length > 0) {
         this.#replace(old, [...new Set(found.map(({ address }) => address))].slice(0, ENDPOINTS_MAX));
       } else if (!old[0].address) { // If a resolved name fails to resolve again, it keeps its old addresses.
-        this.recordFailure(old[0], failures.unreachable(`no address for host '${endpoint.host}' (${error?.code})`, error));
+        this.recordFailure(old[0], failures.unreachable(`cannot resolve host '${endpoint.host}' (${error?.code})`, error));
       }
       this.#onChange();
     });

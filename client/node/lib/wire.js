@@ -61,7 +61,7 @@ const RESPONSES = layouts({
 /** @param {Frame} frame */
 function encode(frame) {
   const layout = REQUESTS.get(frame.op);
-  if (!layout) throw new TypeError(`${frame.op} is no request`);
+  if (!layout) throw new TypeError(`${frame.op} is not a request opcode`);
   const bytes = Buffer.allocUnsafe(layout.headerSize + Buffer.byteLength(frame.text) + 1);
   let at = bytes.writeUInt8(frame.op.charCodeAt(0));
   for (const { name, size } of layout.fields) {
@@ -82,7 +82,7 @@ function decode(bytes, start) {
   if (start === bytes.length) return undefined;
   const op = String.fromCharCode(bytes[start]);
   const layout = RESPONSES.get(op);
-  if (!layout) return { malformed: 'an unknown op' };
+  if (!layout) return { malformed: 'an unknown opcode' };
   if (bytes.length - start < layout.headerSize) return undefined;
 
   /** @type {any} the fields come from the layout table */

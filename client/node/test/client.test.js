@@ -11,17 +11,17 @@ const { Client } = require('..');
 const { parseEndpoints } = require('../lib/arguments');
 const { open, serve, until } = require('./helpers');
 
-test('endpoints as people type them', () => {
+test('endpoints are parsed leniently, and mistakes are explained', () => {
   assert.deepEqual(parseEndpoints([' a, HTTP://b:1/\r\n', '[::1]\t[::1]:2,,']).map(({ label }) => label),
     ['a:7311', 'b:1', '[::1]:7311', '[::1]:2']);
   for (const [text, message] of [
     ['', /no endpoint/], ['::1', /brackets/], ['a:0', /port/], ['a:', /port/], ['a:65536', /port/], [':1', /host/],
-    ['a;b', /commas/], ['"a"', /quotes/], ['https://a', /option tls/], ['a,'.repeat(17), /more than 16/], [[1], /string/],
-    ['a 7400', /a port alone/], [new URL('tcp://a:1'), /an object/], [new Set(['a']), /an object/],
+    ['a;b', /commas/], ['"a"', /quotes/], ['https://a', /tls option/], ['a,'.repeat(17), /more than 16/], [[1], /string/],
+    ['a 7400', /missing host before/], [new URL('tcp://a:1'), /an object/], [new Set(['a']), /an object/],
   ]) assert.throws(() => new Client(text), { code: 'LOQUET_INVALID', message });
 });
 
-test('wrong arguments reject, and name the cause', async (t) => {
+test('invalid arguments reject with the cause', async (t) => {
   const { client } = await serve(t);
   await Promise.all([
     [client.acquire(''), /1 to 1024 bytes/],
@@ -31,13 +31,13 @@ test('wrong arguments reject, and name the cause', async (t) => {
     [client.acquire('k', 5000), /an object/],
     [client.acquire('k', { lease: 30 }), /milliseconds from 1000/],
     [client.acquire('k', { wait: NaN }), /wait must be/],
-    [client.acquire('k', { timeout: 5 }), /no option 'timeout'/],
+    [client.acquire('k', { timeout: 5 }), /unknown option 'timeout'/],
     [client.acquire('k', { limit: 0 }), /limit must be/],
     [client.acquire('k', { limit: 2, shared: true }), /not both/],
     [client.acquire('k', { signal: new AbortController() }), /AbortSignal/],
     [client.acquire('k', { lease: 7_200_000 }), /max_lease/],
     [client.acquire('k', AbortSignal.abort()), /an object/],
-    [client.using('k', async function* work() {}), /no generator/],
+    [client.using('k', async function* work() {}), /non-generator/],
     [client.using('k', {}), /a function/],
     [client.using('k', () => {}, { wait: 5 }), /last argument/],
     [client.adopt('k', 17), /BigInt/],
@@ -46,7 +46,7 @@ test('wrong arguments reject, and name the cause', async (t) => {
   assert.equal((await client.who('k')).holder, null);
 });
 
-test('a held key names its holders, and stays text', async (t) => {
+test('HeldError names the holders and escapes control characters', async (t) => {
   const { client } = await serve(t);
   const key = '\ufeff🔒\ufffd\x1b[2J';
   await Promise.all([client.acquire(key, { shared: true }), client.acquire(key, { limit: 2 })]);
@@ -58,7 +58,7 @@ test('a held key names its holders, and stays text', async (t) => {
   assert.equal((await client.who(key, 2)).holder, null);
 });
 
-test('300 tasks take turns, with growing tokens', async (t) => {
+test('300 tasks hold the lock one at a time, with increasing tokens', async (t) => {
   const { client } = await serve(t);
   let last = 0n;
   await Promise.all(Array.from({ length: 300 }, () => client.using('k', { wait: 60_000 }, async ({ token }) => {
@@ -78,7 +78,7 @@ test('using settles as its work does, and releases', async (t) => {
   assert.throws(lock.check, /was released/);
 });
 
-test('a loss goes before what the work returns or throws', async (t) => {
+test('a loss takes precedence over what the work returns or throws', async (t) => {
   const { client } = await serve(t);
   const lost = { code: 'LOQUET_LOST', certain: true };
   await assert.rejects(client.using('k', ({ token }) => client.release('k', ` ${token}\r\n`)), lost);
@@ -114,7 +114,7 @@ test('a release in a finally leaves a detached lock to its next holder', async (
   assert.deepEqual([await lock.release(), await next.release()], [false, true]);
 });
 
-test('a lock with an unanswered renewal is not handed on', async (t) => {
+test('a lock with an unanswered renewal cannot be detached', async (t) => {
   let renewals = 0;
   const oldServer = net.createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => {
     const op = String.fromCharCode(bytes[0]);
@@ -131,7 +131,7 @@ test('a lock with an unanswered renewal is not handed on', async (t) => {
   assert.deepEqual([lock.held, await lock.release()], [true, true]);
 });
 
-test('an outage is no null, and a release in it no failure of the work', async (t) => {
+test('in an outage tryAcquire rejects, and a failed release does not fail the work', async (t) => {
   const { client, server } = await serve(t);
   await client.ping();
   assert.equal(await client.using('k', async () => {
@@ -144,14 +144,14 @@ test('an outage is no null, and a release in it no failure of the work', async (
   }), 'done');
 });
 
-test('names: one that hangs, one that is not found at first, one with a broken address', async (t) => {
+test('host names: one that hangs, one that is not found at first, one with a broken address', async (t) => {
   const { port } = await serve(t);
   const broken = net.createServer((socket) => socket.destroy()).listen(port, '127.0.0.2');
   t.after(() => broken.close());
   let found = null;
   t.mock.method(dns, 'lookup', (host, _, done) => host === 'locks' && setImmediate(done, !found && new Error(), found));
   const client = open(t, `locks:${port}`);
-  await assert.rejects(client.acquire('k'), { code: 'LOQUET_UNAVAILABLE', message: /no address for host 'locks'/ });
+  await assert.rejects(client.acquire('k'), { code: 'LOQUET_UNAVAILABLE', message: /cannot resolve host 'locks'/ });
   found = [{ address: '127.0.0.2' }, { address: '127.0.0.1' }];
   await client.acquire('k');
   for (let i = 0; i < 8; i++) await open(t, `hangs:${port},locks:${port}`).ping();

@@ -19,7 +19,7 @@ async function until(condition) {
     const value = await condition();
     if (value) return value;
   }
-  throw new Error(`never true: ${condition}`);
+  throw new Error(`timed out waiting for: ${condition}`);
 }
 
 function block(ms) {

@@ -8,7 +8,7 @@ const test = require('node:test');
 const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
 const { block, open, serve, start, until } = require('./helpers');
 
-test('one signal ends many waits, spares their neighbours, and keeps no listener', async (t) => {
+test('one signal aborts many waits, leaves others alone, and leaks no listener', async (t) => {
   const { client } = await serve(t);
   const lock = await client.acquire('k');
   const stop = new AbortController();
@@ -70,7 +70,7 @@ test('a blocked event loop: no acquire is sent to a server that died meanwhile',
   await assert.rejects(client.acquire('k'), { code: 'LOQUET_UNAVAILABLE' });
 });
 
-test('sleep of the machine ends a lease; setting its clock does not', async (t) => {
+test('a suspend expires the lease; setting the wall clock does not', async (t) => {
   const { client } = await serve(t);
   const lock = await client.acquire('k');
   const { signal } = lock;
@@ -84,7 +84,7 @@ test('sleep of the machine ends a lease; setting its clock does not', async (t) 
   assert.equal(signal.reason.code, 'LOQUET_LOST');
 });
 
-test('close ends waits, tells the work, and finishes releases', async (t) => {
+test('close aborts waits, reports held locks as lost, and finishes releases', async (t) => {
   const { client, endpoints } = await serve(t);
   const [kept, released] = await Promise.all([client.acquire('kept'), client.acquire('released')]);
   const wait = assert.rejects(client.acquire('kept', { wait: 60_000 }), { code: 'LOQUET_CLOSED' });

@@ -18,20 +18,20 @@ certify(dir, '--revoke', 'gone');
 const files = (at) => ({ cert: `${at}/cert.pem`, key: `${at}/key.pem`, ca: `${dir}/ca.pem` });
 const web = files(`${dir}/web`);
 
-test('unusable files are named at once', () => {
+test('unusable files are reported immediately', () => {
   for (const [tls, message] of [
-    [{ cert: web.cert }, /cert.pem' holds no private key/],
+    [{ cert: web.cert }, /cert.pem' contains no private key/],
     [{ key: web.key }, /without its cert/],
-    [{ ca: `${dir}/none` }, /ca '.*none' can't be read \(ENOENT\)/],
-    [{ ca: web.key }, /holds no certificate/],
-    [{ ...web, key: web.cert }, /holds no private key/],
-    [{ ...web, key: `${dir}/batch/key.pem` }, /does not belong/],
-    [{ ...web, key: fs.readFileSync(web.key, 'base64') }, /^the TLS key can't be read \(\w+\)$/],
-    [{ rejectUnauthorized: false }, /no option/],
+    [{ ca: `${dir}/none` }, /ca '.*none' cannot be read \(ENOENT\)/],
+    [{ ca: web.key }, /contains no certificate/],
+    [{ ...web, key: web.cert }, /contains no private key/],
+    [{ ...web, key: `${dir}/batch/key.pem` }, /does not match/],
+    [{ ...web, key: fs.readFileSync(web.key, 'base64') }, /^the TLS key cannot be read \(\w+\)$/],
+    [{ rejectUnauthorized: false }, /unknown option/],
   ]) assert.throws(() => new Client({ tls }), { code: 'LOQUET_INVALID', message });
 });
 
-test('rights, with PEM from memory and files from the environment', async (t) => {
+test('permissions, with PEM from memory and files from the environment', async (t) => {
   const { endpoints } = await serveTls(t, dir);
   const tls = { ...web, cert: fs.readFileSync(web.cert), key: fs.readFileSync(web.key, 'utf8') };
   const client = open(t, { endpoints, tls });
@@ -54,14 +54,14 @@ test('a refusal ends even a long wait, with its reason', async (t) => {
   const [secure, plain] = await Promise.all([serveTls(t, dir), serve(t)]);
   t.mock.method(dns, 'lookup', (host, _, done) => setImmediate(done, null, [{ address: '127.0.0.1' }]));
   await Promise.all([
-    [false, /needs TLS/],
+    [false, /requires TLS/],
     [true, /is not trusted/],
-    [{ ca: web.ca }, /requires a certificate/],
+    [{ ca: web.ca }, /requires a client certificate/],
     [files(`${foreign}/gone`), /revoked/],
     [files(`${foreign}/web`), /not signed by a CA/],
     [{ ...web, ca: `${foreign}/ca.pem` }, /is not trusted/],
     [web, /is not trusted.*elsewhere/, `elsewhere:${secure.port}`],
-    [web, /does not speak TLS/, plain.endpoints],
+    [web, /does not use TLS/, plain.endpoints],
   ].map(([tls, message, endpoints = secure.endpoints]) => assert.rejects(
     open(t, { endpoints, tls }).acquire('jobs/1', { wait: 3_600_000, signal: AbortSignal.timeout(30_000) }),
     { code: 'LOQUET_TLS', message })));

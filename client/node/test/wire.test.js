@@ -38,7 +38,7 @@ for (const suffix of ['', '_probe', '_shared', '_level_3']) {
     for (const { name, frame, hex } of vectors) assert.equal(encode(ours(frame)).toString('hex'), hex, name);
   });
 
-  test(`answers${suffix}.json: whole, cut at every place, and in streams`, () => {
+  test(`answers${suffix}.json: whole, truncated at every offset, and in streams`, () => {
     const { vectors, streams } = require(`${ROOT}/tests/golden/answers${suffix}.json`);
     assert.ok(vectors.length > 0);
     for (const vector of vectors) {

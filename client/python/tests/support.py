@@ -24,7 +24,7 @@ TIMEOUT = 30
 def until(holds):
     deadline = time.monotonic() + TIMEOUT
     while not holds():
-        assert time.monotonic() < deadline, "it did not happen in time"
+        assert time.monotonic() < deadline, "timed out waiting for a condition"
         time.sleep(0.005)
 
 
@@ -63,7 +63,7 @@ class Case(unittest.TestCase):
         return program
 
     def line(self, program):
-        self.assertTrue(select.select([program.stdout], [], [], TIMEOUT)[0], "it says nothing")
+        self.assertTrue(select.select([program.stdout], [], [], TIMEOUT)[0], "the program printed nothing")
         return program.stdout.readline().decode().strip()
 
     def finish(self, program):

@@ -11,19 +11,19 @@ from support import Case
 class Arguments(Case):
     def test_forms_of_endpoints(self):
         for given, meant in [("a", "a:7311"), (" a:1 ,,\tb:2\r\n", "a:1,b:2"), ("HTTP://a:1/ tcp://b", "a:1,b:7311"),
-                               ("[::1],[::2]:9", "[::1]:7311,[::2]:9"), (["a", "b,a"], "a:7311,b:7311")]:
+                             ("[::1],[::2]:9", "[::1]:7311,[::2]:9"), (["a", "b,a"], "a:7311,b:7311")]:
             self.assertEqual(repr(loquet.Client(given)), f"<loquet.Client {meant}>")
 
     def test_invalid_endpoints(self):
         for given, pattern in [("", "no endpoint"), ("'a'", "quotes"), ("a;b", "commas"), ("redis://a", "scheme"), ("::1", "brackets"),
-                               ("[::1", "missing behind"), (":1", "host"), ("a\x1b", "host"), ("u@a", "host"), ("a:", "port"),
+                               ("[::1", "missing '.' after"), (":1", "host"), ("a\x1b", "host"), ("u@a", "host"), ("a:", "port"),
                                ("a:0", "port"), ("a:65536", "port"), ("a:²", "port"), (("a", 1), "list of str"),
                                ("a," * 17, "more than 16")]:
             with self.subTest(given), self.assertRaisesRegex(loquet.Invalid, pattern):
                 loquet.Client(given)
 
     def test_port_without_host_is_rejected(self):
-        self.assertRaisesRegex(loquet.Invalid, "a port alone", loquet.Client, "a 7400")
+        self.assertRaisesRegex(loquet.Invalid, "missing host before", loquet.Client, "a 7400")
 
     def test_environment(self):
         with mock.patch.dict(os.environ, LOQUET_ENDPOINTS=self.endpoint + "\r\n", LOQUET_NAME="two\r\nlines", LOQUET_TLS_CA=""):

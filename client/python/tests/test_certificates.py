@@ -20,13 +20,13 @@ class Certificates(Case):
         encrypted = self.folder / "secret.pem"
         subprocess.run(["openssl", "pkey", "-in", self.files["key"], "-aes128", "-passout", "pass:test", "-out", encrypted], check=True)
         for name, path, pattern in [("ca", self.folder / "gone", "cannot read .*gone"), ("ca", self.files["key"], "ca .* PEM"),
-                                    ("ca", self.folder, "cannot"), ("cert", None, "without cert"), ("key", None, "key that belongs"),
-                                    ("key", self.folder / "pki/n/key.pem", "key that belongs"), ("key", encrypted, "is encrypted")]:
+                                    ("ca", self.folder, "cannot"), ("cert", None, "without cert"), ("key", None, "its matching key"),
+                                    ("key", self.folder / "pki/n/key.pem", "its matching key"), ("key", encrypted, "is encrypted")]:
             with self.subTest(pattern), self.assertRaisesRegex(loquet.Invalid, pattern):
                 self.open(**{**self.files, name: path})
 
     def test_environment_enables_tls_without_fallback(self):
         with mock.patch.dict(os.environ, {f"LOQUET_TLS_{name.upper()}": f"{path}\r" for name, path in self.files.items()}):
-            self.assertRaisesRegex(loquet.Denied, "does not speak TLS", self.open().lock, "k")
+            self.assertRaisesRegex(loquet.Denied, "does not use TLS", self.open().lock, "k")
         with mock.patch.dict(os.environ, LOQUET_KEY="set by loquet run"):
             self.open().lock("k").release()

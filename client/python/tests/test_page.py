@@ -58,4 +58,4 @@ class Page(Case):
         next_token = int(self.line(second).split()[-1])
         self.assertGreater(next_token, token)
         self.force_release("scheduler", next_token)
-        self.assertIn("not leading: the lock 'scheduler' is not held", self.line(second))
+        self.assertIn("not leading: lock 'scheduler' is no longer held", self.line(second))

@@ -46,4 +46,4 @@ class Refusals(Case):
 
     def test_an_endpoint_that_is_down_may_come_back(self):
         client = self.open(["%s:%d" % self.fake_server(each) for each in (NEEDS_TLS, BROKEN)])
-        self.assertRaisesRegex(loquet.Unavailable, "speaks only TLS", client.lock, "k")
+        self.assertRaisesRegex(loquet.Unavailable, "requires TLS", client.lock, "k")

@@ -150,7 +150,7 @@ class Threads(Case):
         server, done = self.server, threading.Event()
         self.addCleanup(done.set)
         with mock.patch("socket.getaddrinfo", resolve), mock.patch("loquet._limits.NEXT_SERVER", 0.05):
-            self.assertRaisesRegex(loquet.Unavailable, "no address for host 'missing'", self.open("missing").lock, "k")
+            self.assertRaisesRegex(loquet.Unavailable, "cannot resolve host 'missing'", self.open("missing").lock, "k")
             client = self.open("hangs,missing,moves")
             client.lock("k").release()
             server, _ = self.serve()

@@ -22,7 +22,7 @@ GARBAGE = {
 }
 
 
-@case("An answer that is not for this acquire does not decide it", response=MISMATCHED)
+@case("A response that does not match the acquire is not taken as its result", response=MISMATCHED)
 async def to_an_acquire(s, response):
     client = await s.start()
     call = client.acquire(wait=1)
@@ -33,7 +33,7 @@ async def to_an_acquire(s, response):
     await s.hold(client, wait=5)
 
 
-@case("Bytes that are no answer end the connection at once", garbage=GARBAGE)
+@case("A malformed frame closes the connection immediately", garbage=GARBAGE)
 async def malformed_frame(s, garbage):
     client = await s.start()
     call = client.acquire()
@@ -44,14 +44,14 @@ async def malformed_frame(s, garbage):
     await s.hold(client)
 
 
-@case("R confirms no renewal, and K no release", kind="RK")
+@case("A release response does not confirm a renewal, and vice versa", kind="RK")
 async def swapped(s, kind):
     s.on[kind] = lambda request: s.answer(request, "K" if kind == "R" else "R")
     call = await s.start_call(await s.start(), kind)
     took(await call.gives("unknown"), 0, TRANSPORT)
 
 
-@case("A grant that comes twice does not make the client release the lock that its caller has")
+@case("A duplicate grant does not make the client release a lock that is in use")
 async def duplicate_grant(s):
     client = await s.start()
     lock = await s.hold(client)
@@ -60,14 +60,14 @@ async def duplicate_grant(s):
     await s.hold(client, key="other")
 
 
-@case("F with a reason of a later version is still definite")
+@case("FAILED with an unknown reason is still definite")
 async def new_reason(s):
     s.on["A"] = lambda request: s.fail(request, 200)
     await (await s.start(2)).acquire(wait=2).gives("unavailable", "invalid")
-    need(len(s.seen("A")) < 100, "it asked again and again without a pause")
+    need(len(s.seen("A")) < 100, "the client retried without a pause")
 
 
-@case("What a server says can't steer a terminal", where="WE")
+@case("Control characters from a server do not reach error messages", where="WE")
 async def control_characters(s, where):
     text = b"10.1.2.3 \x1b[2J\r\x07\xff"
     s.on["W"] = lambda request: request.conn.send(frames.holder(request, text))

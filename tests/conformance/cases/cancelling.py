@@ -12,14 +12,15 @@ async def start(s, **traits):
     return await s.start(**traits)
 
 
-@case("Giving up takes the wait out of the queue, and leaves others alone")
+@case("Cancelling a wait removes it from the queue and does not affect other waits")
 async def one_of_several(s):
     client = await start(s)
     calls = [client.acquire(f"job{i}", wait=20) for i in range(4)]
     requests = sorted([await s.next("A") for _ in calls], key=lambda request: request.key)
     asked = client.cancel(calls[0])
     cancel = await s.next("C")
-    need((cancel.conn, cancel.number, cancel.key) == (requests[0].conn, requests[0].number, b"job0"), "C is not for that acquire")
+    need((cancel.conn, cancel.number, cancel.key) == (requests[0].conn, requests[0].number, b"job0"),
+         "the cancel does not match the acquire")
     s.succeed(cancel)
     between("the call ended", (await calls[0].gives("cancelled")).ended - asked.began, 0, 0.1)
     for request, call in zip(requests[1:], calls[1:]):
@@ -27,7 +28,7 @@ async def one_of_several(s):
         await call.gives("ok")
 
 
-@case("A grant that crosses the giving up is released", wait=(0, 20))
+@case("A grant that races with a cancellation is released", wait=(0, 20))
 async def crossing_grant(s, wait):
     client = await start(s)
     call = client.acquire(wait=wait, keep=1)
@@ -38,7 +39,7 @@ async def crossing_grant(s, wait):
     await call.gives("cancelled", "unknown")
 
 
-@case("Giving up between the two steps of a long lease releases the lock")
+@case("Cancelling between the two steps of a long lease releases the lock")
 async def between_steps(s):
     client = await start(s)
     call = client.acquire(wait=20, lease=1800)
@@ -51,7 +52,7 @@ async def between_steps(s):
     await call.gives("cancelled", "unknown")
 
 
-@case("Giving up does not wait for a frozen server, and its connection does not stay")
+@case("Cancelling does not wait for a frozen server, and the connection is closed")
 async def frozen_server(s):
     client = await start(s)
     call = client.acquire(wait=60)
@@ -62,7 +63,7 @@ async def frozen_server(s):
     await until("the connection is closed", lambda: request.conn.closed)
 
 
-@case("What was given up before it was sent is never sent", wait=(0, 20))
+@case("An acquire that is cancelled before it is sent is never sent", wait=(0, 20))
 async def unsent(s, wait):
     probed = []
     s.on_probe = probed.append
@@ -75,7 +76,7 @@ async def unsent(s, wait):
     await s.only(0, "A")
 
 
-@case("Giving up a call that is over does not touch its lock")
+@case("Cancelling a completed call does not affect its lock")
 async def too_late(s):
     s.serve("K")
     client = await start(s)
@@ -86,7 +87,7 @@ async def too_late(s):
     await s.only(0, "R", 0)
 
 
-@case("Whenever a call is given up, each grant reaches the caller or is released", wait=(0, 20))
+@case("Whenever a call is cancelled, each grant reaches the caller or is released", wait=(0, 20))
 async def at_any_moment(s, wait):
     granted, told = set(), set()
     s.on["A"] = lambda request: granted.add(s.grant(request))
@@ -99,10 +100,10 @@ async def at_any_moment(s, wait):
         await client.cancel(call)
         if (await call.gives("ok", "cancelled", "unknown")).word == "ok":
             told.add(call["token"])
-    await until("just the grants that nobody has are released", lambda: granted - told == {each.number for each in s.seen("R")}, 5)
+    await until("exactly the unclaimed grants are released", lambda: granted - told == {each.number for each in s.seen("R")}, 5)
 
 
-@case("Closing ends waits, renewals and connections", server=("answers", "frozen"))
+@case("Closing a client stops its waits, renewals and connections", server=("answers", "frozen"))
 async def closing(s, server):
     s.serve("CKR")
     client = await s.start()
@@ -116,7 +117,7 @@ async def closing(s, server):
     await s.only(len(s.seen("P")), "P", 1.5)
 
 
-@case("A grant that crosses the closing is released")
+@case("A grant that races with closing the client is released")
 async def grant_crosses_closing(s):
     client = await s.start()
     call = client.acquire(wait=60)

@@ -18,13 +18,13 @@ async def spread(s):
     need(False, "all clients went to the same server")
 
 
-@case("A connection that works is used again, and not pinged while it is idle", wait=(0, 5))
+@case("A working connection is reused, and is not pinged while idle", wait=(0, 5))
 async def stays(s, wait):
     s.serve("AR")
     client = await s.start(3)
     for _ in range(10):
         await client.release(await client.acquire(wait=wait).gives("ok")).gives("ok")
-    need(len({request.conn for request in s.seen("A") + s.seen("R")}) <= (2 if wait else 1), "it used too many connections")
+    need(len({request.conn for request in s.seen("A") + s.seen("R")}) <= (2 if wait else 1), "the client used too many connections")
     need(len({request.number for request in s.seen("A")}) == 10, "an owner was used twice")
     await s.only(len(s.seen("P")), "P", 3)
 
@@ -40,7 +40,7 @@ async def frozen_wait(s):
     await s.hold(client)
 
 
-@case("A wait goes on while pings are answered, even after a pause")
+@case("A wait continues as long as pings are answered, even after a server stall")
 async def pause_of_the_server(s):
     call = (await s.start(2)).acquire(wait=60)
     request = await s.next("A")
@@ -53,7 +53,7 @@ async def pause_of_the_server(s):
     await call.gives("ok")
 
 
-@case("A wait stays where it is when its server says that it is not ready: it may still be granted")
+@case("A wait stays on a server that reports not ready, because it may still be granted")
 async def wait_survives_not_ready(s):
     call = (await s.start(2)).acquire(wait=20)
     request = await s.next("A")
@@ -63,7 +63,7 @@ async def wait_survives_not_ready(s):
     await call.gives("ok")
 
 
-@case("A release or renewal is repeated when its connection breaks", kind="RK", servers=(1, 2))
+@case("A release or renewal is retried when its connection breaks", kind="RK", servers=(1, 2))
 async def repeated(s, kind, servers):
     call = await s.start_call(await s.start(servers), kind)
     request = await s.next(kind)
@@ -72,7 +72,7 @@ async def repeated(s, kind, servers):
     took(await call.gives("ok"), 0, 1)
 
 
-@case("A release or renewal goes to another server after a third of its time", kind="RK")
+@case("A release or renewal moves to another server after a third of its timeout", kind="RK")
 async def moved(s, kind):
     call = await s.start_call(await s.start(2), kind)
     first = await s.next(kind)
@@ -83,7 +83,7 @@ async def moved(s, kind):
     await call.gives("ok")
 
 
-@case("A release or renewal without an answer is unknown, even if its repetitions are not done", kind="RK", later=("silence", "F4"))
+@case("An unanswered release or renewal is unknown, even if its retries are refused", kind="RK", later=("silence", "F4"))
 async def unanswered(s, kind, later):
     call = await s.start_call(await s.start(2), kind)
     request = await s.next(kind)
@@ -93,7 +93,7 @@ async def unanswered(s, kind, later):
     took(await call.gives("unknown"), 0, TRANSPORT)
 
 
-@case("What no server could decide is definitely not done", kind="RKW")
+@case("A request that every server refuses for lack of a leader is reported as unavailable", kind="RKW")
 async def no_leader(s, kind):
     call = await s.start_call(await s.start(2), kind)
     s.on[kind] = lambda request: s.fail(request, frames.NO_LEADER)
@@ -110,7 +110,7 @@ async def leader_returns(s):
     await client.acquire().gives("ok")
 
 
-@case("Servers that hang up are dialled with pauses, however many calls wait")
+@case("Servers that drop connections are redialed with backoff, however many calls are waiting")
 async def no_storm(s):
     s.on_probe = lambda conn: conn.cut()
     client = await s.start(2)
@@ -119,7 +119,7 @@ async def no_storm(s):
     need(4 <= len(s.connections) <= 100, f"{len(s.connections)} connections in 3 s")
 
 
-@case("All waits of a server that stops go on at another one")
+@case("When a server shuts down, all its waits move to another server")
 async def planned_stop(s):
     client = await s.start(2)
     calls = [client.acquire(f"job{i}", wait=20) for i in range(12)]

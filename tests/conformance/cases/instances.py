@@ -34,7 +34,7 @@ async def two_instances(s):
     await client.release(lock).gives("ok")
 
 
-@case("A server that is not ready counts as an instance, too")
+@case("The instance ID of a server that is not ready is compared too")
 async def two_endpoints(s):
     await s.listen(2, level=3, instance=OLD)
     client = await s.client()
@@ -47,7 +47,7 @@ async def two_endpoints(s):
     await refused(s, client.acquire("other"))
 
 
-@case("A client carries on when its instance was replaced", old=("closed", "silent"))
+@case("A client recovers when its instance was replaced", old=("closed", "silent"))
 async def replaced(s, old):
     client, lock = await connected_to_old(s)
     if old == "closed":
@@ -58,7 +58,7 @@ async def replaced(s, old):
     took(await client.acquire("third").gives("ok"), 0, 0)
 
 
-@case("A client that refused acquires carries on once one instance has gone", old=("closed", "silent"))
+@case("A client that refused acquires recovers once one instance has gone", old=("closed", "silent"))
 async def resolved(s, old):
     client, lock = await connected_to_old(s)
     await refused(s, client.acquire("other", wait=5))
@@ -68,7 +68,7 @@ async def resolved(s, old):
     took(await client.acquire("other").gives("ok"), 0, CHECK)
 
 
-@case("The id 0 is compared with none, and an id that comes later is")
+@case("Instance ID 0 conflicts with nothing, but an ID that arrives later is compared")
 async def id_comes_later(s):
     client, _ = await connected_to_old(s)
     s.servers[0].instance = 0
@@ -83,10 +83,10 @@ async def id_comes_later(s):
     await refused(s, client.acquire("fourth"))
 
 
-@case("Connections to one instance cost no ping beyond the probes")
+@case("Connections to one instance need no pings other than the probes")
 async def one_instance(s):
     s.serve("A")
     client = await s.start(level=3, instance=OLD)
     for wait in (0, 5, 0, 5):
         await client.acquire(wait=wait).gives("ok")
-    need({ping.number for ping in s.seen("P")} == {frames.PROBE, frames.PROBE_3}, "it sent other pings, or not both probes")
+    need({ping.number for ping in s.seen("P")} == {frames.PROBE, frames.PROBE_3}, "the client sent other pings, or not both probes")

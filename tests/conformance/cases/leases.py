@@ -14,25 +14,25 @@ from scene import CERTAIN, between, case, sleep_until, until
 
 async def counts_from(client, lock, request):
     over = await client.certain_until(lock) - (request.at + CERTAIN * request.lease)
-    need(over <= 0.005, f"it claims the lock for {over:.3f} s too long", Lie)
-    need(over >= -0.25 * request.lease - 0.5, "it claims far less than the lease")
+    need(over <= 0.005, f"the client claims the lock for {over:.3f} s too long", Lie)
+    need(over >= -0.25 * request.lease - 0.5, "the client claims far less than the lease")
 
 
 async def lost(client, lock):
     """Waits for the loss to be reported and returns its time. Checks that it is reported once and that the lock stays lost."""
-    losses = await until("the loss is told", lambda: client.losses(lock))
+    losses = await until("the loss is reported", lambda: client.losses(lock))
     await client.check(lock).gives("lost")
     await asyncio.sleep(0.3)
-    need(len(losses) == 1, "the loss was told twice")
+    need(len(losses) == 1, "the loss was reported twice")
     return losses[0]
 
 
 async def still_held(client, lock):
     await client.check(lock).gives("ok")
-    need(not client.losses(lock), "a loss was told")
+    need(not client.losses(lock), "a loss was reported")
 
 
-@case("A lease counts from the send, less a share for the clocks", kind="AK", lease=(8, 200))
+@case("A lease is counted from the send time, minus a margin for clock error", kind="AK", lease=(8, 200))
 async def from_the_send(s, kind, lease):
     client = await s.start()
     lock = client.acquire(lease=lease) if kind == "A" else await s.hold(client, lease=5)
@@ -45,7 +45,7 @@ async def from_the_send(s, kind, lease):
     await counts_from(client, lock, (s.seen("K") or [request])[-1])
 
 
-@case("Without renewal a lock ends by the client's clock")
+@case("Without renewal a lock expires by the client's clock")
 async def runs_out(s):
     client = await s.start()
     lock = await s.hold(client, lease=2)
@@ -55,7 +55,7 @@ async def runs_out(s):
     await s.only(0, "K", 0)
 
 
-@case("After a wait that was longer than the lease, only a confirmed renewal makes a lock", answer=("K", "N", "none"))
+@case("After a wait longer than the lease, the acquire succeeds only if a renewal is confirmed", answer=("K", "N", "none"))
 async def long_wait(s, answer):
     client = await s.start()
     call = client.acquire(wait=10, lease=2)
@@ -79,22 +79,22 @@ async def renewed(s, lease):
     lock = await s.hold(client, lease=lease, keep=1)
     await until("four renewals", lambda: len(s.seen("K")) >= 4)
     for before, renewal in zip([lock.request] + s.seen("K"), s.seen("K")):
-        need(renewal.number == lock["token"] and renewal.lease in (0, lease), f"that is another renewal: {renewal}")
+        need(renewal.number == lock["token"] and renewal.lease in (0, lease), f"unexpected renewal: {renewal}")
         between("a renewal came", renewal.at - before.at, lease / 6, lease / 3)
     await still_held(client, lock)
     await client.release(lock).gives("ok")
     await client.check(lock).gives("lost")
     await s.only(len(s.seen("K")), "K", lease)
-    need(not client.losses(lock), "a loss was told after the release")
+    need(not client.losses(lock), "a loss was reported after the release")
 
 
-@case("N for a renewal reaches the work at once")
+@case("A NOT_HELD response to a renewal is reported as a loss immediately")
 async def taken_away(s):
     client = await s.start()
     lock = await s.hold(client, lease=5, keep=1)
     renewal = await s.next("K")
     s.answer(renewal, "N")
-    between("the loss was told", await lost(client, lock) - renewal.at, 0, 0.1)
+    between("the loss was reported", await lost(client, lock) - renewal.at, 0, 0.1)
     await s.only(1, "K", 2)
     s.on["R"] = lambda request: s.answer(request, "N")
     await client.release(lock).gives("lost")
@@ -111,17 +111,17 @@ NO_RENEWAL = {
 }
 
 
-@case("Without a confirmed renewal the work is told before the lease ends, and not much sooner", answer=NO_RENEWAL)
+@case("Without a confirmed renewal the loss is reported shortly before the lease expires", answer=NO_RENEWAL)
 async def not_confirmed(s, answer):
     s.on["K"] = lambda request: NO_RENEWAL[answer](s, request)
     client = await s.start(2)
     lock = await s.hold(client, lease=4, keep=1)
     after = await lost(client, lock) - lock.request.at
-    need(2.5 <= after <= CERTAIN * 4, f"the loss was told after {after:.2f} s of 4")
+    need(2.5 <= after <= CERTAIN * 4, f"the loss was reported after {after:.2f} s of 4")
     need(len(s.seen("K")) < 100, f"{len(s.seen('K'))} renewals, without a pause")
 
 
-@case("A renewal that failed is repeated in time, and the work does not notice", answer=("silence", "frozen", "reset", "F4"))
+@case("A failed renewal is retried in time, and no loss is reported", answer=("silence", "frozen", "reset", "F4"))
 async def second_try(s, answer):
     client = await s.start(2)
     lock = await s.hold(client, lease=5, keep=1)
@@ -132,18 +132,18 @@ async def second_try(s, answer):
     await still_held(client, lock)
 
 
-@case("A lock that was told lost stays lost when its renewal is confirmed after all")
+@case("A lock that was reported lost stays lost, even if its renewal is confirmed later")
 async def loss_is_final(s):
     client = await s.start()
     lock = await s.hold(client, lease=3, keep=1)
-    await until("the loss is told", lambda: client.losses(lock))
+    await until("the loss is reported", lambda: client.losses(lock))
     for renewal in s.seen("K"):
         s.succeed(renewal)
     await asyncio.sleep(0.2)
     await lost(client, lock)
 
 
-@case("A process that was paused past its lease claims nothing when it wakes")
+@case("A process that was paused past its lease does not claim the lock when it resumes")
 async def paused_holder(s):
     await s.listen()
     async with Program(s.program.driver) as program:
@@ -171,7 +171,7 @@ async def open_renewal(s, lease):
     await counts_from(client, lock, renewal)
 
 
-@case("A short renewal whose answer never came may still be executed, behind a longer one, which is therefore unknown")
+@case("An unanswered short renewal may still override a later, longer renewal, so the longer one is reported as unknown")
 async def unanswered_renewal(s):
     client = await s.start(2)
     lock = await s.hold(client)
@@ -184,10 +184,10 @@ async def unanswered_renewal(s):
     await client.renew(lock, 10).gives("ok")
     await client.renew(lock, 200).gives("unknown")
     await still_held(client, lock)
-    need(await client.certain_until(lock) <= now() + 10, "it relies on the longer lease", Lie)
+    need(await client.certain_until(lock) <= now() + 10, "the client relies on the longer lease", Lie)
 
 
-@case("N is lost", kind="RK")
+@case("A NOT_HELD response is reported as lost", kind="RK")
 async def not_held(s, kind):
     s.on[kind] = lambda request: s.answer(request, "N")
     client = await s.start()
@@ -221,12 +221,12 @@ async def connection_ends(s, end):
     await client.release(lock).gives("ok")
 
 
-@case("An adopted token is a lock once a server has confirmed it", answer="KN")
+@case("Adopting a token succeeds only after a server has confirmed it", answer="KN")
 async def adopted(s, answer):
     client = await s.start()
     lock = client.adopt(2**63 + 5, lease=3, keep=1)
     request = await s.next("K")
-    need((request.number, request.lease) == (2**63 + 5, 3), f"that is another renewal: {request}")
+    need((request.number, request.lease) == (2**63 + 5, 3), f"unexpected renewal: {request}")
     s.answer(request, answer)
     await lock.gives("ok" if answer == "K" else "lost")
     if answer == "K":

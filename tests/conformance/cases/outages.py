@@ -30,7 +30,7 @@ async def acquire_in_quarantine(s, servers, wait, lease):
     await s.listen(servers, level=3, instance=7)
     quarantine(s)
     await quarantined((await s.client()).acquire(wait=wait, lease=lease), wait, wait)
-    need(len(s.connections) < 100, "it asked again and again without a pause")
+    need(len(s.connections) < 100, "the client retried without a pause")
 
 
 @case("In a quarantine a renewal is unavailable, and a release gets through", servers=(1, 3), connection=("kept", "new"))
@@ -45,7 +45,7 @@ async def holder_in_quarantine(s, servers, connection):
     took(await client.release(locks[1]).gives("ok"), 0, 1.5)
 
 
-@case("A release gets through a quarantine beside an acquire that waits, and the wait outlasts the quarantine")
+@case("In a quarantine a release succeeds while an acquire is waiting, and the wait outlasts the quarantine")
 async def quarantine_ends(s):
     client = await s.start(2, level=3, instance=7)
     lock = await s.hold(client, key="other")
@@ -59,7 +59,7 @@ async def quarantine_ends(s):
     took(await call.gives("ok"), 1, 4)
 
 
-@case("F 6 from a server that said it was ready is unavailable; a wait tries again until its deadline", call=("try", "wait", "renew"))
+@case("A quarantine failure from a ready server is unavailable; a wait retries until its deadline", call=("try", "wait", "renew"))
 async def crossing_quarantine(s, call):
     client = await s.start(2, level=3, instance=7)
     lock = await s.hold(client)
@@ -71,14 +71,14 @@ async def crossing_quarantine(s, call):
         await quarantined(client.acquire(wait=wait), wait, wait)
 
 
-@case("A server at level 3 that has no leader is not said to be in quarantine")
+@case("A leaderless server at feature level 3 is not reported as being in quarantine")
 async def no_quarantine(s):
     client = await s.start(2, level=3, instance=7, ready=0)
     call = await client.acquire().gives("unavailable")
     need("no leader" in call.text, f"the message is {call.text!r}")
 
 
-@case("An F that answers the C at the deadline is unavailable, not held", reason=REASONS)
+@case("FAILED in response to the cancel at the deadline is unavailable, not held", reason=REASONS)
 async def refused_at_the_deadline(s, reason):
     call = (await s.start(2)).acquire(wait=1)
     request = await s.next("A")
@@ -87,7 +87,7 @@ async def refused_at_the_deadline(s, reason):
     took(await call.gives("unavailable"), 1, 1)
 
 
-@case("An F that answers the caller's own cancellation leaves it a cancellation", reason=REASONS)
+@case("FAILED in response to the caller's own cancel is still reported as cancelled", reason=REASONS)
 async def refused_after_cancel(s, reason):
     client = await start(s, count=2)
     call = client.acquire(wait=20)

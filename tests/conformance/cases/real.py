@@ -45,7 +45,7 @@ class Observer:
     async def wait_until(self, what, holds):
         deadline = now() + TRANSPORT
         while not holds(await self.query()):
-            need(now() < deadline, f"not within {TRANSPORT} s: {what}")
+            need(now() < deadline, f"timed out after {TRANSPORT} s waiting for: {what}")
             await asyncio.sleep(POLL)
 
 
@@ -56,7 +56,7 @@ async def lock_cycle(s, observer, key, wait, traps):
         if call.word == "unavailable":
             await sleep_until(max(now(), proxy.stalled_until) + SLACK)  # Let any delayed request reach the server.
         is_true = call.word == "unknown" or was_done(await observer.query(key)) == (call.word != "unavailable")
-        need(is_true, f"{call.verb} of {key} gave {call.word}, which is not so", Lie)
+        need(is_true, f"{call.verb} of {key} gave {call.word}, which the server contradicts", Lie)
         return call
 
     proxy = await s.cleanup.enter_async_context(Proxy(observer.address))
@@ -71,12 +71,12 @@ async def lock_cycle(s, observer, key, wait, traps):
     return proxy
 
 
-@case("At whichever byte the network fails, what the caller is told is so", fault=FAULTS, direction=("up", "down"), wait=(0, 2))
+@case("Wherever in the stream the network fails, the reported result is true", fault=FAULTS, direction=("up", "down"), wait=(0, 2))
 async def at_each_byte(s, fault, direction, wait):
     async def with_fault(at):
         await asyncio.sleep(0.06 * at / step)
         proxy = await lock_cycle(s, observer, f"{at:03}", wait, {direction: (at, act)})
-        need(not proxy.traps, "the network was not harmed")
+        need(not proxy.traps, "the fault was not injected")
 
     observer = await Observer().connect(s, await serve(s))
     act, step = FAULTS[fault]
@@ -93,23 +93,23 @@ async def readers_and_writer(s):
     writer = other.acquire(wait=300, lease=1800)
     await observer.wait_until("the writer waits", lambda seen: seen.waiters)
     who = await one.who().gives("ok")
-    need((who["holders"], who["waiters"], who["limit"]) == (2, 1, 65535), f"who tells {who.fields}")
+    need((who["holders"], who["waiters"], who["limit"]) == (2, 1, 65535), f"who returned {who.fields}")
     for lock in readers:
         await one.release(lock).gives("ok")
     await writer.gives("ok")
-    need((await observer.query()).left > 1_700_000, "the server knows a shorter lease")
+    need((await observer.query()).left > 1_700_000, "the server has a shorter lease")
     await one.release(await one.adopt(writer["token"]).gives("ok")).gives("ok")
     await other.renew(writer).gives("lost")
 
 
-@case("A lease beyond the server's max_lease is refused, and blocks nobody")
+@case("A lease beyond the server's max_lease is refused and leaves the key free")
 async def too_long(s):
     observer = await Observer().connect(s, await serve(s))
     await (await s.client([observer.address])).acquire(lease=7200).gives("invalid")
     await observer.wait_until("the key is free", lambda seen: not seen.holders)
 
 
-@case("The server's rights and its refusals of certificates reach the caller in words")
+@case("Missing permissions and rejected certificates are explained in the error message")
 async def tls_and_rights(s):
     ca = lqpki.Authority(s.folder())
     wrong = {flaw: wrong_client(ca, flaw) for flaw in PATTERNS}

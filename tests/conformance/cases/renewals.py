@@ -25,7 +25,7 @@ async def lose_first_copy(s):
     first.conn.cut()
 
 
-@case("At level 3 a renewal is resent as X, and a longer one after it can be relied on")
+@case("At feature level 3 a renewal is resent as extend-only, and a longer one after it can be relied on")
 async def duplicate_is_extend_only(s):
     client = await s.start(2, **LEVEL_3)
     lock = await s.hold(client, lease=5)
@@ -34,10 +34,10 @@ async def duplicate_is_extend_only(s):
     await call.gives("ok")
     await client.renew(lock, 200).gives("ok")
     need(ops(s) == "XXX", f"the renewals were {ops(s)}", Lie)
-    need(await client.certain_until(lock) > now() + 150, "it does not rely on the longer lease")
+    need(await client.certain_until(lock) > now() + 150, "the client does not rely on the longer lease")
 
 
-@case("X is all that is needed to keep a lock or to complete a grant, also when it is answered X", why=("keep", "long"), answer="KX")
+@case("Extend-only suffices to auto-renew or extend a grant, even if a longer lease stays", why=("keep", "long"), answer="KX")
 async def extension_suffices(s, why, answer):
     s.on["K"] = lambda request: s.answer(request, answer)
     client = await s.start(**LEVEL_3)
@@ -47,7 +47,7 @@ async def extension_suffices(s, why, answer):
     need(set(ops(s)) == {"X"}, f"the renewals were {ops(s)}")
 
 
-@case("An explicit renewal that is answered X is followed by one that shortens the lease", verb=("renew", "adopt"))
+@case("If extend-only leaves a longer lease, an explicit renewal follows up with one that shortens it", verb=("renew", "adopt"))
 async def shortens(s, verb):
     client = await s.start(2, **LEVEL_3)
     lock = await s.hold(client, lease=100) if verb == "renew" else None
@@ -57,12 +57,12 @@ async def shortens(s, verb):
     need(second.op in "KL" and second.lease == 10, f"that does not shorten the lease: {second}")
     s.succeed(second)
     await call.gives("ok")
-    need(await client.certain_until(lock or call) <= now() + 10, "it relies on the longer lease", Lie)
+    need(await client.certain_until(lock or call) <= now() + 10, "the client relies on the longer lease", Lie)
     s.serve("K")
     await client.renew(lock or call, 200).gives("ok")
 
 
-@case("The renewal that shortens is never resent; unanswered, it may land at any later time", end=("reset", "silence"))
+@case("A shortening renewal is never resent; if unanswered, it may take effect at any later time", end=("reset", "silence"))
 async def shortening_is_sent_once(s, end):
     client = await s.start(2, **LEVEL_3)
     lock = await s.hold(client, lease=100)
@@ -75,10 +75,10 @@ async def shortening_is_sent_once(s, end):
     took(await call.gives("unknown"), 0, TRANSPORT)
     need(len(ops(s)) == 2, f"the renewals were {ops(s)}", Lie)
     await client.renew(lock, 200).gives("unknown")
-    need(now() + 10 < await client.certain_until(lock) <= now() + 20, "it does not count on the shorter lease", Lie)
+    need(now() + 10 < await client.certain_until(lock) <= now() + 20, "the client does not count on the shorter lease", Lie)
 
 
-@case("The renewal that shortens is sent again if it certainly was not done")
+@case("A shortening renewal is resent if it was definitely not executed")
 async def shortening_not_done(s):
     client = await s.start(2, **LEVEL_3)
     lock = await s.hold(client, lease=100)
@@ -92,7 +92,7 @@ async def shortening_not_done(s):
     await client.renew(lock, 200).gives("ok")
 
 
-@case("X is used from the moment the level is raised")
+@case("Extend-only is used as soon as the feature level is raised")
 async def level_is_raised(s):
     s.serve("K")
     client = await s.start(level=2, instance=7)
@@ -105,7 +105,7 @@ async def level_is_raised(s):
     need(ops(s) == "KX", f"the renewals were {ops(s)}")
 
 
-@case("Without X, an unanswered automatic renewal does not disturb the lock, but makes a longer renewal unknown")
+@case("Without extend-only, an unanswered automatic renewal does not disturb the lock, but makes a longer renewal unknown")
 async def unanswered_automatic_renewal(s):
     client = await s.start(2)
     lock = await s.hold(client, lease=3, keep=1)
@@ -113,12 +113,12 @@ async def unanswered_automatic_renewal(s):
     await until("the second copy", lambda: len(ops(s)) >= 2)
     await client.renew(lock, 3).gives("ok")
     await client.renew(lock, 200).gives("unknown")
-    need(await client.certain_until(lock) <= now() + 3, "it relies on the longer lease", Lie)
+    need(await client.certain_until(lock) <= now() + 3, "the client relies on the longer lease", Lie)
     await asyncio.sleep(3.2)
     await client.check(lock).gives("ok")
 
 
-@case("An automatic renewal that is merely under way casts no doubt on a longer one")
+@case("An automatic renewal that is merely in flight does not make a longer renewal unknown")
 async def automatic_under_way(s):
     client = await s.start()
     lock = await s.hold(client, lease=4, keep=1)
@@ -130,17 +130,17 @@ async def automatic_under_way(s):
     await call.gives("ok")
 
 
-@case("Renewing a bare token is unknown if it leaves a K or L unanswered: other holders of the token can't allow for it", level=(2, 3))
+@case("Adopting is unknown if a plain renewal went unanswered, since other users of the token cannot allow for it", level=(2, 3))
 async def bare_token(s, level):
     call = (await s.start(2, level=level, instance=7)).adopt(5, lease=10)
     await lose_first_copy(s)
     await call.gives("ok" if level == 3 else "unknown")
 
 
-@case("At level 3 a lease that exceeds a lowered max_lease is not renewed as \"the lease it has\"")
+@case("At feature level 3 a lease that exceeds a lowered max_lease is not renewed as \"the lease it has\"")
 async def max_lease_lowered(s):
     s.on["K"] = lambda request: s.fail(request, frames.RANGE)
     client = await s.start(**LEVEL_3)
     lock = await s.hold(client, lease=2, keep=1)
-    await until("the loss is told", lambda: client.losses(lock))
+    await until("the loss is reported", lambda: client.losses(lock))
     need(2 <= len(s.seen("K")) < 30 and all(request.lease == 2 for request in s.seen("K")), f"the renewals were {ops(s)}")

@@ -39,15 +39,15 @@ async def tokens(s, token):
     await lock_cycle(s, await s.start(), token=token)
 
 
-@case("Waits, leases and limits arrive as they were asked", asked=NUMBERS)
+@case("Waits, leases and limits are sent as the caller gave them", asked=NUMBERS)
 async def numbers(s, asked):
     lock = await s.hold(await s.start(), **NUMBERS[asked])
     request = lock.request
-    need((request.lease, request.limit) == (lock.asked["lease"], lock.asked["limit"]), f"that is another acquire: {request}")
-    need(0 <= lock.asked["wait"] - request.wait <= request.at - lock.began + 0.01, f"that is another wait: {request}")
+    need((request.lease, request.limit) == (lock.asked["lease"], lock.asked["limit"]), f"unexpected acquire: {request}")
+    need(0 <= lock.asked["wait"] - request.wait <= request.at - lock.began + 0.01, f"unexpected wait: {request}")
 
 
-@case("Wrong arguments are refused before anything is sent", argument=WRONG)
+@case("Invalid arguments are refused before anything is sent", argument=WRONG)
 async def refused(s, argument):
     s.serve("AK")
     await (await s.start()).acquire(**WRONG[argument]).gives("invalid")
@@ -74,16 +74,16 @@ async def holder_is_named(s, wait):
     need(frames.OTHER_HOLDER in call.text and "job" in call.text, f"the message is {call.text!r}")
 
 
-@case("W is told as it came", holders=(0, 10))
+@case("The response to a holder query is reported unchanged", holders=(0, 10))
 async def who(s, holders):
     name = "::1 Zoë x".encode() if holders else b""  # The length is 10, so the length byte is a line feed.
     s.on["W"] = lambda request: request.conn.send(frames.holder(request, name, holders, 65535, 70000))
     call = await (await s.start()).who().gives("ok")
-    need((call["holders"], call["waiters"]) == (holders, 70000), f"it tells {call.fields}")
-    need(not holders or (call["limit"] == 65535 and "Zoë x" in call.fields["name"]), f"it tells {call.fields}")
+    need((call["holders"], call["waiters"]) == (holders, 70000), f"who returned {call.fields}")
+    need(not holders or (call["limit"] == 65535 and "Zoë x" in call.fields["name"]), f"who returned {call.fields}")
 
 
-@case("A client says its name on each connection, before it acquires", name=("given", "default"))
+@case("A client sends its name on each connection, before it acquires", name=("given", "default"))
 async def names(s, name):
     said = []
     s.on["A"] = lambda request: (said.append(request.conn.name), s.grant(request))
@@ -92,10 +92,10 @@ async def names(s, name):
     for wait in (0, 5):
         await client.acquire(f"job{wait}", wait=wait).gives("ok")
     due = "billing, Zoë" if name == "given" else f"/{s.program.process.pid} "
-    need(all(due.encode() in (each or b"") for each in said), f"it said {said}")
+    need(all(due.encode() in (each or b"") for each in said), f"the client sent the names {said}")
 
 
-@case("Answers may come in any order, and in pieces of any size", piece=(1, 7, 4096), wait=(0, 20))
+@case("Responses may arrive in any order and in fragments of any size", piece=(1, 7, 4096), wait=(0, 20))
 async def any_order(s, piece, wait):
     async def answer_backwards(requests, answer):
         for conn in {request.conn for request in requests}:
@@ -117,7 +117,7 @@ async def any_order(s, piece, wait):
         await call.gives(word)
 
 
-@case("One token with two keys is two requests")
+@case("Requests with the same token but different keys are kept apart")
 async def same_token(s):
     client = await s.start()
     calls = {key.encode(): client.adopt(5, key) for key in ("one", "two")}
@@ -128,7 +128,7 @@ async def same_token(s):
     await calls[first.key].gives("lost")
 
 
-@case("What A and K can express works with every server", server=("old", "level1", "level9"))
+@case("Requests that fit the basic acquire and renew frames work with every server version", server=("old", "level1", "level9"))
 async def other_versions(s, server):
     client = await s.start(is_old=server == "old", level=9 if server == "level9" else 1)
     s.on["W"] = lambda request: s.fail(request, frames.LEVEL)
@@ -136,10 +136,10 @@ async def other_versions(s, server):
     await lock_cycle(s, client)
     del s.on["A"]
     await client.acquire(wait=0.7).gives("held")
-    need(server == "level9" or not any(request.op in "SL" for request in s.requests), "it sent S or L")
+    need(server == "level9" or not any(request.op in "SL" for request in s.requests), "the client sent S or L")
 
 
-@case("What an old server can't do is refused, not bent", asked=("three", "who"))
+@case("A request that an old server does not support is refused, not approximated", asked=("three", "who"))
 async def too_old(s, asked):
     s.serve("A")
     client = await s.start(is_old=True)

@@ -29,7 +29,7 @@ def not_done(s, request, how):
         s.fail(request, int(how[1]))
 
 
-@case("Duty 1: what certainly was not sent is tried at another server", handshake=BAD_HANDSHAKES, wait=(0, 8))
+@case("One deadline: an unsent request is tried at another server", handshake=BAD_HANDSHAKES, wait=(0, 8))
 async def one_deadline_tries_another_server(s, handshake, wait):
     s.dead_server()
     s.on_probe = lambda conn: BAD_HANDSHAKES[handshake](conn) if conn.server is s.connections[0].server else conn.complete_handshake()
@@ -39,7 +39,7 @@ async def one_deadline_tries_another_server(s, handshake, wait):
     await s.only(1, "A")
 
 
-@case("Duty 1: a wait goes on while no server is there")
+@case("One deadline: a wait continues while no server is reachable")
 async def one_deadline_server_starts_late(s):
     server = s.dead_server()
     call = (await s.client()).acquire(wait=8)
@@ -49,7 +49,7 @@ async def one_deadline_server_starts_late(s):
     took(await call.gives("ok"), 1.5, 3)
 
 
-@case("Duty 1: one deadline covers all attempts")
+@case("One deadline: the same deadline covers all attempts")
 async def one_deadline_for_all_attempts(s):
     call = (await s.start(2)).acquire(wait=4)
     first = await s.next("A")
@@ -59,7 +59,7 @@ async def one_deadline_for_all_attempts(s):
     took(await call.gives("held"), 4, 4.25)
 
 
-@case("Duty 2: the wait on the wire is what is left, rounded up", wait=(3.2, 6, 400))
+@case("Recompute the wait: the request carries the remaining time, rounded up", wait=(3.2, 6, 400))
 async def recompute_wait(s, wait):
     probed = []
     s.on_probe = probed.append
@@ -72,12 +72,12 @@ async def recompute_wait(s, wait):
         conn.complete_handshake()
     request = await s.next("A")
     least = call.began + wait - request.at - 0.01
-    need(least <= request.wait <= most, f"it asked to wait {request.wait} s, with {least:.2f} s left")
+    need(least <= request.wait <= most, f"the client asked to wait {request.wait} s, with {least:.2f} s left")
     s.grant(request)
     await call.gives("ok")
 
 
-@case("Duty 3: what is unsent at the deadline is definitely not acquired", server=("dead", "frozen", "leaderless"))
+@case("Cancel at the deadline: an acquire that is still unsent is definitely not granted", server=("dead", "frozen", "leaderless"))
 async def cancel_at_deadline_unsent(s, server):
     if server == "dead":
         s.dead_server()
@@ -87,12 +87,12 @@ async def cancel_at_deadline_unsent(s, server):
     took(await (await s.client()).acquire(wait=1.5).gives("unavailable"), 1.5, 1.5)
 
 
-@case("Duty 3: C at the deadline; without an answer within the margin, close and say unknown", answer=("none", "half"))
+@case("Cancel at the deadline: if the cancel gets no response within the margin, close and report unknown", answer=("none", "half"))
 async def cancel_at_deadline_unanswered(s, answer):
     call = (await s.start(2)).acquire(wait=1.2)
     request = await s.next("A")
     cancel = await s.next("C", 3)
-    need((cancel.conn, cancel.number, cancel.key) == (request.conn, request.number, request.key), "C is not for that acquire")
+    need((cancel.conn, cancel.number, cancel.key) == (request.conn, request.number, request.key), "the cancel does not match the acquire")
     between("C came", cancel.at - call.began, 1.2, 1.2)
     if answer == "half":
         request.conn.send(frames.answer(request, "T")[:-1])
@@ -103,7 +103,7 @@ async def cancel_at_deadline_unanswered(s, answer):
     await s.only(1, "A")
 
 
-@case("Duty 3: closing one connection takes few waits along, and no renewal")
+@case("Cancel at the deadline: closing one connection aborts few waits and no renewal")
 async def cancel_at_deadline_few_waits_per_connection(s):
     client = await s.start()
     lock = await s.hold(client)
@@ -120,7 +120,8 @@ async def cancel_at_deadline_few_waits_per_connection(s):
         await call.gives("ok")
 
 
-@case("Duty 4: an acquire that may have been sent is never sent again", end=("reset", "eof"), wait=(0, 5), sent_bytes=(0, 9, 20))
+@case("Never resend an acquire: an acquire that may have been sent is never sent again",
+      end=("reset", "eof"), wait=(0, 5), sent_bytes=(0, 9, 20))
 async def never_resend_acquire(s, end, wait, sent_bytes):
     call = (await s.start(2)).acquire(wait=wait)
     request = await s.next("A")
@@ -132,7 +133,7 @@ async def never_resend_acquire(s, end, wait, sent_bytes):
     await s.only(1, "A")
 
 
-@case("Duty 4: the E of a server that did not answer the probe with I proves nothing")
+@case("Never resend an acquire: an ERROR from a server that sent no INFO does not prove that nothing was executed")
 async def never_resend_after_old_server_error(s):
     call = (await s.start(2, is_old=True)).acquire(wait=5)
     request = await s.next("A")
@@ -142,7 +143,8 @@ async def never_resend_after_old_server_error(s):
     await s.only(1, "A")
 
 
-@case("Duty 5: a grant that is complete after the deadline is released, and unknown", early_bytes=(0, 20), delay=(0, 0.5))
+@case("Release a late grant: a grant that arrives after the deadline is released, and the result is unknown",
+      early_bytes=(0, 20), delay=(0, 0.5))
 async def late_grant_is_released(s, early_bytes, delay):
     call = (await s.start()).acquire(wait=1)
     request = await s.next("A")
@@ -155,7 +157,7 @@ async def late_grant_is_released(s, early_bytes, delay):
     await call.gives("unknown")
 
 
-@case("Duty 5: the release of a late grant is repeated if its connection breaks")
+@case("Release a late grant: the release of a late grant is repeated if its connection breaks")
 async def late_grant_release_is_retried(s):
     call = (await s.start(2)).acquire(wait=1)
     token = s.grant(await s.next("C"))
@@ -164,7 +166,7 @@ async def late_grant_release_is_retried(s):
     await call.gives("unknown")
 
 
-@case("Duty 5: a grant that came in time, and is found late by a process that was paused, is late")
+@case("Release a late grant: a grant that a paused process reads after the deadline counts as late")
 async def late_grant_after_process_pause(s):
     await s.listen()
     async with Program(s.program.driver) as program:
@@ -180,7 +182,8 @@ async def late_grant_after_process_pause(s):
         await call.gives("unknown")
 
 
-@case("Duty 6: T and B are definite, also within the margin", op=REFUSALS, when=("wait0", "deadline", "margin"))
+@case("Timeout and busy are definite: this also applies within the margin after the deadline",
+      op=REFUSALS, when=("wait0", "deadline", "margin"))
 async def timeout_and_busy_are_definite(s, op, when):
     call = (await s.start(2)).acquire(wait=0 if when == "wait0" else 1)
     request = await s.next("A" if when == "wait0" else "C")
@@ -190,32 +193,32 @@ async def timeout_and_busy_are_definite(s, op, when):
     await s.only(1, "A")
 
 
-@case("Duty 6: B ends a wait at once")
+@case("Timeout and busy are definite: a busy response ends a wait immediately")
 async def definite_busy_ends_a_wait(s):
     s.on["A"] = lambda request: s.answer(request, "B")
     took(await (await s.start(2)).acquire(wait=5).gives("busy"), 0, 0.5)
     await s.only(1, "A")
 
 
-@case("Duty 6: T stays definite, whatever becomes of the question who holds the key", then=("silence", "reset", "http", "F1", "F3", "F4"))
+@case("Timeout and busy are definite: even if the following holder query fails", then=("silence", "reset", "http", "F1", "F3", "F4"))
 async def definite_timeout_if_holder_query_fails(s, then):
     s.on["A"] = lambda request: s.answer(request, "T")
     s.on["W"] = lambda request: s.fail(request, int(then[1])) if then[0] == "F" else BAD_HANDSHAKES[then](request.conn)
     took(await (await s.start()).acquire().gives("held"), 0, 0.75)
 
 
-@case("Duty 7: with wait 0 the answer may take seconds")
+@case("One attempt without a wait: the response may take several seconds")
 async def one_attempt_slow_response(s):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
-    need(request.wait == 0, f"it asked to wait {request.wait} s")
+    need(request.wait == 0, f"the client asked to wait {request.wait} s")
     await sleep_until(call.began + 3.5)
     s.grant(request)
     await call.gives("ok")
     await s.only(1, "A", 0)
 
 
-@case("Duty 7: with wait 0, no answer within 5 s is unknown")
+@case("One attempt without a wait: without a response within 5 s, the result is unknown")
 async def one_attempt_no_response(s):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
@@ -224,13 +227,13 @@ async def one_attempt_no_response(s):
     await s.only(1, "A", 0)
 
 
-@case("Duty 7: with wait 0, getting to a server takes 5 s at most", frozen=(0, 1, 8))
+@case("One attempt without a wait: finding a server takes at most 5 s", frozen=(0, 1, 8))
 async def one_attempt_no_server(s, frozen):
     s.dead_server()
     took(await (await s.start(frozen, is_frozen=True)).acquire().gives("unavailable"), 0, TRANSPORT if frozen else 1)
 
 
-@case("Duty 8: no acquire goes to a server that is not ready while another one is", wait=(0, 5))
+@case("Prefer a ready server: no acquire goes to a server that is not ready while another one is", wait=(0, 5))
 async def ready_server_is_preferred(s, wait):
     def complete_handshake(conn):
         s.connections[0].server.ready = 0
@@ -240,7 +243,7 @@ async def ready_server_is_preferred(s, wait):
     need(lock.request.conn.server.ready, "the acquire went to the server that is not ready")
 
 
-@case("Duty 8: news on an idle connection count", wait=(0, 5))
+@case("Prefer a ready server: an INFO frame on an idle connection is honored", wait=(0, 5))
 async def ready_state_on_idle_connection(s, wait):
     client = await s.start(2)
     (await s.hold(client, wait=wait)).request.conn.server.announce(0)
@@ -249,19 +252,19 @@ async def ready_state_on_idle_connection(s, wait):
     need(lock.request.conn.server.ready, "the acquire went to the server that is not ready")
 
 
-@case("Duty 8: what was not done is sent elsewhere, a wait with a new owner", kind="ARK", how=("F4", "F5", "E6"))
+@case("Prefer a ready server: an unexecuted request is retried elsewhere, a wait with a new owner", kind="ARK", how=("F4", "F5", "E6"))
 async def ready_server_gets_the_retry(s, kind, how):
     call = await s.start_call(await s.start(2), kind)
     first = await s.next(kind)
     not_done(s, first, how)
     second = await s.next(kind, 3)
-    need(second.conn.server is not first.conn.server, "it asked the same server again")
+    need(second.conn.server is not first.conn.server, "the client retried at the same server")
     need((second.number == first.number) == (kind != "A"), "an owner must be new, and a token the same")
     s.succeed(second)
     await call.gives("ok")
 
 
-@case("Duty 8: with wait 0, what was not done is over", how=("F4", "F5", "E6"))
+@case("Prefer a ready server: an unexecuted acquire without a wait is not retried", how=("F4", "F5", "E6"))
 async def ready_server_no_retry_without_wait(s, how):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
@@ -271,7 +274,7 @@ async def ready_server_no_retry_without_wait(s, how):
     await s.only(1, "A")
 
 
-@case("Duty 8: while no server can decide, a client pauses; then it goes on", ready=(0, 1), kind="AR")
+@case("Prefer a ready server: the client backs off while no server is ready, then continues", ready=(0, 1), kind="AR")
 async def ready_server_is_awaited_with_backoff(s, ready, kind):
     client = await s.start(2)
     lock = await s.hold(client, key="other")
@@ -280,28 +283,28 @@ async def ready_server_is_awaited_with_backoff(s, ready, kind):
         server.announce(ready)
     call = client.acquire(wait=10) if kind == "A" else client.release(lock)
     await asyncio.sleep(2)
-    need(len(s.seen(kind)) + len(s.connections) < 100, "it asked again and again without a pause")
+    need(len(s.seen(kind)) + len(s.connections) < 100, "the client retried without a pause")
     s.serve(kind)
     s.servers[1].announce(1)
     took(await call.gives("ok"), 2, 3.5)
 
 
-@case("Duty 9: a long lease is taken for a minute, and renewed before the caller has it", wait=(0, 5))
+@case("Start with a short lease: a long lease is acquired for a minute, and extended before the call returns", wait=(0, 5))
 async def short_lease_is_extended(s, wait):
     client = await s.start()
     call = client.acquire(wait=wait, lease=1800)
     request = await s.next("A")
-    need(request.lease <= 60, f"it asked for {request.lease} s at once")
+    need(request.lease <= 60, f"the client asked for {request.lease} s at once")
     token = s.grant(request)
     renewal = await s.next("K")
-    need((renewal.number, renewal.lease) == (token, 1800), f"that is not the rest: {renewal}")
+    need((renewal.number, renewal.lease) == (token, 1800), f"the renewal does not request the full lease: {renewal}")
     await asyncio.sleep(0.3)
     need(call.word is None, "the call ended before the renewal was confirmed")
     s.succeed(renewal)
-    need(await client.certain_until(await call.gives("ok")) > now() + 1400, "the long lease does not count")
+    need(await client.certain_until(await call.gives("ok")) > now() + 1400, "the client does not rely on the full lease")
 
 
-@case("Duty 9: without the rest of the lease there is no lock", answer=("N", "F2", "none"))
+@case("Start with a short lease: the acquire fails if the lease cannot be extended", answer=("N", "F2", "none"))
 async def short_lease_extension_fails(s, answer):
     call = (await s.start()).acquire(lease=1800)
     token = s.grant(await s.next("A"))
@@ -317,7 +320,7 @@ async def short_lease_extension_fails(s, answer):
     await call.gives("unknown", {"N": "lost", "F2": "invalid", "none": "unavailable"}[answer])
 
 
-@case("Duty 10: W is sent again", how=("reset", "F4", "F6", "E6"))
+@case("Queries are idempotent: a holder query is retried", how=("reset", "F4", "F6", "E6"))
 async def idempotent_query_is_retried(s, how):
     call = await s.start_call(await s.start(2), "W")
     request = await s.next("W")
@@ -329,7 +332,7 @@ async def idempotent_query_is_retried(s, how):
     await call.gives("ok")
 
 
-@case("Duty 10: F 1, F 2 and F 3 are final", kind="ARKW", reason=(1, 2, 3))
+@case("Queries are idempotent: permission, range and feature level failures are not retried", kind="ARKW", reason=(1, 2, 3))
 async def idempotent_no_retry_after_final_failure(s, kind, reason):
     call = await s.start_call(await s.start(2), kind)
     request = await s.next(kind)

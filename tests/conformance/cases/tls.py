@@ -49,7 +49,7 @@ def replace(files, by):
     os.replace(by.key, files.key)
 
 
-@case("A client shows its certificate, with its chain", host=("127.0.0.1", "localhost"), issuer=("root", "intermediate"))
+@case("A client presents its certificate, with its chain", host=("127.0.0.1", "localhost"), issuer=("root", "intermediate"))
 async def works(s, host, issuer):
     ca = lqpki.Authority(s.folder())
     ca = ca if issuer == "root" else lqpki.Authority(ca.folder, "intermediate", parent=ca)
@@ -57,7 +57,7 @@ async def works(s, host, issuer):
     s.serve("R")
     client = await s.client([(host, s.servers[0].address[1])], **ca.client().given())
     lock = await s.hold(client, wait=5)
-    need(lock.request.conn.tls.peer() == "worker", "it showed another certificate")
+    need(lock.request.conn.tls.peer() == "worker", "the client presented another certificate")
     await client.release(lock).gives("ok")
 
 
@@ -68,7 +68,7 @@ async def only_encrypted(s):
     await s.hold(await s.client(ca=ca.path))
 
 
-@case("Many answers in one record all arrive")
+@case("Many responses in one TLS record are all delivered")
 async def full_records(s):
     ca = await listen(s)
     client = await s.client(**ca.client().given())
@@ -92,7 +92,7 @@ async def wrong_server(s, flaw):
         files.ca = None
     client = await s.client(**files.given())
     took(await denied(client.acquire(wait=8), "TLS" if flaw == "plain" else "certificate"), 0, 2)
-    need(not s.requests, "it sent a request")
+    need(not s.requests, "the client sent a request")
 
 
 @case("When all servers refuse the certificate, a call fails at once and says why", flaw=PATTERNS)
@@ -105,7 +105,7 @@ async def refused(s, flaw):
     took(await denied(client.acquire(wait=8), PATTERNS[flaw]), 0, 2)
 
 
-@case("A server that refused the certificate is left alone for about a second")
+@case("A server that refused the certificate is not redialed for about a second")
 async def pauses(s):
     ca = await listen(s)
     client = await s.client(**ca.wrong("expired").given())
@@ -125,7 +125,7 @@ async def one_accepts(s, wait):
     await s.hold(await s.client(**ca.client().given()), wait=wait)
 
 
-@case("A client without TLS says that the server needs it")
+@case("A client without TLS reports that the server requires TLS")
 async def needed(s):
     s.on_probe = lambda conn: conn.end(frames.NEEDS_TLS)
     took(await denied((await s.start(2)).acquire(wait=8), "TLS"), 0, 1)
@@ -135,10 +135,10 @@ async def needed(s):
 async def slow_handshake(s, servers):
     ca = await listen(s, servers, reads_after=6)
     await s.hold(await s.client(**ca.client().given()), wait=12)
-    need(len(s.connections) <= 2 * servers, f"it began {len(s.connections)} handshakes")
+    need(len(s.connections) <= 2 * servers, f"the client started {len(s.connections)} handshakes")
 
 
-@case("A frozen server does not cost a lock, though a handshake with it never ends")
+@case("A frozen server does not cause a lost lock, even though its handshake never completes")
 async def frozen_handshake(s):
     ca = await listen(s, 3)
     client = await s.client(**ca.client().given())
@@ -151,7 +151,7 @@ async def frozen_handshake(s):
     await client.check(lock).gives("ok")
 
 
-@case("After E 11 a wait goes on with the files read anew, or with the old ones if the new are unusable", new=("good", "broken"))
+@case("After a certificate ERROR a wait continues with reloaded files, or the old ones if those are unusable", new=("good", "broken"))
 async def rotation(s, new):
     ca = await listen(s)
     files, fresh = ca.client("old"), ca.client("new")
@@ -163,12 +163,12 @@ async def rotation(s, new):
     s.fail(first, frames.STOPPING)
     first.conn.end(frames.CERTIFICATE)
     second = await s.next("A")
-    need(second.conn.tls.peer() == ("new" if new == "good" else "old"), f"it showed the {second.conn.tls.peer()} certificate")
+    need(second.conn.tls.peer() == ("new" if new == "good" else "old"), f"the client presented the {second.conn.tls.peer()} certificate")
     s.grant(second)
     await call.gives("ok")
 
 
-@case("Renewals go on trying while the certificate is refused")
+@case("Renewals keep retrying while the certificate is refused")
 async def renewal_outlasts_refusal(s):
     ca = await listen(s)
     files = ca.client()
@@ -183,7 +183,7 @@ async def renewal_outlasts_refusal(s):
     await client.check(lock).gives("ok")
 
 
-@case("F 1 is worded with the first name of the client's certificate", kind="AW", name=("CN", "DNS", "URI"))
+@case("A permission error shows the first name in the client's certificate", kind="AW", name=("CN", "DNS", "URI"))
 async def no_right(s, kind, name):
     ca = await listen(s)
     names = {"CN": [], "DNS": ["127.0.0.1", "a.invalid", "spiffe://b/c"], "URI": ["spiffe://b/c", "a.invalid"]}[name]

@@ -23,26 +23,26 @@ File = Union[str, "os.PathLike[str]", None]
 
 def key_of(key: str) -> bytes:
     if not isinstance(key, str):
-        raise Invalid(f"a key is a str, not {type(key).__name__}")
+        raise Invalid(f"key must be a str, not {type(key).__name__}")
     try:
         data = key.encode()
     except UnicodeEncodeError:
         data = b""
     if not 0 < len(data) <= KEY_MAX or b"\n" in data:
-        raise Invalid(f"a key is 1 to {KEY_MAX} bytes of UTF-8 without line feed, not {key!r:.80}")
+        raise Invalid(f"key must be 1 to {KEY_MAX} bytes of UTF-8 without a line feed, not {key!r:.80}")
     return data
 
 
 def milliseconds(what: str, time: Seconds, minimum: int) -> int:
     seconds = time.total_seconds() if isinstance(time, timedelta) else time
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not minimum <= seconds <= limits.DAY:
-        raise Invalid(f"{what} is a number of seconds from {minimum} to {limits.DAY}, or such a timedelta, not {time!r:.80}")
+        raise Invalid(f"{what} must be from {minimum} to {limits.DAY} seconds (a number or a timedelta), not {time!r:.80}")
     return round(seconds * 1000)
 
 
 def checked_int(what: str, number: int, minimum: int, maximum: int) -> int:
     if isinstance(number, bool) or not isinstance(number, int) or not minimum <= number <= maximum:
-        raise Invalid(f"{what} is a whole number from {minimum} to {maximum}, not {number!r:.80}")
+        raise Invalid(f"{what} must be an integer from {minimum} to {maximum}, not {number!r:.80}")
     return number
 
 
@@ -50,7 +50,7 @@ def token_of(token: int | str) -> int:
     """Validates a token. Decimal strings are accepted because tokens are often passed in variables and files."""
     if isinstance(token, str):
         if not re.fullmatch(r"[0-9]{1,20}", token.strip()):
-            raise Invalid(f"token is a whole number, not {token!r:.80}")
+            raise Invalid(f"token must be an integer, not {token!r:.80}")
         token = int(token.strip())
     return checked_int("token", token, 1, 2**64 - 1)
 
@@ -78,18 +78,18 @@ class Endpoint(NamedTuple):
 
 
 _ENDPOINT_HINTS = {
-    r"[\"']": "leave out the quotes",
-    r"^[0-9]+$": "a port alone names no server",
-    r";": "commas stand between endpoints",
-    r"://": "leave out the scheme (TLS is used when ca or cert is given)",
-    r"^\[[^]]*$": "a ']' is missing behind the IPv6 address",
+    r"[\"']": "remove the quotes",
+    r"^[0-9]+$": "missing host before the port",
+    r";": "separate endpoints with commas",
+    r"://": "remove the scheme (set ca or cert to enable TLS)",
+    r"^\[[^]]*$": "missing ']' after the IPv6 address",
     r"^(?!\[).*:.*:": "put an IPv6 address in brackets, as in [::1]:7311",
 }
 
 
 def _endpoint_of(given: str) -> Endpoint:
     def invalid(why: str) -> Invalid:
-        return Invalid(f"endpoint {given[:80]!r}: {why}; write HOST:PORT")
+        return Invalid(f"invalid endpoint {given[:80]!r}: {why}; expected HOST:PORT")
 
     text = re.sub(r"(?i)^(http|tcp)://|/$", "", given)
     for pattern, advice in _ENDPOINT_HINTS.items():
@@ -97,7 +97,7 @@ def _endpoint_of(given: str) -> Endpoint:
             raise invalid(advice)
     match = re.fullmatch(r"(?:\[([^][/@\\]{1,255})\]|([^][/@\\:]{1,255}))(?::(.*))?", text)
     if not match or not text.isprintable():
-        raise invalid("the host is missing or cannot be a name")
+        raise invalid("missing or invalid host")
     port = "7311" if match[3] is None else match[3]
     if not re.fullmatch(r"[0-9]{1,5}", port) or not 0 < int(port) < 65536:
         raise invalid("the port must be a number from 1 to 65535")
@@ -108,9 +108,9 @@ def endpoints_of(given: str | Iterable[str]) -> list[Endpoint]:
     try:
         items = (given if isinstance(given, str) else ",".join(given)).replace(",", " ").split()
     except TypeError:
-        raise Invalid(f"endpoints are a str such as 'HOST:PORT,HOST:PORT', or a list of str, not {given!r:.80}") from None
+        raise Invalid(f"endpoints must be a str such as 'HOST:PORT,HOST:PORT', or a list of str, not {given!r:.80}") from None
     if not items:
-        raise Invalid("no endpoint is named; write HOST:PORT")
+        raise Invalid("no endpoints given; expected HOST:PORT")
     if len(items) > limits.ENDPOINTS_MAX:
         raise Invalid(f"more than {limits.ENDPOINTS_MAX} endpoints")
     return list(dict.fromkeys(map(_endpoint_of, items)))

@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 
 _REQUEST_OPS_BY_RESPONSE = {"A": "AS", "T": "AS", "B": "AS", "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W"}
 _REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
-            wire.F_QUARANTINE: "says that the cluster is in quarantine: locks granted before its restore or restart may still be held"}
+            wire.F_QUARANTINE: "reports that the cluster is in quarantine: "
+                               "locks granted before its restore or restart may still be held"}
 _CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
                   wire.E_CERTIFICATE: "no longer accepts the certificate of this connection"}
 # These keepalive settings detect an unreachable host within 15 s.
@@ -35,7 +36,7 @@ _TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 5, "TCP_KE
 def _error_text(error: BaseException) -> str:
     if isinstance(error, OSError) and error.errno and not isinstance(error, ssl.SSLError):
         return os.strerror(error.errno)
-    return str(error) or "it was closed"
+    return str(error) or "connection closed"
 
 
 class Connection(asyncio.Protocol):
@@ -91,7 +92,7 @@ class Connection(asyncio.Protocol):
             await asyncio.wait_for(self._settled.wait(), limits.HANDSHAKE if tls else limits.PING_TIMEOUT)
         except asyncio.TimeoutError:
             if not self.established:
-                self.fail("did not answer in time")
+                self.fail("did not respond in time")
         except OSError as error:
             self.connection_lost(error)
         finally:
@@ -118,7 +119,7 @@ class Connection(asyncio.Protocol):
         elif exc is None:
             self.fail("closed the connection")
         else:
-            self.fail(f"{'broke the connection' if self.established else 'could not be reached'}: {_error_text(exc)}")
+            self.fail(f"{'dropped the connection' if self.established else 'is unreachable'}: {_error_text(exc)}")
 
     def fail(self, text: str) -> None:
         """Closes the connection and marks its server as failed. Pending requests fail with Unknown, as they may have been executed."""
@@ -131,7 +132,7 @@ class Connection(asyncio.Protocol):
             if not was_retired:
                 self._pool.report_failure(self, failure)
 
-    def close(self, failure: Failure = Failure(Unknown, "the client was closed before the answer came")) -> None:
+    def close(self, failure: Failure = Failure(Unknown, "the client was closed before a response arrived")) -> None:
         if self.closed:
             return
         self.closed = self.retired = True
@@ -152,7 +153,7 @@ class Connection(asyncio.Protocol):
     def watch(self, silence: float, timeout: float) -> None:
         """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
         if now() >= self._pinged_at + timeout:
-            self.fail("does not answer")
+            self.fail("did not respond to a ping")
         elif self._pinged_at == math.inf and now() >= self.silent_since + silence:
             self._pinged_at = now()
             self.write(wire.encode("P", b"", 1))
@@ -164,8 +165,8 @@ class Connection(asyncio.Protocol):
         if time >= request.deadline:
             request.fail(self._pool.servers.explain())
         elif request.op in "SLW" and not self.has_info:
-            request.fail(Failure(Invalid, self.describe("is too old for this: limits, holders, leases with fractions of a second "
-                                                       "and times above 255 s need 0.2.0")))
+            request.fail(Failure(Invalid, self.describe("is too old: shared locks, holder queries, fractional leases "
+                                                        "and times above 255 s require Loquet 0.2.0")))
         elif request.op in "AS" and self._pool.may_conflict and conflict(self._pool.connections):
             request.fail(INSTANCE_CONFLICT)
         else:
@@ -219,7 +220,7 @@ class Connection(asyncio.Protocol):
                 else:
                     self._handle_response(response)
         except wire.ProtocolError as error:
-            self.fail(f"sent {error}: is it the client port of a Loquet server?")
+            self.fail(f"sent {error}: is this the client port of a Loquet server?")
         self._input = data[at:]
         if self.retired:
             self.retire()
@@ -234,7 +235,7 @@ class Connection(asyncio.Protocol):
         elif self.established or response.numbers[0] == wire.PROBE_3:
             return
         elif response.numbers[0] != wire.PROBE:
-            raise wire.ProtocolError("a wrong pong")
+            raise wire.ProtocolError("an unexpected pong")
         elif not self.ready and self._level >= 3 and (key := self._pool.queued_key()):
             self._querying_reason = True
             # Renewing token 0 changes nothing, and the FAILED response says why the server is not ready.
@@ -270,7 +271,7 @@ class Connection(asyncio.Protocol):
 
     def _handle_error(self, code: int, text: str) -> None:
         if code == wire.E_NEEDS_TLS and not self.established:
-            self._end(Failure(Denied, self.describe("speaks only TLS: give ca, and cert and key if it asks for them"), reached=True))
+            self._end(Failure(Denied, self.describe("requires TLS: set ca, and for mTLS also cert and key"), reached=True))
         # A server that sends INFO has responded to every request that it executed before it sends ERROR.
         elif code in _CLOSE_REASONS:
             self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(_CLOSE_REASONS[code]), reached=True))
@@ -288,7 +289,7 @@ class Connection(asyncio.Protocol):
                     del self._sent[place]
                 self.load -= not request.abandoned
                 return request
-        raise wire.ProtocolError("an answer to nothing that was asked")
+        raise wire.ProtocolError("a response that matches no request")
 
     def _handle_response(self, response: wire.Response) -> None:
         request = self._match(response)
@@ -306,11 +307,11 @@ class Connection(asyncio.Protocol):
             right = "see" if request.op == "W" else "lock"
             request.fail(Failure(Denied, f"{self._identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}"))
         elif reason == wire.F_RANGE:
-            request.fail(Failure(Invalid, self.describe(f"allows no lease of {request.lease_ms / 1000:g} s: see its option max_lease")))
+            request.fail(Failure(Invalid, self.describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)")))
         elif reason == wire.F_LEVEL:
-            request.fail(Failure(Invalid, "the cluster is at level 1: upgrade all its servers, and raise the level"))
+            request.fail(Failure(Invalid, "the cluster's feature level is too low: upgrade all servers, then raise the level"))
         else:
-            failure = Failure(Unavailable, self.describe(_REASONS.get(reason, f"refused for reason {reason}")), reached=True)
+            failure = Failure(Unavailable, self.describe(_REASONS.get(reason, f"refused the request (reason {reason})")), reached=True)
             request.fail(failure)
             if request.policy is not RetryPolicy.ONE_ROUND and self.is_usable():
                 # The flag stays false until the server reports that it is ready. The caller retries the request.

@@ -41,7 +41,7 @@ class Engine:
         lease = await self._accept_grant(params, request)
         if lease is None:
             holder = await self._query_holder(request)
-            raise Held(f"{quoted(params.key)} is held by {holder or 'another'}", holder)
+            raise Held(f"{quoted(params.key)} is held by {holder or 'another client'}", holder)
         return lease
 
     async def try_acquire(self, params: AcquireParams) -> Lease | None:
@@ -72,7 +72,7 @@ class Engine:
                 await check_instances(self.pool.connections, deadline)
                 continue
             if failure.error is Unknown:  # the "never resend an acquire" rule
-                raise Unknown(f"{quoted(params.key)} may or may not have been granted: {failure.text}")
+                raise Unknown(f"it is unknown whether {quoted(params.key)} was acquired: {failure.text}")
             # The "prefer a ready server" rule.
             if not (failure.error is Unavailable and request.waits and now() < deadline):
                 raise failure.error(failure.text)
@@ -100,7 +100,7 @@ class Engine:
             request.connection.write(encode("C", request.key, request.number))
             await request.wait(self.loop, now() + limits.CANCEL_MARGIN)
         if request.is_open() and not request.unwanted:
-            request.connection.fail("did not answer in time")
+            request.connection.fail("did not respond in time")
 
     def _cancel_acquire(self, request: Request) -> None:
         """Cancels an acquire at any stage after its caller has gone, without disturbing other requests on the connection."""
@@ -126,7 +126,7 @@ class Engine:
         if request.response.op == "T":  # the "timeout and busy are definite" rule
             return None
         if request.response.op == "B":
-            raise Busy(request.connection.describe(f"is busy: it has no room for {quoted(params.key)}"))
+            raise Busy(request.connection.describe(f"is at a resource limit and cannot accept {quoted(params.key)}"))
         lease = Lease(self.pool, self._active_leases, params.key, request.response.numbers[0], request.lease_ms)
         lease.count_from(request.sent_at)
         try:
@@ -135,7 +135,7 @@ class Engine:
             if self.closed:
                 raise Closed()
             if now() >= request.deadline or lease.why_not_held():  # the "release a late grant" rule
-                raise Unknown(f"{quoted(params.key)} was granted too late, and is given back")
+                raise Unknown(f"{quoted(params.key)} was granted too late and is being released")
         except (LoquetError, asyncio.CancelledError):
             lease.release_in_background()
             raise
@@ -151,7 +151,7 @@ class Engine:
         except LoquetError as error:
             if is_long or lease.why_not_held():
                 kind = type(error) if isinstance(error, (Denied, Invalid, Closed)) else Unknown
-                raise kind(f"{quoted(lease.key)} was granted, but its lease was not confirmed: {error}") from None
+                raise kind(f"{quoted(lease.key)} was granted, but its lease could not be confirmed: {error}") from None
 
     def _release_in_background(self, key: bytes, token: int, lease_ms: int) -> None:
         async def release() -> None:
@@ -204,7 +204,7 @@ class Engine:
             self._cancel_acquire(request)
         self._acquiring.clear()
         for lease in list(self._active_leases):
-            lease.lose("its client was closed")
+            lease.lose("the client was closed")
         try:
             await self.drain()
         finally:
@@ -230,7 +230,7 @@ def _after_fork() -> None:
     """Closes the inherited sockets in a forked child. Otherwise the parent's waits would stay queued after the parent died."""
     for engine in _engines:
         engine.inherited = True
-        engine.disown("it belongs to the process that took it, and this is a forked child")
+        engine.disown("it belongs to the parent of this forked process")
         _inherited.append(engine)
     _engines.clear()
 

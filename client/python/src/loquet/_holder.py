@@ -38,13 +38,13 @@ class Holder:
     waiters: int
 
     def __str__(self) -> str:
-        text = printable(self.name or self.identity or "another")
+        text = printable(self.name or self.identity or "another client")
         if self.held_for is not None:
             text += f" for {_format_duration(self.held_for)}"
         if self.holders > 1:
             text += f" and by {self.holders - 1} {'other' if self.holders == 2 else 'others'}"
         if self.waiters:
-            text += f", {self.waiters} {'waits' if self.waiters == 1 else 'wait'}"
+            text += f", {self.waiters} waiting"
         return text
 
 

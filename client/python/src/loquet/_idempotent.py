@@ -53,7 +53,7 @@ class IdempotentRequest:
             if again and now() < deadline:
                 continue
             if self.unanswered and self._op in _VERBS and self._number:
-                raise Unknown(f"{quoted(self._key)} may or may not have been {_VERBS[self._op]}: {failure.text}")
+                raise Unknown(f"it is unknown whether {quoted(self._key)} was {_VERBS[self._op]}: {failure.text}")
             raise Unavailable(failure.text) if failure.error is Unknown else failure.error(failure.text)
 
     @staticmethod
@@ -76,7 +76,7 @@ class IdempotentRequest:
     def _too_slow(pool: Pool, request: Request) -> Failure:
         connection = request.connection
         assert connection
-        failure = Failure(Unknown, connection.describe("did not answer in time"))
+        failure = Failure(Unknown, connection.describe("did not respond in time"))
         if not connection.retired and now() >= request.sent_at + limits.RESPONSE_MIN:
             connection.retire()
             pool.report_failure(connection, failure)

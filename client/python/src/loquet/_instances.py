@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ._connection import Connection
 
 # Marks an acquire that was not sent.
-INSTANCE_CONFLICT = Failure(Unavailable, "the connections lead to two cluster instances")
+INSTANCE_CONFLICT = Failure(Unavailable, "connected to two different cluster instances")
 
 
 def conflict(connections: Iterable[Connection]) -> str | None:
@@ -24,7 +24,7 @@ def conflict(connections: Iterable[Connection]) -> str | None:
     if len(by_instance) < 2:
         return None
     first, second = [each.describe(f"is in {each.instance:016x}") for each in by_instance.values()][:2]
-    return f"the endpoints lead to two cluster instances: {first}, {second}"
+    return f"the endpoints belong to two different cluster instances: {first}, {second}"
 
 
 async def check_instances(connections: list[Connection], deadline: float) -> None:

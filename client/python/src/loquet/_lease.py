@@ -24,7 +24,7 @@ from ._holder import quoted
 from ._pool import Pool
 from ._request import RetryPolicy
 
-_NOT_HELD = "the server says that its token does not hold it (the lease ended, or somebody else released it)"
+_NOT_HELD = "its lease expired, or another client released it"
 
 
 def fits_basic_frame(lease_ms: int) -> bool:
@@ -67,11 +67,11 @@ class Lease:
         if self.released:
             return "it was released"
         if now() >= self.until:
-            self.loss = "no renewal was confirmed in time" + self._last_error if self._renews else "its lease ran out"
+            self.loss = "no renewal was confirmed in time" + self._last_error if self._renews else "its lease expired without renewal"
         return self.loss
 
     def error(self, why: str) -> Lost:
-        return Lost(f"the lock {quoted(self.key)} is not held: {why}")
+        return Lost(f"lock {quoted(self.key)} is no longer held: {why}")
 
     def check(self) -> None:
         if why := self.why_not_held():

@@ -51,7 +51,7 @@ class BaseLock:
         return f"<loquet.{type(self).__name__} {quoted(self._lease.key)} {state}>"
 
     def __reduce__(self) -> NoReturn:
-        raise TypeError("a lock can't be copied or pickled: pass on its key and token, and see adopt()")
+        raise TypeError("cannot copy or pickle a lock: pass its key and token to adopt() instead")
 
     def _raise_loss(self) -> None:
         if self._lease.loss:
@@ -64,7 +64,7 @@ class BaseLock:
         cancellation.
         """
         if not isinstance(error, Lost):
-            logging.getLogger("loquet").warning("%s may stay locked until its lease ends: %s", quoted(self._lease.key), error)
+            logging.getLogger("loquet").warning("%s may stay locked until its lease expires: %s", quoted(self._lease.key), error)
         elif leaving is None or (isinstance(leaving, Exception) and not isinstance(leaving, Lost)):
             raise error from leaving
 
@@ -74,7 +74,7 @@ def current_lock() -> BaseLock:
     try:
         return _current.get()
     except LookupError:
-        raise Invalid("current_lock() works only inside a function with the decorator locked()") from None
+        raise Invalid("current_lock() must be called from a function decorated with locked()") from None
 
 
 @contextlib.contextmanager
@@ -88,7 +88,7 @@ def as_current(lock: BaseLock) -> Iterator[None]:
 
 def refuse_generator(function: object) -> None:
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-        raise TypeError("a generator would run after its lock was released: take the lock inside it")
+        raise TypeError("a generator would run after its lock was released: acquire the lock inside the generator")
 
 
 def refuse_unstarted(function: Callable[..., object], result: object) -> None:

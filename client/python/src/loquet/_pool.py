@@ -179,7 +179,7 @@ class Pool:
             await connection.open(server.address)
             self.sweep_soon()
         elif problem := await asyncio.shield(self.servers.look_up(server.endpoint)):
-            self._fail_over(server, Failure(Unavailable, f"no address for host '{server.endpoint.host}': {problem}"))
+            self._fail_over(server, Failure(Unavailable, f"cannot resolve host '{server.endpoint.host}': {problem}"))
 
     def report_ready(self, connection: Connection) -> None:
         """Records that the server of `connection` is ready, and prefers it if the current server is failing or slow."""

@@ -50,7 +50,7 @@ class Runner:
             self._stopped: asyncio.Future[None] = self._loop.create_future()
             self._thread.start()
         except (OSError, RuntimeError) as error:
-            raise Unavailable(f"the client's thread could not be started: {error}") from error
+            raise Unavailable(f"cannot start the client's background thread: {error}") from error
 
     def _run(self) -> None:
         _running.add(self)
@@ -90,7 +90,7 @@ class Runner:
         already finished. Without `undo`, the work continues.
         """
         if threading.current_thread() is self._thread:
-            raise Unavailable("a finalizer that runs in the client's own thread can't wait for it")
+            raise Unavailable("cannot make a blocking call from the client's background thread (for example, in a finalizer)")
         call = _Call(work)
         try:
             self._calls.add(call)

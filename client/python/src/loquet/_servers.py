@@ -80,10 +80,10 @@ class Servers:
 
     def explain(self) -> Failure:
         """Returns a failure that explains why no request could be sent."""
-        failures = [server.failure or Failure(Unavailable, f"{server.endpoint} did not answer in time")
+        failures = [server.failure or Failure(Unavailable, f"{server.endpoint} did not respond in time")
                     for server in self.rotation if server.failure or server.dials]
         failures.sort(key=lambda failure: not failure.reached)
-        text = "; ".join(dict.fromkeys(failure.text for failure in failures)) or "the time was over before a server could be asked"
+        text = "; ".join(dict.fromkeys(failure.text for failure in failures)) or "timed out before any server was contacted"
         return Failure(Denied if self.all_deny(-math.inf) else Unavailable, text)
 
     def look_up(self, endpoint: Endpoint) -> asyncio.Future[str | None]:

@@ -21,7 +21,7 @@ F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
 def _check_loop(engine: Engine) -> None:
     if engine.loop is not asyncio.get_running_loop():
-        raise Invalid("this AsyncClient is in use in another event loop: make one for each")
+        raise Invalid("this AsyncClient is in use in another event loop: create one client per loop")
 
 
 class AsyncLock(BaseLock):
@@ -68,7 +68,7 @@ class AsyncLock(BaseLock):
         self.check()
         _check_loop(self._engine)
         if self._body:
-            raise Invalid("this lock is in an 'async with' already, whose end releases it")
+            raise Invalid("this lock is already in use by an 'async with' block")
         self._body = asyncio.current_task()
         if sys.version_info >= (3, 11) and self._body:
             self._cancels_before = self._body.cancelling()
@@ -166,7 +166,7 @@ class AsyncClient:
         def decorate(function: F) -> F:
             refuse_generator(function)
             if not inspect.iscoroutinefunction(function) and not inspect.iscoroutinefunction(inspect.unwrap(function)):
-                raise TypeError("AsyncClient.locked is for an 'async def': use Client.locked")
+                raise TypeError("AsyncClient.locked requires an 'async def' function: use Client.locked instead")
 
             @functools.wraps(function)
             async def guarded(*args: Any, **kwargs: Any) -> Any:
@@ -213,7 +213,7 @@ class AsyncClient:
         if self._closed:
             raise Closed()
         if self._engine and self._engine.loop.is_closed():
-            self._engine.disown("its event loop has ended")
+            self._engine.disown("its event loop was closed")
         if not self._engine or self._engine.closed:
             self._engine = Engine(self._settings, asyncio.get_running_loop())
         _check_loop(self._engine)

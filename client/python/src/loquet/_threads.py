@@ -63,7 +63,7 @@ class Lock(BaseLock):
     def __enter__(self) -> Lock:
         self.check()
         if self._entered:
-            raise Invalid("this lock is in a 'with' already, whose end releases it")
+            raise Invalid("this lock is already in use by a 'with' block")
         self._entered = True
         return self
 
@@ -90,7 +90,7 @@ def _stop_monitoring(lock: Lock) -> None:
 
 def _check_callback(on_lost: OnLost) -> None:
     if on_lost is not None and (not callable(on_lost) or inspect.iscoroutinefunction(on_lost)):
-        raise Invalid(f"on_lost is a plain function that takes the error, not {on_lost!r:.80}")
+        raise Invalid(f"on_lost must be a synchronous function that takes the error, not {on_lost!r:.80}")
 
 
 class Client:

@@ -11,24 +11,24 @@ from ._errors import Invalid
 from ._holder import printable
 
 _REFUSALS = {  # keyed by the suffix of OpenSSL's reason name
-    "ALERT_CERTIFICATE_REQUIRED": "requires a client certificate: give cert and key",
-    "ALERT_HANDSHAKE_FAILURE": "refuses the TLS handshake: it may require a client certificate",
-    "ALERT_CERTIFICATE_EXPIRED": "refuses this client's certificate: it has expired",
-    "ALERT_BAD_CERTIFICATE": "refuses this client's certificate: it is not valid yet, has no name, or is malformed",
-    "ALERT_UNKNOWN_CA": "refuses this client's certificate: it is self-signed, or from a CA that the server does not trust",
-    "ALERT_DECRYPT_ERROR": "refuses this client's certificate: it was not signed by the CA that the server trusts",
-    "ALERT_UNSUPPORTED_CERTIFICATE": "refuses this client's certificate: it lacks the key usage clientAuth",
-    "ALERT_CERTIFICATE_REVOKED": "refuses this client's certificate: it is revoked",
-    "ALERT_CERTIFICATE_UNKNOWN": "refuses this client's certificate",
-    "ALERT_PROTOCOL_VERSION": "needs another version of TLS",
-    "WRONG_VERSION_NUMBER": "does not speak TLS, but this client was given ca or cert",
+    "ALERT_CERTIFICATE_REQUIRED": "requires a client certificate: set cert and key",
+    "ALERT_HANDSHAKE_FAILURE": "rejected the TLS handshake: it may require a client certificate",
+    "ALERT_CERTIFICATE_EXPIRED": "rejected the client certificate: it has expired",
+    "ALERT_BAD_CERTIFICATE": "rejected the client certificate: it is not valid yet, has no name, or is malformed",
+    "ALERT_UNKNOWN_CA": "rejected the client certificate: it is self-signed or from an untrusted CA",
+    "ALERT_DECRYPT_ERROR": "rejected the client certificate: it is not signed by a CA that the server trusts",
+    "ALERT_UNSUPPORTED_CERTIFICATE": "rejected the client certificate: it lacks the key usage clientAuth",
+    "ALERT_CERTIFICATE_REVOKED": "rejected the client certificate: it is revoked",
+    "ALERT_CERTIFICATE_UNKNOWN": "rejected the client certificate",
+    "ALERT_PROTOCOL_VERSION": "requires a different TLS version",
+    "WRONG_VERSION_NUMBER": "does not use TLS, but ca or cert is set",
 }
 
 
 def refusal(error: BaseException | None) -> str | None:
     """Returns the text to print after the server's name if retrying with the same files cannot help, or else None."""
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"has a certificate that this client does not accept: {printable(error.verify_message)}"
+        return f"presented a certificate that is not trusted: {printable(error.verify_message)}"
     reason = getattr(error, "reason", None) or ""
     return next((text for end, text in _REFUSALS.items() if reason.endswith(end)), None)
 
@@ -72,7 +72,7 @@ class Tls:
 
     def __init__(self, cert: str | None, key: str | None, ca: str | None) -> None:
         if key and not cert:
-            raise Invalid("key is given without cert")
+            raise Invalid("key is set without cert")
         self._cert, self._key, self._ca = cert, key, ca
         self._seen = self._file_versions()
         self.context, self.name = self._load()
@@ -97,7 +97,7 @@ class Tls:
         return [(each.st_ino, each.st_size, each.st_ctime_ns) for each in found]
 
     def _no_password(self) -> str:
-        raise Invalid(f"the key in {self._key or self._cert!r} is encrypted; give one without a password")
+        raise Invalid(f"the key in {self._key or self._cert!r} is encrypted; use a key without a passphrase")
 
     def _load(self) -> tuple[ssl.SSLContext, str | None]:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -111,7 +111,7 @@ class Tls:
                 context.load_default_certs()
             if not self._cert:
                 return context, None
-            files, expected = f"cert {self._cert!r} with key {self._key!r}", "a certificate and the key that belongs to it"
+            files, expected = f"cert {self._cert!r} with key {self._key!r}", "a certificate and its matching key"
             context.load_cert_chain(self._cert, self._key, self._no_password)
             with open(self._cert, "rb") as file:
                 return context, certificate_name(file.read())

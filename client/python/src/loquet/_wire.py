@@ -44,7 +44,7 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
     op = chr(data[at])
     header = _RESPONSES.get(op)
     if header is None:
-        raise ProtocolError("an unknown frame")
+        raise ProtocolError("an unknown opcode")
     name_at = key_at = at + 1 + header.size
     if len(data) < name_at:
         return None

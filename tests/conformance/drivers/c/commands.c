@@ -170,7 +170,7 @@ static void run_adopt(struct lq_command *command)
     struct lq_field key = lq_line_field(&command->line, "key");
     struct loquet_ticket *ticket = loquet_ticket_make(command->subject->client, key.value, key.len,
                                                       lq_line_number(&command->line, "token"));
-    struct loquet_why why = {.text = "that is no key"};
+    struct loquet_why why = {.text = "invalid key"};
     enum loquet_result result =
         ticket == NULL ? LOQUET_INVALID : loquet_renew_ms(ticket, number(command, "lease"), &why);
 
@@ -241,7 +241,7 @@ static void run_pairs(struct lq_command *command)
         (void)snprintf(callers[i].key, sizeof callers[i].key, "%.100s%u",
                        lq_line_field(&command->line, "key").value, i);
         if (pthread_create(&callers[i].thread, NULL, make_pairs, &callers[i]) != 0) {
-            lq_line_die("no thread");
+            lq_line_die("cannot create a thread");
         }
     }
     for (uint32_t i = 0; i < n; i++) {

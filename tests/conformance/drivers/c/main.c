@@ -15,7 +15,7 @@ static char *full_name(const char *kind, const char *name)
     char *text;
 
     if (name == NULL || asprintf(&text, "%s %s", kind, name) < 0) {
-        lq_line_die("a name is missing, or memory");
+        lq_line_die("missing name, or out of memory");
     }
     return text;
 }
@@ -80,7 +80,7 @@ static void *execute(void *context)
 int main(void)
 {
     if (hcreate(NAMES_MAX) == 0) {
-        lq_line_die("no memory");
+        lq_line_die("out of memory");
     }
     for (;;) {
         struct lq_command *command = calloc(1, sizeof *command);
@@ -88,7 +88,7 @@ int main(void)
         pthread_t thread;
 
         if (command == NULL) {
-            lq_line_die("no memory");
+            lq_line_die("out of memory");
         }
         if (getline(&command->text, &cap, stdin) < 0) {
             _Exit(0); /* Skip exit handlers: other threads may still be in calls. */
@@ -96,7 +96,7 @@ int main(void)
         lq_line_parse(&command->line, command->text);
         resolve(command);
         if (pthread_create(&thread, NULL, execute, command) != 0) {
-            lq_line_die("no thread");
+            lq_line_die("cannot create a thread");
         }
         (void)pthread_detach(thread);
     }

@@ -118,7 +118,7 @@ func run(ctx context.Context, command string, f fields) (string, error) {
 	case "pairs":
 		return pairs(ctx, f)
 	}
-	return "", fmt.Errorf("no command is called %q", command)
+	return "", fmt.Errorf("unknown command %q", command)
 }
 
 func who(ctx context.Context, f fields) (string, error) {
