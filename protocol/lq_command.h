@@ -15,7 +15,7 @@ struct lq_origin_id {
 
 /* Limits of the lock table. They are part of each command's stamp, so that all replicas enforce the
  * leader's limits. */
-struct lq_caps {
+struct lq_table_limits {
     uint64_t keys;
     uint64_t waiters_per_key;
     uint64_t waiters;
@@ -26,7 +26,7 @@ struct lq_caps {
 /* The timestamp and limits that the leader assigns to a command. */
 struct lq_stamp {
     uint64_t time_ms; /* cluster time; never decreases from one command to the next */
-    struct lq_caps caps;
+    struct lq_table_limits limits;
 };
 
 /* The values are part of the log format. */

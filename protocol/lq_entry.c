@@ -154,7 +154,7 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
 /* Writes the client name, or SAME_NAME if it repeats the previous name. `end` is the offset that
  * the field will have in `out`. */
 static void write_name(struct lq_writer *writer, const struct lq_buffer *out,
-                       struct lq_segment_at *at, size_t end, const struct lq_command *command)
+                       struct lq_segment_writer *at, size_t end, const struct lq_command *command)
 {
     const uint8_t *before = at->name_at == 0 ? NULL : out->bytes + at->name_at;
     LQ_CHECK(command->name_len <= LQ_NAME_MAX);
@@ -182,10 +182,10 @@ static void set_u32(uint8_t *bytes, uint32_t value)
     lq_write_u32(&writer, value);
 }
 
-struct lq_segment_at lq_segment_begin(struct lq_buffer *out, enum lq_segment_kind kind,
-                                      struct lq_origin_id origin, uint64_t first_seq)
+struct lq_segment_writer lq_segment_begin(struct lq_buffer *out, enum lq_segment_kind kind,
+                                          struct lq_origin_id origin, uint64_t first_seq)
 {
-    struct lq_segment_at at = {.position = out->len};
+    struct lq_segment_writer at = {.position = out->len};
     struct lq_writer writer =
         lq_writer_of(lq_buffer_extend(out, LQ_SEGMENT_HEADER), LQ_SEGMENT_HEADER);
     lq_write_u8(&writer, (uint8_t)kind);
@@ -199,7 +199,7 @@ struct lq_segment_at lq_segment_begin(struct lq_buffer *out, enum lq_segment_kin
     return at;
 }
 
-void lq_segment_add(struct lq_buffer *out, struct lq_segment_at *at,
+void lq_segment_add(struct lq_buffer *out, struct lq_segment_writer *at,
                     const struct lq_command *command)
 {
     uint8_t bytes[LQ_COMMAND_MAX], *header;
@@ -235,12 +235,12 @@ void lq_entry_begin(struct lq_buffer *out, const struct lq_stamp *stamp, uint8_t
     lq_write_bytes(&writer, (const uint8_t[3]){0}, 3);
     lq_write_u32(&writer, 0);
     lq_write_u64(&writer, stamp->time_ms);
-    lq_write_u64(&writer, stamp->caps.keys);
-    lq_write_u64(&writer, stamp->caps.waiters_per_key);
-    lq_write_u64(&writer, stamp->caps.waiters);
-    lq_write_u64(&writer, stamp->caps.state_bytes);
+    lq_write_u64(&writer, stamp->limits.keys);
+    lq_write_u64(&writer, stamp->limits.waiters_per_key);
+    lq_write_u64(&writer, stamp->limits.waiters);
+    lq_write_u64(&writer, stamp->limits.state_bytes);
     if (level > 1) {
-        lq_write_u64(&writer, stamp->caps.lease_ms);
+        lq_write_u64(&writer, stamp->limits.lease_ms);
     }
     LQ_CHECK(!writer.failed && writer.left == 0);
 }
@@ -313,11 +313,11 @@ bool lq_entry_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_
     bool is_known = (version == 1 || version == 2) && skip_zeros(reader);
     commands.segments_left = lq_read_u32(reader);
     commands.stamp.time_ms = lq_read_u64(reader);
-    commands.stamp.caps.keys = lq_read_u64(reader);
-    commands.stamp.caps.waiters_per_key = lq_read_u64(reader);
-    commands.stamp.caps.waiters = lq_read_u64(reader);
-    commands.stamp.caps.state_bytes = lq_read_u64(reader);
-    commands.stamp.caps.lease_ms = version == 2 ? lq_read_u64(reader) : 0;
+    commands.stamp.limits.keys = lq_read_u64(reader);
+    commands.stamp.limits.waiters_per_key = lq_read_u64(reader);
+    commands.stamp.limits.waiters = lq_read_u64(reader);
+    commands.stamp.limits.state_bytes = lq_read_u64(reader);
+    commands.stamp.limits.lease_ms = version == 2 ? lq_read_u64(reader) : 0;
     commands.level = version;
     commands.end = reader->at;
     if (reader->failed || !is_known) {

@@ -77,18 +77,18 @@ struct lq_segment {
 /* ---- Encoding. The segment header is updated with every command, so no final step is needed. */
 
 /* Encoder state of the segment being written. */
-struct lq_segment_at {
+struct lq_segment_writer {
     size_t position; /* offset of the segment in the buffer */
     size_t name_at;  /* offset of the segment's latest name, after its length byte; 0 if none */
 };
 
 /* Starts a segment at the end of `out`. */
-struct lq_segment_at lq_segment_begin(struct lq_buffer *out, enum lq_segment_kind kind,
-                                      struct lq_origin_id origin, uint64_t first_seq);
+struct lq_segment_writer lq_segment_begin(struct lq_buffer *out, enum lq_segment_kind kind,
+                                          struct lq_origin_id origin, uint64_t first_seq);
 
 /* Appends a command to the segment, which must be at the end of `out`. The command's type must
  * match the segment's kind, and its `seq` must be the next in sequence. */
-void lq_segment_add(struct lq_buffer *out, struct lq_segment_at *at,
+void lq_segment_add(struct lq_buffer *out, struct lq_segment_writer *at,
                     const struct lq_command *command);
 
 /* Writes an entry header in the format of feature level `level` to `out`, which must be empty.

@@ -313,8 +313,8 @@ enum lq_decoded lq_request_decode(const uint8_t *bytes, size_t len, struct lq_fr
     return decode(&request_grammar, bytes, len, ret_frame, ret_used);
 }
 
-enum lq_decoded lq_answer_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
-                                 size_t *ret_used)
+enum lq_decoded lq_response_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
+                                   size_t *ret_used)
 {
     return decode(&response_grammar, bytes, len, ret_frame, ret_used);
 }
@@ -324,7 +324,7 @@ size_t lq_request_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_
     return encode(&request_grammar, frame, ret_bytes, cap);
 }
 
-size_t lq_answer_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap)
+size_t lq_response_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap)
 {
     return encode(&response_grammar, frame, ret_bytes, cap);
 }

@@ -125,8 +125,8 @@ enum lq_decoded lq_request_decode(const uint8_t *bytes, size_t len, struct lq_fr
                                   size_t *ret_used);
 
 /* Decodes a response, like lq_request_decode. The text of an ERROR frame is returned in `key`. */
-enum lq_decoded lq_answer_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
-                                 size_t *ret_used);
+enum lq_decoded lq_response_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
+                                   size_t *ret_used);
 
 /* Encodes a request into `ret_bytes`, which holds `cap` bytes. Returns the frame's size, or 0 if it
  * does not fit. The caller must pass a request opcode, a valid key (lq_key_is_valid) and a valid
@@ -134,7 +134,7 @@ enum lq_decoded lq_answer_decode(const uint8_t *bytes, size_t len, struct lq_fra
 size_t lq_request_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap);
 
 /* Encodes a response, like lq_request_encode. */
-size_t lq_answer_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap);
+size_t lq_response_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap);
 
 /* Returns the message for an ERROR code. The message is addressed to the author of the client. */
 const char *lq_wire_error_text(uint8_t code);

@@ -39,7 +39,7 @@
  * - It responds with its own HELLO, which establishes the link. Messages then flow in both
  *   directions; the dialer sends its first message after it has read this HELLO.
  * - It responds with a REFUSAL and closes the connection. The dialer backs off for a long time,
- *   except after LQ_REFUSAL_ANOTHER, which only means that another connection between the two nodes
+ *   except after LQ_REFUSAL_DUPLICATE, which only means that another connection between the two nodes
  *   was kept.
  * - It defers its decision. The connection is closed after 5 s without a response, or if the dialer
  *   sends anything meanwhile.
@@ -71,15 +71,15 @@
 #define LQ_REFUSAL_BYTES     (LQ_MESSAGE_LEN_BYTES + 16)
 
 /* Maximum body size during the handshake. A longer frame is neither a HELLO nor a REFUSAL. */
-#define LQ_GREETING_MAX 64
+#define LQ_HELLO_BODY_MAX 64
 
 /* The HELLO message, which identifies the sender, its boot and the intended receiver. A boot is one
  * run of the node's process. Its boot number is greater than that of every earlier boot on the same
  * disk. */
 struct lq_hello {
-    bool is_blank;    /* the sender has never been part of a cluster */
-    bool is_fresh;    /* the sender's cluster has had no activity yet */
-    bool is_question; /* a probe: the sender wants only the peer's HELLO, not a link */
+    bool is_blank; /* the sender has never been part of a cluster */
+    bool is_fresh; /* the sender's cluster has had no activity yet */
+    bool is_probe; /* a probe: the sender wants only the peer's HELLO, not a link */
     uint8_t
         /* The highest feature level that the sender supports. Level 1 implies a version 1 HELLO,
          * which lacks the fields after `boot`. */
@@ -101,8 +101,8 @@ enum lq_refusal_reason {
     LQ_REFUSAL_NOT_MEMBER = 3,
     LQ_REFUSAL_LOST_DISK = 4,
     LQ_REFUSAL_OLD_DISK = 5,
-    LQ_REFUSAL_OLD_LIFE = 6,
-    LQ_REFUSAL_ANOTHER = 7,   /* another connection to the same node is kept instead */
+    LQ_REFUSAL_OLD_BOOT = 6,
+    LQ_REFUSAL_DUPLICATE = 7, /* another connection to the same node is kept instead */
     LQ_REFUSAL_OLD_LEVEL = 8, /* the log requires a feature level that the node lacks */
     LQ_REFUSAL_NEEDS_TLS = 9,
     LQ_REFUSAL_WRONG_HOST = 10, /* the certificate does not match the member's address */
@@ -195,12 +195,12 @@ struct lq_message {
 void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello);
 
 /* Returns `hello` reduced to the fields of a version 1 HELLO. */
-struct lq_hello lq_hello_first_form(const struct lq_hello *hello);
+struct lq_hello lq_hello_to_v1(const struct lq_hello *hello);
 
 /* Returns true if LQ_REFUSAL_OLD_DISK in response to version 1 of this HELLO proves a disk
  * rollback. Release 0.2.0 also refuses a healthy node that has sent it both versions, if they imply
  * different values of `since`. */
-static inline bool lq_hello_trusts_first_form_refusal(const struct lq_hello *hello)
+static inline bool lq_hello_trusts_v1_refusal(const struct lq_hello *hello)
 {
     return hello->level <= 1 || hello->since == hello->boot;
 }

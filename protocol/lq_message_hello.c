@@ -56,7 +56,7 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello)
     lq_write_u32(&writer, LQ_HELLO_2_BYTES - LQ_MESSAGE_LEN_BYTES);
     lq_write_bytes(&writer, hello_magic, sizeof hello_magic);
     lq_write_u8(&writer, HELLO_VERSION_2);
-    lq_write_u8(&writer, flags_of(hello) | (hello->is_question ? HELLO_PROBE : 0));
+    lq_write_u8(&writer, flags_of(hello) | (hello->is_probe ? HELLO_PROBE : 0));
     lq_write_u8(&writer, hello->level);
     lq_write_u8(&writer, 0);
     put_ids(&writer, hello);
@@ -67,7 +67,7 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello)
     LQ_CHECK(!writer.failed && writer.left == 0);
 }
 
-struct lq_hello lq_hello_first_form(const struct lq_hello *hello)
+struct lq_hello lq_hello_to_v1(const struct lq_hello *hello)
 {
     return (struct lq_hello){.is_blank = hello->is_blank,
                              .is_fresh = hello->is_fresh,
@@ -81,7 +81,7 @@ struct lq_hello lq_hello_first_form(const struct lq_hello *hello)
 /* Returns the REFUSAL version for `reason`. Reasons unknown to feature level 1 need version 2. */
 static uint8_t refusal_version(uint8_t reason)
 {
-    return reason <= LQ_REFUSAL_ANOTHER ? REFUSAL_VERSION : REFUSAL_VERSION_2;
+    return reason <= LQ_REFUSAL_DUPLICATE ? REFUSAL_VERSION : REFUSAL_VERSION_2;
 }
 
 void lq_refusal_put(struct lq_buffer *out, const struct lq_refusal *refusal)
@@ -154,7 +154,7 @@ static bool decode_v2(struct lq_reader *reader, struct lq_hello *ret_hello)
     uint8_t flags = lq_read_u8(reader), level = lq_read_u8(reader);
     uint64_t reserved = lq_read_u8(reader);
     struct lq_hello hello = read_ids(reader);
-    hello.is_question = (flags & HELLO_PROBE) != 0;
+    hello.is_probe = (flags & HELLO_PROBE) != 0;
     flags &= (uint8_t)~HELLO_PROBE;
     hello.is_blank = flags == HELLO_BLANK;
     hello.is_fresh = flags == HELLO_FRESH;

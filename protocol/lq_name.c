@@ -126,7 +126,7 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
     return len + 1 + text_len;
 }
 
-size_t lq_name_remark(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX])
+size_t lq_name_sanitize(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX])
 {
     return put(text, len, ret_text, LQ_NAME_MAX);
 }

@@ -22,7 +22,7 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
 
 /* Sanitizes free text in the same way, such as the reason for a forced release. Returns its length.
  */
-size_t lq_name_remark(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX]);
+size_t lq_name_sanitize(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX]);
 
 /* Returns the length of the name's first word, which is the part that the server supplied. */
 size_t lq_name_known_len(const uint8_t *name, size_t len);

@@ -30,7 +30,7 @@ static void identify_client(struct lq_client_conn *conn)
     }
     lq_stream_address(conn->stream.fd, address);
     lq_session_set_client(conn->session, address);
-    if (conn->stream.tls == NULL && !lq_security_takes_plain(security)) {
+    if (conn->stream.tls == NULL && !lq_security_allows_plain(security)) {
         lq_security_refused(security, LQ_PORT_CLIENT, address, "", "it does not speak TLS");
         lq_session_end(conn->session, LQ_WIRE_NEEDS_TLS);
     }
@@ -153,15 +153,15 @@ static enum lq_stream_result write_once(struct lq_client_conn *conn, bool *ret_h
 
 void lq_client_conn_serve(struct lq_client_conn *conn)
 {
-    enum lq_session_wish action = lq_session_wish(conn->session);
+    enum lq_session_action action = lq_session_action(conn->session);
     bool has_more = false;
     conn->server->n_calls++; /* every action costs at least one system call */
-    if (action == LQ_WISH_ABORT || write_once(conn, &has_more) == LQ_STREAM_BROKEN) {
+    if (action == LQ_SESSION_ACTION_ABORT || write_once(conn, &has_more) == LQ_STREAM_BROKEN) {
         lq_client_conn_close(conn);
         return;
     }
     conn->is_blocked = has_more; /* write_once has already started the liveness checks */
-    if (action == LQ_WISH_CLOSE && !has_more) {
+    if (action == LQ_SESSION_ACTION_CLOSE && !has_more) {
         linger(conn);
         return;
     }

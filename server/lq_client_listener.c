@@ -54,7 +54,7 @@ static bool may_warn(struct lq_listener *listener)
 
 static void on_accept_failed(struct lq_listener *listener, int error)
 {
-    if (!lq_listen_has_run_out(error)) {
+    if (!lq_listen_is_exhausted(error)) {
         return; /* the connection died in the backlog */
     }
     if (may_warn(listener)) {

@@ -41,7 +41,7 @@ static bool may_log(struct lq_client_log *client_log, enum lq_notice_kind kind)
     return ++client_log->counts[kind] <= LQ_LOG_LINES_PER_S;
 }
 
-const char *lq_client_log_take(struct lq_client_log *client_log, enum lq_notice_kind kind)
+const char *lq_client_log_admit(struct lq_client_log *client_log, enum lq_notice_kind kind)
 {
     return may_log(client_log, kind) ? messages[kind] : NULL;
 }
@@ -60,7 +60,7 @@ void lq_client_log_close(struct lq_client_log *client_log)
 
 static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
 {
-    const struct lq_event_facts *facts = &event->facts;
+    const struct lq_event_fields *facts = &event->fields;
     struct lq_log_field end = {.key = NULL};
     lq_log(level_of(kind), messages[kind], lq_log_bytes("key", event->key, facts->key_len),
            LQ_NUMBER("token", facts->token), lq_log_bytes("name", event->name, facts->name_len),
@@ -74,7 +74,7 @@ static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
 void lq_client_log_loss(void *context, const struct lq_event *event)
 {
     enum lq_notice_kind kind =
-        event->facts.kind == LQ_EVENT_FORCED ? LQ_NOTICE_FORCED : LQ_NOTICE_EXPIRED;
+        event->fields.kind == LQ_EVENT_FORCED ? LQ_NOTICE_FORCED : LQ_NOTICE_EXPIRED;
     if (may_log(context, kind)) {
         log_loss(event, kind);
     }

@@ -30,7 +30,7 @@ void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop);
 void lq_client_log_close(struct lq_client_log *client_log);
 
 /* Counts an event against the rate limit. Returns the message to log, or NULL to suppress it. */
-const char *lq_client_log_take(struct lq_client_log *client_log, enum lq_notice_kind kind);
+const char *lq_client_log_admit(struct lq_client_log *client_log, enum lq_notice_kind kind);
 
 /* Callbacks for the monitor and the hub. `context` is a struct lq_client_log. */
 void lq_client_log_loss(void *context, const struct lq_event *event);

@@ -28,7 +28,7 @@ void lq_clock_distort(long ppm, uint64_t offset_ms, long slew_ppm)
 
 /* Returns the simulated offset of `clock` from real time. MONOTONIC and BOOTTIME get the same
  * offset, because a difference between them would look like a system suspend. */
-static int64_t ahead_ns(enum lq_lease_clock_clock clock)
+static int64_t ahead_ns(enum lq_lease_clock_source clock)
 {
     int64_t since_us = (read_ns(CLOCK_MONOTONIC_RAW) - distortion.from_ns) / 1000;
 
@@ -42,14 +42,14 @@ static int64_t ahead_ns(enum lq_lease_clock_clock clock)
     return 0;
 }
 #else
-static int64_t ahead_ns(enum lq_lease_clock_clock clock)
+static int64_t ahead_ns(enum lq_lease_clock_source clock)
 {
     (void)clock;
     return 0;
 }
 #endif
 
-static int64_t read_system(void *context, enum lq_lease_clock_clock clock)
+static int64_t read_system(void *context, enum lq_lease_clock_source clock)
 {
     static const clockid_t ids[] = {
         [LQ_LEASE_CLOCK_RAW] = CLOCK_MONOTONIC_RAW,

@@ -206,7 +206,7 @@ void lq_listen_log(int fd, const char *msg)
     lq_log(LQ_LOG_INFO, msg, LQ_TEXT("address", text));
 }
 
-bool lq_listen_has_run_out(int error)
+bool lq_listen_is_exhausted(int error)
 {
     return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 }

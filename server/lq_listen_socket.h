@@ -21,6 +21,6 @@ void lq_listen_log(int fd, const char *msg);
 
 /* Returns true if accept failed with `error` because a resource is exhausted, so that an immediate
  * retry would fail too. Any other error concerns a single connection that died in the backlog. */
-bool lq_listen_has_run_out(int error);
+bool lq_listen_is_exhausted(int error);
 
 #endif

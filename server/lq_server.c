@@ -99,7 +99,7 @@ static void turn(struct lq_server *server)
     if (!has_failed(server)) {
         work(server, now_ms);
     }
-    lq_mem_settle();
+    lq_mem_consolidate();
     server->n_calls = 0;
     close_lingering(server, now_ms);
     lq_server_advance_shutdown(server, now_ms);

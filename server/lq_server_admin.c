@@ -11,7 +11,7 @@ static void fill_standalone_view(const struct lq_server *server, struct lq_node_
     static const struct lq_members no_members;
     uint64_t now_ms = lq_clock_ms();
     *ret_view = (struct lq_node_view){.now_ms = now_ms,
-                                      .replica = {.level = LQ_LEVEL_MAX, .table_ms = now_ms},
+                                      .replica = {.level = LQ_LEVEL_MAX, .cluster_ms = now_ms},
                                       .is_stopping = server->stop != LQ_STOP_SERVING,
                                       .members = &no_members};
     ret_view->not_ready = ret_view->is_stopping ? "the server is shutting down"
@@ -68,7 +68,7 @@ static enum lq_change_result replace(void *context, uint32_t old_member, uint32_
 
 static enum lq_change_result raise_level(void *context)
 {
-    return lq_replica_raise(replica_of(context));
+    return lq_replica_raise_level(replica_of(context));
 }
 
 static enum lq_init_result init(void *context, uint64_t cluster, uint64_t quarantine_ms)
@@ -105,8 +105,8 @@ bool lq_server_start_admin(struct lq_server *server)
     if (address[0] == '\0') {
         return true;
     }
-    fd = is_needed ? lq_listen_open(address, "--admin", LQ_ADMIN_LINKS_MAX)
-                   : lq_listen_try(address, "--admin", LQ_ADMIN_LINKS_MAX);
+    fd = is_needed ? lq_listen_open(address, "--admin", LQ_ADMIN_CONNS_MAX)
+                   : lq_listen_try(address, "--admin", LQ_ADMIN_CONNS_MAX);
     if (fd >= 0) {
         server->admin = lq_admin_start(&server->loop, fd, address, &user);
     }

@@ -14,7 +14,7 @@ static void on_change(void *context)
     for (struct lq_list *at = server->conns.next; at != &server->conns; at = at->next) {
         struct lq_client_conn *conn = LQ_CONTAINER(at, struct lq_client_conn, in_conns);
         if (conn->session != NULL &&
-            lq_security_objection(server->security, LQ_PORT_CLIENT, &conn->stream) != NULL) {
+            lq_security_recheck(server->security, LQ_PORT_CLIENT, &conn->stream) != NULL) {
             lq_session_end(conn->session, LQ_WIRE_CERTIFICATE);
         }
     }

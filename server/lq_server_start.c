@@ -75,7 +75,7 @@ static bool init_token_range(struct lq_server *server, const struct lq_config *c
 
 static struct lq_backend *new_local(struct lq_server *server, const struct lq_config *config)
 {
-    struct lq_local_options options = {.caps = lq_config_limits(config),
+    struct lq_local_options options = {.limits = lq_config_limits(config),
                                        .monitor = &server->monitor,
                                        .sweep_ms = config->sweep_ms,
                                        .quarantine_s = config->quarantine_s};
@@ -158,7 +158,7 @@ static struct lq_server *new_server(const struct lq_config *config)
     uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
     /* Reserve descriptors for the handshakes on two ports, and three per admin TLS tunnel. */
     if (config->cert[0] != '\0') {
-        reserved += 2 * lq_server_handshakes_max() + (uint64_t)3 * LQ_ADMIN_LINKS_MAX;
+        reserved += 2 * lq_server_handshakes_max() + (uint64_t)3 * LQ_ADMIN_CONNS_MAX;
     }
     lq_list_init(&server->conns);
     lq_list_init(&server->lingering);

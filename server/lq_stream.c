@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 /* A connection is dropped after this much silence, by TCP keepalive or by our liveness check. It is
- * below the documented LQ_VANISHED_MS because both use coarse timers. */
-#define SILENCE_MS (LQ_VANISHED_MS - 2000)
+ * below the documented LQ_DEAD_CLIENT_MS because both use coarse timers. */
+#define SILENCE_MS (LQ_DEAD_CLIENT_MS - 2000)
 
 /* Keepalive fires after 4, 7, 10 and 13 s of idle time; the last of these reaches SILENCE_MS. */
 #define KEEPALIVE_IDLE_S  4

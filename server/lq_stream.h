@@ -47,7 +47,7 @@ struct lq_stream {
 struct lq_stream lq_stream_of(int fd);
 
 /* Like lq_stream_of, and also enables TCP_NODELAY and keepalive. Keepalive detects a dead host
- * within LQ_VANISHED_MS if all output has been acknowledged. Otherwise, use
+ * within LQ_DEAD_CLIENT_MS if all output has been acknowledged. Otherwise, use
  * lq_stream_is_unresponsive. */
 struct lq_stream lq_stream_tcp(int fd);
 
@@ -57,7 +57,7 @@ void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS]);
 /* Returns true if the peer's TCP stack has acknowledged all output. */
 bool lq_stream_is_all_acknowledged(const struct lq_stream *stream);
 
-/* Returns true if the peer has acknowledged nothing for about LQ_VANISHED_MS, or if the connection
+/* Returns true if the peer has acknowledged nothing for about LQ_DEAD_CLIENT_MS, or if the connection
  * is otherwise dead. */
 bool lq_stream_is_unresponsive(const struct lq_stream *stream);
 

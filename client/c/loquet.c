@@ -229,7 +229,7 @@ void loquet_close(struct loquet_client *client)
 /* Checks again, in the caller's own thread, whether a grant is too late to deliver. The thread may
  * have been woken late, or the client may be closing. A late grant is released without waiting for
  * the response. */
-static bool is_late(struct loquet_client *client, const struct lq_order *acquire,
+static bool is_late(struct loquet_client *client, const struct lq_request_params *acquire,
                     uint64_t deadline_ms, struct lq_operation_outcome *outcome,
                     struct loquet_why *ret_why)
 {
@@ -247,7 +247,7 @@ static bool is_late(struct loquet_client *client, const struct lq_order *acquire
 }
 
 static struct loquet_ticket *make_ticket(struct loquet_client *client,
-                                         const struct lq_order *params,
+                                         const struct lq_request_params *params,
                                          const struct lq_operation_outcome *outcome)
 {
     struct loquet_ticket *ticket =
@@ -257,7 +257,7 @@ static struct loquet_ticket *make_ticket(struct loquet_client *client,
     return ticket;
 }
 
-static enum loquet_result acquire(struct loquet_client *client, struct lq_order *params,
+static enum loquet_result acquire(struct loquet_client *client, struct lq_request_params *params,
                                   const struct lq_call_context *call,
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
@@ -286,7 +286,7 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
                                   const struct loquet_request *request,
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
-    struct lq_order params;
+    struct lq_request_params params;
     const char *problem = lq_api_args_read_request(request, lq_time_now_ms(), &params);
     const struct lq_call_context call = {.cancel = request->cancel, .is_legacy = true};
     struct loquet_why unused;
@@ -305,7 +305,7 @@ enum loquet_result loquet_lock(struct loquet_client *client,
                                struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
     struct loquet_lock_request known;
-    struct lq_order params;
+    struct lq_request_params params;
     const char *problem = lq_api_args_read_lock(request, lq_time_now_ms(), &known, &params);
     struct lq_holder holder = {.is_known = false};
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
@@ -331,7 +331,8 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
                               struct loquet_why *ret_why)
 {
     struct lq_holder holder;
-    struct lq_order params = lq_api_args_who(key, key_len, index, &holder, lq_time_now_ms());
+    struct lq_request_params params =
+        lq_api_args_who(key, key_len, index, &holder, lq_time_now_ms());
     const char *problem = lq_api_args_check_holder(ret_holder);
     struct lq_operation_outcome outcome;
     enum loquet_result result;
@@ -354,8 +355,8 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
 enum loquet_result loquet_ping(struct loquet_client *client, uint64_t *ret_round_trip_us,
                                struct loquet_why *ret_why)
 {
-    struct lq_order params = {.goal = LQ_GOAL_PING,
-                              .deadline_ms = lq_time_now_ms() + LQ_TRANSPORT_MS};
+    struct lq_request_params params = {.goal = LQ_GOAL_PING,
+                                       .deadline_ms = lq_time_now_ms() + LQ_TRANSPORT_MS};
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     struct lq_operation_outcome outcome = {.result = LOQUET_ALIVE};
     uint64_t began_us = 0;

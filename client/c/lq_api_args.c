@@ -66,16 +66,16 @@ const char *lq_api_args_read_lease(uint32_t lease_s, uint32_t *ret_lease_ms)
 }
 
 const char *lq_api_args_read_request(const struct loquet_request *request, uint64_t now_ms,
-                                     struct lq_order *ret_params)
+                                     struct lq_request_params *ret_params)
 {
     const char *problem;
 
-    *ret_params =
-        (struct lq_order){.goal = LQ_GOAL_ACQUIRE,
-                          .key = request->key,
-                          .key_len = len_of(request->key, request->key_len),
-                          .wait_ms = request->wait_ms,
-                          .redial_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms};
+    *ret_params = (struct lq_request_params){
+        .goal = LQ_GOAL_ACQUIRE,
+        .key = request->key,
+        .key_len = len_of(request->key, request->key_len),
+        .wait_ms = request->wait_ms,
+        .redial_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms};
     problem = lq_api_args_read_lease(request->lease_s, &ret_params->lease_ms);
     if (problem == NULL && request->wait_ms > LOQUET_WAIT_MAX) {
         problem = "the wait must be at most 255 seconds";
@@ -85,7 +85,7 @@ const char *lq_api_args_read_request(const struct loquet_request *request, uint6
 
 const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uint64_t now_ms,
                                   struct loquet_lock_request *ret_request,
-                                  struct lq_order *ret_params)
+                                  struct lq_request_params *ret_params)
 {
     const char *problem = copy_sized(ret_request, sizeof *ret_request, request);
 
@@ -98,7 +98,7 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
     if (ret_request->holder != NULL) {
         problem = lq_api_args_check_holder(ret_request->holder);
     }
-    *ret_params = (struct lq_order){
+    *ret_params = (struct lq_request_params){
         .goal = LQ_GOAL_ACQUIRE,
         .key = ret_request->key,
         .key_len = len_of(ret_request->key, ret_request->key_len),
@@ -109,16 +109,16 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
     return problem;
 }
 
-struct lq_order lq_api_args_who(const char *key, size_t key_len, uint32_t index,
-                                struct lq_holder *holder, uint64_t now_ms)
+struct lq_request_params lq_api_args_who(const char *key, size_t key_len, uint32_t index,
+                                         struct lq_holder *holder, uint64_t now_ms)
 {
-    return (struct lq_order){.goal = LQ_GOAL_WHO,
-                             .key = key,
-                             .key_len = len_of(key, key_len),
-                             .index = index > UINT16_MAX ? UINT16_MAX : (uint16_t)index,
-                             .holder = holder,
-                             .deadline_ms = now_ms + LQ_TRANSPORT_MS,
-                             .redial_until_ms = now_ms + LQ_TRANSPORT_MS};
+    return (struct lq_request_params){.goal = LQ_GOAL_WHO,
+                                      .key = key,
+                                      .key_len = len_of(key, key_len),
+                                      .index = index > UINT16_MAX ? UINT16_MAX : (uint16_t)index,
+                                      .holder = holder,
+                                      .deadline_ms = now_ms + LQ_TRANSPORT_MS,
+                                      .redial_until_ms = now_ms + LQ_TRANSPORT_MS};
 }
 
 enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why)
@@ -132,13 +132,13 @@ enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *re
 
 enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome)
 {
-    bool is_denied = (outcome->result == LOQUET_INVALID && outcome->why == LQ_WHY_NO_RIGHT) ||
+    bool is_denied = (outcome->result == LOQUET_INVALID && outcome->why == LQ_WHY_NO_PERMISSION) ||
                      (outcome->result == LOQUET_CLOSED && lq_tls_policy_is_refusal(outcome->why));
 
     return is_denied ? LOQUET_DENIED : outcome->result;
 }
 
-const char *lq_api_args_validate(const struct lq_order *params)
+const char *lq_api_args_validate(const struct lq_request_params *params)
 {
     bool keyed = params->goal != LQ_GOAL_PING;
     bool leased =

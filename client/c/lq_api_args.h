@@ -7,17 +7,17 @@
 
 /* Converts the request of loquet_acquire. */
 const char *lq_api_args_read_request(const struct loquet_request *request, uint64_t now_ms,
-                                     struct lq_order *ret_params);
+                                     struct lq_request_params *ret_params);
 
 /* Converts the request of loquet_lock, whose struct may come from another library version.
  * `ret_request` receives a copy in this version's layout. The caller sets `ret_params->holder`. */
 const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uint64_t now_ms,
                                   struct loquet_lock_request *ret_request,
-                                  struct lq_order *ret_params);
+                                  struct lq_request_params *ret_params);
 
 /* Returns the parameters for loquet_who. `holder` will receive the response. */
-struct lq_order lq_api_args_who(const char *key, size_t key_len, uint32_t index,
-                                struct lq_holder *holder, uint64_t now_ms);
+struct lq_request_params lq_api_args_who(const char *key, size_t key_len, uint32_t index,
+                                         struct lq_holder *holder, uint64_t now_ms);
 
 /* Copies options, which may come from another library version, into this version's layout. */
 const char *lq_api_args_read_options(const struct loquet_options *options,
@@ -36,6 +36,6 @@ enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *re
 enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome);
 
 /* Checks the key, lease, wait and holder index of a request. */
-const char *lq_api_args_validate(const struct lq_order *params);
+const char *lq_api_args_validate(const struct lq_request_params *params);
 
 #endif

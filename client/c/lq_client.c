@@ -257,7 +257,7 @@ static void attach_caller(struct loquet_client *client, struct lq_caller *caller
     }
 }
 
-enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *params,
+enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request_params *params,
                                  const struct lq_call_context *call,
                                  struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why)

@@ -108,7 +108,7 @@ void lq_client_poll(struct loquet_client *client);
 /* Submits a request and waits for its outcome, releasing the mutex while it waits. Returns the
  * result (see lq_api_args_result), or LOQUET_INVALID without an outcome if the parameters are
  * invalid. Fills in `ret_why`, which may be NULL. */
-enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *params,
+enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request_params *params,
                                  const struct lq_call_context *call,
                                  struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why);

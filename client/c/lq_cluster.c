@@ -70,7 +70,7 @@ void lq_cluster_set_name(struct lq_cluster *cluster, const char *name)
     lq_core_set_name(cluster->core, text);
 }
 
-struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *params,
+struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_request_params *params,
                                        uint64_t now_ms, struct loquet_why *ret_why)
 {
     const char *problem = lq_api_args_validate(params);
@@ -104,7 +104,7 @@ static void explain(const struct lq_client_tls *tls, const struct lq_operation_o
 
     if (tls != NULL && (outcome->why == LQ_WHY_UNTRUSTED || outcome->why == LQ_WHY_ALERT)) {
         tls->calls->explain(tls, outcome, where, why->text, sizeof why->text);
-    } else if (tls != NULL && outcome->why == LQ_WHY_NO_RIGHT) {
+    } else if (tls != NULL && outcome->why == LQ_WHY_NO_PERMISSION) {
         lq_error_text_denied(&outcome->denied, tls->name, why->text, sizeof why->text);
     } else {
         lq_error_text(outcome, where, why->text, sizeof why->text);

@@ -33,7 +33,7 @@ void lq_cluster_set_name(struct lq_cluster *cluster, const char *name);
 
 /* Validates and starts a request. If a parameter is invalid, returns NULL and fills in `ret_why`.
  */
-struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *params,
+struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_request_params *params,
                                        uint64_t now_ms, struct loquet_why *ret_why);
 
 /* Fills in `ret_why` with the outcome's error message, which is "" on success, and with the

@@ -124,7 +124,7 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
     return LOQUET_ALIVE;
 }
 
-struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *params,
+struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
                                       struct loquet_why *ret_why)
 {
     return lq_cluster_submit(&driver->cluster, params, lq_time_now_ms(), ret_why);

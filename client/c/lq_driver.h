@@ -63,7 +63,7 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
 
 /* See lq_cluster_submit. */
-struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *params,
+struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
                                       struct loquet_why *ret_why);
 
 /* Do all work that is possible without blocking. lq_driver_turn reads only the sockets that were

@@ -48,8 +48,8 @@ static const char *tls_text(enum lq_why why)
     if (why == LQ_WHY_NEEDS_TLS) {
         return "speaks only TLS: set ca, cert and key on the client";
     }
-    return why == LQ_WHY_DISMISSED ? "no longer accepts this client's certificate"
-                                   : "and this client do not accept each other's certificates";
+    return why == LQ_WHY_CERT_WITHDRAWN ? "no longer accepts this client's certificate"
+                                        : "and this client do not accept each other's certificates";
 }
 
 /* Returns the message for an error that needs no formatting, or NULL for any other error. */
@@ -65,7 +65,7 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
     case LQ_WHY_SHUT:
         return "the client is being closed";
     case LQ_WHY_HELD:
-        return outcome->is_vague
+        return outcome->may_lack_leader
                    ? "the lock is held by another client, or the cluster has no leader"
                    : "the lock is held by another client";
     case LQ_WHY_NOT_HELD:
@@ -102,7 +102,7 @@ static bool describe_connection(const struct lq_operation_outcome *outcome, cons
         (void)snprintf(ret_text, cap, "lost the connection to %.200s: %s", where, error);
         return true;
     case LQ_WHY_GARBAGE:
-    case LQ_WHY_UNASKED:
+    case LQ_WHY_UNSOLICITED:
         (void)snprintf(ret_text, cap, "%.200s does not speak the protocol (is it a Loquet server?)",
                        where);
         return true;
@@ -129,7 +129,7 @@ static void describe_server(const struct lq_operation_outcome *outcome, const ch
         break;
     case LQ_WHY_FULL:
         (void)snprintf(ret_text, cap, "%.100s is at a limit on keys, waiters or memory%s", where,
-                       outcome->is_vague ? ", or the cluster has no leader" : "");
+                       outcome->may_lack_leader ? ", or the cluster has no leader" : "");
         break;
     case LQ_WHY_NO_LEADER:
         (void)snprintf(ret_text, cap, "%.200s has no leader", where);
@@ -156,7 +156,7 @@ static void describe_server(const struct lq_operation_outcome *outcome, const ch
         (void)snprintf(ret_text, cap, "%.100s is too old for this request: upgrade the server",
                        where);
         break;
-    case LQ_WHY_NO_RIGHT:
+    case LQ_WHY_NO_PERMISSION:
         lq_error_text_denied(&outcome->denied, "", ret_text, cap);
         break;
     default:
@@ -182,7 +182,7 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
 
 bool lq_error_text_is_tls(const struct lq_operation_outcome *outcome)
 {
-    return lq_tls_policy_is_refusal(outcome->why) || outcome->why == LQ_WHY_DISMISSED;
+    return lq_tls_policy_is_refusal(outcome->why) || outcome->why == LQ_WHY_CERT_WITHDRAWN;
 }
 
 bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
@@ -192,7 +192,7 @@ bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
     case LQ_WHY_EOF:
     case LQ_WHY_BROKEN:
     case LQ_WHY_GARBAGE:
-    case LQ_WHY_UNASKED:
+    case LQ_WHY_UNSOLICITED:
     case LQ_WHY_ERROR_FRAME:
     case LQ_WHY_SILENT:
     case LQ_WHY_SLOW:
@@ -206,10 +206,10 @@ bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
     case LQ_WHY_ALERT:
     case LQ_WHY_NO_TLS:
     case LQ_WHY_NEEDS_TLS:
-    case LQ_WHY_DISMISSED:
+    case LQ_WHY_CERT_WITHDRAWN:
         return true;
     case LQ_WHY_NOTHING:
-    case LQ_WHY_NO_RIGHT:
+    case LQ_WHY_NO_PERMISSION:
     case LQ_WHY_LATE:
     case LQ_WHY_LEASE_OVER:
     case LQ_WHY_GIVEN_UP:

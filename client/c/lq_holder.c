@@ -41,7 +41,7 @@ void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *hold
         name = address[0] != '\0' ? address : "another";
     }
     if (holder->held_ms != LQ_HELD_UNKNOWN) {
-        lq_duration_about(about, sizeof about, holder->held_ms);
+        lq_duration_approx(about, sizeof about, holder->held_ms);
         (void)snprintf(held_for, sizeof held_for, " for %s", about);
     }
     if (others > 0) {
@@ -91,7 +91,7 @@ void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_
     memcpy(ret_holder, &all, len);
 }
 
-void lq_holder_report(const struct lq_holder *holder, const struct lq_order *params,
+void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,
                       struct loquet_holder *ret_holder, struct loquet_why *why)
 {
     lq_holder_export(holder, ret_holder);

@@ -23,7 +23,7 @@ void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_
 
 /* Like lq_holder_export, for the acquire described by `params`. If the holder is known, also
  * replaces the message in `why` with a description of the holder. */
-void lq_holder_report(const struct lq_holder *holder, const struct lq_order *params,
+void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,
                       struct loquet_holder *ret_holder, struct loquet_why *why);
 
 #endif

@@ -23,16 +23,16 @@ void lq_lock_state_done(struct lq_lock_state *state)
     state->key = NULL;
 }
 
-struct lq_order lq_lock_state_params(const struct lq_lock_state *state, enum lq_goal goal,
-                                     uint64_t deadline_ms)
+struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state, enum lq_goal goal,
+                                              uint64_t deadline_ms)
 {
-    return (struct lq_order){.goal = goal,
-                             .key = state->key,
-                             .key_len = state->key_len,
-                             .token = state->token,
-                             .lease_ms = state->lease_ms,
-                             .deadline_ms = deadline_ms,
-                             .redial_until_ms = deadline_ms};
+    return (struct lq_request_params){.goal = goal,
+                                      .key = state->key,
+                                      .key_len = state->key_len,
+                                      .token = state->token,
+                                      .lease_ms = state->lease_ms,
+                                      .deadline_ms = deadline_ms,
+                                      .redial_until_ms = deadline_ms};
 }
 
 /* Records that a server may still execute a renewal for `lease_ms`, at any time. */
@@ -67,7 +67,7 @@ void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,
 
 static void keep(struct lq_lock_state *state, struct lq_core *core)
 {
-    struct lq_order lock = lq_lock_state_params(state, LQ_GOAL_RENEW, 0);
+    struct lq_request_params lock = lq_lock_state_params(state, LQ_GOAL_RENEW, 0);
 
     state->kept = true;
     lq_core_keep(core, &state->lease, &lock, &state->known);
@@ -117,7 +117,7 @@ void lq_lock_state_begin_renewal(struct lq_lock_state *state, struct lq_core *co
     state->renewing_ms =
         state->n_renewing > 0 ? lq_renewal_plan_shorter(lease_ms, state->renewing_ms) : lease_ms;
     state->n_renewing++;
-    state->cap_ms = lq_earlier(state->cap_ms, now_ms + lq_renewal_plan_span_ms(lease_ms));
+    state->cap_ms = lq_earlier(state->cap_ms, now_ms + lq_renewal_plan_safe_ms(lease_ms));
     lq_core_cap_lease(core, &state->lease,
                       lq_renewal_plan_kill_ms(state->renewing_ms, state->cap_ms));
 }
@@ -143,7 +143,7 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
     }
     state->known.ends_ms =
         state->known.sent_ms +
-        lq_renewal_plan_span_ms(lq_renewal_plan_shorter(lease_ms, state->known.stray_ms));
+        lq_renewal_plan_safe_ms(lq_renewal_plan_shorter(lease_ms, state->known.stray_ms));
 }
 
 /* Records a renewal that may have taken effect, or may still do so. */
@@ -151,7 +151,7 @@ static void renewal_unknown(struct lq_lock_state *state, uint32_t lease_ms, uint
 {
     record_stray(state, lease_ms);
     state->known.ends_ms =
-        lq_earlier(state->known.ends_ms, began_ms + lq_renewal_plan_span_ms(lease_ms));
+        lq_earlier(state->known.ends_ms, began_ms + lq_renewal_plan_safe_ms(lease_ms));
 }
 
 void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core, uint32_t lease_ms,

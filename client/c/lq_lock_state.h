@@ -12,7 +12,7 @@
 struct lq_lock_state {
     uint64_t token, owner; /* `owner` is 0 if unknown */
     /* `ends_ms` is 0 if unknown; `lease` supersedes this while `kept` is set */
-    struct lq_known known;
+    struct lq_lease_info known;
     uint32_t lease_ms;
     /* The shortest lease of any stray renewal, or UINT32_MAX. `known.stray_ms` additionally covers
      * concurrent renewals that were all answered. */
@@ -37,8 +37,8 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
 void lq_lock_state_done(struct lq_lock_state *state);
 
 /* Returns the parameters for releasing or renewing the lock, with the deadline `deadline_ms`. */
-struct lq_order lq_lock_state_params(const struct lq_lock_state *state, enum lq_goal goal,
-                                     uint64_t deadline_ms);
+struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state, enum lq_goal goal,
+                                              uint64_t deadline_ms);
 
 /* Records that the lock was acquired. */
 void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,

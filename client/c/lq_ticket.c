@@ -95,7 +95,7 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
     struct loquet_client *client = ticket->client;
     const struct lq_call_context call = {.lock_state = &ticket->lock_state, .is_legacy = true};
     struct lq_operation_outcome outcome;
-    struct lq_order params;
+    struct lq_request_params params;
     enum loquet_result result;
 
     if (lq_client_is_inherited(client)) {
@@ -115,7 +115,7 @@ static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
 {
     struct loquet_client *client = ticket->client;
     struct lq_operation_outcome outcome;
-    struct lq_order params;
+    struct lq_request_params params;
     enum loquet_result result;
 
     if (lq_client_is_inherited(client)) {

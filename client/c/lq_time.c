@@ -10,7 +10,7 @@
  */
 #define SOON_MS 20
 
-static int64_t read_system(void *context, enum lq_lease_clock_clock clock)
+static int64_t read_system(void *context, enum lq_lease_clock_source clock)
 {
     static const clockid_t ids[] = {
         [LQ_LEASE_CLOCK_RAW] = CLOCK_MONOTONIC_RAW,

@@ -66,8 +66,8 @@ static bool usage_error(struct lq_cli *cli, const char *message)
 
 static bool reject(struct lq_cli *cli, const char *what, const char *which, const char *fix)
 {
-    char message[1000], hint[LQ_TEXT_ODD_MAX];
-    lq_text_odd(hint, sizeof hint, which);
+    char message[1000], hint[LQ_TEXT_HINT_MAX];
+    lq_text_non_ascii_hint(hint, sizeof hint, which);
     (void)snprintf(message, sizeof message, "%s '%.200s': %s%s", what, which, fix, hint);
     return usage_error(cli, message);
 }
@@ -85,10 +85,10 @@ static bool reject_value(struct lq_cli *cli, const struct lq_cli_option *option,
 static bool reject_count(struct lq_cli *cli, bool is_too_many)
 {
     const char *usage = cli->command->usage;
-    char message[1000], hint[LQ_TEXT_ODD_MAX] = "";
+    char message[1000], hint[LQ_TEXT_HINT_MAX] = "";
     for (int i = 0; i < cli->n_arguments && hint[0] == '\0'; i++) {
         if (lq_text_has_unicode_dash(cli->arguments[i])) {
-            lq_text_odd(hint, sizeof hint, cli->arguments[i]);
+            lq_text_non_ascii_hint(hint, sizeof hint, cli->arguments[i]);
         }
     }
     (void)snprintf(message, sizeof message, "too %s arguments for '%s', which takes %s%s",

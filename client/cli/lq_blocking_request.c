@@ -46,7 +46,7 @@ static void note_connect_failure(const struct lq_cli *cli, const struct lq_drive
     if (*noted || cli->wait_ms == 0) {
         return;
     }
-    lq_core_trouble(request, &trouble);
+    lq_core_last_error(request, &trouble);
     if (trouble.why == LQ_WHY_DIAL) {
         lq_cluster_explain(&driver->cluster, &trouble, &why);
         lq_out_note(cli, "loquet: %s; retrying until the wait times out", why.text);
@@ -89,13 +89,14 @@ static void handle_signals(struct acquisition *acquisition, struct lq_operation 
         acquisition->end_ms = now_ms + LQ_CLOSE_MS;
         if (request != NULL) {
             lq_core_give_up_by(acquisition->driver->cluster.core, request, now_ms,
-                               now_ms + LQ_ANSWER_MARGIN_MS);
+                               now_ms + LQ_RESPONSE_MARGIN_MS);
         }
     }
 }
 
 /* Runs one acquire attempt and returns its outcome. */
-static struct lq_operation_outcome attempt(struct acquisition *acquisition, struct lq_order *params)
+static struct lq_operation_outcome attempt(struct acquisition *acquisition,
+                                           struct lq_request_params *params)
 {
     struct lq_driver *driver = acquisition->driver;
     struct lq_operation_outcome outcome;
@@ -116,7 +117,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, stru
 static void release_late_grants(struct acquisition *acquisition)
 {
     struct lq_driver *driver = acquisition->driver;
-    uint64_t by_ms = lq_earlier(lq_time_now_ms() + LQ_UNDO_MS, acquisition->end_ms);
+    uint64_t by_ms = lq_earlier(lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS, acquisition->end_ms);
     struct pollfd alarm = {.fd = acquisition->alarm_fd, .events = POLLIN};
 
     while (lq_driver_step(driver),
@@ -128,10 +129,10 @@ static void release_late_grants(struct acquisition *acquisition)
 
 /* ---- Other requests. */
 
-struct lq_order lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
-                                   uint64_t by_ms)
+struct lq_request_params lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
+                                            uint64_t by_ms)
 {
-    struct lq_order params = {.goal = goal, .deadline_ms = by_ms};
+    struct lq_request_params params = {.goal = goal, .deadline_ms = by_ms};
 
     if (held != NULL) {
         params.key = held->key;
@@ -142,7 +143,7 @@ struct lq_order lq_blocking_params(enum lq_goal goal, const struct lq_held_lock 
     return params;
 }
 
-bool lq_blocking_run(struct lq_driver *driver, struct lq_order *params,
+bool lq_blocking_run(struct lq_driver *driver, struct lq_request_params *params,
                      struct lq_operation_outcome *ret_outcome)
 {
     int alarm_fd = lq_alarm_open();
@@ -162,7 +163,8 @@ bool lq_blocking_run(struct lq_driver *driver, struct lq_order *params,
 struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
                                                 const struct lq_held_lock *held, uint64_t limit_ms)
 {
-    struct lq_order params = lq_blocking_params(LQ_GOAL_RELEASE, held, lq_time_now_ms() + limit_ms);
+    struct lq_request_params params =
+        lq_blocking_params(LQ_GOAL_RELEASE, held, lq_time_now_ms() + limit_ms);
     struct lq_operation_outcome outcome = {.result = LOQUET_INDETERMINATE, .address = SIZE_MAX};
 
     params.redial_until_ms = params.deadline_ms;
@@ -170,7 +172,7 @@ struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
     return outcome;
 }
 
-static void store_grant(struct lq_held_lock *ret_held, const struct lq_order *params,
+static void store_grant(struct lq_held_lock *ret_held, const struct lq_request_params *params,
                         const struct lq_operation_outcome *outcome)
 {
     *ret_held = (struct lq_held_lock){.token = outcome->token,
@@ -198,7 +200,7 @@ static bool is_retryable_unknown(const struct lq_operation_outcome *outcome)
 static bool is_temporarily_unavailable(const struct lq_operation_outcome *outcome,
                                        bool after_unknown)
 {
-    bool has_leader = outcome->why != LQ_WHY_NO_LEADER && !outcome->is_vague;
+    bool has_leader = outcome->why != LQ_WHY_NO_LEADER && !outcome->may_lack_leader;
 
     return outcome->result == LOQUET_BUSY &&
            (outcome->why == LQ_WHY_STOPPING || (after_unknown && !has_leader));
@@ -229,7 +231,7 @@ static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
  * lock, the new attempt waits for that lease to expire. If no later attempt succeeds, the overall
  * outcome stays unknown, whatever the last response was. */
 static struct lq_operation_outcome acquire_with_retries(struct acquisition *acquisition,
-                                                        struct lq_order *params)
+                                                        struct lq_request_params *params)
 {
     const struct lq_cli *cli = acquisition->cli;
     uint64_t now_ms = lq_time_now_ms();
@@ -292,13 +294,13 @@ enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *dri
                                       .signals = signals,
                                       .alarm_fd = lq_alarm_open(),
                                       .end_ms = LQ_NEVER};
-    struct lq_order params = {.goal = LQ_GOAL_ACQUIRE,
-                              .key = key,
-                              .key_len = strlen(key),
-                              .lease_ms =
-                                  cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms,
-                              .limit = cli->is_shared ? UINT16_MAX : cli->limit,
-                              .holder = &acquisition.holder};
+    struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE,
+                                       .key = key,
+                                       .key_len = strlen(key),
+                                       .lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms
+                                                                                : cli->lease_ms,
+                                       .limit = cli->is_shared ? UINT16_MAX : cli->limit,
+                                       .holder = &acquisition.holder};
     struct lq_operation_outcome outcome;
 
     if (acquisition.alarm_fd < 0) {
@@ -316,7 +318,7 @@ enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *dri
         } else if (acquisition.signal == 0) {
             return LQ_EXIT_OK;
         }
-        (void)lq_blocking_release(driver, ret_held, LQ_UNDO_MS);
+        (void)lq_blocking_release(driver, ret_held, LQ_CLEANUP_RELEASE_MS);
     }
     return report_failure(&acquisition, &outcome);
 }

@@ -20,12 +20,12 @@ enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *dri
 
 /* Builds the parameters for a release, a renewal or a ping (`held` is NULL), with deadline `by_ms`.
  */
-struct lq_order lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
-                                   uint64_t by_ms);
+struct lq_request_params lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
+                                            uint64_t by_ms);
 
 /* Submits a request and waits for its outcome. No other request may be in flight. Returns false if
  * the process is out of file descriptors. */
-bool lq_blocking_run(struct lq_driver *driver, struct lq_order *params,
+bool lq_blocking_run(struct lq_driver *driver, struct lq_request_params *params,
                      struct lq_operation_outcome *ret_outcome);
 
 /* Releases a lock, waiting at most `limit_ms` for the response. */

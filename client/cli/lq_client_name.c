@@ -177,13 +177,13 @@ static void describe(const struct lq_cli *cli, char *ret_name, size_t cap)
         }
     }
     (void)snprintf(name, sizeof name, "%s/%d %s", host, pid, program);
-    lq_text_show(ret_name, cap, name);
+    lq_text_escape(ret_name, cap, name);
 }
 
 void lq_client_name_get(const struct lq_cli *cli, char *ret_name, size_t cap)
 {
     if (cli->name != NULL) {
-        lq_text_show(ret_name, cap, cli->name);
+        lq_text_escape(ret_name, cap, cli->name);
     } else {
         describe(cli, ret_name, cap);
     }
@@ -205,6 +205,6 @@ const char *lq_client_name_user(void)
     } else {
         (void)snprintf(text, sizeof text, "%.100s@%s", user, host);
     }
-    lq_text_show(shown, sizeof shown, text);
+    lq_text_escape(shown, sizeof shown, text);
     return shown;
 }

@@ -18,7 +18,7 @@ static const char *parse_time_up_to(const char *value, uint32_t max_ms, const ch
                                     uint32_t *ret_ms)
 {
     uint64_t time_ms;
-    if (!lq_duration_read(value, LQ_DURATION_MAX_MS, &time_ms)) {
+    if (!lq_duration_parse(value, LQ_DURATION_MAX_MS, &time_ms)) {
         return "expected seconds or a duration with a unit, such as 90, 0.5, 30s, 10m or 2h";
     }
     if (time_ms > max_ms) {
@@ -95,7 +95,7 @@ static const char *parse_name(struct lq_cli *cli, const char *value)
 static const char *parse_seconds(struct lq_cli *cli, const char *value)
 {
     uint64_t time_ms;
-    if (!lq_duration_read(value, LQ_CLI_BENCH_MAX * 1000, &time_ms) || time_ms == 0 ||
+    if (!lq_duration_parse(value, LQ_CLI_BENCH_MAX * 1000, &time_ms) || time_ms == 0 ||
         time_ms % 1000 != 0) {
         return "expected whole seconds from 1 to 1000";
     }

@@ -30,10 +30,10 @@ static bool is_plain(const char *host)
 static bool check_hosts(const struct lq_cli *cli, const char *origin,
                         const struct lq_endpoints *admins)
 {
-    char hint[LQ_TEXT_ODD_MAX];
+    char hint[LQ_TEXT_HINT_MAX];
     for (size_t i = 0; i < admins->n; i++) {
         if (!is_plain(admins->items[i].host)) {
-            lq_text_odd(hint, sizeof hint, admins->items[i].host);
+            lq_text_non_ascii_hint(hint, sizeof hint, admins->items[i].host);
             (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: invalid host name '%.80s'%s",
                               origin, admins->items[i].host, hint);
             return false;
@@ -65,13 +65,13 @@ bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *r
 {
     const char *origin = cli->admin != NULL ? cli->admin_origin : "LOQUET_ADMIN";
     const char *text = cli->admin != NULL ? cli->admin : getenv("LOQUET_ADMIN");
-    char why[ERROR_MAX], hint[LQ_TEXT_ODD_MAX];
+    char why[ERROR_MAX], hint[LQ_TEXT_HINT_MAX];
     text = text == NULL || *text == '\0' ? DEFAULT_ADMIN : text;
     if (!lq_cli_tls_init(cli)) {
         return false;
     }
     if (!parse_admins(text, ret_admins, why)) {
-        lq_text_odd(hint, sizeof hint, text);
+        lq_text_non_ascii_hint(hint, sizeof hint, text);
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, hint);
         return false;
     }
@@ -140,8 +140,8 @@ enum lq_exit lq_server_addresses_fail(const struct lq_cli *cli, enum loquet_resu
                                       const char *why)
 {
     const char *origin = cli->endpoints != NULL ? cli->endpoints_origin : "LOQUET_ENDPOINTS";
-    char hint[LQ_TEXT_ODD_MAX];
-    lq_text_odd(hint, sizeof hint, lq_server_addresses_endpoints(cli));
+    char hint[LQ_TEXT_HINT_MAX];
+    lq_text_non_ascii_hint(hint, sizeof hint, lq_server_addresses_endpoints(cli));
     if (result == LOQUET_INVALID) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, hint);
     }

@@ -295,7 +295,7 @@ static bool prepare(struct settings *settings, struct file *file)
 {
     static struct value value;
     struct lq_conf conf;
-    enum lq_conf_find found;
+    enum lq_conf_result found;
     lq_conf_begin(&conf, file->text);
     while ((found = lq_conf_next(&conf)) == LQ_CONF_INCLUDE) {
         if (!read_included(settings, file, conf.path)) {
@@ -313,14 +313,14 @@ static bool prepare(struct settings *settings, struct file *file)
 
 static bool parse(struct settings *settings, struct file *file)
 {
-    char hint[LQ_TEXT_ODD_MAX];
+    char hint[LQ_TEXT_HINT_MAX];
     bool is_read;
     config_init(&file->config);
     if (config_read_string(&file->config, file->text) == CONFIG_TRUE) {
         is_read = read_settings(settings, file);
     } else {
         int line = config_error_line(&file->config);
-        lq_text_odd_line(hint, sizeof hint, file->text, line);
+        lq_text_non_ascii_hint_for_line(hint, sizeof hint, file->text, line);
         is_read = fail(file, "%s:%d: %s%s. Expected: key = value;", file->path, line,
                        config_error_text(&file->config), hint);
     }

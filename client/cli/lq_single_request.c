@@ -13,12 +13,12 @@
 bool lq_single_request_parse_lock(const struct lq_cli *cli, struct lq_held_lock *ret_held)
 {
     const char *key = cli->arguments[0], *text = cli->arguments[1];
-    char hint[LQ_TEXT_ODD_MAX];
+    char hint[LQ_TEXT_HINT_MAX];
     uint64_t token;
     const char *problem = lq_number_token(text, &token);
 
     if (problem != NULL) {
-        lq_text_odd(hint, sizeof hint, text);
+        lq_text_non_ascii_hint(hint, sizeof hint, text);
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid token '%.100s': %s%s", text,
                           problem, hint);
         return false;
@@ -100,7 +100,7 @@ enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *
     return lq_blocking_set_endpoints(cli, driver);
 }
 
-bool lq_single_request_send(struct lq_driver *driver, struct lq_order *params,
+bool lq_single_request_send(struct lq_driver *driver, struct lq_request_params *params,
                             struct lq_single_request_response *ret_response)
 {
     uint64_t began_us = lq_time_now_us();
@@ -135,7 +135,8 @@ static bool run(struct lq_driver *driver, enum lq_goal goal, const struct lq_hel
                 struct lq_single_request_response *ret_response)
 {
     int n = goal == LQ_GOAL_PING ? 2 : 1;
-    struct lq_order params = lq_blocking_params(goal, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
+    struct lq_request_params params =
+        lq_blocking_params(goal, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
     bool is_sent = true;
 
     ret_response->outcome.result = LOQUET_ALIVE;

@@ -31,7 +31,7 @@ enum lq_exit lq_single_request(const struct lq_cli *cli, enum lq_goal goal,
  * - end closes the connections, reports the last request if it failed, and returns the exit code.
  */
 enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *driver);
-bool lq_single_request_send(struct lq_driver *driver, struct lq_order *params,
+bool lq_single_request_send(struct lq_driver *driver, struct lq_request_params *params,
                             struct lq_single_request_response *ret_response);
 enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *driver, bool is_sent,
                                    const struct lq_single_request_response *response);

@@ -117,7 +117,7 @@ void lq_journal_state_done(struct lq_journal_state *state);
 void lq_journal_state_begin(struct lq_journal_state *state, const struct lq_journal_tail *tail);
 
 /* Returns true if the state from a segment header is internally consistent. */
-bool lq_journal_tail_is_sound(const struct lq_journal_tail *tail);
+bool lq_journal_tail_is_valid(const struct lq_journal_tail *tail);
 bool lq_journal_tail_equals(const struct lq_journal_tail *a, const struct lq_journal_tail *b);
 
 /* Applies a record to the state. Returns LQ_JOURNAL_OK, or leaves the state unchanged and returns

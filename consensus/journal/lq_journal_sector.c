@@ -170,7 +170,7 @@ static bool header_is_valid(const struct lq_journal_header *header)
            header->number <= LQ_JOURNAL_NUMBER_MAX && header->prev_seq <= LQ_JOURNAL_NUMBER_MAX &&
            header->salt != 0 && (header->prev_salt == 0) == is_first &&
            (header->prev_end == 0) == is_first && (!is_first || header->prev_seq == 0) &&
-           lq_journal_tail_is_sound(&header->tail);
+           lq_journal_tail_is_valid(&header->tail);
 }
 
 enum lq_journal_fault lq_journal_header_read(const uint8_t *sector,

@@ -70,7 +70,7 @@ static bool is_point(struct lq_journal_point point)
     return (point.index == 0) == (point.term == 0) && point.index <= LQ_JOURNAL_NUMBER_MAX;
 }
 
-bool lq_journal_tail_is_sound(const struct lq_journal_tail *tail)
+bool lq_journal_tail_is_valid(const struct lq_journal_tail *tail)
 {
     bool is_at_mark = tail->mark.index == tail->last.index;
     return is_point(tail->mark) && is_point(tail->last) && tail->mark.index <= tail->last.index &&

@@ -62,7 +62,7 @@ bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new)
     return replica->creation.state == LQ_CREATION_FORBIDDEN && is_peer_new;
 }
 
-bool lq_replica_heard(struct lq_replica *replica, const struct lq_hello *hello)
+bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello *hello)
 {
     struct lq_creation *creation = &replica->creation;
     if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh) {

@@ -51,7 +51,7 @@ struct lq_creation_status lq_replica_creation(const struct lq_replica *replica);
 
 /* Inspects a peer's HELLO for signs of an existing cluster. Returns false if this node may not
  * reply with a HELLO yet, in which case the caller rejects the peer. */
-bool lq_replica_heard(struct lq_replica *replica, const struct lq_hello *hello);
+bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello *hello);
 
 /* Returns whether lq_replica_init may be called now. */
 static inline bool lq_creation_allows_init(const struct lq_creation_status *status)

@@ -165,7 +165,7 @@ static bool advance_tokens(struct lq_table *table,
 {
     uint64_t token = lq_level_token(options->wall_us);
     bool is_behind = token <= lq_table_counts(table).last_token;
-    lq_table_reborn(table, is_behind ? LQ_DISASTER_RECOVERY_TOKENS : 0, token);
+    lq_table_disaster_recovery(table, is_behind ? LQ_DISASTER_RECOVERY_TOKENS : 0, token);
     return is_behind;
 }
 
@@ -208,7 +208,7 @@ static void quarantine(struct lq_disaster_recovery *result, const struct old_sta
     if (result->former.n > 0) {
         lq_members_encode(&result->former, &former);
     }
-    lq_table_raise(old->table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
+    lq_table_raise_level(old->table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
     lq_table_set_instance(
         old->table,
         &(struct lq_instance){.id = options->cluster,
@@ -280,7 +280,7 @@ static bool may_recover(struct lq_disaster_recovery *result, const struct lq_rec
                       "the disk is damaged (%.300s). Use another surviving node, or restore from a "
                       "snapshot file if there is none",
                       recovery->text);
-    case LQ_RECOVERY_LATER:
+    case LQ_RECOVERY_TOO_NEW:
         return refuse(result, "%.300s", recovery->text);
     case LQ_RECOVERY_GOOD:
     case LQ_RECOVERY_TORN:

@@ -57,7 +57,7 @@ static bool fits(const struct draft *draft, size_t len)
  * is added. */
 struct leader_segment {
     struct lq_lead *lead;
-    struct lq_segment_at at;
+    struct lq_segment_writer at;
     const struct draft *draft;
     size_t len_max; /* entry size beyond which further commands wait for the next entry */
 };
@@ -187,7 +187,7 @@ static void add_admits(struct draft *draft)
 /* Adds a command, preceded by any EXPIREs that it needs. `at` is the origin's open segment at the
  * end of the entry, if any. Returns false, and adds nothing, if the command must wait. */
 static bool add_command(struct draft *draft, const struct lq_command *command,
-                        struct lq_segment_at *at)
+                        struct lq_segment_writer *at)
 {
     struct lq_buffer *entry = &draft->replica->lead.entry;
     struct leader_segment segment = leader_segment_of(draft);
@@ -221,7 +221,7 @@ static bool add_segment(struct draft *draft, struct lq_queued_segment *queued)
     struct lq_buffer *entry = &draft->replica->lead.entry;
     struct lq_commands commands = queued->rest;
     struct lq_command command;
-    struct lq_segment_at at = {0};
+    struct lq_segment_writer at = {0};
     if (commands.commands_left == commands.segment.n_commands &&
         lq_expiry_is_idle(&draft->expiry) && fits(draft, queued->len)) {
         lq_buffer_add(entry, queued->bytes, queued->len);
@@ -307,7 +307,7 @@ static void fill(struct draft *draft, uint64_t time_ms)
 void lq_lead_propose(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
-    struct lq_stamp stamp = {.caps = replica->options.caps};
+    struct lq_stamp stamp = {.limits = replica->options.caps};
     uint64_t last_ms = lq_replica_last_stamp(replica);
     struct draft draft = {.replica = replica};
     if (lq_change_stops_proposals(replica)) {

@@ -71,7 +71,7 @@ void lq_fast_election_turn(struct lq_replica *replica)
     }
     if (lq_engine_may_skip(replica->engine, fast_election->dead_leader) &&
         lq_engine_skip_timeout(replica->engine)) {
-        lq_effects_note(&replica->effects, LQ_NOTE_SKIP,
+        lq_effects_note(&replica->effects, LQ_NOTE_FAST_ELECTION,
                         fast_election->is_after_start ? 0 : fast_election->dead_leader, 0);
         lq_replica_watch_role(replica);
     }

@@ -62,26 +62,27 @@ void lq_levels_applied(struct lq_replica *replica)
 
 /* ---- Levels that members support. */
 
-enum lq_level_lack lq_replica_lacks(struct lq_replica *replica, uint32_t node, uint8_t level)
+enum lq_level_blocker lq_replica_level_blocker(struct lq_replica *replica, uint32_t node,
+                                               uint8_t level)
 {
     const struct lq_peer *peer = lq_peer_find(replica, node);
     if (node == replica->options.node) {
-        return replica->options.level_max >= level ? LQ_LACKS_NOTHING : LQ_LACKS_RELEASE;
+        return replica->options.level_max >= level ? LQ_BLOCKER_NONE : LQ_BLOCKER_OLD_RELEASE;
     }
     if (peer == NULL || peer->level == 0) {
-        return LQ_LACKS_CONTACT;
+        return LQ_BLOCKER_NO_CONTACT;
     }
     if (peer->level < level) {
-        return LQ_LACKS_RELEASE;
+        return LQ_BLOCKER_OLD_RELEASE;
     }
-    return peer->is_linked ? LQ_LACKS_NOTHING : LQ_LACKS_LINK;
+    return peer->is_linked ? LQ_BLOCKER_NONE : LQ_BLOCKER_LINK_DOWN;
 }
 
 static bool all_support(struct lq_replica *replica, uint8_t level)
 {
     const struct lq_members *members = lq_replica_members(replica);
     for (size_t i = 0; i < members->n; i++) {
-        if (lq_replica_lacks(replica, members->items[i].node, level) != LQ_LACKS_NOTHING) {
+        if (lq_replica_level_blocker(replica, members->items[i].node, level) != LQ_BLOCKER_NONE) {
             return false;
         }
     }
@@ -104,7 +105,7 @@ uint64_t lq_levels_instance(const struct lq_replica *replica)
     return lq_levels_is_unused(replica) ? 0 : replica->options.cluster;
 }
 
-void lq_replica_set_wall(struct lq_replica *replica, uint64_t wall_us)
+void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us)
 {
     replica->levels.wall_us = wall_us;
 }
@@ -142,7 +143,7 @@ static bool append(struct lq_replica *replica, uint8_t level)
     return is_accepted;
 }
 
-enum lq_change_result lq_replica_raise(struct lq_replica *replica)
+enum lq_change_result lq_replica_raise_level(struct lq_replica *replica)
 {
     uint8_t level = replica->options.level_max;
     if (!replica->lead.is_leading || replica->stop != NULL) {
@@ -168,21 +169,22 @@ bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica)
 /* Finds the first member that is not known to support `level`, and returns the reason. A member
  * that supported the level before it went down counts as ready. `loquet cluster init` requires
  * level 3, so all initial members of an initialized cluster support that level. */
-static enum lq_level_lack first_blocker(struct lq_replica *replica, uint8_t level,
-                                        uint32_t *ret_node)
+static enum lq_level_blocker first_blocker(struct lq_replica *replica, uint8_t level,
+                                           uint32_t *ret_node)
 {
     const struct lq_members *members = lq_replica_members(replica);
     if (replica->creation.is_initialized && level <= 3) {
-        return LQ_LACKS_NOTHING;
+        return LQ_BLOCKER_NONE;
     }
     for (size_t i = 0; i < members->n; i++) {
-        enum lq_level_lack blocker = lq_replica_lacks(replica, members->items[i].node, level);
-        if (blocker == LQ_LACKS_RELEASE || blocker == LQ_LACKS_CONTACT) {
+        enum lq_level_blocker blocker =
+            lq_replica_level_blocker(replica, members->items[i].node, level);
+        if (blocker == LQ_BLOCKER_OLD_RELEASE || blocker == LQ_BLOCKER_NO_CONTACT) {
             *ret_node = members->items[i].node;
             return blocker;
         }
     }
-    return LQ_LACKS_NOTHING;
+    return LQ_BLOCKER_NONE;
 }
 
 static uint8_t highest_supported(struct lq_replica *replica)
@@ -190,7 +192,7 @@ static uint8_t highest_supported(struct lq_replica *replica)
     uint8_t level = 2;
     uint32_t node;
     while (level < replica->options.level_max &&
-           first_blocker(replica, level + 1, &node) == LQ_LACKS_NOTHING) {
+           first_blocker(replica, level + 1, &node) == LQ_BLOCKER_NONE) {
         level++;
     }
     return level;
@@ -201,7 +203,7 @@ static uint8_t highest_supported(struct lq_replica *replica)
 void lq_levels_turn(struct lq_replica *replica)
 {
     struct lq_levels *levels = &replica->levels;
-    enum lq_level_lack blocker;
+    enum lq_level_blocker blocker;
     uint32_t node = 0;
     uint64_t waited_ms;
     if (!replica->lead.is_ready || !lq_levels_is_initial_raise_pending(replica)) {
@@ -211,11 +213,11 @@ void lq_levels_turn(struct lq_replica *replica)
     levels->wait_since_ms = levels->wait_since_ms == 0 ? replica->now_ms : levels->wait_since_ms;
     waited_ms = replica->now_ms - levels->wait_since_ms;
     blocker = first_blocker(replica, 2, &node);
-    if (blocker == LQ_LACKS_NOTHING) {
+    if (blocker == LQ_BLOCKER_NONE) {
         if (lq_level_token(levels->wall_us) > 0 || waited_ms >= UNKNOWN_MS) {
             (void)append(replica, highest_supported(replica));
         }
-    } else if (waited_ms >= (blocker == LQ_LACKS_RELEASE ? RELEASE_MS : UNKNOWN_MS)) {
+    } else if (waited_ms >= (blocker == LQ_BLOCKER_OLD_RELEASE ? RELEASE_MS : UNKNOWN_MS)) {
         levels->is_settled = true;
         lq_effects_note(&replica->effects, LQ_NOTE_LEVEL_KEPT, node, blocker);
     }

@@ -148,7 +148,7 @@ static bool is_initial_member(const struct lq_replica *replica, uint32_t node)
  * the first format. */
 static struct lq_hello as_read(const struct lq_replica *replica, const struct lq_hello *hello)
 {
-    return replica->options.level_max == 1 ? lq_hello_first_form(hello) : *hello;
+    return replica->options.level_max == 1 ? lq_hello_to_v1(hello) : *hello;
 }
 
 uint8_t lq_replica_peer_level(const struct lq_replica *replica)
@@ -211,7 +211,7 @@ enum lq_link_verdict lq_replica_link_up(struct lq_replica *replica, const struct
 {
     const struct lq_hello received = as_read(replica, hello);
     enum lq_link_verdict verdict;
-    (void)lq_replica_heard(replica, &received);
+    (void)lq_replica_observe_hello(replica, &received);
     verdict = check_hello(replica, &received);
     return verdict == LQ_LINK_OK ? accept_link(replica, &received) : verdict;
 }

@@ -91,7 +91,7 @@ static void submit_held(struct lq_replica *replica)
 static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
                                       const struct lq_request *request)
 {
-    return request->op != LQ_OP_RELEASE && lq_quarantine_is_active(replica) ? LQ_ANSWER_TOO_EARLY
+    return request->op != LQ_OP_RELEASE && lq_quarantine_is_active(replica) ? LQ_ANSWER_QUARANTINED
                                                                             : LQ_ANSWER_REFUSED;
 }
 
@@ -104,7 +104,7 @@ static void reject_held(struct lq_replica *replica)
     for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&proposer->held); i++) {
         struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         bool is_change = lq_request_is_change(request);
-        if (lq_request_takes_reasons(request) &&
+        if (lq_request_supports_failed(request) &&
             (!is_change || !lq_proposer_has_predecessor(proposer, request))) {
             unhold(replica, request);
             lq_proposer_answer(replica, request, refusal_of(replica, request), 0);
@@ -148,7 +148,7 @@ static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
         for (int n = 0; n < TURN_REQUESTS && !lq_list_is_empty(&proposer->timers[i]); n++) {
             struct lq_request *first =
                 LQ_CONTAINER(proposer->timers[i].next, struct lq_request, in_timer);
-            if (first->patience_ms > now_ms) {
+            if (first->timeout_at_ms > now_ms) {
                 break;
             }
             time_out(replica, first);
@@ -194,7 +194,7 @@ uint64_t lq_proposer_request_deadline(const struct lq_replica *replica)
         if (!lq_list_is_empty(&proposer->timers[i])) {
             deadline = lq_earlier(
                 deadline, LQ_CONTAINER(proposer->timers[i].next, const struct lq_request, in_timer)
-                              ->patience_ms);
+                              ->timeout_at_ms);
         }
     }
     if (can_number(replica) ? proposer->n_held > 0

@@ -41,7 +41,7 @@ void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *reques
 {
     lq_list_remove(&request->in_timer);
     if (timer != LQ_PROPOSER_NO_TIMER) {
-        request->patience_ms = replica->now_ms + timeout_ms_of[timer];
+        request->timeout_at_ms = replica->now_ms + timeout_ms_of[timer];
         lq_list_append(&replica->proposer.timers[timer], &request->in_timer);
     }
 }
@@ -50,7 +50,7 @@ void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *reques
 
 static struct lq_request *find(struct lq_proposer *proposer, uint64_t seq)
 {
-    struct lq_map_node *node = lq_map_chain(&proposer->by_seq, lq_map_spread(seq));
+    struct lq_map_node *node = lq_map_chain(&proposer->by_seq, lq_map_hash_u64(seq));
     for (; node != NULL; node = node->next) {
         struct lq_request *request = LQ_CONTAINER(node, struct lq_request, by_seq);
         if (request->seq == seq) {
@@ -63,7 +63,7 @@ static struct lq_request *find(struct lq_proposer *proposer, uint64_t seq)
 void lq_proposer_list_by_token(struct lq_proposer *proposer, struct lq_request *request)
 {
     if (request->by_token.link == NULL) {
-        lq_map_insert(&proposer->by_token, &request->by_token, lq_map_spread(request->token));
+        lq_map_insert(&proposer->by_token, &request->by_token, lq_map_hash_u64(request->token));
     }
 }
 
@@ -78,7 +78,7 @@ bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
                                  const struct lq_request *request)
 {
     const struct lq_map_node *node =
-        lq_map_chain(&proposer->by_token, lq_map_spread(request->token));
+        lq_map_chain(&proposer->by_token, lq_map_hash_u64(request->token));
     for (; node != NULL; node = node->next) {
         const struct lq_request *before = LQ_CONTAINER(node, const struct lq_request, by_token);
         if (before->token == request->token && before->session == request->session) {
@@ -91,7 +91,7 @@ bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
 /* Flags the pending renewals that have the same session and token as the later request `next`. */
 static void mark_followed(struct lq_proposer *proposer, const struct lq_request *next)
 {
-    struct lq_map_node *node = lq_map_chain(&proposer->by_token, lq_map_spread(next->token));
+    struct lq_map_node *node = lq_map_chain(&proposer->by_token, lq_map_hash_u64(next->token));
     for (; node != NULL; node = node->next) {
         struct lq_request *before = LQ_CONTAINER(node, struct lq_request, by_token);
         if (before->token == next->token && before->session == next->session) {
@@ -103,7 +103,7 @@ static void mark_followed(struct lq_proposer *proposer, const struct lq_request 
 static void list_by_seq(struct lq_proposer *proposer, struct lq_request *request, uint64_t seq)
 {
     request->seq = seq;
-    lq_map_insert(&proposer->by_seq, &request->by_seq, lq_map_spread(seq));
+    lq_map_insert(&proposer->by_seq, &request->by_seq, lq_map_hash_u64(seq));
 }
 
 /* Gives the final response to a numbered request. */
@@ -144,9 +144,9 @@ void lq_proposer_number_request(struct lq_replica *replica, struct lq_request *r
 
 void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 {
-    enum lq_answer_kind kind = request->op == LQ_OP_WHO ? LQ_ANSWER_REFUSED
-                               : request->is_unfit      ? LQ_ANSWER_TOO_LONG
-                                                        : LQ_ANSWER_LOST;
+    enum lq_answer_kind kind = request->op == LQ_OP_WHO     ? LQ_ANSWER_REFUSED
+                               : request->has_invalid_lease ? LQ_ANSWER_TOO_LONG
+                                                            : LQ_ANSWER_LOST;
     finish(replica, request, kind, 0);
 }
 
@@ -207,7 +207,7 @@ static void confirm(struct lq_replica *replica, struct lq_request *request, uint
 static void granted(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
-    if (!lq_request_is_heard(request) || is_fresh(replica, outcome)) {
+    if (!lq_request_can_respond(request) || is_fresh(replica, outcome)) {
         finish(replica, request, LQ_ANSWER_GRANTED, outcome->token);
     } else {
         confirm(replica, request, outcome->token);
@@ -220,7 +220,7 @@ static void granted(struct lq_replica *replica, struct lq_request *request,
 static void renewed(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
-    if (!lq_request_is_heard(request) || is_renewal_fresh(replica, outcome)) {
+    if (!lq_request_can_respond(request) || is_renewal_fresh(replica, outcome)) {
         finish(replica, request,
                outcome->kind == LQ_OUTCOME_UNCHANGED ? LQ_ANSWER_UNCHANGED : LQ_ANSWER_RENEWED, 0);
     } else if (request->is_followed) {
@@ -236,11 +236,11 @@ static void renewed(struct lq_replica *replica, struct lq_request *request,
 /* Responds to a query from the local table, which has just applied the query's LOOK command. */
 static void answer_query(struct lq_replica *replica, struct lq_request *request)
 {
-    if (request->is_unfit) {
+    if (request->has_invalid_lease) {
         finish(replica, request, LQ_ANSWER_TOO_LONG, 0);
         return;
     }
-    lq_request_look(request, replica->table);
+    lq_request_fill_holder(request, replica->table);
     finish(replica, request, LQ_ANSWER_FOUND, 0);
 }
 
@@ -259,7 +259,7 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
 {
     bool is_acquire = request->op == LQ_OP_ACQUIRE && request->backend_state == LQ_PROPOSER_SENT;
     bool is_release = request->op == LQ_OP_RELEASE;
-    if (request->op == LQ_OP_WHO || request->is_unfit) {
+    if (request->op == LQ_OP_WHO || request->has_invalid_lease) {
         return kind == LQ_OUTCOME_LOOKED || kind == LQ_OUTCOME_QUARANTINED;
     }
     switch (kind) {
@@ -276,7 +276,7 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
     case LQ_OUTCOME_NOT_HELD:
         return !is_acquire;
     case LQ_OUTCOME_UNCHANGED:
-        return request->asked_op == LQ_OP_EXTEND_ONLY;
+        return request->frame_op == LQ_OP_EXTEND_ONLY;
     case LQ_OUTCOME_TOO_LONG:
     case LQ_OUTCOME_QUARANTINED:
         return !is_release;
@@ -329,7 +329,8 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
         refused(replica, request, LQ_ANSWER_TOO_LONG);
         break;
     case LQ_OUTCOME_QUARANTINED:
-        refused(replica, request, request->is_unfit ? LQ_ANSWER_TOO_LONG : LQ_ANSWER_TOO_EARLY);
+        refused(replica, request,
+                request->has_invalid_lease ? LQ_ANSWER_TOO_LONG : LQ_ANSWER_QUARANTINED);
         break;
     case LQ_OUTCOME_QUEUED:
         request->was_queued = true;
@@ -388,14 +389,14 @@ void lq_proposer_drop_numbered(struct lq_replica *replica)
 static void look_up(struct lq_replica *replica, struct lq_request *request)
 {
     struct lq_outcome outcome;
-    enum lq_fate fate = LQ_FATE_GONE;
+    enum lq_acquire_status fate = LQ_ACQUIRE_GONE;
     if (request->op == LQ_OP_ACQUIRE && request->backend_state == LQ_PROPOSER_SENT) {
-        fate = lq_table_fate(replica->table, replica->proposer.id, request->seq, request->key,
-                             request->key_len, &outcome);
+        fate = lq_table_acquire_status(replica->table, replica->proposer.id, request->seq,
+                                       request->key, request->key_len, &outcome);
     }
-    if (fate == LQ_FATE_HOLDING) {
+    if (fate == LQ_ACQUIRE_HOLDING) {
         granted(replica, request, &outcome);
-    } else if (fate == LQ_FATE_GONE) {
+    } else if (fate == LQ_ACQUIRE_GONE) {
         lq_proposer_give_up(replica, request);
     }
 }

@@ -171,7 +171,7 @@ static enum lq_recovery_verdict refuse_too_new(struct lq_recovery *recovery, con
              "%s was written by a later release of loquetd: this release cannot read it; nothing "
              "was changed",
              what);
-    return LQ_RECOVERY_LATER;
+    return LQ_RECOVERY_TOO_NEW;
 }
 
 /* Checks that the log agrees with the snapshot and continues from it without a gap. */
@@ -255,8 +255,8 @@ static void record_max_lease(struct lq_recovery *recovery, const struct lq_raftl
 {
     struct lq_commands commands;
     if (entry->type == LQ_ENTRY_COMMANDS && lq_entry_open(&commands, entry->bytes, entry->len) &&
-        commands.stamp.caps.lease_ms > recovery->lease_ms) {
-        recovery->lease_ms = commands.stamp.caps.lease_ms;
+        commands.stamp.limits.lease_ms > recovery->lease_ms) {
+        recovery->lease_ms = commands.stamp.limits.lease_ms;
     }
 }
 
@@ -304,16 +304,16 @@ uint64_t lq_recovery_fault_segment(const struct lq_recovery *recovery)
     return recovery->fault_segment;
 }
 
-struct lq_recovery_facts lq_recovery_facts(const struct lq_recovery *recovery)
+struct lq_recovery_summary lq_recovery_summary(const struct lq_recovery *recovery)
 {
     const struct lq_journal_tail *tail = &recovery->scan.state.tail;
     const struct lq_raftlog *log = &recovery->log;
-    struct lq_recovery_facts facts = {.term = tail->term,
-                                      .vote = tail->vote,
-                                      .boot = tail->boot,
-                                      .first_index = log->base.index + 1,
-                                      .last_index = lq_raftlog_last(log).index,
-                                      .last_term = lq_raftlog_last(log).term};
+    struct lq_recovery_summary facts = {.term = tail->term,
+                                        .vote = tail->vote,
+                                        .boot = tail->boot,
+                                        .first_index = log->base.index + 1,
+                                        .last_index = lq_raftlog_last(log).index,
+                                        .last_term = lq_raftlog_last(log).term};
     if (recovery->has_snapshot) {
         facts.snapshot_index = recovery->snapshot.index;
         facts.snapshot_term = recovery->snapshot.term;

@@ -20,12 +20,12 @@ enum lq_recovery_verdict {
     LQ_RECOVERY_GOOD,
     LQ_RECOVERY_TORN,    /* valid, except for a last batch that was never acknowledged */
     LQ_RECOVERY_CORRUPT, /* do not start; lq_recovery_text has the details and advice */
-    LQ_RECOVERY_LATER,   /* do not start; only a later release can read this data */
+    LQ_RECOVERY_TOO_NEW, /* do not start; only a later release can read this data */
 };
 
 static inline bool lq_recovery_is_refused(enum lq_recovery_verdict verdict)
 {
-    return verdict == LQ_RECOVERY_CORRUPT || verdict == LQ_RECOVERY_LATER;
+    return verdict == LQ_RECOVERY_CORRUPT || verdict == LQ_RECOVERY_TOO_NEW;
 }
 
 /* Starts a recovery that expects the files of `node` in `cluster`. Pass 0 for both to accept any
@@ -58,13 +58,13 @@ const char *lq_recovery_text(const struct lq_recovery *recovery);
 uint64_t lq_recovery_fault_segment(const struct lq_recovery *recovery);
 
 /* A summary of the recovered state, for operators and tools. Available after lq_recovery_end. */
-struct lq_recovery_facts {
+struct lq_recovery_summary {
     uint64_t term, vote, boot;
     uint64_t first_index, last_index, last_term; /* range of the log; `last_index` 0: empty */
     uint64_t snapshot_index, snapshot_term;      /* 0, 0: none */
     struct lq_members members; /* the latest configuration in the snapshot or log */
 };
-struct lq_recovery_facts lq_recovery_facts(const struct lq_recovery *recovery);
+struct lq_recovery_summary lq_recovery_summary(const struct lq_recovery *recovery);
 
 /* Applies the whole log on top of the snapshot, for inspecting a disk or for disaster recovery. The
  * verdict must not be a refusal, and no node may be started from `recovery` afterwards. Stores the

@@ -54,12 +54,12 @@ static enum lq_commands_next read_ahead(const struct lq_table *table, struct lq_
 {
     enum lq_commands_next next = LQ_COMMANDS_ONE;
     prefetch->n = 0;
-    while (prefetch->n < LQ_AHEAD_MAX &&
+    while (prefetch->n < LQ_PREFETCH_MAX &&
            (next = lq_commands_next(commands, &prefetch->commands[prefetch->n])) ==
                LQ_COMMANDS_ONE) {
         prefetch->n++;
     }
-    lq_table_look_ahead(table, prefetch);
+    lq_table_prefetch(table, prefetch);
     return next;
 }
 
@@ -73,14 +73,15 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
         commands.stamp.time_ms < lq_table_counts(replay->table).time_ms) {
         return LQ_REPLAY_COMMANDS;
     }
-    lq_table_record_max_lease(replay->table, commands.stamp.caps.lease_ms);
+    lq_table_record_max_lease(replay->table, commands.stamp.limits.lease_ms);
     do {
         next = read_ahead(replay->table, &commands, &prefetch);
         if (commands.level > lq_table_level(replay->table)) {
             return LQ_REPLAY_LEVEL; /* older members could not have applied this command */
         }
         for (size_t i = 0; i < prefetch.n; i++) {
-            lq_table_apply_ahead(replay->table, &prefetch, i, &commands.stamp, &replay->outcomes);
+            lq_table_apply_prefetched(replay->table, &prefetch, i, &commands.stamp,
+                                      &replay->outcomes);
             report_command(replay, &commands.stamp, &prefetch.commands[i]);
         }
     } while (next == LQ_COMMANDS_ONE);
@@ -119,7 +120,7 @@ static enum lq_replay_fault apply_level(struct lq_replay *replay,
         level.token = 0;
     }
     if (level.level >= lq_table_level(replay->table)) {
-        lq_table_raise(replay->table, &level);
+        lq_table_raise_level(replay->table, &level);
     }
     return LQ_REPLAY_OK;
 }

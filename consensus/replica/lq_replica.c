@@ -164,13 +164,13 @@ static bool take_messages(struct lq_replica *replica, struct lq_effect *ret_effe
     return false;
 }
 
-bool lq_replica_take(struct lq_replica *replica, struct lq_effect *ret_effect)
+bool lq_replica_next_effect(struct lq_replica *replica, struct lq_effect *ret_effect)
 {
     if (replica->stop != NULL && !replica->is_stop_reported) {
         replica->is_stop_reported = true;
         *ret_effect = (struct lq_effect){.kind = LQ_EFFECT_STOP,
                                          .text = replica->stop,
-                                         .is_old_copy = replica->rollback.is_rolled_back};
+                                         .is_rolled_back = replica->rollback.is_rolled_back};
         return true;
     }
     if (replica->stop != NULL) {

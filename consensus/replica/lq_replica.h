@@ -15,7 +15,7 @@
  *   3. lq_replica_turn           runs timers, after the input that arrived during any pause
  *   4. lq_hub_turn(now)          runs the sessions, whose backend is lq_replica_backend
  *   5. lq_replica_flush          emits the iteration's output as one batch
- *   6. lq_replica_take           returns the effects; call it until it returns false
+ *   6. lq_replica_next_effect           returns the effects; call it until it returns false
  *
  * The next iteration is due at the next event, or at lq_hub_deadline at the latest. That deadline
  * includes lq_replica_deadline.
@@ -56,9 +56,9 @@ struct lq_replica_options {
     enum lq_creation_record creation_record;
     /* How long to listen for an existing cluster before creating one (lq_cluster_creation.h). */
     uint32_t create_delay_ms;
-    struct lq_caps caps; /* limits that apply while this node is the leader */
-    uint8_t secret[16];  /* random key for the hash maps */
-    uint32_t seed;       /* random seed for delays and for a new disk's boot counter */
+    struct lq_table_limits caps; /* limits that apply while this node is the leader */
+    uint8_t secret[16];          /* random key for the hash maps */
+    uint32_t seed;               /* random seed for delays and for a new disk's boot counter */
     uint32_t heartbeat_ms;
     uint32_t election_ms;       /* election timeout; randomized between 1 and 2 times this */
     uint32_t origin_timeout_ms; /* a silent node's waiters are dequeued after this long */
@@ -82,7 +82,7 @@ struct lq_replica_options {
 void lq_replica_defaults(struct lq_replica_options *options);
 
 /* Returns an error message for the operator if the options are invalid, otherwise NULL. */
-const char *lq_replica_options_fault(const struct lq_replica_options *options);
+const char *lq_replica_options_error(const struct lq_replica_options *options);
 
 /* Starts a node from the state that `recovery` read, and takes ownership of that state. Afterwards
  * `recovery` may only be passed to lq_recovery_free. The recovery must not have been refused, and
@@ -101,7 +101,7 @@ void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms);
 /* Sets the wall clock, in microseconds since 1970. Call this in every iteration. The wall clock
  * only sets the starting token when the feature level is raised; cluster time does not depend on
  * it. */
-void lq_replica_set_wall(struct lq_replica *replica, uint64_t wall_us);
+void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us);
 
 /* Runs the timers that are due. Call this after the iteration's events. */
 void lq_replica_turn(struct lq_replica *replica);
@@ -113,7 +113,7 @@ enum lq_link_verdict {
     LQ_LINK_NOT_MEMBER, /* the peer was removed; send it a REMOVED message, then close */
     LQ_LINK_LOST_DISK,  /* A known peer has an empty disk. It must rejoin under a new id. */
     LQ_LINK_OLD_DISK,   /* the peer's disk was rolled back: it lacks a later boot */
-    LQ_LINK_OLD_LIFE,   /* the HELLO is from an earlier boot than the linked one */
+    LQ_LINK_OLD_BOOT,   /* the HELLO is from an earlier boot than the linked one */
     LQ_LINK_OLD_LEVEL,  /* the peer does not support the log's feature level */
 };
 
@@ -148,7 +148,7 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
 
 /* Completions of disk effects; see enum lq_effect_kind. */
 void lq_replica_allocated(struct lq_replica *replica, uint64_t salt); /* `salt`: random, not 0 */
-void lq_replica_no_room(struct lq_replica *replica);
+void lq_replica_no_space(struct lq_replica *replica);
 void lq_replica_segment_ready(struct lq_replica *replica);
 void lq_replica_written(struct lq_replica *replica);
 void lq_replica_deleted(struct lq_replica *replica);
@@ -175,7 +175,7 @@ bool lq_replica_has_left(const struct lq_replica *replica);
 
 enum lq_effect_kind {
     /* Allocate a file of `len` zero bytes under a temporary name. Complete with
-     * lq_replica_allocated, or with lq_replica_no_room, after which the effect is retried later. */
+     * lq_replica_allocated, or with lq_replica_no_space, after which the effect is retried later. */
     LQ_EFFECT_ALLOCATE,
     /* Turn the allocated file into a segment: perform steps 2 to 4 of lq_journal_begin_segment,
      * with `write` as the header and `seal` as the seal. Complete with lq_replica_segment_ready. */
@@ -225,25 +225,25 @@ struct lq_snapshot_name {
 };
 
 enum lq_note {
-    LQ_NOTE_FOLLOWER = 1,    /* a: term, b: the leader, 0 if unknown */
-    LQ_NOTE_CANDIDATE = 2,   /* a: term */
-    LQ_NOTE_LEADER = 3,      /* a: term */
-    LQ_NOTE_SERVING = 4,     /* this node now serves clients; a: incarnation */
-    LQ_NOTE_CLOSED = 5,      /* this node's origin was closed; a: incarnation */
-    LQ_NOTE_MEMBERS = 6,     /* the membership changed; a: log index */
-    LQ_NOTE_SNAPSHOT = 7,    /* a snapshot was taken; a: its index */
-    LQ_NOTE_INSTALLED = 8,   /* a snapshot was installed; a: its index */
-    LQ_NOTE_ORIGIN_DEAD = 9, /* this leader is closing the origin of node a */
-    LQ_NOTE_FULL = 10,       /* the disk is full */
-    LQ_NOTE_ROOM = 11,       /* the disk has space again */
+    LQ_NOTE_FOLLOWER = 1,        /* a: term, b: the leader, 0 if unknown */
+    LQ_NOTE_CANDIDATE = 2,       /* a: term */
+    LQ_NOTE_LEADER = 3,          /* a: term */
+    LQ_NOTE_SERVING = 4,         /* this node now serves clients; a: incarnation */
+    LQ_NOTE_CLOSED = 5,          /* this node's origin was closed; a: incarnation */
+    LQ_NOTE_MEMBERS = 6,         /* the membership changed; a: log index */
+    LQ_NOTE_SNAPSHOT = 7,        /* a snapshot was taken; a: its index */
+    LQ_NOTE_INSTALLED = 8,       /* a snapshot was installed; a: its index */
+    LQ_NOTE_ORIGIN_DEAD = 9,     /* this leader is closing the origin of node a */
+    LQ_NOTE_DISK_FULL = 10,      /* the disk is full */
+    LQ_NOTE_DISK_HAS_SPACE = 11, /* the disk has space again */
     /* An election starts without waiting for the timeout. a: the leader whose process died, or 0 if
      * there was no leader when this node started. */
-    LQ_NOTE_SKIP = 12,
+    LQ_NOTE_FAST_ELECTION = 12,
     /* A promotion, replacement or leadership transfer did not complete in time. a: the target node,
      * b: enum lq_change_kind. */
     LQ_NOTE_CHANGE_FAILED = 13,
     LQ_NOTE_LEVEL = 14, /* a: the new feature level, b: the last token */
-    /* Node a keeps the new cluster at feature level 1. b: enum lq_level_lack. */
+    /* Node a keeps the new cluster at feature level 1. b: enum lq_level_blocker. */
     LQ_NOTE_LEVEL_KEPT = 15,
     /* The feature level was raised without advancing the last token, because the wall clock is
      * wrong. a: the wall clock. */
@@ -261,7 +261,7 @@ struct lq_effect {
     uint32_t node;
     uint64_t number;
     uint64_t offset;
-    const uint8_t *bytes; /* valid until the next call of lq_replica_take */
+    const uint8_t *bytes; /* valid until the next call of lq_replica_next_effect */
     size_t len;
     struct lq_journal_write write, seal; /* their bytes stay valid until the completion */
     struct lq_snapshot_name snapshot;
@@ -270,14 +270,14 @@ struct lq_effect {
     enum lq_note note;
     uint64_t a, b;
     const char *text;
-    bool is_old_copy;
+    bool is_rolled_back;
 };
 
 /* Ends the iteration: proposes, writes and sends the batched output. */
 void lq_replica_flush(struct lq_replica *replica);
 
 /* Stores the next effect in `ret_effect`. Returns false if there is none. */
-bool lq_replica_take(struct lq_replica *replica, struct lq_effect *ret_effect);
+bool lq_replica_next_effect(struct lq_replica *replica, struct lq_effect *ret_effect);
 
 /* Returns when the next iteration is due if no event occurs: a time in ms, 0 for immediately, or
  * LQ_NEVER. */
@@ -318,17 +318,18 @@ enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t ol
 /* ---- Feature levels (lq_feature_level.h). */
 
 /* Why a member is not known to support a feature level. */
-enum lq_level_lack {
-    LQ_LACKS_NOTHING,
-    LQ_LACKS_RELEASE, /* the member runs an earlier release */
-    LQ_LACKS_CONTACT, /* the member has not connected since this node started */
-    LQ_LACKS_LINK,    /* the member supported the level, but is down now */
+enum lq_level_blocker {
+    LQ_BLOCKER_NONE,
+    LQ_BLOCKER_OLD_RELEASE, /* the member runs an earlier release */
+    LQ_BLOCKER_NO_CONTACT,  /* the member has not connected since this node started */
+    LQ_BLOCKER_LINK_DOWN,   /* the member supported the level, but is down now */
 };
-enum lq_level_lack lq_replica_lacks(struct lq_replica *replica, uint32_t node, uint8_t level);
+enum lq_level_blocker lq_replica_level_blocker(struct lq_replica *replica, uint32_t node,
+                                               uint8_t level);
 
 /* Raises the feature level to the highest one that this node supports. Leader only; idempotent.
  * Returns INVALID, and changes nothing, if a member is not ready for that level. */
-enum lq_change_result lq_replica_raise(struct lq_replica *replica);
+enum lq_change_result lq_replica_raise_level(struct lq_replica *replica);
 
 /* ---- Backups. */
 
@@ -359,7 +360,7 @@ struct lq_replica_status {
     uint64_t incarnation; /* of this node's origin */
     uint64_t first_index, last_index, durable_index, commit_index, applied_index;
     uint64_t snapshot_index;
-    uint64_t table_ms;
+    uint64_t cluster_ms;
     /* Size of the commands that have a sequence number; count of the requests that have none yet.
      */
     uint64_t outbox_bytes, held_requests;

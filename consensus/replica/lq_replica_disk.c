@@ -8,7 +8,8 @@
 static void log_space_change(struct lq_replica *replica, bool was_full)
 {
     if (lq_store_is_full(&replica->store) != was_full) {
-        lq_effects_note(&replica->effects, was_full ? LQ_NOTE_ROOM : LQ_NOTE_FULL, 0, 0);
+        lq_effects_note(&replica->effects, was_full ? LQ_NOTE_DISK_HAS_SPACE : LQ_NOTE_DISK_FULL, 0,
+                        0);
     }
 }
 
@@ -20,7 +21,7 @@ void lq_replica_allocated(struct lq_replica *replica, uint64_t salt)
     lq_store_allocated(&replica->store, salt);
 }
 
-void lq_replica_no_room(struct lq_replica *replica)
+void lq_replica_no_space(struct lq_replica *replica)
 {
     bool was_full = lq_store_is_full(&replica->store);
     lq_store_no_space(&replica->store, replica->now_ms);
@@ -103,7 +104,7 @@ struct lq_hello lq_replica_hello(const struct lq_replica *replica, uint32_t to)
                              .before = replica->boots.latest.before,
                              .since = replica->boots.latest.since,
                              .near = replica->boots.latest.near};
-    return hello.level == 1 ? lq_hello_first_form(&hello) : hello;
+    return hello.level == 1 ? lq_hello_to_v1(&hello) : hello;
 }
 
 struct lq_backend *lq_replica_backend(struct lq_replica *replica)

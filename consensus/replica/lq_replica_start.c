@@ -30,7 +30,7 @@ void lq_replica_defaults(struct lq_replica_options *options)
     };
 }
 
-const char *lq_replica_options_fault(const struct lq_replica_options *options)
+const char *lq_replica_options_error(const struct lq_replica_options *options)
 {
     const struct lq_members *first = &options->bootstrap;
     if ((options->cluster == 0 && first->n == 0) || options->node == 0) {
@@ -280,7 +280,7 @@ static bool is_sole_voter(const struct lq_replica *replica, const struct lq_memb
 }
 
 /* Starts Raft immediately, unless this is the first start of a node that must create a cluster. */
-static void begin_raft(struct lq_replica *replica, const struct lq_recovery_facts *facts)
+static void begin_raft(struct lq_replica *replica, const struct lq_recovery_summary *facts)
 {
     struct lq_journal_tail tail = replica->store.journal.state.tail;
     replica->creation.is_initialized =
@@ -315,9 +315,9 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
                                   struct lq_recovery *recovery, uint64_t now_ms)
 {
     struct lq_replica *replica = lq_calloc(1, sizeof *replica);
-    struct lq_recovery_facts facts = lq_recovery_facts(recovery);
+    struct lq_recovery_summary facts = lq_recovery_summary(recovery);
     LQ_CHECK(!lq_recovery_is_refused(recovery->verdict));
-    LQ_CHECK(lq_replica_options_fault(options) == NULL);
+    LQ_CHECK(lq_replica_options_error(options) == NULL);
     replica->backend.ops = &lq_proposer_ops;
     replica->options = *options;
     limit_entries(&replica->options);

@@ -149,7 +149,7 @@ struct lq_submission {
     /* The term in which it was last sent, and the loop time of the first send in that term. */
     uint64_t sent_term, sent_loop;
     struct lq_buffer segment;
-    struct lq_segment_at at;
+    struct lq_segment_writer at;
 };
 
 enum { LQ_PROPOSER_TIMERS = 3 };

@@ -25,7 +25,7 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
         .commit_index = lq_engine_commit(replica->engine),
         .applied_index = replica->applied,
         .snapshot_index = replica->snapshots.newest.name.index,
-        .table_ms = lq_replica_cluster_ms(replica),
+        .cluster_ms = lq_replica_cluster_ms(replica),
         .outbox_bytes = replica->proposer.outbox_bytes,
         .held_requests = replica->proposer.n_held,
         .log_bytes = replica->log.bytes,

@@ -233,9 +233,9 @@ enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
     bool is_earlier =
         peer != NULL && info.boot < peer->boot && lq_boot_may_include(&peer->boot_info, info.boot);
     enum lq_link_verdict verdict =
-        is_earlier && !hello->is_blank ? LQ_LINK_OLD_LIFE : check_disk(replica, hello);
+        is_earlier && !hello->is_blank ? LQ_LINK_OLD_BOOT : check_disk(replica, hello);
     if (verdict == LQ_LINK_OK && is_earlier) {
-        verdict = LQ_LINK_OLD_LIFE;
+        verdict = LQ_LINK_OLD_BOOT;
     } else if (verdict == LQ_LINK_OK && peer != NULL && !hello->is_blank &&
                is_rolled_back(replica, peer, &info)) {
         verdict = LQ_LINK_OLD_DISK;

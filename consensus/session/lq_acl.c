@@ -27,7 +27,7 @@ struct lq_acl {
     uint8_t text[];
 };
 
-const char *lq_right_word(enum lq_right right)
+const char *lq_right_name(enum lq_right right)
 {
     static const char *const right_names[LQ_RIGHTS] = {"see", "lock", "admin"};
     return right_names[right];
@@ -95,7 +95,7 @@ static struct span take_line(struct span *rest)
 static bool read_right(struct span word, enum lq_right *ret_right)
 {
     for (enum lq_right right = LQ_RIGHT_SEE; right <= LQ_RIGHT_ADMIN; right++) {
-        const char *wanted = lq_right_word(right);
+        const char *wanted = lq_right_name(right);
         size_t at = 0;
         while (at < word.len && (word.bytes[at] | 0x20) == wanted[at]) {
             at++;
@@ -222,7 +222,7 @@ static bool satisfies(const struct rule *rule, const struct lq_need *need)
     if (rule->right < need->right) {
         return false;
     }
-    if (need->kind == LQ_NEED_SOME) {
+    if (need->kind == LQ_NEED_ANY_KEY) {
         return true;
     }
     return rule->key.is_prefix ? begins_with(key, rule->key.text)

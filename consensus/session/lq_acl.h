@@ -19,8 +19,8 @@ enum lq_right {
 
 enum lq_need_kind {
     LQ_NEED_KEY,
-    LQ_NEED_PREFIX, /* every key that starts with `key` */
-    LQ_NEED_SOME,   /* at least one key, no matter which */
+    LQ_NEED_PREFIX,  /* every key that starts with `key` */
+    LQ_NEED_ANY_KEY, /* at least one key, no matter which */
 };
 
 /* The permission that a request requires. */
@@ -51,6 +51,6 @@ size_t lq_acl_count(const struct lq_acl *acl);
  * all wildcard-name rules. */
 bool lq_acl_allow(const struct lq_acl *acl, const char *names, const struct lq_need *need);
 
-const char *lq_right_word(enum lq_right right);
+const char *lq_right_name(enum lq_right right);
 
 #endif

@@ -21,12 +21,12 @@ enum lq_answer_kind {
     LQ_ANSWER_RENEWED,
     LQ_ANSWER_UNCHANGED, /* EXTEND_ONLY: the lease already expires later than requested */
     LQ_ANSWER_NOT_HELD,
-    LQ_ANSWER_FOUND,     /* WHO: the result is in the request's `found` */
-    LQ_ANSWER_REFUSED,   /* not executed and never will be: this node is not ready */
-    LQ_ANSWER_TOO_LONG,  /* like REFUSED, because the lease is out of range */
-    LQ_ANSWER_TOO_EARLY, /* like REFUSED, because of a quarantine */
-    LQ_ANSWER_OVERDUE,   /* not final: the outcome was still unknown at the timeout */
-    LQ_ANSWER_LOST,      /* the request may or may not have taken effect; we will never know */
+    LQ_ANSWER_FOUND,       /* WHO: the result is in the request's `found` */
+    LQ_ANSWER_REFUSED,     /* not executed and never will be: this node is not ready */
+    LQ_ANSWER_TOO_LONG,    /* like REFUSED, because the lease is out of range */
+    LQ_ANSWER_QUARANTINED, /* like REFUSED, because of a quarantine */
+    LQ_ANSWER_OVERDUE,     /* not final: the outcome was still unknown at the timeout */
+    LQ_ANSWER_LOST,        /* the request may or may not have taken effect; we will never know */
 };
 
 /* The backend's result for a request. Every kind except OPEN and OVERDUE is final, meaning that the

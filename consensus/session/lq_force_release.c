@@ -8,7 +8,7 @@
 #include <string.h>
 
 struct lq_force_release *lq_force_release_begin(struct lq_hub *hub,
-                                                const struct lq_force_release_order *params)
+                                                const struct lq_force_release_params *params)
 {
     struct lq_frame frame = {.op = LQ_OP_RELEASE,
                              .token = params->token,
@@ -22,8 +22,8 @@ struct lq_force_release *lq_force_release_begin(struct lq_hub *hub,
     LQ_CHECK(params->token != 0);
     lq_caller_drop(caller);
     force->n_users = 2;
-    force->reason_len = (uint8_t)lq_name_remark((const uint8_t *)params->reason,
-                                                strlen(params->reason), force->reason);
+    force->reason_len = (uint8_t)lq_name_sanitize((const uint8_t *)params->reason,
+                                                  strlen(params->reason), force->reason);
     request->force = force;
     lq_requests_add_orphan(hub, request);
     return force;

@@ -12,7 +12,7 @@
 struct lq_hub;
 
 /* Parameters of a forced release. All strings are copied. */
-struct lq_force_release_order {
+struct lq_force_release_params {
     const uint8_t *key; /* must be a valid key */
     size_t key_len;
     uint64_t token;      /* must not be 0 */
@@ -40,7 +40,7 @@ struct lq_force_release {
 /* Queues a forced release for the next iteration. Requires feature level 2 or higher. The caller
  * must pass the result to lq_force_release_drop. */
 struct lq_force_release *lq_force_release_begin(struct lq_hub *hub,
-                                                const struct lq_force_release_order *params);
+                                                const struct lq_force_release_params *params);
 
 /* Drops a reference without canceling the release. Accepts NULL. */
 void lq_force_release_drop(struct lq_force_release *force);

@@ -60,7 +60,7 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl);
  * lq_hub_take_touched. */
 void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms);
 
-/* Returns the next session that has output to write or whose lq_session_wish may have changed, or
+/* Returns the next session that has output to write or whose lq_session_action may have changed, or
  * NULL if none is left. */
 struct lq_session *lq_hub_take_touched(struct lq_hub *hub);
 

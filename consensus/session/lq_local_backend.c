@@ -66,12 +66,12 @@ static void answer(struct lq_local *local, struct lq_request *request, enum lq_a
 static uint64_t hash_request(const struct lq_map_node *node, const void *context)
 {
     (void)context;
-    return lq_map_spread(LQ_CONTAINER(node, const struct lq_request, by_seq)->seq);
+    return lq_map_hash_u64(LQ_CONTAINER(node, const struct lq_request, by_seq)->seq);
 }
 
 static struct lq_request *find_queued(struct lq_local *local, uint64_t seq)
 {
-    struct lq_map_node *node = lq_map_chain(&local->by_seq, lq_map_spread(seq));
+    struct lq_map_node *node = lq_map_chain(&local->by_seq, lq_map_hash_u64(seq));
     for (; node != NULL; node = node->next) {
         struct lq_request *request = LQ_CONTAINER(node, struct lq_request, by_seq);
         if (request->seq == seq) {
@@ -101,11 +101,11 @@ static struct lq_request *request_for(struct lq_local *local, const struct lq_ou
 static void on_looked(struct lq_local *local, struct lq_request *request)
 {
     LQ_CHECK(request != NULL);
-    if (request->is_unfit) {
+    if (request->has_invalid_lease) {
         answer(local, request, LQ_ANSWER_TOO_LONG, 0);
         return;
     }
-    lq_request_look(request, local->table);
+    lq_request_fill_holder(request, local->table);
     answer(local, request, LQ_ANSWER_FOUND, 0);
 }
 
@@ -119,7 +119,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_QUEUED:
         LQ_CHECK(submitted != NULL);
         submitted->was_queued = true;
-        lq_map_insert(&local->by_seq, &submitted->by_seq, lq_map_spread(submitted->seq));
+        lq_map_insert(&local->by_seq, &submitted->by_seq, lq_map_hash_u64(submitted->seq));
         answer(local, submitted, LQ_ANSWER_OPEN, 0);
         break;
     case LQ_OUTCOME_TIMEOUT:
@@ -226,7 +226,7 @@ static bool in_quarantine(const struct lq_local *local)
  * quarantine. */
 static bool is_too_long(const struct lq_local *local, const struct lq_request *request)
 {
-    uint64_t max_ms = local->stamp.caps.lease_ms;
+    uint64_t max_ms = local->stamp.limits.lease_ms;
     return max_ms != 0 && request->lease_ms > max_ms;
 }
 
@@ -236,7 +236,7 @@ static void hold_back(struct lq_local *local, struct lq_request *request)
         answer(local, request, LQ_ANSWER_TOO_LONG, 0);
     } else if (request->wait_ms == 0) {
         answer(local, request, LQ_ANSWER_TIMEOUT, 0);
-    } else if (local->n_held >= local->stamp.caps.waiters) {
+    } else if (local->n_held >= local->stamp.limits.waiters) {
         answer(local, request, LQ_ANSWER_BUSY, 0);
     } else {
         request->backend_state = HELD;
@@ -341,7 +341,7 @@ static void local_submit(struct lq_backend *backend, struct lq_request *request)
     if (request->op == LQ_OP_ACQUIRE && in_quarantine(local)) {
         hold_back(local, request);
     } else if (request->op == LQ_OP_WHO && in_quarantine(local)) {
-        answer(local, request, LQ_ANSWER_TOO_EARLY, 0);
+        answer(local, request, LQ_ANSWER_QUARANTINED, 0);
     } else {
         execute(local, request);
     }
@@ -410,9 +410,9 @@ struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t
     LQ_CHECK(options->sweep_ms >= 1);
     local->backend =
         (struct lq_backend){.ops = &local_ops, .level = LQ_LEVEL_MAX, .is_ready = true};
-    local->table = lq_table_new_alone(options->secret, options->first_token);
+    local->table = lq_table_new_standalone(options->secret, options->first_token);
     local->backend.now_ms = now_ms;
-    local->stamp = (struct lq_stamp){.caps = options->caps};
+    local->stamp = (struct lq_stamp){.limits = options->limits};
     local->last_token = options->last_token == 0 ? UINT64_MAX : options->last_token;
     lq_outcomes_init(&local->outcomes);
     lq_map_init(&local->by_seq, hash_request, NULL);

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 struct lq_local_options {
-    struct lq_caps caps;
+    struct lq_table_limits limits;
     uint64_t sweep_ms;          /* interval between expiry sweeps; at least 1 */
     uint64_t quarantine_s;      /* no lock is granted for this long after startup; 0 disables it */
     uint64_t first_token;       /* at least 1, and greater than every token of an earlier run */

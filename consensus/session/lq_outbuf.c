@@ -60,12 +60,12 @@ size_t lq_outbuf_put(struct lq_outbuf *out, struct lq_pool *pool, const struct l
 {
     size_t len = 0;
     if (out->last != NULL) {
-        len = lq_answer_encode(answer, out->last->bytes + out->last->len,
-                               CHUNK_BYTES - out->last->len);
+        len = lq_response_encode(answer, out->last->bytes + out->last->len,
+                                 CHUNK_BYTES - out->last->len);
     }
     if (len == 0) {
         add_chunk(out, pool);
-        len = lq_answer_encode(answer, out->last->bytes, CHUNK_BYTES);
+        len = lq_response_encode(answer, out->last->bytes, CHUNK_BYTES);
     }
     LQ_CHECK(len > 0);
     out->last->len += len;
@@ -105,7 +105,7 @@ void lq_outbuf_drop_partial(struct lq_outbuf *out)
     size_t at = 0, used = 0;
     struct lq_frame frame;
     while (at < out->sent) {
-        LQ_CHECK(lq_answer_decode(out->first->bytes + at, out->first->len - at, &frame, &used) ==
+        LQ_CHECK(lq_response_decode(out->first->bytes + at, out->first->len - at, &frame, &used) ==
                  LQ_DECODED_FRAME);
         at += used;
     }
@@ -118,8 +118,8 @@ static void take(struct lq_outbuf *out, struct lq_frame *ret_answer)
 {
     struct lq_chunk *chunk = out->first;
     size_t used = 0;
-    LQ_CHECK(lq_answer_decode(chunk->bytes + out->sent, chunk->len - out->sent, ret_answer,
-                              &used) == LQ_DECODED_FRAME);
+    LQ_CHECK(lq_response_decode(chunk->bytes + out->sent, chunk->len - out->sent, ret_answer,
+                                &used) == LQ_DECODED_FRAME);
     out->sent += used;
     out->unread -= used;
 }

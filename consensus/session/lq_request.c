@@ -61,8 +61,9 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
     struct lq_request *request = lq_pool_get(pool_for(hub, frame->key_len));
     /* A frame has its durations in either seconds or milliseconds; the other field is 0. */
     *request = (struct lq_request){.op = kind_of(frame->op),
-                                   .asked_op = frame->op,
-                                   .is_unfit = lq_op_renews_in_ms(frame->op) && !is_in_range(frame),
+                                   .frame_op = frame->op,
+                                   .has_invalid_lease =
+                                       lq_op_renews_in_ms(frame->op) && !is_in_range(frame),
                                    .limit = frame->limit == 0 ? 1 : frame->limit,
                                    .index = frame->index,
                                    .wait_ms = frame->wait_ms + 1000 * (uint32_t)frame->wait_s,
@@ -102,7 +103,7 @@ static uint8_t command_type(const struct lq_request *request)
     case LQ_OP_RELEASE:
         return request->force == NULL ? LQ_COMMAND_RELEASE : LQ_COMMAND_FORCE_RELEASE;
     case LQ_OP_RENEW:
-        return request->is_unfit ? LQ_COMMAND_LOOK : lq_request_renewal_type(request);
+        return request->has_invalid_lease ? LQ_COMMAND_LOOK : lq_request_renewal_type(request);
     case LQ_OP_WHO:
         return LQ_COMMAND_LOOK;
     default:
@@ -132,7 +133,7 @@ struct lq_command lq_request_command(const struct lq_request *request)
 
 /* ---- WHO results. */
 
-void lq_request_look(struct lq_request *request, const struct lq_table *table)
+void lq_request_fill_holder(struct lq_request *request, const struct lq_table *table)
 {
     uint64_t now_ms = lq_table_counts(table).time_ms;
     struct lq_holder holder = {0};

@@ -33,8 +33,9 @@ struct lq_request {
      * is turned into a release. */
     /* An enum lq_op. SHARE is stored as ACQUIRE, and EXTEND and EXTEND_ONLY as RENEW. */
     uint8_t op;
-    uint8_t asked_op; /* the frame's original opcode */
-    bool is_unfit; /* an extend whose lease is out of range, queued only to be rejected in order */
+    uint8_t frame_op; /* the frame's original opcode */
+    bool
+        has_invalid_lease; /* an extend whose lease is out of range, queued only to be rejected in order */
     uint16_t key_len;
     uint16_t limit;
     uint16_t index; /* WHO: which holder to report */
@@ -48,11 +49,11 @@ struct lq_request {
     bool is_cancelled; /* a cancel is in progress */
     bool is_silent;    /* if the cancel succeeds, send no TIMEOUT; an ERROR follows */
     /* If the cancel succeeds: the reason to send in FAILED, or LQ_REASON_NONE to send TIMEOUT. */
-    uint8_t dismissal;
+    uint8_t cancel_reason;
     struct lq_session *session;     /* NULL if no response is to be sent */
     struct lq_caller *caller;       /* the client's name; NULL if unknown or at feature level 1 */
     struct lq_force_release *force; /* NULL unless this is a forced release */
-    uint64_t asked_ms;              /* when the request was submitted to the backend */
+    uint64_t submitted_ms;          /* when the request was submitted to the backend */
     struct lq_list in_session; /* in the session's `requests` or `cancelling`, or in `orphans` */
     struct lq_list in_fresh;   /* linked while decoded but not yet submitted */
     union {
@@ -67,7 +68,7 @@ struct lq_request {
     struct lq_map_node by_seq; /* has a sequence number and awaits its outcome */
     struct lq_list in_held;    /* held back, without a sequence number yet */
     struct lq_list in_timer;   /* in the list of requests ordered by timeout */
-    uint64_t patience_ms;      /* when the backend stops waiting for the outcome */
+    uint64_t timeout_at_ms;    /* when the backend stops waiting for the outcome */
     uint64_t seq;
     uint8_t backend_state; /* a backend-specific enum */
     bool was_queued;       /* an acquire that had to wait in a queue */
@@ -99,7 +100,7 @@ static inline bool lq_request_is_change(const struct lq_request *request)
  * shorten the lease either. */
 static inline uint8_t lq_request_renewal_type(const struct lq_request *request)
 {
-    return request->asked_op == LQ_OP_EXTEND_ONLY ? LQ_COMMAND_EXTEND_ONLY : LQ_COMMAND_RENEW;
+    return request->frame_op == LQ_OP_EXTEND_ONLY ? LQ_COMMAND_EXTEND_ONLY : LQ_COMMAND_RENEW;
 }
 
 /* Builds the command for `request`, which must not be a cancel. The command borrows the request's
@@ -108,12 +109,12 @@ struct lq_command lq_request_command(const struct lq_request *request);
 
 /* Fills `request->found` for a WHO query. Call right after its command has been applied with
  * LQ_OUTCOME_LOOKED, before any other command. */
-void lq_request_look(struct lq_request *request, const struct lq_table *table);
+void lq_request_fill_holder(struct lq_request *request, const struct lq_table *table);
 
 /* Returns true if a response to `request` can still be sent. */
-bool lq_request_is_heard(const struct lq_request *request);
+bool lq_request_can_respond(const struct lq_request *request);
 
 /* Returns true if the request's client understands FAILED frames, which carry a reason. */
-bool lq_request_takes_reasons(const struct lq_request *request);
+bool lq_request_supports_failed(const struct lq_request *request);
 
 #endif

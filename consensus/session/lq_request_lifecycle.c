@@ -139,7 +139,7 @@ static void detach(struct lq_hub *hub, struct lq_request *request)
     lq_list_remove(&request->in_session);
     if (session != NULL) {
         request->session = NULL;
-        session->n_changes -= lq_op_is_change(request->asked_op);
+        session->n_changes -= lq_op_is_change(request->frame_op);
         lq_session_request_done(session);
     }
 }
@@ -150,7 +150,7 @@ static bool can_respond(const struct lq_session *session)
     return session != NULL && lq_session_can_respond(session);
 }
 
-bool lq_request_is_heard(const struct lq_request *request)
+bool lq_request_can_respond(const struct lq_request *request)
 {
     return can_respond(request->session);
 }
@@ -179,7 +179,7 @@ static uint8_t answer_op(enum lq_answer_kind kind)
     case LQ_ANSWER_WITHDRAWN:
     case LQ_ANSWER_REFUSED:
     case LQ_ANSWER_TOO_LONG:
-    case LQ_ANSWER_TOO_EARLY:
+    case LQ_ANSWER_QUARANTINED:
     case LQ_ANSWER_OVERDUE:
     case LQ_ANSWER_LOST:
         break;
@@ -192,9 +192,9 @@ static uint8_t answer_op(enum lq_answer_kind kind)
 static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
 {
     bool supports_quarantine = request->op == LQ_OP_WHO || request->session->supports_level_3;
-    return kind == LQ_ANSWER_TOO_LONG                           ? LQ_REASON_RANGE
-           : kind == LQ_ANSWER_TOO_EARLY && supports_quarantine ? LQ_REASON_QUARANTINE
-                                                                : LQ_REASON_NO_LEADER;
+    return kind == LQ_ANSWER_TOO_LONG                             ? LQ_REASON_RANGE
+           : kind == LQ_ANSWER_QUARANTINED && supports_quarantine ? LQ_REASON_QUARANTINE
+                                                                  : LQ_REASON_NO_LEADER;
 }
 
 static void put_found(const struct lq_request *request)
@@ -216,8 +216,8 @@ static void put_found(const struct lq_request *request)
 static void put_answer(const struct lq_request *request, const struct lq_answer *answer)
 {
     uint8_t op = answer_op(answer->kind);
-    if (answer->kind == LQ_ANSWER_CANCELLED && request->dismissal != LQ_REASON_NONE) {
-        lq_session_refuse(request->session, request, (enum lq_wire_reason)request->dismissal);
+    if (answer->kind == LQ_ANSWER_CANCELLED && request->cancel_reason != LQ_REASON_NONE) {
+        lq_session_refuse(request->session, request, (enum lq_wire_reason)request->cancel_reason);
     } else if (op != 0) {
         bool is_grant = answer->kind == LQ_ANSWER_GRANTED;
         lq_session_put(request->session,
@@ -278,7 +278,7 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
     if (request->op == LQ_OP_ACQUIRE) {
         lq_histogram_add(answer->kind == LQ_ANSWER_GRANTED ? &counters->until_granted
                                                            : &counters->until_not_granted,
-                         1000 * (hub->now_ms - request->asked_ms));
+                         1000 * (hub->now_ms - request->submitted_ms));
     } else if (request->force != NULL) {
         lq_force_release_complete(request->force, answer->kind);
     }
@@ -313,8 +313,8 @@ static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
  * is held, so a client that understands FAILED gets LQ_REASON_NO_LEADER instead. */
 static void on_withdrawn(struct lq_hub *hub, struct lq_request *request)
 {
-    if (request->dismissal == LQ_REASON_NONE && lq_request_takes_reasons(request)) {
-        request->dismissal = LQ_REASON_NO_LEADER;
+    if (request->cancel_reason == LQ_REASON_NONE && lq_request_supports_failed(request)) {
+        request->cancel_reason = LQ_REASON_NO_LEADER;
     }
     on_final_answer(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
 }
@@ -348,7 +348,7 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
     case LQ_ANSWER_FOUND:
     case LQ_ANSWER_REFUSED:
     case LQ_ANSWER_TOO_LONG:
-    case LQ_ANSWER_TOO_EARLY:
+    case LQ_ANSWER_QUARANTINED:
         on_final_answer(hub, answer);
         break;
     }
@@ -402,7 +402,7 @@ static void submit(struct lq_hub *hub, struct lq_list *batch)
         if (request->op == LQ_OP_CANCEL) {
             execute_cancel(hub, request);
         } else {
-            request->asked_ms = hub->now_ms;
+            request->submitted_ms = hub->now_ms;
             hub->backend->ops->submit(hub->backend, request);
             lq_requests_take_answers(hub);
         }
@@ -456,7 +456,7 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget)
         if (request->op == LQ_OP_ACQUIRE && request->is_open) {
             bool should_fail_over =
                 session->error == LQ_WIRE_SHUTTING_DOWN || session->error == LQ_WIRE_CERTIFICATE;
-            request->dismissal = should_fail_over ? LQ_REASON_STOPPING : LQ_REASON_NONE;
+            request->cancel_reason = should_fail_over ? LQ_REASON_STOPPING : LQ_REASON_NONE;
             request->is_silent = session->error != 0 && !should_fail_over;
             lq_requests_cancel(session->hub, request);
         } else {

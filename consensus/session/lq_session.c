@@ -71,7 +71,7 @@ static bool is_stalled(const struct lq_session *session)
 static void stop_stall_timer(struct lq_session *session)
 {
     lq_list_remove(&session->in_stalled);
-    if (lq_heap_holds(&session->by_stall)) {
+    if (lq_heap_is_linked(&session->by_stall)) {
         lq_heap_remove(&session->hub->stalls, &session->by_stall);
     }
 }
@@ -82,7 +82,7 @@ void lq_session_update_stall_timer(struct lq_session *session)
 {
     if (!is_stalled(session)) {
         stop_stall_timer(session);
-    } else if (!lq_heap_holds(&session->by_stall) && lq_list_is_empty(&session->in_stalled)) {
+    } else if (!lq_heap_is_linked(&session->by_stall) && lq_list_is_empty(&session->in_stalled)) {
         lq_list_append(&session->hub->stalled, &session->in_stalled);
     }
 }
@@ -131,12 +131,13 @@ void lq_session_wrote(struct lq_session *session, size_t len)
     lq_session_update_stall_timer(session);
 }
 
-enum lq_session_wish lq_session_wish(const struct lq_session *session)
+enum lq_session_action lq_session_action(const struct lq_session *session)
 {
     if (session->state == LQ_SESSION_ABORTED) {
-        return LQ_WISH_ABORT;
+        return LQ_SESSION_ACTION_ABORT;
     }
-    return session->state == LQ_SESSION_FINISHED ? LQ_WISH_CLOSE : LQ_WISH_SERVE;
+    return session->state == LQ_SESSION_FINISHED ? LQ_SESSION_ACTION_CLOSE
+                                                 : LQ_SESSION_ACTION_SERVE;
 }
 
 /* ---- Input. */

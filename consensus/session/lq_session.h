@@ -34,10 +34,10 @@ struct lq_hub;
 struct lq_session;
 
 /* What the I/O layer should do with the connection. */
-enum lq_session_wish {
-    LQ_WISH_SERVE, /* write pending output; read if lq_session_wants_input */
-    LQ_WISH_CLOSE, /* write pending output, then shut down and close */
-    LQ_WISH_ABORT, /* close now and discard pending output */
+enum lq_session_action {
+    LQ_SESSION_ACTION_SERVE, /* write pending output; read if lq_session_wants_input */
+    LQ_SESSION_ACTION_CLOSE, /* write pending output, then shut down and close */
+    LQ_SESSION_ACTION_ABORT, /* close now and discard pending output */
 };
 
 /* Creates the session for a new connection. `link` is an opaque pointer that lq_session_link
@@ -77,7 +77,7 @@ size_t lq_session_views(const struct lq_session *session, struct lq_view *ret_vi
 /* Reports that the kernel has accepted the next `len` bytes of output. */
 void lq_session_wrote(struct lq_session *session, size_t len);
 
-enum lq_session_wish lq_session_wish(const struct lq_session *session);
+enum lq_session_action lq_session_action(const struct lq_session *session);
 
 /* Reports that the connection is closed or broken. Unwritten output is never sent, and the caller
  * must not use the session again. */

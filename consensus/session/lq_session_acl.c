@@ -90,7 +90,7 @@ uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget)
         need = need_of(request->op, request->key, request->key_len);
         if (request->op == LQ_OP_ACQUIRE && request->is_open && !is_allowed(session, &need)) {
             report_denial(session, &need);
-            request->dismissal = LQ_REASON_NO_RIGHT;
+            request->cancel_reason = LQ_REASON_NO_RIGHT;
             lq_requests_cancel(session->hub, request);
         }
     }

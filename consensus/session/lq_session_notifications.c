@@ -87,7 +87,7 @@ void lq_hub_announce_shutdown(struct lq_hub *hub)
 
 /* ---- Rejections. */
 
-bool lq_request_takes_reasons(const struct lq_request *request)
+bool lq_request_supports_failed(const struct lq_request *request)
 {
     return request->session != NULL && request->session->supports_failed;
 }
@@ -123,7 +123,7 @@ void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
                        enum lq_wire_reason reason)
 {
-    struct lq_frame frame = {.op = request->asked_op,
+    struct lq_frame frame = {.op = request->frame_op,
                              .index = request->index,
                              .owner = request->owner,
                              .token = request->token,

@@ -58,8 +58,8 @@ static void write_length(struct lq_writer *writer, uint16_t length)
 static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, uint32_t name,
                                uint16_t length, uint16_t limit)
 {
-    return lq_map_spread(since_ms) ^ digest_of_name(table, name) ^
-           lq_map_spread(~((uint64_t)length << 16 | limit));
+    return lq_map_hash_u64(since_ms) ^ digest_of_name(table, name) ^
+           lq_map_hash_u64(~((uint64_t)length << 16 | limit));
 }
 
 /* The fields of feature level 2 are hashed only if they are set, so raising the level requires no

@@ -23,7 +23,7 @@
 struct record {
     uint64_t before; /* position of the next older record in the same chain */
     uint64_t number; /* sequence number, which orders records across both rings */
-    struct lq_event_facts facts;
+    struct lq_event_fields facts;
     uint8_t texts[]; /* concatenation of key, name, by and reason */
 };
 
@@ -76,7 +76,7 @@ void lq_history_free(struct lq_history *history)
     }
 }
 
-static size_t size_of(const struct lq_event_facts *facts)
+static size_t size_of(const struct lq_event_fields *facts)
 {
     size_t texts = (size_t)facts->key_len + facts->name_len + facts->by_len + facts->reason_len;
     return sizeof(struct record) + (texts + 7) / 8 * 8;
@@ -109,7 +109,7 @@ static inline uint8_t *put(uint8_t *to, const uint8_t *text, size_t len)
 
 void lq_history_add(struct lq_history *history, const struct lq_event *event, uint64_t key_hash)
 {
-    const struct lq_event_facts *facts = &event->facts;
+    const struct lq_event_fields *facts = &event->fields;
     struct ring *ring = &history->rings[facts->kind >= LQ_EVENT_EXPIRED ? LOSSES : REGULAR];
     struct record *record = (struct record *)(void *)(ring->bytes + ring->at);
     size_t size = size_of(facts);
@@ -157,7 +157,8 @@ struct lq_history_reach lq_history_reach(const struct lq_history *history)
                                      .losses_ms = losses_ms};
 }
 
-void lq_recall_begin(struct lq_recall *search, const struct lq_history *history, uint64_t key_hash)
+void lq_history_search_begin(struct lq_history_search *search, const struct lq_history *history,
+                             uint64_t key_hash)
 {
     search->n = 0;
     search->has_more = false;
@@ -167,7 +168,8 @@ void lq_recall_begin(struct lq_recall *search, const struct lq_history *history,
     search->next[LOSSES] = history->rings[LOSSES].chains[key_hash % CHAINS];
 }
 
-bool lq_recall_next(const struct lq_recall *search, size_t *at, struct lq_event *ret_event)
+bool lq_history_search_next(const struct lq_history_search *search, size_t *at,
+                            struct lq_event *ret_event)
 {
     const struct record *record;
     if (*at == search->found.len) {
@@ -175,7 +177,7 @@ bool lq_recall_next(const struct lq_recall *search, size_t *at, struct lq_event 
     }
     record = (const struct record *)(const void *)(search->found.bytes + *at);
     *at += size_of(&record->facts);
-    ret_event->facts = record->facts;
+    ret_event->fields = record->facts;
     ret_event->key = record->texts;
     ret_event->name = ret_event->key + record->facts.key_len;
     ret_event->by = ret_event->name + record->facts.name_len;
@@ -193,7 +195,8 @@ static const struct record *record_at(const struct ring *ring, uint64_t position
 
 /* Consumes and returns the newer of the next records in the two chains, or NULL if both are
  * exhausted. */
-static const struct record *take_next(struct lq_recall *search, const struct lq_history *history)
+static const struct record *take_next(struct lq_history_search *search,
+                                      const struct lq_history *history)
 {
     const struct record *regular = record_at(&history->rings[REGULAR], search->next[REGULAR]);
     const struct record *loss = record_at(&history->rings[LOSSES], search->next[LOSSES]);
@@ -209,22 +212,22 @@ static const struct record *take_next(struct lq_recall *search, const struct lq_
 
 /* Returns true if the event is a renewal and the results already hold a later renewal of its token.
  */
-static bool is_outdated(const struct lq_recall *search, const struct lq_event_facts *facts)
+static bool is_outdated(const struct lq_history_search *search, const struct lq_event_fields *facts)
 {
     struct lq_event later;
     size_t at = 0;
     if (facts->kind != LQ_EVENT_RENEWED) {
         return false;
     }
-    while (lq_recall_next(search, &at, &later)) {
-        if (later.facts.kind == facts->kind && later.facts.token == facts->token) {
+    while (lq_history_search_next(search, &at, &later)) {
+        if (later.fields.kind == facts->kind && later.fields.token == facts->token) {
             return true;
         }
     }
     return false;
 }
 
-static bool is_wanted(const struct lq_recall *search, const struct record *record)
+static bool is_wanted(const struct lq_history_search *search, const struct record *record)
 {
     return (search->token == 0 || record->facts.token == search->token) &&
            record->facts.key_len == search->key_len &&
@@ -235,13 +238,13 @@ static bool is_wanted(const struct lq_recall *search, const struct record *recor
 /* Makes room for an older late renewal of `token` by dropping the second such result. The results
  * thus keep the latest late renewal and the earliest, which shows by how much the client missed its
  * deadline. */
-static void drop_late_between(struct lq_recall *search, uint64_t token)
+static void drop_late_between(struct lq_history_search *search, uint64_t token)
 {
     struct lq_buffer *found = &search->found;
     struct lq_event later;
     size_t n = 0;
-    for (size_t at = 0, end = 0; lq_recall_next(search, &end, &later); at = end) {
-        n += later.facts.kind == LQ_EVENT_LATE_RENEWAL && later.facts.token == token;
+    for (size_t at = 0, end = 0; lq_history_search_next(search, &end, &later); at = end) {
+        n += later.fields.kind == LQ_EVENT_LATE_RENEWAL && later.fields.token == token;
         if (n == 2) {
             memmove(found->bytes + at, found->bytes + end, found->len - end);
             found->len -= end - at;
@@ -251,7 +254,8 @@ static void drop_late_between(struct lq_recall *search, uint64_t token)
     }
 }
 
-bool lq_recall_step(struct lq_recall *search, const struct lq_history *history, uint64_t budget)
+bool lq_history_search_step(struct lq_history_search *search, const struct lq_history *history,
+                            uint64_t budget)
 {
     for (; budget > 0; budget--) {
         const struct record *record = take_next(search, history);

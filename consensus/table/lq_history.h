@@ -11,7 +11,7 @@
 
 enum lq_event_kind {
     LQ_EVENT_GRANTED,
-    LQ_EVENT_HANDED_ON, /* granted after waiting */
+    LQ_EVENT_GRANTED_AFTER_WAIT, /* granted after waiting */
     LQ_EVENT_RELEASED,
     LQ_EVENT_RENEWED,   /* renewed by a client other than the holder */
     LQ_EVENT_CANCELLED, /* a waiter canceled its acquire */
@@ -24,7 +24,7 @@ enum lq_event_kind {
 };
 
 /* The fixed-size fields of an event. */
-struct lq_event_facts {
+struct lq_event_fields {
     uint64_t index, time_ms;
     uint64_t token; /* 0 if the event concerns a waiter */
     /* Grant time, or the time of queueing for HANDED_ON and waiter events. LQ_NEVER if unknown. */
@@ -39,7 +39,7 @@ struct lq_event_facts {
 
 /* An event with its strings. The strings are not owned, and are ignored if their length is 0. */
 struct lq_event {
-    struct lq_event_facts facts;
+    struct lq_event_fields fields;
     const uint8_t *key;
     const uint8_t *name; /* name of the holder or waiter */
     const uint8_t *by;   /* name of the client that caused the event */
@@ -67,7 +67,7 @@ struct lq_history_reach lq_history_reach(const struct lq_history *history);
 
 /* ---- Incremental search for the events of a key. Events may be added between the steps. */
 
-struct lq_recall {
+struct lq_history_search {
     /* Query parameters, set by the caller. */
     const uint8_t *key; /* not owned */
     size_t key_len;
@@ -84,14 +84,17 @@ struct lq_recall {
 };
 
 /* Starts the search at the newest event. The caller must free `found` with lq_buffer_done. */
-void lq_recall_begin(struct lq_recall *search, const struct lq_history *history, uint64_t key_hash);
+void lq_history_search_begin(struct lq_history_search *search, const struct lq_history *history,
+                             uint64_t key_hash);
 
 /* Examines up to `budget` events, and returns true once the search is complete. For each token, the
  * results include only the last renewal, and only the first and last late renewal. */
-bool lq_recall_step(struct lq_recall *search, const struct lq_history *history, uint64_t budget);
+bool lq_history_search_step(struct lq_history_search *search, const struct lq_history *history,
+                            uint64_t budget);
 
 /* Iterates over the results, newest first. `*at` must start at 0. The strings point into `found`.
  */
-bool lq_recall_next(const struct lq_recall *search, size_t *at, struct lq_event *ret_event);
+bool lq_history_search_next(const struct lq_history_search *search, size_t *at,
+                            struct lq_event *ret_event);
 
 #endif

@@ -50,7 +50,7 @@ void lq_hot_free(struct lq_hot *hot)
 
 static uint64_t random_below(struct lq_hot *hot, uint64_t below)
 {
-    return lq_map_spread(lq_map_spread(++hot->n_draws)) % below;
+    return lq_map_hash_u64(lq_map_hash_u64(++hot->n_draws)) % below;
 }
 
 static void keep(struct window *window, const uint8_t *key, uint16_t key_len, uint64_t key_hash)

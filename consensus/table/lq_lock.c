@@ -202,14 +202,14 @@ void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_g
     if (lock->is_shared && lock->shared->count > 1) {
         lq_lock_will_change(table, lock);
         remove_sharer(table, grant);
-        lq_lock_admit(apply, lock, LQ_ADMIT_WITH);
+        lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
     } else if (lock->queue == NULL) {
         delete_lock(table, lock);
     } else {
         struct lq_grantee first = lq_queue_take(table, lock);
         vacate(table, lock);
         occupy(apply, lock, &first);
-        lq_lock_admit(apply, lock, LQ_ADMIT_WITH - 1);
+        lq_lock_admit(apply, lock, LQ_ADMIT_INLINE - 1);
     }
 }
 
@@ -225,7 +225,7 @@ void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock)
     if (grant->lease.end_ms <= apply->stamp->time_ms) {
         lq_lock_end_grant(apply, lock, grant);
     } else {
-        lq_lock_admit(apply, lock, LQ_ADMIT_WITH);
+        lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
     }
 }
 

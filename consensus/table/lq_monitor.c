@@ -43,7 +43,7 @@ static inline void set_name(struct lq_event *event, const struct lq_table *table
 {
     const struct lq_name *name = lq_name_of(table, number);
     event->name = name == NULL ? NULL : name->text;
-    event->facts.name_len = name == NULL ? 0 : name->len;
+    event->fields.name_len = name == NULL ? 0 : name->len;
 }
 
 /* Fills `ret_event` with the effect of the current command on `grant`. */
@@ -52,17 +52,17 @@ static inline void describe(const struct lq_apply *apply, const struct lq_grant 
 {
     const struct lq_command *command = apply->command;
     const struct lq_lock *lock = lq_grant_lock(grant);
-    ret_event->facts = (struct lq_event_facts){.index = apply->table->monitor->index,
-                                               .time_ms = apply->table->time_ms,
-                                               .token = grant->token,
-                                               .since_ms = grant->granted_ms,
-                                               .end_ms = grant->lease.end_ms,
-                                               .lease_ms = lq_deadline_ms(grant->length),
-                                               .node = grant->node,
-                                               .key_len = lock->key_len,
-                                               .by_len = command->name_len,
-                                               .reason_len = command->reason_len,
-                                               .kind = (uint8_t)kind};
+    ret_event->fields = (struct lq_event_fields){.index = apply->table->monitor->index,
+                                                 .time_ms = apply->table->time_ms,
+                                                 .token = grant->token,
+                                                 .since_ms = grant->granted_ms,
+                                                 .end_ms = grant->lease.end_ms,
+                                                 .lease_ms = lq_deadline_ms(grant->length),
+                                                 .node = grant->node,
+                                                 .key_len = lock->key_len,
+                                                 .by_len = command->name_len,
+                                                 .reason_len = command->reason_len,
+                                                 .kind = (uint8_t)kind};
     ret_event->key = lock->key;
     ret_event->by = command->name;
     ret_event->reason = command->reason;
@@ -93,12 +93,12 @@ void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *gra
     }
     if (is_recording(monitor)) {
         bool is_hashed = apply->command->type != LQ_COMMAND_CANCEL;
-        describe(apply, grant, has_waited ? LQ_EVENT_HANDED_ON : LQ_EVENT_GRANTED, &event);
-        event.facts.since_ms = has_waited ? queued_ms : grant->granted_ms;
-        event.facts.by_len = event.facts.reason_len = 0;
+        describe(apply, grant, has_waited ? LQ_EVENT_GRANTED_AFTER_WAIT : LQ_EVENT_GRANTED, &event);
+        event.fields.since_ms = has_waited ? queued_ms : grant->granted_ms;
+        event.fields.by_len = event.fields.reason_len = 0;
         lq_history_add(monitor->history, &event,
                        is_hashed ? apply->key_hash
-                                 : lq_key_hash(apply->table, event.key, event.facts.key_len));
+                                 : lq_key_hash(apply->table, event.key, event.fields.key_len));
     }
 }
 
@@ -152,13 +152,13 @@ void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *wa
     if (!is_recording(table->monitor)) {
         return;
     }
-    event = (struct lq_event){.facts = {.index = table->monitor->index,
-                                        .time_ms = table->time_ms,
-                                        .since_ms = waiter->queued_ms,
-                                        .lease_ms = lq_deadline_ms(waiter->length),
-                                        .node = waiter->origin->id.node,
-                                        .key_len = lock->key_len,
-                                        .kind = (uint8_t)kind},
+    event = (struct lq_event){.fields = {.index = table->monitor->index,
+                                         .time_ms = table->time_ms,
+                                         .since_ms = waiter->queued_ms,
+                                         .lease_ms = lq_deadline_ms(waiter->length),
+                                         .node = waiter->origin->id.node,
+                                         .key_len = lock->key_len,
+                                         .kind = (uint8_t)kind},
                               .key = lock->key};
     set_name(&event, table, waiter->name);
     lq_history_add(table->monitor->history, &event, lq_key_hash(table, lock->key, lock->key_len));
@@ -178,8 +178,8 @@ static void count_renewal(struct lq_monitor_counts *counts, const struct lq_gran
 
 static bool is_by_holder(const struct lq_event *event)
 {
-    size_t len = event->facts.name_len;
-    return event->facts.by_len == len && (len == 0 || memcmp(event->by, event->name, len) == 0);
+    size_t len = event->fields.name_len;
+    return event->fields.by_len == len && (len == 0 || memcmp(event->by, event->name, len) == 0);
 }
 
 /* A holder's own renewals are not recorded in the history. They would evict all other events, and
@@ -194,7 +194,7 @@ void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *gr
     }
     if (is_recording(monitor)) {
         describe(apply, grant, LQ_EVENT_RENEWED, &event);
-        event.facts.lease_ms = lq_deadline_ms(length);
+        event.fields.lease_ms = lq_deadline_ms(length);
         if (!is_by_holder(&event)) {
             lq_history_add(monitor->history, &event, apply->key_hash);
         }
@@ -209,13 +209,13 @@ void lq_monitor_late_renewal(const struct lq_apply *apply)
         monitor->counts.late_renewals++;
     }
     if (is_recording(monitor)) {
-        struct lq_event event = {.facts = {.index = monitor->index,
-                                           .time_ms = apply->table->time_ms,
-                                           .token = command->token,
-                                           .since_ms = LQ_NEVER,
-                                           .key_len = command->key_len,
-                                           .by_len = command->name_len,
-                                           .kind = LQ_EVENT_LATE_RENEWAL},
+        struct lq_event event = {.fields = {.index = monitor->index,
+                                            .time_ms = apply->table->time_ms,
+                                            .token = command->token,
+                                            .since_ms = LQ_NEVER,
+                                            .key_len = command->key_len,
+                                            .by_len = command->name_len,
+                                            .kind = LQ_EVENT_LATE_RENEWAL},
                                  .key = command->key,
                                  .by = command->name};
         lq_history_add(monitor->history, &event, apply->key_hash);

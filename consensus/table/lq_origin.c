@@ -145,7 +145,7 @@ size_t lq_table_origins(const struct lq_table *table, struct lq_origin_state *re
 
 /* ---- Changes that bypass the log: disaster recovery and snapshot loading. */
 
-void lq_table_reborn(struct lq_table *table, uint64_t token_raise, uint64_t token_floor)
+void lq_table_disaster_recovery(struct lq_table *table, uint64_t token_raise, uint64_t token_floor)
 {
     LQ_CHECK(token_raise <= UINT64_MAX - table->last_token);
     for (struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {

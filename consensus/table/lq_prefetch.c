@@ -34,7 +34,7 @@ static void fetch_neighbors(const struct lq_table *table, uint64_t key_hash)
     }
 }
 
-void lq_table_look_ahead(const struct lq_table *table, struct lq_prefetch *batch)
+void lq_table_prefetch(const struct lq_table *table, struct lq_prefetch *batch)
 {
     for (size_t i = 0; i < batch->n; i++) {
         batch->key_hashes[i] = lq_command_hash(table, &batch->commands[i]);
@@ -48,8 +48,8 @@ void lq_table_look_ahead(const struct lq_table *table, struct lq_prefetch *batch
     }
 }
 
-void lq_table_apply_ahead(struct lq_table *table, const struct lq_prefetch *batch, size_t i,
-                          const struct lq_stamp *stamp, struct lq_outcomes *outcomes)
+void lq_table_apply_prefetched(struct lq_table *table, const struct lq_prefetch *batch, size_t i,
+                               const struct lq_stamp *stamp, struct lq_outcomes *outcomes)
 {
     lq_table_apply_hashed(table, &batch->commands[i], batch->key_hashes[i], stamp, outcomes);
 }

@@ -7,13 +7,13 @@
 
 static uint64_t hash_command(uint32_t node, uint64_t seq)
 {
-    return lq_map_spread(seq ^ ((uint64_t)node << 40));
+    return lq_map_hash_u64(seq ^ ((uint64_t)node << 40));
 }
 
 uint64_t lq_sharer_hash_token(const struct lq_map_node *node, const void *table)
 {
     (void)table;
-    return lq_map_spread(LQ_CONTAINER(node, const struct lq_sharer, by_token)->grant.token);
+    return lq_map_hash_u64(LQ_CONTAINER(node, const struct lq_sharer, by_token)->grant.token);
 }
 
 uint64_t lq_sharer_hash_command(const struct lq_map_node *node, const void *table)
@@ -63,7 +63,7 @@ void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
     shared->count++;
     lq_heap_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms);
     lq_heap_insert(&shared->limits, &sharer->by_limit, grant->limit);
-    lq_map_insert(&table->by_token, &sharer->by_token, lq_map_spread(grant->token));
+    lq_map_insert(&table->by_token, &sharer->by_token, lq_map_hash_u64(grant->token));
     if (!table->is_standalone) {
         lq_map_insert(&table->by_command, &sharer->by_command,
                       hash_command(grant->node, grant->seq));
@@ -92,7 +92,7 @@ void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer)
 struct lq_sharer *lq_sharer_find(const struct lq_table *table, const struct lq_lock *lock,
                                  uint64_t token)
 {
-    struct lq_map_node *node = lq_map_chain(&table->by_token, lq_map_spread(token));
+    struct lq_map_node *node = lq_map_chain(&table->by_token, lq_map_hash_u64(token));
     for (; node != NULL; node = node->next) {
         struct lq_sharer *sharer = LQ_CONTAINER(node, struct lq_sharer, by_token);
         if (sharer->grant.token == token && sharer->lock == lock) {

@@ -49,7 +49,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     return table;
 }
 
-struct lq_table *lq_table_new_alone(const uint8_t secret[16], uint64_t first_token)
+struct lq_table *lq_table_new_standalone(const uint8_t secret[16], uint64_t first_token)
 {
     struct lq_table *table = lq_table_new(secret, first_token);
     table->is_standalone = true;
@@ -75,7 +75,7 @@ static struct lq_lock *find_lock(const struct lq_apply *apply)
 /* Returns true if the state can grow by `bytes` without exceeding its size limit. */
 static bool has_room(const struct lq_apply *apply, uint64_t bytes)
 {
-    return apply->table->state_bytes + bytes <= apply->stamp->caps.state_bytes;
+    return apply->table->state_bytes + bytes <= apply->stamp->limits.state_bytes;
 }
 
 static bool has_room_for_key(const struct lq_apply *apply, const struct lq_grantee *grantee)
@@ -84,14 +84,14 @@ static bool has_room_for_key(const struct lq_apply *apply, const struct lq_grant
     uint64_t bytes = LQ_LOCK_BYTES + (uint64_t)apply->command->key_len;
     bytes +=
         lq_name_added_bytes(table, grantee->name) + (grantee->limit == 1 ? 0 : LQ_SHARER_BYTES);
-    return table->locks.count < apply->stamp->caps.keys && has_room(apply, bytes);
+    return table->locks.count < apply->stamp->limits.keys && has_room(apply, bytes);
 }
 
 static bool has_room_for_waiter(const struct lq_apply *apply, const struct lq_lock *lock,
                                 const struct lq_grantee *grantee)
 {
     const struct lq_table *table = apply->table;
-    const struct lq_caps *caps = &apply->stamp->caps;
+    const struct lq_table_limits *caps = &apply->stamp->limits;
     uint64_t here = lock->queue == NULL ? 0 : lock->queue->count;
     return here < caps->waiters_per_key && table->waiters.count < caps->waiters &&
            has_room(apply,
@@ -151,7 +151,7 @@ static void acquire_as(struct lq_apply *apply, struct lq_origin *origin,
  * limit. */
 static bool is_too_long(const struct lq_apply *apply)
 {
-    uint64_t max_ms = apply->stamp->caps.lease_ms;
+    uint64_t max_ms = apply->stamp->limits.lease_ms;
     return max_ms != 0 && apply->command->lease_ms > max_ms;
 }
 
@@ -209,7 +209,7 @@ static uint32_t rounded_ms(uint64_t lease_ms)
  * up, and a lease just below a max_lease of whole seconds can round up to more than max_lease. */
 static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
 {
-    uint64_t max_ms = apply->stamp->caps.lease_ms;
+    uint64_t max_ms = apply->stamp->limits.lease_ms;
     uint32_t has_ms = lq_deadline_ms(grant->length);
     if (apply->command->lease_ms != 0 || apply->table->level < 3 || max_ms == 0 ||
         has_ms <= max_ms || LQ_PLANTED(LQ_PLANT_KEPT_LEASE_UNCAPPED)) {
@@ -266,7 +266,7 @@ static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
     if (!LQ_PLANTED(LQ_PLANT_GRANT_CANCELLED)) {
         lq_waiter_remove(apply->table, waiter);
         /* the waiters after the canceled one may now fit */
-        lq_lock_admit(apply, lock, LQ_ADMIT_WITH);
+        lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
     }
 }
 
@@ -447,7 +447,7 @@ uint8_t lq_table_level(const struct lq_table *table)
     return table->level;
 }
 
-void lq_table_raise(struct lq_table *table, const struct lq_level_entry *entry)
+void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *entry)
 {
     LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
     if (table->level < 3 && entry->level >= 3) {

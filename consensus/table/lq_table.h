@@ -34,10 +34,10 @@ static inline uint64_t lq_waiter_bytes(size_t key_len)
 }
 
 /* ---- Maximum number of waiters granted per command, which keeps an event loop iteration short
- * even if 10,000 readers wait for one writer. LQ_ADMIT_WITH applies to the command that frees the
+ * even if 10,000 readers wait for one writer. LQ_ADMIT_INLINE applies to the command that frees the
  * lock, and LQ_ADMIT_MAX to each ADMIT that follows. These values are part of the state machine. */
-#define LQ_ADMIT_WITH 8
-#define LQ_ADMIT_MAX  256
+#define LQ_ADMIT_INLINE 8
+#define LQ_ADMIT_MAX    256
 
 enum lq_outcome_kind {
     LQ_OUTCOME_GRANTED = 1,    /* ACQUIRE: granted with `token`, at once or after waiting */
@@ -100,7 +100,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token);
  * copied. The digest is computed on demand instead of incrementally, and snapshots are not
  * supported. Each EXPIRE ends only one grant, because the caller can apply the next EXPIRE
  * immediately. The table otherwise behaves like one from lq_table_new. */
-struct lq_table *lq_table_new_alone(const uint8_t secret[16], uint64_t first_token);
+struct lq_table *lq_table_new_standalone(const uint8_t secret[16], uint64_t first_token);
 
 /* Frees `table`, which may be NULL. */
 void lq_table_free(struct lq_table *table);
@@ -120,21 +120,21 @@ void lq_table_apply(struct lq_table *table, const struct lq_command *command,
  * cache misses. Prefetching for a batch of commands lets these misses overlap. */
 
 /* Maximum number of commands in a prefetch batch. */
-#define LQ_AHEAD_MAX 32
+#define LQ_PREFETCH_MAX 32
 
 struct lq_prefetch {
-    struct lq_command commands[LQ_AHEAD_MAX]; /* set by the caller */
-    uint64_t key_hashes[LQ_AHEAD_MAX];
+    struct lq_command commands[LQ_PREFETCH_MAX]; /* set by the caller */
+    uint64_t key_hashes[LQ_PREFETCH_MAX];
     size_t n; /* number of commands; set by the caller */
 };
 
 /* Prefetches the memory that the commands will access, without changing the table. The commands
  * must be well formed. */
-void lq_table_look_ahead(const struct lq_table *table, struct lq_prefetch *batch);
+void lq_table_prefetch(const struct lq_table *table, struct lq_prefetch *batch);
 
 /* Applies command `i` of a prefetched batch, like lq_table_apply. */
-void lq_table_apply_ahead(struct lq_table *table, const struct lq_prefetch *batch, size_t i,
-                          const struct lq_stamp *stamp, struct lq_outcomes *outcomes);
+void lq_table_apply_prefetched(struct lq_table *table, const struct lq_prefetch *batch, size_t i,
+                               const struct lq_stamp *stamp, struct lq_outcomes *outcomes);
 
 /* ---- Queries. */
 
@@ -275,16 +275,18 @@ bool lq_table_next_origin(const struct lq_table *table, uint32_t after,
 size_t lq_table_origins(const struct lq_table *table, struct lq_origin_state *ret, size_t max);
 
 /* The status of an ACQUIRE whose outcomes were missed because a snapshot was installed. */
-enum lq_fate {
+enum lq_acquire_status {
     LQ_ACQUIRE_WAITING, /* the acquire is queued */
-    LQ_FATE_HOLDING,    /* the acquire was granted and still holds the key */
-    LQ_FATE_GONE, /* the acquire was not applied, was refused or canceled, or its grant ended */
+    LQ_ACQUIRE_HOLDING, /* the acquire was granted and still holds the key */
+    LQ_ACQUIRE_GONE, /* the acquire was not applied, was refused or canceled, or its grant ended */
 };
 
 /* Returns the status of the acquire (`origin`, `seq`) of `key`. If the acquire holds the key, also
  * fills `ret` with a GRANTED outcome, whose timestamp is that of the latest renewal, if any. */
-enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
-                           const uint8_t *key, size_t key_len, struct lq_outcome *ret);
+enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
+                                               struct lq_origin_id origin, uint64_t seq,
+                                               const uint8_t *key, size_t key_len,
+                                               struct lq_outcome *ret);
 
 /* ---- Feature levels (lq_feature_level.h). A new table starts at level 1, and a standalone table
  * at the highest level. */
@@ -293,7 +295,7 @@ uint8_t lq_table_level(const struct lq_table *table);
 
 /* Sets the feature level, which must not decrease, and raises the last token to the entry's token
  * if that is higher. The first entry of level 3 also initializes the cluster instance state. */
-void lq_table_raise(struct lq_table *table, const struct lq_level_entry *entry);
+void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *entry);
 
 /* ---- Cluster instance state, added by feature level 3. All fields are 0 at lower levels. */
 
@@ -345,9 +347,9 @@ uint32_t lq_table_longest_lease_ms(const struct lq_table *table);
  * `token_floor` if that is higher, so that tokens that the old cluster issued after this state are
  * not reused. Locks stay held and their leases keep running. This bypasses the log, so it must be
  * applied to the same state on all replicas, or on the one replica that the others copy. */
-void lq_table_reborn(struct lq_table *table, uint64_t token_raise, uint64_t token_floor);
+void lq_table_disaster_recovery(struct lq_table *table, uint64_t token_raise, uint64_t token_floor);
 
-/* Frees all node ids for reuse in a new cluster; call it after lq_table_reborn. Only `first`
+/* Frees all node ids for reuse in a new cluster; call it after lq_table_disaster_recovery. Only `first`
  * remains, as a closed origin, because a table without origins is treated as never used. Locks stay
  * held but are detached from their acquire commands, because a node that reuses an id also repeats
  * its predecessor's incarnation numbers. */

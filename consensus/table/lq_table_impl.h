@@ -147,7 +147,7 @@ struct lq_table {
     struct lq_instance instance;
     uint8_t *former_members; /* owned storage for instance.former_members */
     uint8_t level;
-    bool is_standalone;           /* see lq_table_new_alone */
+    bool is_standalone;           /* see lq_table_new_standalone */
     struct lq_snapshot *snapshot; /* the snapshot in progress, or NULL */
     uint64_t digest;              /* sum of the lock and waiter hashes (lq_digest.c) */
 

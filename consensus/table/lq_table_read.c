@@ -260,8 +260,10 @@ size_t lq_table_admit_all(const struct lq_table *table,
     return n;
 }
 
-enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
-                           const uint8_t *key, size_t key_len, struct lq_outcome *ret)
+enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
+                                               struct lq_origin_id origin, uint64_t seq,
+                                               const uint8_t *key, size_t key_len,
+                                               struct lq_outcome *ret)
 {
     const struct lq_origin *open = lq_origin_find_open(table, origin);
     const struct lq_lock *lock = lock_of(table, key, key_len);
@@ -271,7 +273,7 @@ enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id ori
         return LQ_ACQUIRE_WAITING;
     }
     if (grant == NULL) {
-        return LQ_FATE_GONE;
+        return LQ_ACQUIRE_GONE;
     }
     *ret = (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
                                .lease_ms = lq_deadline_ms(grant->length),
@@ -279,7 +281,7 @@ enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id ori
                                .seq = seq,
                                .token = grant->token,
                                .stamp_ms = lq_deadline_start(grant->lease.end_ms, grant->length)};
-    return LQ_FATE_HOLDING;
+    return LQ_ACQUIRE_HOLDING;
 }
 
 struct lq_table_counts lq_table_counts(const struct lq_table *table)

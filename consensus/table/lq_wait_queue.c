@@ -8,7 +8,7 @@
  * is sufficient. */
 static uint64_t hash_command(const struct lq_origin *origin, uint64_t seq)
 {
-    return lq_map_spread(seq ^ ((uint64_t)origin->id.node << 40));
+    return lq_map_hash_u64(seq ^ ((uint64_t)origin->id.node << 40));
 }
 
 uint64_t lq_waiter_hash(const struct lq_map_node *node, const void *table)

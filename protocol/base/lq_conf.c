@@ -39,7 +39,7 @@ static void advance(struct lq_conf *conf, size_t len)
 /* ---- Tokens. Each function consumes the token at conf->at, and returns LQ_CONF_END if it has
  * nothing to report. */
 
-static enum lq_conf_find scan_string(struct lq_conf *conf)
+static enum lq_conf_result scan_string(struct lq_conf *conf)
 {
     size_t len = 1;
     while (conf->at[len] != '"') {
@@ -53,7 +53,7 @@ static enum lq_conf_find scan_string(struct lq_conf *conf)
     return LQ_CONF_END;
 }
 
-static enum lq_conf_find scan_comment(struct lq_conf *conf)
+static enum lq_conf_result scan_comment(struct lq_conf *conf)
 {
     const char *end = strstr(conf->at + 2, "*/");
     if (end == NULL) {
@@ -63,7 +63,7 @@ static enum lq_conf_find scan_comment(struct lq_conf *conf)
     return LQ_CONF_END;
 }
 
-static enum lq_conf_find scan_name(struct lq_conf *conf)
+static enum lq_conf_result scan_name(struct lq_conf *conf)
 {
     size_t len = strspn(conf->at, LETTERS DIGITS "_-*");
     size_t kept = len < LQ_CONF_NAME ? len : LQ_CONF_NAME - 1;
@@ -97,13 +97,13 @@ static bool is_float(const char *end)
     return *end == '.' || ((*end | 0x20) == 'e' && is_one_of(*next, DIGITS));
 }
 
-static enum lq_conf_find refuse_number(struct lq_conf *conf, enum lq_conf_find fault)
+static enum lq_conf_result refuse_number(struct lq_conf *conf, enum lq_conf_result fault)
 {
     conf->line = conf->name[0] == '\0' ? conf->line : conf->name_line;
     return fault;
 }
 
-static enum lq_conf_find scan_number(struct lq_conf *conf)
+static enum lq_conf_result scan_number(struct lq_conf *conf)
 {
     const char *digits = conf->at + strspn(conf->at, "+-"), *end;
     bool is_hex = digits[0] == '0' && (digits[1] | 0x20) == 'x';
@@ -121,7 +121,7 @@ static enum lq_conf_find scan_number(struct lq_conf *conf)
 }
 
 /* Parses an @include "path" directive and overwrites it with spaces to hide it from libconfig. */
-static enum lq_conf_find scan_include(struct lq_conf *conf)
+static enum lq_conf_result scan_include(struct lq_conf *conf)
 {
     static const char word[] = "@include";
     size_t blanks = strspn(conf->at + sizeof word - 1, " \t"), len = 0;
@@ -146,7 +146,7 @@ static enum lq_conf_find scan_include(struct lq_conf *conf)
 }
 
 /* Skips a line comment, or a character that does not start any other token. */
-static enum lq_conf_find scan_other(struct lq_conf *conf)
+static enum lq_conf_result scan_other(struct lq_conf *conf)
 {
     if (*conf->at == '#' || strncmp(conf->at, "//", 2) == 0) {
         advance(conf, strcspn(conf->at, "\n"));
@@ -158,7 +158,7 @@ static enum lq_conf_find scan_other(struct lq_conf *conf)
     return LQ_CONF_END;
 }
 
-static enum lq_conf_find scan_token(struct lq_conf *conf)
+static enum lq_conf_result scan_token(struct lq_conf *conf)
 {
     const char *at = conf->at;
     if (*at == '"') {
@@ -176,16 +176,16 @@ static enum lq_conf_find scan_token(struct lq_conf *conf)
     return is_one_of(*at, DIGITS "+-.") ? scan_number(conf) : scan_other(conf);
 }
 
-enum lq_conf_find lq_conf_next(struct lq_conf *conf)
+enum lq_conf_result lq_conf_next(struct lq_conf *conf)
 {
-    enum lq_conf_find found = LQ_CONF_END;
+    enum lq_conf_result found = LQ_CONF_END;
     while (found == LQ_CONF_END && *conf->at != '\0') {
         found = scan_token(conf);
     }
     return found;
 }
 
-const char *lq_conf_fault_text(enum lq_conf_find fault)
+const char *lq_conf_fault_text(enum lq_conf_result fault)
 {
     switch (fault) {
     case LQ_CONF_LARGE:

@@ -15,7 +15,7 @@
 /* Maximum nesting depth of @include. */
 #define LQ_CONF_DEPTH 8
 
-enum lq_conf_find {
+enum lq_conf_result {
     LQ_CONF_END,     /* end of the text; pass it to libconfig */
     LQ_CONF_INCLUDE, /* an @include, now blanked out; the caller must read `path` */
     /* Errors, located at `line`. For a bad number, `line` is the line of its key. */
@@ -38,9 +38,9 @@ struct lq_conf {
 void lq_conf_begin(struct lq_conf *conf, char *text);
 
 /* Scans to the next @include, error or the end of the text. Must not be called after an error. */
-enum lq_conf_find lq_conf_next(struct lq_conf *conf);
+enum lq_conf_result lq_conf_next(struct lq_conf *conf);
 
 /* Returns the message for an error. */
-const char *lq_conf_fault_text(enum lq_conf_find fault);
+const char *lq_conf_fault_text(enum lq_conf_result fault);
 
 #endif

@@ -104,7 +104,7 @@ static const char *read_part(const char *at, struct part *ret_part)
     return unit + n_letters + strspn(unit + n_letters, BLANKS);
 }
 
-bool lq_duration_read(const char *text, uint64_t max_ms, uint64_t *ret_ms)
+bool lq_duration_parse(const char *text, uint64_t max_ms, uint64_t *ret_ms)
 {
     const char *at = text + strspn(text, BLANKS);
     uint32_t unit_ms = UINT32_MAX; /* unit of the previous component */
@@ -191,7 +191,7 @@ void lq_duration_text(char *ret_text, size_t cap, uint64_t ms)
     write_units(ret_text, cap, ms, SECONDS_MS);
 }
 
-void lq_duration_about(char *ret_text, size_t cap, uint64_t ms)
+void lq_duration_approx(char *ret_text, size_t cap, uint64_t ms)
 {
     uint64_t step_ms = ms >= DAY_MS           ? HOUR_MS
                        : ms >= 2 * MINUTE_MS  ? MINUTE_MS

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The value at which lq_duration_read saturates. It exceeds any meaningful duration, and the sum of
+/* The value at which lq_duration_parse saturates. It exceeds any meaningful duration, and the sum of
  * two such values does not overflow. */
 #define LQ_DURATION_MAX_MS (UINT64_C(1) << 62)
 
@@ -22,14 +22,14 @@
  * largest unit first ("1h 30m"). Surrounding whitespace, a leading plus sign, and forms such as
  * ".5" and "5." are accepted. A comma acts as a decimal point unless exactly three digits follow,
  * because "1,500" is ambiguous. */
-bool lq_duration_read(const char *text, uint64_t max_ms, uint64_t *ret_ms);
+bool lq_duration_parse(const char *text, uint64_t max_ms, uint64_t *ret_ms);
 
-/* Formats a duration exactly: "1.5 s", "200 s", "16 min 40 s", "2 h". lq_duration_read can parse
+/* Formats a duration exactly: "1.5 s", "200 s", "16 min 40 s", "2 h". lq_duration_parse can parse
  * the result. */
 void lq_duration_text(char *ret_text, size_t cap, uint64_t ms);
 
 /* Formats a duration approximately, rounding down: "0.3 s", "45 s", "12 min", "2 h 5 min", "3 d 4
  * h". */
-void lq_duration_about(char *ret_text, size_t cap, uint64_t ms);
+void lq_duration_approx(char *ret_text, size_t cap, uint64_t ms);
 
 #endif

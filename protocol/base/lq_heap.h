@@ -63,7 +63,7 @@ uint64_t lq_heap_first_ms(const struct lq_heap *heap);
 size_t lq_heap_up_to(const struct lq_heap *heap, uint64_t at_ms, struct lq_heap_node **ret_nodes,
                      size_t max);
 
-static inline bool lq_heap_holds(const struct lq_heap_node *node)
+static inline bool lq_heap_is_linked(const struct lq_heap_node *node)
 {
     return node->place != LQ_HEAP_OUT;
 }

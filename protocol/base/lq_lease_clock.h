@@ -29,14 +29,14 @@
 /* How long a sample of the suspended time stays valid, and also the sample's precision. */
 #define LQ_LEASE_CLOCK_SAMPLE_NS 1000000
 
-enum lq_lease_clock_clock {
+enum lq_lease_clock_source {
     LQ_LEASE_CLOCK_RAW = 0,       /* CLOCK_MONOTONIC_RAW */
     LQ_LEASE_CLOCK_MONOTONIC = 1, /* CLOCK_MONOTONIC */
     LQ_LEASE_CLOCK_BOOTTIME = 2,  /* CLOCK_BOOTTIME */
 };
 
 /* Returns the current time of `clock` in nanoseconds. */
-typedef int64_t lq_lease_clock_read_fn(void *context, enum lq_lease_clock_clock clock);
+typedef int64_t lq_lease_clock_read_fn(void *context, enum lq_lease_clock_source clock);
 
 struct lq_lease_clock {
     _Atomic int64_t suspended_ns; /* largest suspended time sampled so far */

@@ -99,7 +99,7 @@
 
 /* Maximum number of requests canceled and unsent responses inspected for closing sessions in one
  * iteration. */
-#define LQ_TURN_ENDINGS 512
+#define LQ_TURN_CLOSE_WORK 512
 
 /* Number of hash buckets that each operation migrates while a map is being resized. At this rate a
  * doubling completes halfway to the next doubling. A bucket costs two cache misses, about 0.3 us.
@@ -144,7 +144,7 @@
 #define LQ_LINGER_MS 1000
 
 /* The server detects an unreachable client host within this time (see docs/protocol.md). */
-#define LQ_VANISHED_MS 15000
+#define LQ_DEAD_CLIENT_MS 15000
 
 /* ---- TLS. */
 

@@ -58,7 +58,7 @@ void lq_map_each(const struct lq_map *map, void (*visit)(struct lq_map_node *nod
 
 /* Hashes an integer with Fibonacci hashing. The hash is not keyed, so use it only for values that
  * clients cannot choose, such as sequence numbers. */
-static inline uint64_t lq_map_spread(uint64_t number)
+static inline uint64_t lq_map_hash_u64(uint64_t number)
 {
     uint64_t mixed = number * UINT64_C(0x9E3779B97F4A7C15);
     return mixed ^ (mixed >> 32);

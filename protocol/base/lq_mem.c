@@ -52,7 +52,7 @@ void lq_free(void *memory)
 }
 
 #ifndef LOQUET_LIBRARY
-void lq_mem_settle(void)
+void lq_mem_consolidate(void)
 {
     if (frees >= CONSOLIDATE_FREES) {
         /* volatile keeps the allocation from being optimized out */

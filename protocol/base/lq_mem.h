@@ -24,7 +24,7 @@ void lq_free(void *memory);
 /* Makes the C library's allocator sort its free chunks now, if many were freed since it last did
  * so. The allocator otherwise defers this work to the next allocation of a different size, which
  * then processes up to 10,000 chunks at once. Call this function after each batch of work. */
-void lq_mem_settle(void);
+void lq_mem_consolidate(void);
 
 /* Returns the number of allocations that the calling thread has made. Tests use it to verify that a
  * hot path does not allocate. */

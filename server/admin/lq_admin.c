@@ -28,7 +28,7 @@
 /* Returns the time at which the oldest connection times out. */
 static uint64_t next_timeout_ms(const struct lq_admin *admin)
 {
-    bool is_full = admin->n_conns >= LQ_ADMIN_LINKS_MAX;
+    bool is_full = admin->n_conns >= LQ_ADMIN_CONNS_MAX;
     if (lq_list_is_empty(&admin->conns)) {
         return LQ_NEVER;
     }

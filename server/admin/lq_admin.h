@@ -47,7 +47,7 @@
 
 /* Maximum concurrent connections. Further ones wait in the listen backlog. Monitoring and operators
  * need only a few. */
-#define LQ_ADMIN_LINKS_MAX 64
+#define LQ_ADMIN_CONNS_MAX 64
 
 /* This node's view of another member, or of a connected node that is not a member. */
 struct lq_node_peer {
@@ -58,7 +58,7 @@ struct lq_node_peer {
 };
 
 /* An initial member of a cluster that has not formed yet. */
-struct lq_node_first {
+struct lq_node_initial_member {
     uint32_t node;
     const char *missing; /* why the member has not contacted this node; NULL if it has */
 };
@@ -66,21 +66,21 @@ struct lq_node_first {
 /* A member that is not known to support the next feature level. */
 struct lq_node_unready {
     uint32_t node;
-    enum lq_level_lack lack;
+    enum lq_level_blocker lack;
 };
 
 /* Number of leader changes that a node remembers. */
-#define LQ_REIGNS_KEPT 64
+#define LQ_LEADER_HISTORY 64
 
-struct lq_reign {
+struct lq_leader_change {
     uint64_t from_ms, term;
     uint32_t leader; /* 0 if no leader was known */
 };
 
 /* Statistics that a node has collected since it started. */
 struct lq_node_record {
-    struct lq_reign reigns[LQ_REIGNS_KEPT]; /* ring buffer */
-    uint64_t n_reigns;                      /* total recorded, including overwritten entries */
+    struct lq_leader_change leaders[LQ_LEADER_HISTORY]; /* ring buffer */
+    uint64_t n_leaders; /* total recorded, including overwritten entries */
     uint64_t leader_changes;
     struct lq_histogram commits;
 };
@@ -105,8 +105,9 @@ struct lq_node_view {
     const struct lq_members *members;
     struct lq_node_peer peers[LQ_MEMBERS_MAX + LQ_MEMBERS_MAX];
     size_t n_peers;
-    struct lq_node_first firsts[LQ_MEMBERS_MAX]; /* filled while the cluster forms */
-    size_t n_firsts;
+    struct lq_node_initial_member
+        initial_members[LQ_MEMBERS_MAX]; /* filled while the cluster forms */
+    size_t n_initial_members;
     struct lq_node_unready unready[LQ_MEMBERS_MAX]; /* empty at the highest feature level */
     size_t n_unready;
     struct lq_table_counts table;
@@ -116,7 +117,7 @@ struct lq_node_view {
     struct lq_disk_counters disk;
     struct lq_node_record record;
     struct lq_loop_stats turns;
-    struct lq_caps caps;
+    struct lq_table_limits caps;
     struct lq_table *locks;
     const struct lq_monitor *monitor;
     struct lq_hub *sessions;

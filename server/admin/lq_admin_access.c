@@ -23,15 +23,15 @@ static int quoted_len(const uint8_t *text, size_t len)
     return (int)shown;
 }
 
-static struct lq_admin_answer deny(const struct lq_admin_request *request,
-                                   const struct lq_need *need)
+static struct lq_admin_response deny(const struct lq_admin_request *request,
+                                     const struct lq_need *need)
 {
     const char *names = request->names;
     int name_len = quoted_len((const uint8_t *)names, strcspn(names, " "));
     int key_len = quoted_len(need->key, need->key_len);
     bool is_prefix = need->kind == LQ_NEED_PREFIX;
     lq_security_denied(request->user->security, request->address, names, need);
-    if (need->kind == LQ_NEED_SOME) {
+    if (need->kind == LQ_NEED_ANY_KEY) {
         return lq_admin_error(
             MHD_HTTP_FORBIDDEN, "right",
             "%.*s lacks the right 'see' on any key: no ACL rule matches this name", name_len,
@@ -39,15 +39,15 @@ static struct lq_admin_answer deny(const struct lq_admin_request *request,
     }
     return lq_admin_error(
         MHD_HTTP_FORBIDDEN, "right", "%.*s lacks the right '%s' on '%.*s%s%s'%s", name_len, names,
-        lq_right_word(need->right), key_len, (const char *)need->key,
+        lq_right_name(need->right), key_len, (const char *)need->key,
         (size_t)key_len < need->key_len ? "..." : "", is_prefix ? "*" : "",
         is_prefix && need->right == LQ_RIGHT_SEE ? ": request a prefix that it may read" : "");
 }
 
 /* Checks the ACL. The key is parsed with the same code as in the handler, so both see the same key.
  */
-static struct lq_admin_answer check_permission(const struct lq_admin_request *request,
-                                               enum lq_admin_access access)
+static struct lq_admin_response check_permission(const struct lq_admin_request *request,
+                                                 enum lq_admin_access access)
 {
     struct lq_admin_query query = {.request = request};
     uint8_t key[LQ_KEY_MAX] = {0};
@@ -67,7 +67,7 @@ static struct lq_admin_answer check_permission(const struct lq_admin_request *re
         break;
     case LQ_ACCESS_SEE_SOME:
     case LQ_ACCESS_OPEN:
-        need.kind = LQ_NEED_SOME;
+        need.kind = LQ_NEED_ANY_KEY;
         break;
     }
     if (query.fault.status != 0 ||
@@ -77,14 +77,14 @@ static struct lq_admin_answer check_permission(const struct lq_admin_request *re
     return deny(request, &need);
 }
 
-struct lq_admin_answer lq_admin_check_access(const struct lq_admin_request *request,
-                                             enum lq_admin_access access)
+struct lq_admin_response lq_admin_check_access(const struct lq_admin_request *request,
+                                               enum lq_admin_access access)
 {
     struct lq_security *security = request->user->security;
     if (security == NULL || access == LQ_ACCESS_OPEN) {
-        return (struct lq_admin_answer){0};
+        return (struct lq_admin_response){0};
     }
-    if (!request->is_encrypted && !lq_security_takes_plain(security)) {
+    if (!request->is_encrypted && !lq_security_allows_plain(security)) {
         lq_security_refused(security, LQ_PORT_ADMIN, request->address, "",
                             "the client did not use TLS");
         return lq_admin_error(MHD_HTTP_FORBIDDEN, "tls",
@@ -112,7 +112,7 @@ json_t *lq_admin_security(const struct lq_node_view *view)
     object = json_object();
     lq_admin_set_bool(object, "authenticates", trust->clients.n > 0);
     lq_admin_set_bool(object, "rights", trust->rights != NULL);
-    lq_admin_set_bool(object, "plain", lq_security_takes_plain(security));
+    lq_admin_set_bool(object, "plain", lq_security_allows_plain(security));
     lq_admin_set_number(object, "plain_connections", view->plain_connections);
     lq_admin_set(object, "certificate_days", json_integer(lq_security_days(trust->ends_s)));
     lq_admin_set(object, "ca_days",

@@ -71,10 +71,10 @@ static json_t *hot_of(const struct lq_node_view *view, const char *names, uint64
 
 static json_t *leaders_of(const struct lq_node_view *view)
 {
-    uint64_t n = view->record.n_reigns;
+    uint64_t n = view->record.n_leaders;
     json_t *array = json_array();
-    for (uint64_t i = n > LQ_REIGNS_KEPT ? n - LQ_REIGNS_KEPT : 0; i < n; i++) {
-        const struct lq_reign *reign = &view->record.reigns[i % LQ_REIGNS_KEPT];
+    for (uint64_t i = n > LQ_LEADER_HISTORY ? n - LQ_LEADER_HISTORY : 0; i < n; i++) {
+        const struct lq_leader_change *reign = &view->record.leaders[i % LQ_LEADER_HISTORY];
         json_t *object = json_object();
         lq_admin_set_since(object, "ago_ms", reign->from_ms, view->now_ms);
         lq_admin_set_number(object, "term", reign->term);
@@ -84,11 +84,11 @@ static json_t *leaders_of(const struct lq_node_view *view)
     return array;
 }
 
-static struct lq_admin_answer report_activity(struct lq_admin_job *job,
-                                              const struct lq_node_view *view)
+static struct lq_admin_response report_activity(struct lq_admin_job *job,
+                                                const struct lq_node_view *view)
 {
     struct lq_moment now = lq_admin_now(view);
-    struct lq_admin_answer response = lq_admin_response_as_of(view, now);
+    struct lq_admin_response response = lq_admin_response_as_of(view, now);
     lq_admin_set_since(response.json, "uptime_ms", view->started_ms, view->now_ms);
     lq_admin_set_number(response.json, "keys", view->table.keys);
     lq_admin_set_number(response.json, "waiters", view->table.waiters);
@@ -100,7 +100,7 @@ static struct lq_admin_answer report_activity(struct lq_admin_job *job,
     return response;
 }
 
-struct lq_admin_answer lq_admin_activity(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_activity(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     return lq_admin_query_end(&query) ? lq_admin_defer(&(struct lq_admin_job){

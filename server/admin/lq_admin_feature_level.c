@@ -5,16 +5,16 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static const char *text_of(enum lq_level_lack lack)
+static const char *text_of(enum lq_level_blocker lack)
 {
     switch (lack) {
-    case LQ_LACKS_NOTHING:
+    case LQ_BLOCKER_NONE:
         return "";
-    case LQ_LACKS_RELEASE:
+    case LQ_BLOCKER_OLD_RELEASE:
         return "it runs an earlier release";
-    case LQ_LACKS_CONTACT:
+    case LQ_BLOCKER_NO_CONTACT:
         return "it has not connected since this node started";
-    case LQ_LACKS_LINK:
+    case LQ_BLOCKER_LINK_DOWN:
         return "it is down";
     }
     return "unknown";
@@ -36,7 +36,7 @@ json_t *lq_admin_level(const struct lq_node_view *view)
 }
 
 /* Returns an error that lists the members that are not ready. */
-static struct lq_admin_answer refuse(const struct lq_node_view *view)
+static struct lq_admin_response refuse(const struct lq_node_view *view)
 {
     char text[LQ_MEMBERS_MAX * 72] = "";
     size_t len = 0;
@@ -49,9 +49,9 @@ static struct lq_admin_answer refuse(const struct lq_node_view *view)
                           "not all members are ready for level %d: %s", LQ_LEVEL_MAX, text);
 }
 
-struct lq_admin_answer lq_admin_raise(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_raise(const struct lq_admin_request *request)
 {
-    struct lq_admin_answer fault = lq_admin_no_body(request);
+    struct lq_admin_response fault = lq_admin_no_body(request);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;

@@ -10,11 +10,11 @@
  * for the release to be applied. */
 #define APPLY_MS 1000
 
-struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_ping(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     uint64_t nonce = lq_admin_query_number(&query, "nonce", 1, UINT64_MAX);
-    struct lq_admin_answer response = {.status = MHD_HTTP_OK};
+    struct lq_admin_response response = {.status = MHD_HTTP_OK};
     if (nonce == 0) {
         lq_admin_query_fail(&query, LQ_ADMIN_INVALID("nonce: required parameter is missing"));
     }
@@ -28,14 +28,14 @@ struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request)
 
 /* ---- Outcomes. */
 
-struct lq_admin_answer lq_admin_force_unknown(void)
+struct lq_admin_response lq_admin_force_unknown(void)
 {
     return lq_admin_error(
         MHD_HTTP_GATEWAY_TIMEOUT, "unknown",
         "the outcome is unknown, and the release may still take effect: check the lock, or retry");
 }
 
-static struct lq_admin_answer unavailable(const char *why)
+static struct lq_admin_response unavailable(const char *why)
 {
     return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
                           "nothing was released because this server is unavailable: %s", why);
@@ -48,7 +48,7 @@ static bool is_still_shown(const struct lq_admin_job *job, const struct lq_node_
            lq_table_grant(view->locks, job->key, job->key_len, job->token, &holder);
 }
 
-static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_node_view *view)
+static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_node_view *view)
 {
     switch (job->force->outcome) {
     case LQ_FORCE_RELEASE_RELEASED:
@@ -66,7 +66,7 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
     case LQ_FORCE_RELEASE_OPEN:
         break;
     }
-    return (struct lq_admin_answer){0};
+    return (struct lq_admin_response){0};
 }
 
 /* ---- The request. */
@@ -74,7 +74,7 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
 /* Parses one body field. The strings in `params` point into the body. The token must be a string,
  * because a JSON number may have been rounded to a neighboring token. */
 static void parse_field(struct lq_admin_query *query, const char *name, const json_t *value,
-                        struct lq_force_release_order *params)
+                        struct lq_force_release_params *params)
 {
     const char *text = json_string_value(value);
     if (strcmp(name, "token") == 0) {
@@ -95,8 +95,8 @@ static void parse_field(struct lq_admin_query *query, const char *name, const js
     }
 }
 
-static struct lq_admin_answer begin(const struct lq_admin_request *request,
-                                    const struct lq_force_release_order *params)
+static struct lq_admin_response begin(const struct lq_admin_request *request,
+                                      const struct lq_force_release_params *params)
 {
     const struct lq_node_view *view = request->view;
     struct lq_admin_job job = {.step = await, .key_len = params->key_len, .token = params->token};
@@ -117,15 +117,15 @@ static struct lq_admin_answer begin(const struct lq_admin_request *request,
     return lq_admin_defer(&job);
 }
 
-struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_force(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     uint8_t key[LQ_KEY_MAX];
     const char *known = request->names != NULL ? request->names : request->address;
     char who[LQ_NAME_MAX + 1];
-    struct lq_force_release_order params = {
+    struct lq_force_release_params params = {
         .key = key, .address = who, .by = request->by, .reason = ""};
-    struct lq_admin_answer response;
+    struct lq_admin_response response;
     json_t *body = lq_admin_body(request, &response), *value;
     const char *name;
     if (body == NULL) {

@@ -7,7 +7,7 @@ static const struct kind {
     bool was_held, has_ended, has_waited;
 } kinds[] = {
     [LQ_EVENT_GRANTED] = {.name = "granted"},
-    [LQ_EVENT_HANDED_ON] = {.name = "handed_on", .has_waited = true},
+    [LQ_EVENT_GRANTED_AFTER_WAIT] = {.name = "handed_on", .has_waited = true},
     [LQ_EVENT_RELEASED] = {.name = "released", .was_held = true, .has_ended = true},
     [LQ_EVENT_RENEWED] = {.name = "renewed", .was_held = true},
     [LQ_EVENT_CANCELLED] = {.name = "cancelled", .has_waited = true},
@@ -17,7 +17,7 @@ static const struct kind {
     [LQ_EVENT_LATE_RENEWAL] = {.name = "late_renewal"},
 };
 
-static void set_times(json_t *object, const struct lq_event_facts *facts)
+static void set_times(json_t *object, const struct lq_event_fields *facts)
 {
     const struct kind *kind = &kinds[facts->kind];
     uint64_t renewed_ms =
@@ -36,7 +36,7 @@ static void set_times(json_t *object, const struct lq_event_facts *facts)
 static json_t *event_of(const struct lq_node_view *view, const struct lq_event *event,
                         uint64_t now_ms)
 {
-    const struct lq_event_facts *facts = &event->facts;
+    const struct lq_event_fields *facts = &event->fields;
     json_t *object = json_object();
     lq_admin_set_text(object, "event", kinds[facts->kind].name);
     lq_admin_set_number(object, "index", facts->index);
@@ -81,19 +81,19 @@ static void set_reach(json_t *object, const struct lq_monitor *monitor, uint64_t
                        now_ms);
 }
 
-static struct lq_admin_answer continue_search(struct lq_admin_job *job,
-                                              const struct lq_node_view *view)
+static struct lq_admin_response continue_search(struct lq_admin_job *job,
+                                                const struct lq_node_view *view)
 {
     const struct lq_history *history = view->monitor->history;
-    struct lq_admin_answer response = {0};
+    struct lq_admin_response response = {0};
     struct lq_event event;
     json_t *events;
-    if (history != NULL && !lq_recall_step(&job->recall, history, LQ_TURN_SEARCHED)) {
+    if (history != NULL && !lq_history_search_step(&job->recall, history, LQ_TURN_SEARCHED)) {
         return response;
     }
     response = lq_admin_response_as_of(view, job->as_of);
     events = json_array();
-    for (size_t at = 0; lq_recall_next(&job->recall, &at, &event);) {
+    for (size_t at = 0; lq_history_search_next(&job->recall, &at, &event);) {
         (void)json_array_append_new(events, event_of(view, &event, job->as_of.time_ms));
     }
     lq_admin_set_bytes(response.json, "key", job->key, job->key_len);
@@ -105,21 +105,21 @@ static struct lq_admin_answer continue_search(struct lq_admin_job *job,
     return response;
 }
 
-static struct lq_admin_answer start_search(struct lq_admin_job *job,
-                                           const struct lq_node_view *view)
+static struct lq_admin_response start_search(struct lq_admin_job *job,
+                                             const struct lq_node_view *view)
 {
     job->as_of = lq_admin_now(view);
     job->recall.key = job->key;
     job->recall.key_len = job->key_len;
     if (view->monitor->history != NULL) {
-        lq_recall_begin(&job->recall, view->monitor->history,
-                        lq_key_hash(view->locks, job->key, job->key_len));
+        lq_history_search_begin(&job->recall, view->monitor->history,
+                                lq_key_hash(view->locks, job->key, job->key_len));
     }
     job->step = continue_search;
     return continue_search(job, view);
 }
 
-struct lq_admin_answer lq_admin_history(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_history(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     struct lq_admin_job job = {.step = start_search};

@@ -55,7 +55,7 @@ enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigne
 }
 
 /* Builds the libmicrohttpd response. Returns NULL on failure. */
-static struct MHD_Response *response_for(const struct lq_admin_answer *response)
+static struct MHD_Response *response_for(const struct lq_admin_response *response)
 {
     const char *policy = response->policy == NULL ? "default-src 'none'" : response->policy;
     char *text;
@@ -85,7 +85,7 @@ static struct MHD_Response *response_for(const struct lq_admin_answer *response)
 }
 
 /* Queues a response and frees what it owns. Returning MHD_NO closes the connection. */
-static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_answer response)
+static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_response response)
 {
     const char *type = response.type != NULL   ? response.type
                        : response.json == NULL ? "text/plain"
@@ -97,7 +97,7 @@ static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_
     return result;
 }
 
-static struct lq_admin_answer too_long(void)
+static struct lq_admin_response too_long(void)
 {
     return lq_admin_error(MHD_HTTP_CONTENT_TOO_LARGE, "too_large",
                           "the request body exceeds %d bytes", LQ_ADMIN_BODY_MAX);
@@ -141,9 +141,9 @@ static void log_change(struct lq_admin *admin, const struct lq_admin_request *re
     }
 }
 
-static struct lq_admin_answer handle_request(struct lq_admin *admin,
-                                             struct MHD_Connection *connection,
-                                             struct lq_admin_request *request)
+static struct lq_admin_response handle_request(struct lq_admin *admin,
+                                               struct MHD_Connection *connection,
+                                               struct lq_admin_request *request)
 {
     const char *host = header_of(connection, MHD_HTTP_HEADER_HOST);
     request->view = admin->user.view(admin->user.context);
@@ -161,7 +161,7 @@ static struct lq_admin_answer handle_request(struct lq_admin *admin,
     }
     read_headers(connection, request);
     request->has_room = lq_admin_has_room(admin);
-    return lq_admin_answer(request);
+    return lq_admin_response(request);
 }
 
 /* ---- Jobs. */
@@ -187,7 +187,7 @@ void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *conne
 
 static enum MHD_Result reply_for(struct MHD_Connection *connection, struct lq_admin_job *job)
 {
-    struct lq_admin_answer response = job->response;
+    struct lq_admin_response response = job->response;
     if (response.json == NULL) {
         return lq_admin_snapshot_reply(job);
     }
@@ -227,7 +227,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct lq_admin *admin = context;
     struct input *input = *request_context;
     struct lq_admin_request request = {.user = &admin->user, .method = method, .path = path};
-    struct lq_admin_answer response;
+    struct lq_admin_response response;
     const struct lq_admin_conn *conn = conn_of(connection);
     (void)version;
     if (conn == NULL || (conn->is_encrypted && conn->tunnel == NULL)) {
@@ -282,7 +282,7 @@ struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin)
     return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME, 0,
                             NULL, NULL, on_request, admin, MHD_OPTION_NOTIFY_CONNECTION,
                             lq_admin_conn_notify, admin, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
-                            admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_LINKS_MAX,
+                            admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_CONNS_MAX,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, LQ_ADMIN_CONN_BYTES,
                             MHD_OPTION_END);
 }

@@ -204,7 +204,7 @@ struct lq_admin_request {
     bool has_room; /* a job slot is free */
 };
 
-struct lq_admin_answer {
+struct lq_admin_response {
     unsigned status;          /* HTTP status; 0 if there is no response yet */
     json_t *json;             /* JSON body, owned by the response; if NULL, the body is `text` */
     const char *text;         /* valid until the next lq_admin_user callback */
@@ -217,7 +217,7 @@ struct lq_admin_answer {
 };
 
 /* Routes the request, runs its handler and returns the response. */
-struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_response(const struct lq_admin_request *request);
 
 /* ---- lq_admin_access.c */
 
@@ -234,8 +234,8 @@ enum lq_admin_access {
 
 /* Returns a response with status 0 if the request is allowed. Otherwise logs and counts the denial
  * and returns the error response. */
-struct lq_admin_answer lq_admin_check_access(const struct lq_admin_request *request,
-                                             enum lq_admin_access access);
+struct lq_admin_response lq_admin_check_access(const struct lq_admin_request *request,
+                                               enum lq_admin_access access);
 
 /* Returns whether the ACL grants `need` to an admitted client with the certificate names `names`.
  */
@@ -248,12 +248,12 @@ json_t *lq_admin_security(const struct lq_node_view *view);
 
 struct lq_admin_query {
     const struct lq_admin_request *request;
-    unsigned taken;               /* one bit for each parameter that was consumed */
-    struct lq_admin_answer fault; /* the first error; the response if lq_admin_query_end fails */
+    unsigned taken;                 /* one bit for each parameter that was consumed */
+    struct lq_admin_response fault; /* the first error; the response if lq_admin_query_end fails */
 };
 
 /* Records the error unless an earlier one exists. Takes ownership of `fault`. */
-void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_answer fault);
+void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_response fault);
 
 /* These functions consume one query parameter each. If it is absent they return, in this order,
  * NULL, 0, the default limit, false (the value is not `other`) and length 0. */
@@ -281,14 +281,14 @@ bool lq_admin_decimal(const char *text, size_t len, uint64_t *ret_number);
 struct lq_admin_job {
     /* The handler sets these fields. `step` does one batch of work and returns status 0 until the
      * job is done. */
-    struct lq_admin_answer (*step)(struct lq_admin_job *job, const struct lq_node_view *view);
+    struct lq_admin_response (*step)(struct lq_admin_job *job, const struct lq_node_view *view);
     struct lq_query query; /* for /v1/locks */
     uint8_t key[LQ_KEY_MAX];
     size_t key_len;
     uint64_t token; /* for requests about one lock */
     struct lq_range range;
-    struct lq_recall recall; /* for /v1/history */
-    const char *names;       /* for /v1/activity: the requester's certificate names */
+    struct lq_history_search recall; /* for /v1/history */
+    const char *names;               /* for /v1/activity: the requester's certificate names */
     struct lq_moment as_of;
     struct lq_force_release *force;     /* for a forced release; owned */
     struct lq_admin_download *download; /* for /v1/snapshot; owned */
@@ -297,11 +297,11 @@ struct lq_admin_job {
     struct lq_list in_jobs;
     struct MHD_Connection *connection;
     uint64_t started_ms;
-    struct lq_admin_answer response; /* set when the job is done */
+    struct lq_admin_response response; /* set when the job is done */
 };
 
 /* Returns a deferred response, which a copy of `job` will produce. */
-struct lq_admin_answer lq_admin_defer(const struct lq_admin_job *job);
+struct lq_admin_response lq_admin_defer(const struct lq_admin_job *job);
 
 static inline bool lq_admin_has_room(const struct lq_admin *admin)
 {
@@ -321,19 +321,19 @@ void lq_admin_job_free(struct lq_admin_job *job);
 
 /* ---- Lock and metrics handlers. */
 
-struct lq_admin_answer lq_admin_locks(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_lock(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_history(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_activity(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_force_unknown(void);
-struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_locks(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_lock(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_history(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_activity(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_ping(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_force(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_force_unknown(void);
+struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request);
 
 /* ---- lq_admin_snapshot.c */
 
-struct lq_admin_answer lq_admin_snapshot(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_snapshot_timeout(void);
+struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_snapshot_timeout(void);
 
 /* Queues the snapshot file of a job whose response has no JSON. The job must outlive the request.
  */
@@ -353,42 +353,42 @@ struct lq_moment lq_admin_now(const struct lq_node_view *view);
 
 /* Returns a 200 response whose "as_of" field describes `moment`. The caller adds the other fields.
  */
-struct lq_admin_answer lq_admin_response_as_of(const struct lq_node_view *view,
-                                               struct lq_moment moment);
+struct lq_admin_response lq_admin_response_as_of(const struct lq_node_view *view,
+                                                 struct lq_moment moment);
 
-struct lq_admin_answer lq_admin_web_ui(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_livez(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_readyz(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_members(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_web_ui(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_livez(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_readyz(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_status(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_members(const struct lq_admin_request *request);
 
 /* ---- lq_admin_membership.c */
 
-struct lq_admin_answer lq_admin_add(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_promote(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_demote(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_remove(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_replace(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_transfer(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_add(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_promote(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_demote(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_remove(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_replace(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_transfer(const struct lq_admin_request *request);
 
 /* Returns an error if the request body has any field, or else a response with status 0. */
-struct lq_admin_answer lq_admin_no_body(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_no_body(const struct lq_admin_request *request);
 
 /* Returns the response for a change result. Handlers explain LQ_CHANGE_INVALID themselves. */
-struct lq_admin_answer lq_admin_result(const struct lq_admin_request *request,
-                                       enum lq_change_result result);
+struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
+                                         enum lq_change_result result);
 
 /* ---- lq_admin_instance.c */
 
 /* Adds instance_id, bootstrap, creation and quarantine to a node's status. */
 void lq_admin_set_instance(json_t *object, const struct lq_node_view *view);
-struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_end_quarantine(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_init(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *request);
 
 /* ---- lq_admin_feature_level.c */
 
 json_t *lq_admin_level(const struct lq_node_view *view);
-struct lq_admin_answer lq_admin_raise(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_raise(const struct lq_admin_request *request);
 
 /* ---- lq_admin_json.c */
 
@@ -419,13 +419,13 @@ void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint
 
 /* Parses the request body as a JSON object, which the caller owns. An empty body counts as {}. On
  * failure, sets `ret_error` and returns NULL. */
-json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_error);
+json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_response *ret_error);
 
 /* Returns a response with the body {"result": word}. */
-struct lq_admin_answer lq_admin_success(unsigned status, const char *word);
+struct lq_admin_response lq_admin_success(unsigned status, const char *word);
 
 /* Returns a response with the body {"error": error, "message": ...}. */
-__attribute__((format(printf, 3, 4))) struct lq_admin_answer
+__attribute__((format(printf, 3, 4))) struct lq_admin_response
 lq_admin_error(unsigned status, const char *error, const char *format, ...);
 
 #define LQ_ADMIN_INVALID(...) lq_admin_error(MHD_HTTP_BAD_REQUEST, "invalid", __VA_ARGS__)

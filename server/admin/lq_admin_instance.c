@@ -77,13 +77,13 @@ struct body {
     bool is_forced;
 };
 
-typedef struct lq_admin_answer parse_field(const char *name, const json_t *value,
-                                           struct body *body);
+typedef struct lq_admin_response parse_field(const char *name, const json_t *value,
+                                             struct body *body);
 
-static const struct lq_admin_answer no_error = {.status = 0};
+static const struct lq_admin_response no_error = {.status = 0};
 
-static struct lq_admin_answer parse_init_field(const char *name, const json_t *value,
-                                               struct body *body)
+static struct lq_admin_response parse_init_field(const char *name, const json_t *value,
+                                                 struct body *body)
 {
     const char *text = json_string_value(value);
     json_int_t number = json_integer_value(value);
@@ -104,8 +104,8 @@ static struct lq_admin_answer parse_init_field(const char *name, const json_t *v
     return no_error;
 }
 
-static struct lq_admin_answer parse_end_field(const char *name, const json_t *value,
-                                              struct body *body)
+static struct lq_admin_response parse_end_field(const char *name, const json_t *value,
+                                                struct body *body)
 {
     if (strcmp(name, "force") != 0) {
         return LQ_ADMIN_INVALID("%s: unknown field", name);
@@ -114,10 +114,10 @@ static struct lq_admin_answer parse_end_field(const char *name, const json_t *va
     return json_is_boolean(value) ? no_error : LQ_ADMIN_INVALID("force: must be true or false");
 }
 
-static struct lq_admin_answer read_body(const struct lq_admin_request *request, parse_field *parse,
-                                        struct body *ret_body)
+static struct lq_admin_response read_body(const struct lq_admin_request *request,
+                                          parse_field *parse, struct body *ret_body)
 {
-    struct lq_admin_answer fault = no_error;
+    struct lq_admin_response fault = no_error;
     json_t *object = lq_admin_body(request, &fault), *value;
     const char *name;
     *ret_body = (struct body){0};
@@ -131,7 +131,7 @@ static struct lq_admin_answer read_body(const struct lq_admin_request *request, 
 
 /* ---- Init. */
 
-static struct lq_admin_answer refuse_init(const struct lq_node_view *view)
+static struct lq_admin_response refuse_init(const struct lq_node_view *view)
 {
     if (view->cluster != 0) {
         return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
@@ -149,12 +149,12 @@ static struct lq_admin_answer refuse_init(const struct lq_node_view *view)
                           view->node);
 }
 
-struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_init(const struct lq_admin_request *request)
 {
     const struct lq_admin_user *user = request->user;
     const struct lq_node_view *view = request->view;
     struct body body;
-    struct lq_admin_answer fault = read_body(request, parse_init_field, &body);
+    struct lq_admin_response fault = read_body(request, parse_init_field, &body);
     if (fault.status != 0) {
         return fault;
     }
@@ -180,12 +180,12 @@ struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request)
 
 /* ---- Ending the quarantine. */
 
-struct lq_admin_answer lq_admin_end_quarantine(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *request)
 {
     const struct lq_admin_user *user = request->user;
     const char *other = request->view->quarantine.other_address;
     struct body body;
-    struct lq_admin_answer fault = read_body(request, parse_end_field, &body);
+    struct lq_admin_response fault = read_body(request, parse_end_field, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;

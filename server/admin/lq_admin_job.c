@@ -9,11 +9,11 @@
 #include "lq_clock.h"
 #include "lq_mem.h"
 
-struct lq_admin_answer lq_admin_defer(const struct lq_admin_job *job)
+struct lq_admin_response lq_admin_defer(const struct lq_admin_job *job)
 {
     struct lq_admin_job *copy = lq_malloc(sizeof *copy);
     *copy = *job;
-    return (struct lq_admin_answer){.job = copy};
+    return (struct lq_admin_response){.job = copy};
 }
 
 void lq_admin_job_free(struct lq_admin_job *job)
@@ -27,14 +27,14 @@ void lq_admin_job_free(struct lq_admin_job *job)
     }
 }
 
-static struct lq_admin_answer busy(void)
+static struct lq_admin_response busy(void)
 {
     return lq_admin_error(
         MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
         "too many admin requests are in progress, or the server is stopping: try again");
 }
 
-static struct lq_admin_answer give_up(const struct lq_admin_job *job)
+static struct lq_admin_response give_up(const struct lq_admin_job *job)
 {
     if (job->download != NULL) {
         return lq_admin_snapshot_timeout();
@@ -60,7 +60,7 @@ bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
 }
 
 static void finish(struct lq_admin *admin, struct lq_admin_job *job,
-                   struct lq_admin_answer response)
+                   struct lq_admin_response response)
 {
     job->response = response;
     lq_list_remove(&job->in_jobs);
@@ -78,7 +78,7 @@ void lq_admin_jobs_step(struct lq_admin *admin)
     view = admin->user.view(admin->user.context);
     for (struct lq_list *at = admin->jobs.next, *next; at != &admin->jobs; at = next) {
         struct lq_admin_job *job = LQ_CONTAINER(at, struct lq_admin_job, in_jobs);
-        struct lq_admin_answer response = {0};
+        struct lq_admin_response response = {0};
         bool reads = job->force == NULL && job->download == NULL;
         next = at->next;
         if (!reads || !has_read) {

@@ -57,7 +57,7 @@ void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint
                         then_ms == LQ_NEVER ? LQ_NEVER : now_ms - lq_earlier(then_ms, now_ms));
 }
 
-json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_error)
+json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_response *ret_error)
 {
     json_error_t error = {0};
     json_t *body = request->body_len == 0 ? json_object()
@@ -75,16 +75,16 @@ json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_an
     return NULL;
 }
 
-struct lq_admin_answer lq_admin_success(unsigned status, const char *word)
+struct lq_admin_response lq_admin_success(unsigned status, const char *word)
 {
-    struct lq_admin_answer response = {.status = status, .json = json_object()};
+    struct lq_admin_response response = {.status = status, .json = json_object()};
     lq_admin_set_text(response.json, "result", word);
     return response;
 }
 
-struct lq_admin_answer lq_admin_error(unsigned status, const char *error, const char *format, ...)
+struct lq_admin_response lq_admin_error(unsigned status, const char *error, const char *format, ...)
 {
-    struct lq_admin_answer response = {.status = status, .json = json_object()};
+    struct lq_admin_response response = {.status = status, .json = json_object()};
     va_list arguments;
     json_t *message;
     va_start(arguments, format);

@@ -26,7 +26,7 @@ static void pause_accepting(struct lq_admin *admin)
 
 static void on_accept_failed(struct lq_admin *admin, int error)
 {
-    if (lq_listen_has_run_out(error)) {
+    if (lq_listen_is_exhausted(error)) {
         pause_accepting(admin);
         admin->accept_again_ms = lq_clock_ms() + RETRY_MS;
     }
@@ -35,7 +35,7 @@ static void on_accept_failed(struct lq_admin *admin, int error)
 
 static bool is_full(const struct lq_admin *admin)
 {
-    return admin->n_conns >= LQ_ADMIN_LINKS_MAX || admin->n_tunnels >= LQ_ADMIN_LINKS_MAX;
+    return admin->n_conns >= LQ_ADMIN_CONNS_MAX || admin->n_tunnels >= LQ_ADMIN_CONNS_MAX;
 }
 
 static void accept_some(struct lq_admin *admin)

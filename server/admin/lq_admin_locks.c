@@ -59,11 +59,11 @@ static void parse_cursor(struct lq_admin_query *query, struct lq_query *wanted)
     }
 }
 
-static struct lq_admin_answer list(struct lq_admin_job *job, const struct lq_node_view *view)
+static struct lq_admin_response list(struct lq_admin_job *job, const struct lq_node_view *view)
 {
     const struct lq_listing *listing =
         lq_table_list(view->locks, &job->query, lq_admin_now(view), LQ_TURN_SEARCHED);
-    struct lq_admin_answer response = {0};
+    struct lq_admin_response response = {0};
     json_t *locks;
     size_t n = 0;
     if (listing == NULL) {
@@ -88,7 +88,7 @@ static struct lq_admin_answer list(struct lq_admin_job *job, const struct lq_nod
     return response;
 }
 
-struct lq_admin_answer lq_admin_locks(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_locks(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     struct lq_admin_job job = {.step = list};
@@ -141,10 +141,10 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
     return array;
 }
 
-static struct lq_admin_answer show(struct lq_admin_job *job, const struct lq_node_view *view)
+static struct lq_admin_response show(struct lq_admin_job *job, const struct lq_node_view *view)
 {
     struct lq_moment now = lq_admin_now(view);
-    struct lq_admin_answer response = lq_admin_response_as_of(view, now);
+    struct lq_admin_response response = lq_admin_response_as_of(view, now);
     struct lq_holder first;
     (void)lq_table_holder(view->locks, job->key, job->key_len, 0, &first);
     set_lock(response.json, job->key, job->key_len, &first);
@@ -153,7 +153,7 @@ static struct lq_admin_answer show(struct lq_admin_job *job, const struct lq_nod
     return response;
 }
 
-struct lq_admin_answer lq_admin_lock(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_lock(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     struct lq_admin_job job = {.step = show};

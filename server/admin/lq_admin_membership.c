@@ -19,9 +19,9 @@ struct body {
 };
 
 /* The parsing functions return this empty response on success. */
-static const struct lq_admin_answer no_error = {.status = 0};
+static const struct lq_admin_response no_error = {.status = 0};
 
-static struct lq_admin_answer parse_node(const json_t *value, struct body *body)
+static struct lq_admin_response parse_node(const json_t *value, struct body *body)
 {
     json_int_t node = json_integer_value(value);
     if (!json_is_integer(value) || node < 1 || node > UINT32_MAX) {
@@ -45,7 +45,7 @@ static bool is_address(const char *text)
            strspn(address.port, "0") != strlen(address.port);
 }
 
-static struct lq_admin_answer parse_address(const json_t *value, struct body *body)
+static struct lq_admin_response parse_address(const json_t *value, struct body *body)
 {
     const char *text = json_string_value(value);
     if (text == NULL || !is_address(text)) {
@@ -56,8 +56,8 @@ static struct lq_admin_answer parse_address(const json_t *value, struct body *bo
     return no_error;
 }
 
-static struct lq_admin_answer parse_field(const char *name, const json_t *value, unsigned fields,
-                                          struct body *body)
+static struct lq_admin_response parse_field(const char *name, const json_t *value, unsigned fields,
+                                            struct body *body)
 {
     if (strcmp(name, "node") == 0 && (fields & FIELD_NODE) != 0) {
         return parse_node(value, body);
@@ -68,13 +68,13 @@ static struct lq_admin_answer parse_field(const char *name, const json_t *value,
     return LQ_ADMIN_INVALID("%s: unknown field", name);
 }
 
-static struct lq_admin_answer parse_fields(json_t *object, unsigned fields, struct body *body)
+static struct lq_admin_response parse_fields(json_t *object, unsigned fields, struct body *body)
 {
     const char *name;
     json_t *value;
     json_object_foreach(object, name, value)
     {
-        struct lq_admin_answer fault = parse_field(name, value, fields, body);
+        struct lq_admin_response fault = parse_field(name, value, fields, body);
         if (fault.status != 0) {
             return fault;
         }
@@ -83,10 +83,10 @@ static struct lq_admin_answer parse_fields(json_t *object, unsigned fields, stru
 }
 
 /* Parses a body that may contain `fields` and must contain `needed`. An empty body counts as {}. */
-static struct lq_admin_answer read_body(const struct lq_admin_request *request, unsigned fields,
-                                        unsigned needed, struct body *ret_body)
+static struct lq_admin_response read_body(const struct lq_admin_request *request, unsigned fields,
+                                          unsigned needed, struct body *ret_body)
 {
-    struct lq_admin_answer fault = no_error;
+    struct lq_admin_response fault = no_error;
     json_t *object = lq_admin_body(request, &fault);
     *ret_body = (struct body){0};
     if (object == NULL) {
@@ -103,7 +103,7 @@ static struct lq_admin_answer read_body(const struct lq_admin_request *request, 
     return fault;
 }
 
-struct lq_admin_answer lq_admin_no_body(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_no_body(const struct lq_admin_request *request)
 {
     struct body body;
     return read_body(request, 0, 0, &body);
@@ -111,10 +111,10 @@ struct lq_admin_answer lq_admin_no_body(const struct lq_admin_request *request)
 
 /* ---- Results. */
 
-static struct lq_admin_answer not_leader(const struct lq_node_view *view)
+static struct lq_admin_response not_leader(const struct lq_node_view *view)
 {
     uint32_t leader = view->replica.leader == view->node ? 0 : view->replica.leader;
-    struct lq_admin_answer response =
+    struct lq_admin_response response =
         leader == 0 ? lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
                                      "node %" PRIu32 " is not the leader, and no leader is known",
                                      view->node)
@@ -127,9 +127,9 @@ static struct lq_admin_answer not_leader(const struct lq_node_view *view)
     return response;
 }
 
-static struct lq_admin_answer busy(const struct lq_node_view *view)
+static struct lq_admin_response busy(const struct lq_node_view *view)
 {
-    struct lq_admin_answer response =
+    struct lq_admin_response response =
         lq_admin_error(MHD_HTTP_CONFLICT, "busy",
                        "another change is in progress, the node has not caught up yet, or too few "
                        "of the remaining voters are up: try again");
@@ -137,15 +137,15 @@ static struct lq_admin_answer busy(const struct lq_node_view *view)
     return response;
 }
 
-static struct lq_admin_answer result_of(const char *word, unsigned status)
+static struct lq_admin_response result_of(const char *word, unsigned status)
 {
-    struct lq_admin_answer response = lq_admin_success(status, word);
+    struct lq_admin_response response = lq_admin_success(status, word);
     response.is_change = true;
     return response;
 }
 
-struct lq_admin_answer lq_admin_result(const struct lq_admin_request *request,
-                                       enum lq_change_result result)
+struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
+                                         enum lq_change_result result)
 {
     switch (result) {
     case LQ_CHANGE_DONE:
@@ -169,7 +169,7 @@ static const struct lq_members *members_of(const struct lq_admin_request *reques
     return request->user->view(request->user->context)->members;
 }
 
-static struct lq_admin_answer explain_node(const struct lq_members *members, uint32_t node)
+static struct lq_admin_response explain_node(const struct lq_members *members, uint32_t node)
 {
     const struct lq_member *member = lq_members_find(members, node);
     if (member == NULL) {
@@ -180,8 +180,8 @@ static struct lq_admin_answer explain_node(const struct lq_members *members, uin
 
 /* Explains why the node in `body` cannot be added, or cannot replace `old_node` if that is not 0.
  */
-static struct lq_admin_answer explain_add(const struct lq_members *members, uint32_t old_node,
-                                          const struct body *body)
+static struct lq_admin_response explain_add(const struct lq_members *members, uint32_t old_node,
+                                            const struct body *body)
 {
     const struct lq_member *present = lq_members_find(members, body->node);
     if (present != NULL) {
@@ -205,9 +205,9 @@ static struct lq_admin_answer explain_add(const struct lq_members *members, uint
 }
 
 /* Explains why `node` cannot be demoted or removed. */
-static struct lq_admin_answer explain_removal(const struct lq_members *members, uint32_t node)
+static struct lq_admin_response explain_removal(const struct lq_members *members, uint32_t node)
 {
-    struct lq_admin_answer fault = explain_node(members, node);
+    struct lq_admin_response fault = explain_node(members, node);
     if (fault.status != 0) {
         return fault;
     }
@@ -228,11 +228,11 @@ static enum lq_change_result change(const struct lq_admin_request *request,
     return request->user->change(request->user->context, kind, node, address);
 }
 
-struct lq_admin_answer lq_admin_add(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_add(const struct lq_admin_request *request)
 {
     unsigned all = FIELD_NODE | FIELD_ADDRESS;
     struct body body;
-    struct lq_admin_answer fault = read_body(request, all, all, &body);
+    struct lq_admin_response fault = read_body(request, all, all, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;
@@ -242,10 +242,10 @@ struct lq_admin_answer lq_admin_add(const struct lq_admin_request *request)
                                        : lq_admin_result(request, result);
 }
 
-struct lq_admin_answer lq_admin_promote(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_promote(const struct lq_admin_request *request)
 {
     struct body body;
-    struct lq_admin_answer fault = read_body(request, 0, 0, &body);
+    struct lq_admin_response fault = read_body(request, 0, 0, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;
@@ -257,11 +257,11 @@ struct lq_admin_answer lq_admin_promote(const struct lq_admin_request *request)
     return fault.status != 0 ? fault : lq_admin_result(request, result);
 }
 
-static struct lq_admin_answer remove_voter(const struct lq_admin_request *request,
-                                           enum lq_change_kind kind)
+static struct lq_admin_response remove_voter(const struct lq_admin_request *request,
+                                             enum lq_change_kind kind)
 {
     struct body body;
-    struct lq_admin_answer fault = read_body(request, 0, 0, &body);
+    struct lq_admin_response fault = read_body(request, 0, 0, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;
@@ -271,21 +271,21 @@ static struct lq_admin_answer remove_voter(const struct lq_admin_request *reques
                                        : lq_admin_result(request, result);
 }
 
-struct lq_admin_answer lq_admin_demote(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_demote(const struct lq_admin_request *request)
 {
     return remove_voter(request, LQ_CHANGE_DEMOTE);
 }
 
-struct lq_admin_answer lq_admin_remove(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_remove(const struct lq_admin_request *request)
 {
     return remove_voter(request, LQ_CHANGE_REMOVE);
 }
 
-struct lq_admin_answer lq_admin_replace(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_replace(const struct lq_admin_request *request)
 {
     unsigned all = FIELD_NODE | FIELD_ADDRESS;
     struct body body;
-    struct lq_admin_answer fault = read_body(request, all, all, &body);
+    struct lq_admin_response fault = read_body(request, all, all, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;
@@ -304,10 +304,10 @@ struct lq_admin_answer lq_admin_replace(const struct lq_admin_request *request)
     return fault.status != 0 ? fault : explain_add(members_of(request), request->node, &body);
 }
 
-struct lq_admin_answer lq_admin_transfer(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_transfer(const struct lq_admin_request *request)
 {
     struct body body;
-    struct lq_admin_answer fault = read_body(request, FIELD_NODE, 0, &body);
+    struct lq_admin_response fault = read_body(request, FIELD_NODE, 0, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;

@@ -128,7 +128,7 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
     }
     lq_expose_gauge(out, "loquet_reload_failed", security->reload_error.text[0] != '\0',
                     "1 if the latest reload of the certificates and ACL failed.");
-    lq_expose_gauge(out, "loquet_plain_allowed", lq_security_takes_plain(security),
+    lq_expose_gauge(out, "loquet_plain_allowed", lq_security_allows_plain(security),
                     "1 if connections without TLS are also accepted.");
     lq_expose_gauge(out, "loquet_plain_connections", view->plain_connections,
                     "Open client connections without TLS.");
@@ -140,7 +140,7 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
     lq_expose(out, "counter", "loquet_denied_requests_total",
               "Requests denied by the ACL, by missing permission.");
     for (enum lq_right right = LQ_RIGHT_SEE; right <= LQ_RIGHT_ADMIN; right++) {
-        lq_expose_sample(out, security->n_denied[right], "right=\"%s\"", lq_right_word(right));
+        lq_expose_sample(out, security->n_denied[right], "right=\"%s\"", lq_right_name(right));
     }
 }
 
@@ -221,7 +221,7 @@ static void expose_disk(struct lq_prometheus_text *out, const struct lq_node_vie
                     "1 if the log cannot be written because the disk is full.");
 }
 
-struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
     struct lq_prometheus_text out = {0};
@@ -240,8 +240,8 @@ struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request)
         expose_disk(&out, view);
     }
     out.text.bytes[out.text.len - 1] = '\0'; /* the HTTP layer appends the final newline */
-    return (struct lq_admin_answer){.status = MHD_HTTP_OK,
-                                    .text = (const char *)out.text.bytes,
-                                    .memory = out.text.bytes,
-                                    .type = "text/plain; version=0.0.4; charset=utf-8"};
+    return (struct lq_admin_response){.status = MHD_HTTP_OK,
+                                      .text = (const char *)out.text.bytes,
+                                      .memory = out.text.bytes,
+                                      .type = "text/plain; version=0.0.4; charset=utf-8"};
 }

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_answer fault)
+void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_response fault)
 {
     if (query->fault.status == 0) {
         query->fault = fault;

@@ -9,7 +9,7 @@
 static const struct route {
     const char *method;
     const char *pattern;
-    struct lq_admin_answer (*response)(const struct lq_admin_request *request);
+    struct lq_admin_response (*response)(const struct lq_admin_request *request);
     enum { ANY, CLUSTER } where;
     enum lq_admin_access access;
 } routes[] = {
@@ -88,7 +88,7 @@ static bool is_json(const char *content_type)
     return *rest == '\0' || *rest == ';';
 }
 
-static void allow(struct lq_admin_answer *response, const char *method)
+static void allow(struct lq_admin_response *response, const char *method)
 {
     size_t len = strlen(response->allow);
     bool is_get = strcmp(method, "GET") == 0;
@@ -96,9 +96,9 @@ static void allow(struct lq_admin_answer *response, const char *method)
                    len == 0 ? "" : ", ", method, is_get ? ", HEAD" : "");
 }
 
-static struct lq_admin_answer refuse_method(const struct lq_admin_request *request)
+static struct lq_admin_response refuse_method(const struct lq_admin_request *request)
 {
-    struct lq_admin_answer response =
+    struct lq_admin_response response =
         lq_admin_error(MHD_HTTP_METHOD_NOT_ALLOWED, "method",
                        "method %s is not allowed for this path", request->method);
     uint32_t node;
@@ -110,7 +110,7 @@ static struct lq_admin_answer refuse_method(const struct lq_admin_request *reque
     return response;
 }
 
-static struct lq_admin_answer refuse_path(const struct lq_admin_request *request)
+static struct lq_admin_response refuse_path(const struct lq_admin_request *request)
 {
     return lq_admin_error(MHD_HTTP_NOT_FOUND, "not_found",
                           "there is no '%s' endpoint. Valid paths include / (the web UI), /livez, "
@@ -118,10 +118,10 @@ static struct lq_admin_answer refuse_path(const struct lq_admin_request *request
                           request->path);
 }
 
-static struct lq_admin_answer call(const struct route *route,
-                                   const struct lq_admin_request *request)
+static struct lq_admin_response call(const struct route *route,
+                                     const struct lq_admin_request *request)
 {
-    struct lq_admin_answer refusal = lq_admin_check_access(request, route->access);
+    struct lq_admin_response refusal = lq_admin_check_access(request, route->access);
     if (refusal.status != 0) {
         return refusal;
     }
@@ -141,12 +141,12 @@ static struct lq_admin_answer call(const struct route *route,
     return route->response(request);
 }
 
-struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_response(const struct lq_admin_request *request)
 {
     struct lq_admin_request read = *request;
     /* HEAD is handled as GET, and libmicrohttpd omits the body. */
     const char *method = strcmp(request->method, "HEAD") == 0 ? "GET" : request->method;
-    struct lq_admin_answer refusal;
+    struct lq_admin_response refusal;
     bool is_path = false;
     for (size_t i = 0; i < N_ROUTES; i++) {
         if (matches(&routes[i], request->path, &read.node)) {

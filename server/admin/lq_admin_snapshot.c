@@ -30,20 +30,20 @@ struct lq_admin_download {
 
 /* ---- Waiting for the snapshot. */
 
-static struct lq_admin_answer unavailable(const struct lq_node_view *view)
+static struct lq_admin_response unavailable(const struct lq_node_view *view)
 {
     return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
                           "this node is not ready, so its state may be stale: %s", view->not_ready);
 }
 
-struct lq_admin_answer lq_admin_snapshot_timeout(void)
+struct lq_admin_response lq_admin_snapshot_timeout(void)
 {
     return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
                           "the snapshot is not ready yet: it is large, other downloads are in "
                           "progress, or the disk is full. Try again");
 }
 
-static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_node_view *view)
+static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_node_view *view)
 {
     const struct lq_admin_user *user = &job->admin->user;
     struct lq_admin_download *download = job->download;
@@ -53,7 +53,7 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
         error = user->snapshot(user->context, download->index, &download->file);
     }
     if (error == EAGAIN) {
-        return (struct lq_admin_answer){0};
+        return (struct lq_admin_response){0};
     }
     if (error != 0) {
         return lq_admin_error(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
@@ -63,10 +63,10 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
     job->admin->n_downloads++;
     lq_log(LQ_LOG_INFO, "hands out a snapshot", LQ_NUMBER("index", download->file.index),
            LQ_NUMBER("bytes", download->file.len), LQ_TEXT("client", download->client));
-    return (struct lq_admin_answer){.status = MHD_HTTP_OK};
+    return (struct lq_admin_response){.status = MHD_HTTP_OK};
 }
 
-struct lq_admin_answer lq_admin_snapshot(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     struct lq_admin_job job = {.step = await};

@@ -7,35 +7,36 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-struct lq_admin_answer lq_admin_web_ui(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_web_ui(const struct lq_admin_request *request)
 {
     (void)request;
-    return (struct lq_admin_answer){.status = MHD_HTTP_OK,
-                                    .text = lq_page_html,
-                                    .type = "text/html; charset=utf-8",
-                                    .policy = lq_page_policy};
+    return (struct lq_admin_response){.status = MHD_HTTP_OK,
+                                      .text = lq_page_html,
+                                      .type = "text/html; charset=utf-8",
+                                      .policy = lq_page_policy};
 }
 
 /* ---- Probes. */
 
-struct lq_admin_answer lq_admin_livez(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_livez(const struct lq_admin_request *request)
 {
     (void)request;
-    return (struct lq_admin_answer){.status = MHD_HTTP_OK, .text = "ok"};
+    return (struct lq_admin_response){.status = MHD_HTTP_OK, .text = "ok"};
 }
 
-struct lq_admin_answer lq_admin_readyz(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_readyz(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
     if (view->is_stopping) {
-        return (struct lq_admin_answer){.status = MHD_HTTP_SERVICE_UNAVAILABLE, .text = "stopping"};
+        return (struct lq_admin_response){.status = MHD_HTTP_SERVICE_UNAVAILABLE,
+                                          .text = "stopping"};
     }
     if (!view->is_ready) {
-        return (struct lq_admin_answer){.status = MHD_HTTP_SERVICE_UNAVAILABLE,
-                                        .text = view->not_ready == NULL ? "not ready"
-                                                                        : view->not_ready};
+        return (struct lq_admin_response){.status = MHD_HTTP_SERVICE_UNAVAILABLE,
+                                          .text = view->not_ready == NULL ? "not ready"
+                                                                          : view->not_ready};
     }
-    return (struct lq_admin_answer){.status = MHD_HTTP_OK, .text = "ready"};
+    return (struct lq_admin_response){.status = MHD_HTTP_OK, .text = "ready"};
 }
 
 /* ---- Members. */
@@ -68,7 +69,7 @@ static json_t *members_of(const struct lq_node_view *view)
     return list;
 }
 
-struct lq_admin_answer lq_admin_members(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_members(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
     json_t *object = json_object();
@@ -77,7 +78,7 @@ struct lq_admin_answer lq_admin_members(const struct lq_admin_request *request)
     lq_admin_set_node(object, "leader", view->replica.leader);
     lq_admin_set_number(object, "term", view->replica.term);
     lq_admin_set(object, "members", members_of(view));
-    return (struct lq_admin_answer){.status = MHD_HTTP_OK, .json = object};
+    return (struct lq_admin_response){.status = MHD_HTTP_OK, .json = object};
 }
 
 /* ---- Status. */
@@ -128,8 +129,8 @@ static json_t *peers_of(const struct lq_node_view *view)
 static json_t *forming_of(const struct lq_node_view *view)
 {
     json_t *list = json_array();
-    for (size_t i = 0; i < view->n_firsts; i++) {
-        const struct lq_node_first *first = &view->firsts[i];
+    for (size_t i = 0; i < view->n_initial_members; i++) {
+        const struct lq_node_initial_member *first = &view->initial_members[i];
         json_t *object = json_object();
         lq_admin_set_node(object, "node", first->node);
         lq_admin_set_bool(object, "met", first->missing == NULL);
@@ -170,7 +171,7 @@ static json_t *table_of(const struct lq_node_view *view)
     lq_admin_set_number(object, "state_bytes", view->table.state_bytes);
     lq_admin_set_u64_string(object, "last_token", view->table.last_token);
     lq_admin_set_number(object, "time_ms", view->table.time_ms);
-    lq_admin_set_number(object, "clock_ms", view->replica.table_ms);
+    lq_admin_set_number(object, "clock_ms", view->replica.cluster_ms);
     return object;
 }
 
@@ -226,7 +227,7 @@ static void set_node(json_t *object, const struct lq_node_view *view)
     lq_admin_set(object, "disk", disk_of(view));
 }
 
-struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request)
+struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
     json_t *object = json_object();
@@ -244,23 +245,23 @@ struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request)
     lq_admin_set(object, "security", lq_admin_security(view));
     lq_admin_set(object, "table", table_of(view));
     lq_admin_set(object, "requests", requests_of(view));
-    return (struct lq_admin_answer){.status = MHD_HTTP_OK, .json = object};
+    return (struct lq_admin_response){.status = MHD_HTTP_OK, .json = object};
 }
 
 /* ---- The "as_of" field of responses about locks. */
 
 struct lq_moment lq_admin_now(const struct lq_node_view *view)
 {
-    uint64_t reckoned_ms = view->replica.table_ms, applied_ms = view->table.time_ms;
+    uint64_t reckoned_ms = view->replica.cluster_ms, applied_ms = view->table.time_ms;
     return (struct lq_moment){.index = view->monitor->index,
                               .time_ms = reckoned_ms > applied_ms ? reckoned_ms : applied_ms,
                               .wall_ms = view->wall_ms};
 }
 
-struct lq_admin_answer lq_admin_response_as_of(const struct lq_node_view *view,
-                                               struct lq_moment moment)
+struct lq_admin_response lq_admin_response_as_of(const struct lq_node_view *view,
+                                                 struct lq_moment moment)
 {
-    struct lq_admin_answer response = {.status = MHD_HTTP_OK, .json = json_object()};
+    struct lq_admin_response response = {.status = MHD_HTTP_OK, .json = json_object()};
     json_t *as_of = json_object();
     lq_admin_set_number(as_of, "index", moment.index);
     lq_admin_set_number(as_of, "time_ms", moment.time_ms);

@@ -189,7 +189,7 @@ void lq_admin_check_certificates(struct lq_admin *admin)
     for (struct lq_list *at = admin->tunnels.next, *next; at != &admin->tunnels; at = next) {
         struct lq_admin_tunnel *tunnel = LQ_CONTAINER(at, struct lq_admin_tunnel, in_tunnels);
         next = at->next;
-        if (lq_security_objection(admin->user.security, LQ_PORT_ADMIN, &tunnel->client.stream) !=
+        if (lq_security_recheck(admin->user.security, LQ_PORT_ADMIN, &tunnel->client.stream) !=
             NULL) {
             lq_admin_tunnel_close(tunnel);
         }

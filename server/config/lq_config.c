@@ -131,13 +131,13 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
            lq_config_check_cluster(ret_config, ret_error) && check_security(ret_config, ret_error);
 }
 
-struct lq_caps lq_config_limits(const struct lq_config *config)
+struct lq_table_limits lq_config_limits(const struct lq_config *config)
 {
-    return (struct lq_caps){.keys = config->max_keys,
-                            .waiters_per_key = config->max_waiters_per_key,
-                            .waiters = config->max_waiters,
-                            .state_bytes = config->max_state_bytes,
-                            .lease_ms = 1000 * config->max_lease_s};
+    return (struct lq_table_limits){.keys = config->max_keys,
+                                    .waiters_per_key = config->max_waiters_per_key,
+                                    .waiters = config->max_waiters,
+                                    .state_bytes = config->max_state_bytes,
+                                    .lease_ms = 1000 * config->max_lease_s};
 }
 
 static void print_option(const struct lq_option *option)

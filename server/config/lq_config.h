@@ -58,7 +58,7 @@ struct lq_config {
     uint64_t segment_bytes, entry_bytes, outbox_bytes;
     uint64_t snapshot_entries, snapshot_bytes, trailing_entries;
     /* `initial_cluster`, parsed and sorted by ID; all are voters. */
-    struct lq_members first_members;
+    struct lq_members initial_members;
 
     /* Commands that run instead of the server. */
     char inspect[LQ_CONFIG_TEXT], recover[LQ_CONFIG_TEXT], restore[LQ_CONFIG_TEXT];
@@ -85,14 +85,14 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
 /* Returns true if the option `key` was set explicitly, by any source. */
 bool lq_config_is_given(const struct lq_config *config, const char *key);
 
-struct lq_caps lq_config_limits(const struct lq_config *config);
+struct lq_table_limits lq_config_limits(const struct lq_config *config);
 
 /* Prints the --help text to standard output. */
 void lq_config_print_help(void);
 
 /* Returns a nonzero hash of the cluster name and of the IDs and addresses of the initial members.
  * With --bootstrap, this is the cluster ID. */
-uint64_t lq_config_founded_id(const struct lq_config *config);
+uint64_t lq_config_members_hash(const struct lq_config *config);
 
 /* Returns --cluster-id as a number, or 0 if it is unset. */
 uint64_t lq_config_cluster_id(const struct lq_config *config);

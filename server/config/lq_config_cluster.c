@@ -98,7 +98,7 @@ static bool read_members(struct lq_config *config, struct lq_config_error *ret_e
                 "that other nodes can reach, such as 1=10.0.0.1:7312",
                 (int)len, at);
         }
-        if (!lq_members_add(&config->first_members, node, address, LQ_ROLE_VOTER)) {
+        if (!lq_members_add(&config->initial_members, node, address, LQ_ROLE_VOTER)) {
             return lq_config_fail(
                 ret_error,
                 "--initial-cluster: '%.*s': duplicate ID or address, or more than %d members",
@@ -107,7 +107,8 @@ static bool read_members(struct lq_config *config, struct lq_config_error *ret_e
         at += whole;
         at += *at == ',' ? 1 : 0;
     }
-    qsort(config->first_members.items, config->first_members.n, sizeof(struct lq_member), by_id);
+    qsort(config->initial_members.items, config->initial_members.n, sizeof(struct lq_member),
+          by_id);
     return true;
 }
 
@@ -116,8 +117,8 @@ static bool read_members(struct lq_config *config, struct lq_config_error *ret_e
 static bool check_bootstrap(const struct lq_config *config, struct lq_config_error *ret_error)
 {
     const struct lq_member *self =
-        lq_members_find(&config->first_members, (uint32_t)config->node_id);
-    if (config->bootstrap && config->first_members.n == 0) {
+        lq_members_find(&config->initial_members, (uint32_t)config->node_id);
+    if (config->bootstrap && config->initial_members.n == 0) {
         return lq_config_fail(
             ret_error, "--bootstrap requires --initial-cluster, the list of initial members");
     }
@@ -209,12 +210,12 @@ bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *r
 
 /* ---- The cluster ID. */
 
-uint64_t lq_config_founded_id(const struct lq_config *config)
+uint64_t lq_config_members_hash(const struct lq_config *config)
 {
     struct lq_buffer bytes;
     uint64_t id;
     lq_buffer_init(&bytes);
-    lq_members_encode(&config->first_members, &bytes);
+    lq_members_encode(&config->initial_members, &bytes);
     id = XXH3_64bits_withSeed(bytes.bytes, bytes.len,
                               XXH3_64bits(config->cluster_name, strlen(config->cluster_name)));
     lq_buffer_done(&bytes);

@@ -134,7 +134,7 @@ static bool read_included(struct lq_config *config, const struct file *file, con
 static bool prepare(struct lq_config *config, struct file *file, struct lq_config_error *ret_error)
 {
     struct lq_conf conf;
-    enum lq_conf_find found;
+    enum lq_conf_result found;
     lq_conf_begin(&conf, file->text);
     while ((found = lq_conf_next(&conf)) == LQ_CONF_INCLUDE) {
         if (!read_included(config, file, conf.path, ret_error)) {

@@ -66,7 +66,7 @@ static bool set_time(uint64_t *field_s, const struct lq_option *option, const ch
                      const char *where, struct lq_config_error *ret_error)
 {
     uint64_t ms;
-    if (!lq_duration_read(value, 1000 * option->max, &ms) || ms < 1000 * option->min ||
+    if (!lq_duration_parse(value, 1000 * option->max, &ms) || ms < 1000 * option->min ||
         ms % 1000 != 0) {
         return lq_config_fail(ret_error,
                               "%s: '%s' is not a duration in whole seconds, %" PRIu64 " to %" PRIu64

@@ -34,9 +34,9 @@ struct lq_datadir {
     bool has_identity;
     uint64_t cluster; /* from the identity file; 0 if there is none yet */
     uint32_t node;
-    bool is_standalone;                /* the directory belongs to a standalone server */
-    char text[LQ_DATADIR_TEXT];        /* the latest error message, or "" */
-    char passed_over[LQ_DATADIR_NAME]; /* name of the newest damaged snapshot, or "" */
+    bool is_standalone;                     /* the directory belongs to a standalone server */
+    char text[LQ_DATADIR_TEXT];             /* the latest error message, or "" */
+    char skipped_snapshot[LQ_DATADIR_NAME]; /* name of the newest damaged snapshot, or "" */
 };
 
 /* Opens a node's data directory, locks it and reads the identity. Creates the directory with mode
@@ -49,18 +49,18 @@ bool lq_datadir_open(struct lq_datadir *dir, const char *path);
 bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path);
 
 /* Writes the identity file, which must not exist yet, and syncs the file and the directory. */
-bool lq_datadir_identify(struct lq_datadir *dir, uint64_t cluster, uint32_t node);
+bool lq_datadir_write_identity(struct lq_datadir *dir, uint64_t cluster, uint32_t node);
 
 /* Durably marks the directory as rolled back (restored from an old copy). `reason` is for the
  * operator. On failure, sets `text` and returns false. */
-bool lq_datadir_mark_old_copy(struct lq_datadir *dir, const char *reason);
+bool lq_datadir_mark_rolled_back(struct lq_datadir *dir, const char *reason);
 
 /* Returns whether the directory is marked as rolled back. If so, `text` explains what to do. */
-bool lq_datadir_is_old_copy(struct lq_datadir *dir);
+bool lq_datadir_is_rolled_back(struct lq_datadir *dir);
 
 struct lq_datadir_creation {
     enum lq_creation_record record;
-    uint64_t members_hash;  /* if initialized: lq_config_founded_id at that time */
+    uint64_t members_hash;  /* if initialized: lq_config_members_hash at that time */
     uint64_t quarantine_ms; /* only if initialized */
 };
 

@@ -84,7 +84,7 @@ bool lq_datadir_read_identity(struct lq_datadir *dir)
 
 /* ---- Writing. */
 
-bool lq_datadir_identify(struct lq_datadir *dir, uint64_t cluster, uint32_t node)
+bool lq_datadir_write_identity(struct lq_datadir *dir, uint64_t cluster, uint32_t node)
 {
     char text[IDENTITY_TEXT];
     LQ_CHECK(!dir->has_identity && cluster != 0 && node != 0);

@@ -56,8 +56,8 @@ static void skip_snapshot(struct reading *reading, const struct lq_datadir_file 
                           "%s/%s: this snapshot is damaged and was skipped; recovery depends on an "
                           "older snapshot and the log. Check the disk, and remove the file",
                           reading->dir->path, file->name);
-    if (reading->dir->passed_over[0] == '\0') {
-        (void)snprintf(reading->dir->passed_over, LQ_DATADIR_NAME, "%s", file->name);
+    if (reading->dir->skipped_snapshot[0] == '\0') {
+        (void)snprintf(reading->dir->skipped_snapshot, LQ_DATADIR_NAME, "%s", file->name);
     }
 }
 
@@ -65,7 +65,7 @@ static void skip_snapshot(struct reading *reading, const struct lq_datadir_file 
  * snapshots by name. */
 static bool check_snapshot_name(struct reading *reading, const struct lq_datadir_file *file)
 {
-    struct lq_recovery_facts facts = lq_recovery_facts(reading->recovery);
+    struct lq_recovery_summary facts = lq_recovery_summary(reading->recovery);
     return (facts.snapshot_index == file->number && facts.snapshot_term == file->term) ||
            lq_datadir_fail(reading->dir,
                            "%s/%s: contains the snapshot of index %" PRIu64 ", term %" PRIu64

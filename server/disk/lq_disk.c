@@ -193,7 +193,7 @@ static struct lq_disk_op *next_finished(struct lq_disk *disk)
     return link == NULL ? NULL : LQ_CONTAINER(link, struct lq_disk_op, in_queue);
 }
 
-bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_result)
+bool lq_disk_take(struct lq_disk *disk, struct lq_disk_result *ret_result)
 {
     struct lq_disk_op *op;
     if (disk->taken != NULL) {

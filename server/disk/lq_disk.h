@@ -26,7 +26,7 @@ struct lq_disk;
 
 enum lq_disk_result_kind {
     LQ_DISK_ALLOCATED,
-    LQ_DISK_NO_ROOM, /* ALLOCATE found the disk full */
+    LQ_DISK_NO_SPACE, /* ALLOCATE found the disk full */
     LQ_DISK_SEGMENT_READY,
     LQ_DISK_WRITTEN,
     LQ_DISK_DELETED,
@@ -37,7 +37,7 @@ enum lq_disk_result_kind {
     LQ_DISK_FAILED,            /* sets `text`; no further results follow */
 };
 
-struct lq_disk_answer {
+struct lq_disk_result {
     enum lq_disk_result_kind kind;
     bool is_incoming;
     uint64_t offset;
@@ -61,7 +61,7 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir);
 
 /* Enables io_uring for journal writes where it is available; the log reports which method is used.
  * Call this before submitting the first effect. */
-void lq_disk_use_ring(struct lq_disk *disk);
+void lq_disk_use_uring(struct lq_disk *disk);
 
 /* Submits a disk effect (ALLOCATE to DELETE, or SNAPSHOT_*). The replica keeps ownership of the
  * bytes of a WRITE or SEGMENT and must not change them until the result arrives. Other bytes are
@@ -69,7 +69,7 @@ void lq_disk_use_ring(struct lq_disk *disk);
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect);
 
 /* Fetches the next result. Returns false if there is none. */
-bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_result);
+bool lq_disk_take(struct lq_disk *disk, struct lq_disk_result *ret_result);
 
 /* Returns whether an effect is blocked by a full disk. The loop is woken when this changes. */
 bool lq_disk_is_waiting_for_space(const struct lq_disk *disk);

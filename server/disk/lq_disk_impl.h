@@ -32,7 +32,7 @@ struct lq_disk_op {
     size_t room;
     /* The outcome. */
     bool has_result; /* if false, the operation is only recycled */
-    struct lq_disk_answer result;
+    struct lq_disk_result result;
     uint64_t took_us;
 };
 

@@ -117,7 +117,7 @@ static void allocate(struct lq_disk *disk, struct lq_disk_op *op)
         error = lq_file_rename(disk->dir->fd, LQ_DISK_SPARE_FILLING, LQ_DISK_SPARE_READY);
     }
     if (handle_error(disk, error)) {
-        lq_disk_set_result(op, LQ_DISK_NO_ROOM);
+        lq_disk_set_result(op, LQ_DISK_NO_SPACE);
     } else if (error == 0) {
         lq_disk_set_result(op, LQ_DISK_ALLOCATED);
     }

@@ -214,7 +214,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     lq_disk_uring_poll(poll->data);
 }
 
-void lq_disk_use_ring(struct lq_disk *disk)
+void lq_disk_use_uring(struct lq_disk *disk)
 {
     struct lq_disk_uring *ring = lq_calloc(1, sizeof *ring);
     int code = io_uring_queue_init(2, &ring->uring, 0);

@@ -62,8 +62,8 @@ static json_t *add(json_t *object, const char *key)
 /* ---- Recovered state. */
 
 static const char *const verdicts[] = {
-    [LQ_RECOVERY_BLANK] = "blank",     [LQ_RECOVERY_GOOD] = "good",   [LQ_RECOVERY_TORN] = "torn",
-    [LQ_RECOVERY_CORRUPT] = "corrupt", [LQ_RECOVERY_LATER] = "later",
+    [LQ_RECOVERY_BLANK] = "blank",     [LQ_RECOVERY_GOOD] = "good",     [LQ_RECOVERY_TORN] = "torn",
+    [LQ_RECOVERY_CORRUPT] = "corrupt", [LQ_RECOVERY_TOO_NEW] = "later",
 };
 
 static void put_identity(struct inspection *inspection)
@@ -93,7 +93,7 @@ static void put_verdict(struct inspection *inspection)
 
 static void put_facts(struct inspection *inspection)
 {
-    struct lq_recovery_facts facts = lq_recovery_facts(inspection->recovery);
+    struct lq_recovery_summary facts = lq_recovery_summary(inspection->recovery);
     put_number(inspection->object, "term", facts.term);
     put_number(inspection->object, "vote", facts.vote);
     put_number(inspection->object, "boot", facts.boot);

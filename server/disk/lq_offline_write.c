@@ -40,7 +40,7 @@ static bool fill(struct lq_datadir *dir, const struct lq_disaster_recovery_optio
         return false;
     }
     error = lq_file_sync(dir->fd);
-    return error == 0 ? lq_datadir_identify(dir, options->cluster, options->node)
+    return error == 0 ? lq_datadir_write_identity(dir, options->cluster, options->node)
                       : lq_datadir_fail_file(dir, "", "sync", error);
 }
 

@@ -47,7 +47,7 @@ void lq_node_begin(struct lq_node *node, uint64_t now_ms)
     node->is_awake = true;
     node->now_ms = now_ms;
     lq_replica_wake(node->replica, now_ms);
-    lq_replica_set_wall(node->replica, lq_clock_wall_us());
+    lq_replica_set_wall_clock(node->replica, lq_clock_wall_us());
     lq_node_poll_disk(node);
     lq_replica_turn(node->replica);
 }

@@ -18,7 +18,7 @@ static bool refuse(const char *msg, const struct lq_node *node)
 
 static bool is_initial_member(const struct lq_node *node, const struct lq_config *config)
 {
-    return lq_members_find(&config->first_members, node->id) != NULL;
+    return lq_members_find(&config->initial_members, node->id) != NULL;
 }
 
 /* ---- At startup. */
@@ -40,7 +40,7 @@ static bool identify_empty(struct lq_node *node, const struct lq_config *config)
         return true;
     }
     return (lq_datadir_write_creation(&node->dir, &node->creation) &&
-            lq_datadir_identify(&node->dir, node->cluster, node->id)) ||
+            lq_datadir_write_identity(&node->dir, node->cluster, node->id)) ||
            refuse(node->dir.text, node);
 }
 
@@ -50,7 +50,7 @@ bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
 {
     char text[320];
     uint64_t wanted = lq_config_cluster_id(config);
-    node->members_hash = config->first_members.n == 0 ? 0 : lq_config_founded_id(config);
+    node->members_hash = config->initial_members.n == 0 ? 0 : lq_config_members_hash(config);
     if (!node->dir.has_identity) {
         return identify_empty(node, config);
     }
@@ -80,9 +80,9 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
     enum lq_creation_record record = node->creation.record;
     if (is_initial_member(node, config) &&
         (config->bootstrap || node->cluster == 0 || record != LQ_CREATION_UNRECORDED)) {
-        options->bootstrap = config->first_members;
+        options->bootstrap = config->initial_members;
     }
-    options->configured = config->first_members;
+    options->configured = config->initial_members;
     options->creation_record = record;
     options->create_delay_ms = (uint32_t)config->create_delay_ms;
     options->instance = record == LQ_CREATION_WAS_INITIALIZED ? node->cluster : lq_random_id();
@@ -97,7 +97,7 @@ bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery
 {
     return node->creation.record != LQ_CREATION_WAS_INITIALIZED ||
            node->creation.members_hash == node->members_hash ||
-           lq_recovery_facts(recovery).term > 0 ||
+           lq_recovery_summary(recovery).term > 0 ||
            refuse(
                "initial_cluster or cluster_name has changed since `loquet cluster init`, and the "
                "cluster has not formed yet. Change it back; or empty the data directories of all "
@@ -121,7 +121,7 @@ enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_
         return LQ_INIT_REFUSED;
     }
     if (!lq_datadir_write_creation(&node->dir, &creation) ||
-        !lq_datadir_identify(&node->dir, cluster, node->id)) {
+        !lq_datadir_write_identity(&node->dir, cluster, node->id)) {
         (void)refuse(node->dir.text, node);
         return LQ_INIT_DISK_FAILED;
     }
@@ -138,7 +138,7 @@ enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_
 bool lq_node_on_hello(void *context, const struct lq_hello *hello)
 {
     struct lq_node *node = context;
-    bool may_handshake = lq_replica_heard(node->replica, hello);
+    bool may_handshake = lq_replica_observe_hello(node->replica, hello);
     char id[LQ_CONFIG_ID];
     if (lq_hello_is_probe(hello) && hello->cluster != node->cluster &&
         !lq_replica_hello(node->replica, 0).is_blank) {

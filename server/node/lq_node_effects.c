@@ -20,12 +20,12 @@ static void fail(struct lq_node *node, const char *text)
 
 static void stop(struct lq_node *node, const struct lq_effect *effect)
 {
-    if (effect->is_old_copy && !lq_datadir_mark_old_copy(&node->dir, effect->text)) {
+    if (effect->is_rolled_back && !lq_datadir_mark_rolled_back(&node->dir, effect->text)) {
         lq_log(LQ_LOG_ERROR,
                "cannot mark the data directory as an old copy: do not restart this node",
                LQ_TEXT("why", node->dir.text));
     }
-    node->is_rolled_back = effect->is_old_copy;
+    node->is_rolled_back = effect->is_rolled_back;
     fail(node, effect->text);
 }
 
@@ -38,15 +38,15 @@ static uint64_t random_salt(void)
     return salt | 1;
 }
 
-static void on_disk_result(struct lq_node *node, const struct lq_disk_answer *answer)
+static void on_disk_result(struct lq_node *node, const struct lq_disk_result *answer)
 {
     struct lq_replica *replica = node->replica;
     switch (answer->kind) {
     case LQ_DISK_ALLOCATED:
         lq_replica_allocated(replica, random_salt());
         break;
-    case LQ_DISK_NO_ROOM:
-        lq_replica_no_room(replica);
+    case LQ_DISK_NO_SPACE:
+        lq_replica_no_space(replica);
         break;
     case LQ_DISK_SEGMENT_READY:
         lq_replica_segment_ready(replica);
@@ -77,7 +77,7 @@ static void on_disk_result(struct lq_node *node, const struct lq_disk_answer *an
 
 void lq_node_poll_disk(struct lq_node *node)
 {
-    struct lq_disk_answer answer;
+    struct lq_disk_result answer;
     while (!node->has_failed && lq_disk_take(node->disk, &answer)) {
         on_disk_result(node, &answer);
     }
@@ -137,7 +137,7 @@ static void log_level_kept(const struct lq_effect *effect)
 {
     lq_log(
         LQ_LOG_WARN,
-        effect->b == LQ_LACKS_RELEASE
+        effect->b == LQ_BLOCKER_OLD_RELEASE
             ? "the new cluster begins at level 1, since a member runs an earlier release: tokens "
               "begin at 1, and may repeat those of an earlier cluster"
             : "the new cluster begins at level 1, since a member was gone before it was known: "
@@ -210,14 +210,14 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
         lq_log(LQ_LOG_WARN, "a node is gone or silent: its waiters leave the queues",
                LQ_NUMBER("member", effect->a));
         break;
-    case LQ_NOTE_FULL:
+    case LQ_NOTE_DISK_FULL:
         lq_log(LQ_LOG_ERROR, "the disk is full: nothing is accepted until there is room",
                LQ_TEXT("data_dir", node->dir.path));
         break;
-    case LQ_NOTE_ROOM:
+    case LQ_NOTE_DISK_HAS_SPACE:
         lq_log(LQ_LOG_INFO, "the disk has room again", LQ_TEXT("data_dir", node->dir.path));
         break;
-    case LQ_NOTE_SKIP:
+    case LQ_NOTE_FAST_ELECTION:
         log_fast_election(node, effect->a);
         break;
     case LQ_NOTE_CHANGE_FAILED:
@@ -284,7 +284,7 @@ static void run_effect(struct lq_node *node, const struct lq_effect *effect)
 void lq_node_run_effects(struct lq_node *node)
 {
     struct lq_effect effect;
-    while (!node->has_failed && lq_replica_take(node->replica, &effect)) {
+    while (!node->has_failed && lq_replica_next_effect(node->replica, &effect)) {
         run_effect(node, &effect);
     }
 }

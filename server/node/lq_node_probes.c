@@ -60,7 +60,7 @@ void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_secur
 {
     struct lq_links_user user = {.context = node,
                                  .wake = on_wake,
-                                 .can_greet = can_greet,
+                                 .can_send_hello = can_greet,
                                  .hello = hello,
                                  .level = level,
                                  .probed = on_probed};

@@ -49,7 +49,7 @@ static struct lq_replica_options replica_options(const struct lq_node *node,
 static void log_recovery(const struct lq_node *node, enum lq_recovery_verdict verdict,
                          const struct lq_recovery *recovery, uint64_t began_ms)
 {
-    struct lq_recovery_facts facts = lq_recovery_facts(recovery);
+    struct lq_recovery_summary facts = lq_recovery_summary(recovery);
     char cluster[LQ_CONFIG_ID];
     (void)snprintf(cluster, sizeof cluster, "%016" PRIx64, node->cluster);
     if (verdict == LQ_RECOVERY_TORN) {
@@ -59,12 +59,12 @@ static void log_recovery(const struct lq_node *node, enum lq_recovery_verdict ve
         lq_log(LQ_LOG_WARN, "a file in the data directory is damaged, and the node can do without",
                LQ_TEXT("what", node->dir.text));
     }
-    if (node->dir.passed_over[0] != '\0') {
+    if (node->dir.skipped_snapshot[0] != '\0') {
         lq_log(
             LQ_LOG_WARN,
             "a snapshot is damaged and was passed over; an older one and the log have to do. See "
             "to the disk, and remove the file",
-            LQ_TEXT("data_dir", node->dir.path), LQ_TEXT("file", node->dir.passed_over));
+            LQ_TEXT("data_dir", node->dir.path), LQ_TEXT("file", node->dir.skipped_snapshot));
     }
     lq_log(LQ_LOG_INFO,
            verdict == LQ_RECOVERY_BLANK ? "starts with an empty data directory"
@@ -78,7 +78,7 @@ static void log_recovery(const struct lq_node *node, enum lq_recovery_verdict ve
 static bool make_replica(struct lq_node *node, const struct lq_config *config)
 {
     struct lq_replica_options options = replica_options(node, config);
-    const char *fault = lq_replica_options_fault(&options);
+    const char *fault = lq_replica_options_error(&options);
     uint64_t began_ms = lq_clock_ms();
     enum lq_recovery_verdict verdict;
     struct lq_recovery *recovery;
@@ -173,7 +173,7 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
 {
     struct lq_links_user user = {.context = node,
                                  .wake = on_wake,
-                                 .can_greet = can_greet,
+                                 .can_send_hello = can_greet,
                                  .hello = hello,
                                  .level = level,
                                  .up = on_up,
@@ -181,7 +181,7 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
                                  .full = on_full,
                                  .message = on_message,
                                  .refused = on_refused,
-                                 .heard = lq_node_on_hello};
+                                 .hello_received = lq_node_on_hello};
     struct lq_links_options options;
     lq_links_defaults(&options);
     options.node = node->id;
@@ -209,7 +209,7 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
         return refuse(node->dir.text, config);
     }
     node->is_open = true;
-    node->is_rolled_back = lq_datadir_is_old_copy(&node->dir);
+    node->is_rolled_back = lq_datadir_is_rolled_back(&node->dir);
     if (node->is_rolled_back) {
         return refuse(node->dir.text, config);
     }
@@ -223,7 +223,7 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
     if (config->disk_thread) {
         lq_log(LQ_LOG_INFO, "the journal is written by a thread", LQ_TEXT("why", "--disk-thread"));
     } else {
-        lq_disk_use_ring(node->disk);
+        lq_disk_use_uring(node->disk);
     }
     return true;
 }

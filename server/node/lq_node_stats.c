@@ -8,14 +8,14 @@
 static void record_leader(struct lq_node *node, const struct lq_replica_status *status)
 {
     struct lq_node_record *record = &node->record;
-    if (record->n_reigns > 0 &&
-        record->reigns[(record->n_reigns - 1) % LQ_REIGNS_KEPT].leader == status->leader) {
+    if (record->n_leaders > 0 &&
+        record->leaders[(record->n_leaders - 1) % LQ_LEADER_HISTORY].leader == status->leader) {
         /* Ignore a change of term alone: in a leadership transfer, a voter sees the new term before
          * it sees the new leader. */
         return;
     }
-    record->reigns[record->n_reigns++ % LQ_REIGNS_KEPT] =
-        (struct lq_reign){.from_ms = node->now_ms, .term = status->term, .leader = status->leader};
+    record->leaders[record->n_leaders++ % LQ_LEADER_HISTORY] = (struct lq_leader_change){
+        .from_ms = node->now_ms, .term = status->term, .leader = status->leader};
     if (status->leader != 0 && status->term != node->led_term) {
         record->leader_changes += node->led_term != 0;
         node->led_term = status->term;

@@ -26,9 +26,9 @@ static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t i
  * initial member must be connected and have an empty data directory. */
 static void add_initial_member(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
-    struct lq_node_first *first = &view->firsts[view->n_firsts++];
+    struct lq_node_initial_member *first = &view->initial_members[view->n_initial_members++];
     struct lq_replica_peer seen = {0};
-    *first = (struct lq_node_first){.node = id};
+    *first = (struct lq_node_initial_member){.node = id};
     (void)lq_replica_peer(node->replica, id, &seen);
     for (size_t i = 0; i < view->n_peers && first->missing == NULL; i++) {
         if (view->peers[i].node != id) {
@@ -44,10 +44,10 @@ static void add_initial_member(struct lq_node *node, struct lq_node_view *view, 
 
 static void add_unready(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
-    enum lq_level_lack lack = view->replica.level == LQ_LEVEL_MAX
-                                  ? LQ_LACKS_NOTHING
-                                  : lq_replica_lacks(node->replica, id, LQ_LEVEL_MAX);
-    if (lack != LQ_LACKS_NOTHING) {
+    enum lq_level_blocker lack = view->replica.level == LQ_LEVEL_MAX
+                                     ? LQ_BLOCKER_NONE
+                                     : lq_replica_level_blocker(node->replica, id, LQ_LEVEL_MAX);
+    if (lack != LQ_BLOCKER_NONE) {
         view->unready[view->n_unready++] = (struct lq_node_unready){.node = id, .lack = lack};
     }
 }
@@ -59,8 +59,8 @@ static const char *append_missing(struct lq_node *node, const struct lq_node_vie
     size_t cap = sizeof node->not_ready;
     size_t len = (size_t)snprintf(node->not_ready, cap, "%s", reason);
     const char *before = ": ";
-    for (size_t i = 0; i < view->n_firsts && len < cap; i++) {
-        const struct lq_node_first *first = &view->firsts[i];
+    for (size_t i = 0; i < view->n_initial_members && len < cap; i++) {
+        const struct lq_node_initial_member *first = &view->initial_members[i];
         if (first->missing != NULL) {
             len += (size_t)snprintf(node->not_ready + len, cap - len, "%snode %" PRIu32 " (%s)",
                                     before, first->node, first->missing);
@@ -112,7 +112,7 @@ static const char *why_not_ready(struct lq_node *node, const struct lq_node_view
         [LQ_LINK_NOT_MEMBER] = "this node was removed from the cluster",
         [LQ_LINK_LOST_DISK] = "the disk of this node was lost or emptied; see the log",
         [LQ_LINK_OLD_DISK] = "this node's data directory was rolled back to an old copy",
-        [LQ_LINK_OLD_LIFE] = NULL,
+        [LQ_LINK_OLD_BOOT] = NULL,
         [LQ_LINK_OLD_LEVEL] =
             "this node's release is too old for the cluster's feature level; see the log",
     };

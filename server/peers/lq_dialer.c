@@ -245,7 +245,7 @@ static int error_of(const struct lq_conn *conn)
 void lq_dialer_send_hello(struct lq_conn *conn)
 {
     struct lq_links *links = conn->links;
-    lq_conn_move(conn, LQ_CONN_HELLO_SENT, lq_clock_ms() + LQ_GREETING_MS);
+    lq_conn_move(conn, LQ_CONN_HELLO_SENT, lq_clock_ms() + LQ_HELLO_TIMEOUT_MS);
     links->user.wake(links->user.context);
     if (conn->state == LQ_CONN_HELLO_SENT) {
         lq_link_handshake_send_hello(conn, conn->peer->node);
@@ -327,7 +327,7 @@ void lq_dialer_start(struct lq_links_peer *peer)
         dial->resolving != NULL) {
         return;
     }
-    if (!links->user.can_greet(links->user.context)) {
+    if (!links->user.can_send_hello(links->user.context)) {
         lq_dialer_schedule(peer, links->options.retry_min_ms);
         return;
     }

@@ -15,8 +15,9 @@ void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t 
     if (lq_hello_decode(body, len, &hello)) {
         has_state = !hello.is_blank;
         refusal.cluster = hello.cluster;
-    } else { /* an empty node that is waiting to join replies with LQ_REFUSAL_ANOTHER */
-        has_state = lq_refusal_decode(body, len, &refusal) && refusal.reason != LQ_REFUSAL_ANOTHER;
+    } else { /* an empty node that is waiting to join replies with LQ_REFUSAL_DUPLICATE */
+        has_state =
+            lq_refusal_decode(body, len, &refusal) && refusal.reason != LQ_REFUSAL_DUPLICATE;
     }
     lq_dialer_stop(peer);
     lq_dialer_schedule(peer, peer->links->options.retry_max_ms);

@@ -33,8 +33,8 @@ void lq_link_handshake_send_hello(struct lq_conn *conn, uint32_t to)
         (conn->probed_node != 0 ||
          (conn->is_dialled ? !conn->peer->dial.falls_back : conn->hello.level > 1));
     conn->fell_back = conn->is_dialled && has_second_form && !conn->sent_second_form;
-    hello = conn->sent_second_form ? hello : lq_hello_first_form(&hello);
-    hello.is_question = conn->probed_node != 0 || lq_links_are_probes(conn->links);
+    hello = conn->sent_second_form ? hello : lq_hello_to_v1(&hello);
+    hello.is_probe = conn->probed_node != 0 || lq_links_are_probes(conn->links);
     lq_buffer_init(&bytes);
     lq_hello_put(&bytes, &hello);
     lq_outqueue_add(&conn->out, bytes.bytes, bytes.len);
@@ -70,7 +70,7 @@ static void send_refusal(struct lq_conn *conn, uint8_t reason)
  * peer would log the unknown reason as this node's error. */
 static void refuse_or_close(struct lq_conn *conn, uint8_t reason)
 {
-    if (reason > LQ_REFUSAL_ANOTHER && conn->hello.level <= 1) {
+    if (reason > LQ_REFUSAL_DUPLICATE && conn->hello.level <= 1) {
         lq_conn_close(conn);
     } else {
         send_refusal(conn, reason);
@@ -95,7 +95,7 @@ static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_link_re
 void lq_link_handshake_dismiss(struct lq_conn *conn)
 {
     if (conn->state == LQ_CONN_HELD && conn->hello.level > 1) {
-        send_refusal(conn, LQ_REFUSAL_ANOTHER);
+        send_refusal(conn, LQ_REFUSAL_DUPLICATE);
     } else {
         lq_conn_close(conn);
     }
@@ -134,7 +134,7 @@ static void refuse_another(struct lq_conn *conn)
     static const struct lq_link_refusal_text text = {
         .why = "a live link to that node already exists",
         .advice = "no action needed; if this persists, look for two processes with that node-id"};
-    refuse(conn, LQ_REFUSAL_ANOTHER, &text);
+    refuse(conn, LQ_REFUSAL_DUPLICATE, &text);
 }
 
 void lq_link_handshake_log_up(struct lq_conn *conn, const char *replaces)
@@ -244,7 +244,7 @@ static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal 
 {
     struct lq_hello mine = own_hello(conn->links, conn->peer->node);
     return refusal->reason == LQ_REFUSAL_OLD_DISK && !conn->sent_second_form &&
-           !lq_hello_trusts_first_form_refusal(&mine);
+           !lq_hello_trusts_v1_refusal(&mine);
 }
 
 static void retry_second_form(struct lq_links_peer *peer)
@@ -269,11 +269,11 @@ static void handle_refusal(struct lq_conn *conn, const struct lq_refusal *refusa
         retry_second_form(peer);
         return;
     }
-    if (refusal->reason == LQ_REFUSAL_ANOTHER) {
+    if (refusal->reason == LQ_REFUSAL_DUPLICATE) {
         again_ms =
             lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
     }
-    if (refusal->reason == LQ_REFUSAL_ANOTHER && refusal->cluster == 0) {
+    if (refusal->reason == LQ_REFUSAL_DUPLICATE && refusal->cluster == 0) {
         lq_links_set_reason(
             peer, "the peer's data directory is empty, and the peer has not been initialized");
     }
@@ -308,12 +308,12 @@ static void handle_reply(struct lq_conn *conn, const struct lq_hello *hello)
 static bool report_hello(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_user *user = &conn->links->user;
-    if (user->heard == NULL) {
+    if (user->hello_received == NULL) {
         return true;
     }
     user->wake(user->context);
-    if (conn->state == LQ_CONN_WAITING && !user->heard(user->context, hello)) {
-        send_refusal(conn, LQ_REFUSAL_ANOTHER);
+    if (conn->state == LQ_CONN_WAITING && !user->hello_received(user->context, hello)) {
+        send_refusal(conn, LQ_REFUSAL_DUPLICATE);
     }
     return conn->state == LQ_CONN_WAITING;
 }
@@ -333,7 +333,7 @@ void lq_link_handshake_first_message(struct lq_conn *conn, const uint8_t *body, 
         return;
     } else if (conn->probed_node != 0) {
         lq_version_probe_finish(conn, is_hello ? &hello : NULL);
-    } else if (is_hello && hello.is_question) {
+    } else if (is_hello && hello.is_probe) {
         lq_version_probe_respond(conn, &hello);
     } else if (conn->is_dialled && is_hello) {
         handle_reply(conn, &hello);
@@ -447,7 +447,7 @@ void lq_link_handshake_decide_held(struct lq_links *links)
     struct lq_conn *conn;
     bool can_greet;
     links->user.wake(links->user.context);
-    can_greet = links->user.can_greet(links->user.context);
+    can_greet = links->user.can_send_hello(links->user.context);
     for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {
         conn = LQ_CONTAINER(at, struct lq_conn, in_conns);
         if (conn->state == LQ_CONN_HELD) {
@@ -457,7 +457,7 @@ void lq_link_handshake_decide_held(struct lq_links *links)
     while ((conn = next_held(links, now_ms)) != NULL) {
         if (can_greet) {
             review_held(conn, now_ms);
-        } else if (now_ms - conn->hello_ms >= LQ_GREETING_MS) {
+        } else if (now_ms - conn->hello_ms >= LQ_HELLO_TIMEOUT_MS) {
             lq_link_handshake_dismiss(conn);
         } else {
             lq_conn_move(conn, LQ_CONN_HELD, now_ms + LQ_RECHECK_MS);

@@ -14,7 +14,7 @@ static const struct {
 } reasons[] = {
     {LQ_LINK_WRONG_CLUSTER, LQ_REFUSAL_WRONG_CLUSTER}, {LQ_LINK_WRONG_NODE, LQ_REFUSAL_WRONG_NODE},
     {LQ_LINK_NOT_MEMBER, LQ_REFUSAL_NOT_MEMBER},       {LQ_LINK_LOST_DISK, LQ_REFUSAL_LOST_DISK},
-    {LQ_LINK_OLD_DISK, LQ_REFUSAL_OLD_DISK},           {LQ_LINK_OLD_LIFE, LQ_REFUSAL_OLD_LIFE},
+    {LQ_LINK_OLD_DISK, LQ_REFUSAL_OLD_DISK},           {LQ_LINK_OLD_BOOT, LQ_REFUSAL_OLD_BOOT},
     {LQ_LINK_OLD_LEVEL, LQ_REFUSAL_OLD_LEVEL},
 };
 
@@ -153,7 +153,7 @@ void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hell
                       "peer's later boots");
         advise_new_id(ret_text, node, mine->cluster);
         break;
-    case LQ_LINK_OLD_LIFE:
+    case LQ_LINK_OLD_BOOT:
         why(ret_text, "this node has already seen a later boot of the peer");
         advise(ret_text, "look for two processes with node-id %" PRIu32, node);
         break;
@@ -200,7 +200,7 @@ void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello
         why(ret_text, "this node's data directory is a copy, or was restored from a backup");
         advise_new_id(ret_text, mine->from, mine->cluster);
         break;
-    case LQ_LINK_OLD_LIFE:
+    case LQ_LINK_OLD_BOOT:
         why(ret_text, "the remote node has already seen a later boot of this node");
         advise(ret_text, "look for another process with node-id %" PRIu32, mine->from);
         break;

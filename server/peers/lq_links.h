@@ -41,7 +41,7 @@ struct lq_links_user {
     void (*wake)(void *context);
     /* `hello` returns the HELLO to send to node `to`. It is called only once the predicate below
      * returns true. */
-    bool (*can_greet)(void *context);
+    bool (*can_send_hello)(void *context);
     struct lq_hello (*hello)(void *context, uint32_t to);
     /* Returns the lowest feature level that a peer must support. */
     uint8_t (*level)(void *context);
@@ -61,7 +61,7 @@ struct lq_links_user {
     void (*refused)(void *context, uint32_t node, enum lq_link_verdict reason);
     /* Called when a HELLO arrives on an incoming connection, before any decision about it. Returns
      * false to make the sender retry later. May be NULL. */
-    bool (*heard)(void *context, const struct lq_hello *hello);
+    bool (*hello_received)(void *context, const struct lq_hello *hello);
     /* Set only for links that merely probe their members (lq_instance_probe.c), which use no other
      * callback declared after `level`. Called when a node with state responds at `address`.
      * `cluster` is 0 if the node did not name its cluster. */

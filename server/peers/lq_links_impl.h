@@ -1,8 +1,8 @@
 /* Internal declarations for peer links, private to server/peers.
  *
  *   lq_links.c            the set of peers, sending, event delivery, the timer
- *   lq_conn.c             one connection: states, writing, closing
- *   lq_conn_read.c        reading and framing
+ *   lq_peer_conn.c             one connection: states, writing, closing
+ *   lq_peer_conn_read.c        reading and framing
  *   lq_link_handshake.c   HELLO and REFUSAL, and choosing between two connections
  *   lq_dialer.c           outgoing connection attempts
  *   lq_version_probe.c    checking whether a peer supports the second form of the HELLO
@@ -34,7 +34,7 @@
 #define LQ_CONNECT_MS 2000
 
 /* How long to wait for the peer's HELLO. A paused peer responds as soon as it resumes. */
-#define LQ_GREETING_MS 5000
+#define LQ_HELLO_TIMEOUT_MS 5000
 
 /* Maximum number of accepted connections that are not links. The oldest is closed to make room. */
 #define LQ_UNIDENTIFIED_MAX 64
@@ -144,7 +144,7 @@ void lq_conn_expire(struct lq_conn *conn);
 /* Closes the connection immediately, without logging or notifications. */
 void lq_conn_close(struct lq_conn *conn);
 
-/* ---- lq_conn_read.c */
+/* ---- lq_peer_conn_read.c */
 
 /* Reads up to LQ_ITERATION_BYTES and handles the complete frames. May run callbacks. */
 void lq_conn_read(struct lq_conn *conn);

@@ -17,12 +17,12 @@ bool lq_links_tls_dial(struct lq_conn *conn)
 {
     struct lq_security *security = conn->links->options.security;
     struct lq_address address = {0};
-    if (lq_security_takes_plain(security)) {
+    if (lq_security_allows_plain(security)) {
         return false;
     }
     (void)lq_address_parse(conn->peer->address, &address); /* already parsed when it was resolved */
     lq_tls_dial(&conn->stream, security->trust, address.host);
-    lq_conn_move(conn, LQ_CONN_CONNECTING, lq_clock_ms() + LQ_GREETING_MS);
+    lq_conn_move(conn, LQ_CONN_CONNECTING, lq_clock_ms() + LQ_HELLO_TIMEOUT_MS);
     return true;
 }
 
@@ -39,15 +39,15 @@ bool lq_links_tls_end(struct lq_conn *conn)
 
 void lq_links_tls_handshake(struct lq_conn *conn)
 {
-    enum lq_shake result = lq_tls_shake(&conn->stream);
+    enum lq_handshake_result result = lq_tls_handshake_step(&conn->stream);
     const char *why;
     switch (result) {
-    case LQ_SHAKE_READ:
+    case LQ_HANDSHAKE_WANT_READ:
     case LQ_HANDSHAKE_WANT_WRITE:
-        conn->handshake_wants_read = result == LQ_SHAKE_READ;
+        conn->handshake_wants_read = result == LQ_HANDSHAKE_WANT_READ;
         lq_conn_move(conn, LQ_CONN_CONNECTING, conn->deadline_ms);
         break;
-    case LQ_SHAKE_FAILED:
+    case LQ_HANDSHAKE_FAILED:
         lq_tls_refuse(&conn->stream);
         (void)lq_links_tls_end(conn);
         break;
@@ -56,8 +56,8 @@ void lq_links_tls_handshake(struct lq_conn *conn)
                     "the peer disconnected during the TLS handshake: it is stopping, or has no "
                     "certificate");
         break;
-    case LQ_SHAKE_DONE:
-        why = lq_security_objection(conn->links->options.security, LQ_PORT_PEER, &conn->stream);
+    case LQ_HANDSHAKE_DONE:
+        why = lq_security_recheck(conn->links->options.security, LQ_PORT_PEER, &conn->stream);
         if (why == NULL) {
             lq_dialer_send_hello(conn);
         } else {
@@ -94,7 +94,7 @@ uint8_t lq_links_tls_authorize(const struct lq_conn *conn, uint32_t node)
     const struct lq_identity *identity = lq_tls_identity(&conn->stream);
     char why[LQ_TLS_WHY + LQ_ADDRESS_MAX], host[LQ_ADDRESS_TEXT];
     lq_conn_host(conn, host);
-    if (identity == NULL && !lq_security_takes_plain(security)) {
+    if (identity == NULL && !lq_security_allows_plain(security)) {
         lq_security_refused(security, LQ_PORT_PEER, host, "", "the peer did not use TLS");
         return LQ_REFUSAL_NEEDS_TLS;
     }
@@ -114,8 +114,7 @@ void lq_links_check_certificates(struct lq_links *links)
     struct lq_list *at = links->conns.next;
     while (at != &links->conns) {
         struct lq_conn *conn = LQ_CONTAINER(at, struct lq_conn, in_conns);
-        const char *why =
-            lq_security_objection(links->options.security, LQ_PORT_PEER, &conn->stream);
+        const char *why = lq_security_recheck(links->options.security, LQ_PORT_PEER, &conn->stream);
         if (why != NULL) {
             lq_conn_end(conn, LQ_END_BROKEN, why);
         }

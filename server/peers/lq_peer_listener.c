@@ -24,7 +24,7 @@ static void on_ready(uv_poll_t *poll, int status, int events);
 
 static void on_accept_failed(struct lq_links *links, int error)
 {
-    if (!lq_listen_has_run_out(error)) {
+    if (!lq_listen_is_exhausted(error)) {
         return; /* the backlog is empty, or a connection died in it */
     }
     if (lq_limiter_allows(&links->refusals, "accept", lq_clock_ms(), LQ_REFUSED_LOG_MS)) {

@@ -60,7 +60,7 @@ void lq_version_probe_start(struct lq_links_peer *peer)
 void lq_version_probe_connected(struct lq_conn *conn)
 {
     struct lq_links *links = conn->links;
-    lq_conn_move(conn, LQ_CONN_HELLO_SENT, lq_clock_ms() + LQ_GREETING_MS);
+    lq_conn_move(conn, LQ_CONN_HELLO_SENT, lq_clock_ms() + LQ_HELLO_TIMEOUT_MS);
     links->user.wake(links->user.context);
     if (conn->state == LQ_CONN_HELLO_SENT) {
         lq_link_handshake_send_hello(conn, conn->probed_node);
@@ -84,7 +84,7 @@ void lq_version_probe_respond(struct lq_conn *conn, const struct lq_hello *hello
     struct lq_links_user *user = &conn->links->user;
     conn->hello = *hello;
     user->wake(user->context);
-    if (conn->state == LQ_CONN_WAITING && user->can_greet(user->context)) {
+    if (conn->state == LQ_CONN_WAITING && user->can_send_hello(user->context)) {
         lq_link_handshake_send_hello(conn, hello->from);
     }
     if (conn->state == LQ_CONN_WAITING) {

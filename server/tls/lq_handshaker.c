@@ -70,7 +70,7 @@ bool lq_handshaker_take(struct lq_handshaker *handshaker, struct lq_stream *ret_
     bool is_taken = false;
     while (!is_taken && (conn = pop_conn(&handshaker->ready)) != NULL) {
         is_taken =
-            lq_security_objection(handshaker->security, handshaker->port, &conn->stream) == NULL;
+            lq_security_recheck(handshaker->security, handshaker->port, &conn->stream) == NULL;
         if (is_taken) {
             *ret_stream = conn->stream;
             conn->stream.fd = -1;

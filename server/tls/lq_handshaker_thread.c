@@ -84,17 +84,17 @@ static void refuse(struct lq_handshaker *handshaker, struct lq_pending_conn *con
 
 static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
-    switch (lq_tls_shake(&conn->stream)) {
-    case LQ_SHAKE_DONE:
+    switch (lq_tls_handshake_step(&conn->stream)) {
+    case LQ_HANDSHAKE_DONE:
         hand_back(handshaker, conn);
         break;
-    case LQ_SHAKE_READ:
+    case LQ_HANDSHAKE_WANT_READ:
         watch(handshaker, conn, handshaker->active_epoll, EPOLLIN);
         break;
     case LQ_HANDSHAKE_WANT_WRITE:
         watch(handshaker, conn, handshaker->active_epoll, EPOLLOUT);
         break;
-    case LQ_SHAKE_FAILED:
+    case LQ_HANDSHAKE_FAILED:
         refuse(handshaker, conn);
         break;
     case LQ_HANDSHAKE_CLOSED:

@@ -28,7 +28,7 @@ int64_t lq_security_days(int64_t ends_s)
 void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,
                          const char *names, const char *why)
 {
-    const char *msg = lq_client_log_take(security->notices, LQ_NOTICE_REFUSED);
+    const char *msg = lq_client_log_admit(security->notices, LQ_NOTICE_REFUSED);
     security->n_refused[port]++;
     if (msg != NULL) {
         lq_log(LQ_LOG_WARN, msg, LQ_TEXT("port", lq_port_name(port)), LQ_TEXT("address", address),
@@ -39,14 +39,14 @@ void lq_security_refused(struct lq_security *security, enum lq_port_kind port, c
 void lq_security_denied(struct lq_security *security, const char *address, const char *names,
                         const struct lq_need *need)
 {
-    const char *msg = lq_client_log_take(security->notices, LQ_NOTICE_DENIED);
+    const char *msg = lq_client_log_admit(security->notices, LQ_NOTICE_DENIED);
     const char *what = need->kind == LQ_NEED_KEY      ? "key"
                        : need->kind == LQ_NEED_PREFIX ? "prefix"
                                                       : NULL;
     security->n_denied[need->right]++;
     if (msg != NULL) {
         lq_log(LQ_LOG_WARN, msg, LQ_TEXT("name", names), LQ_TEXT("address", address),
-               LQ_TEXT("right", lq_right_word(need->right)),
+               LQ_TEXT("right", lq_right_name(need->right)),
                lq_log_bytes(what, need->key, need->key_len));
     }
 }
@@ -62,8 +62,8 @@ void lq_security_broken(struct lq_security *security, enum lq_port_kind port,
     }
 }
 
-const char *lq_security_objection(struct lq_security *security, enum lq_port_kind port,
-                                  const struct lq_stream *stream)
+const char *lq_security_recheck(struct lq_security *security, enum lq_port_kind port,
+                                const struct lq_stream *stream)
 {
     const struct lq_identity *identity = lq_tls_identity(stream);
     const char *why =

@@ -16,7 +16,7 @@ struct lq_security {
     /* limit on pending handshakes, for the peer port and for the admin port */
     size_t handshakes_max;
     /* Called when the trust store has changed or a certificate in use has expired. The owner must
-     * then check every connection with lq_security_objection. */
+     * then check every connection with lq_security_recheck. */
     void (*on_change)(void *context);
     void *context;
 
@@ -44,15 +44,15 @@ void lq_security_done(struct lq_security *security);
 void lq_security_reload(struct lq_security *security);
 
 /* Returns whether connections without TLS are accepted. Accepts NULL. */
-static inline bool lq_security_takes_plain(const struct lq_security *security)
+static inline bool lq_security_allows_plain(const struct lq_security *security)
 {
     return security == NULL || security->config->plain;
 }
 
 /* Rechecks a stream's certificate. Returns NULL if the stream has none, or if it is still accepted,
  * in which case its expiry is watched. Otherwise logs and returns the reason. */
-const char *lq_security_objection(struct lq_security *security, enum lq_port_kind port,
-                                  const struct lq_stream *stream);
+const char *lq_security_recheck(struct lq_security *security, enum lq_port_kind port,
+                                const struct lq_stream *stream);
 
 /* These functions log and count a refused connection, and a request that the ACL denied. */
 void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,

@@ -10,11 +10,11 @@
  * it. */
 #define LQ_TLS_FIRST_BYTE 0x16
 
-enum lq_shake {
-    LQ_SHAKE_DONE,
-    LQ_SHAKE_READ,           /* call again when the socket is readable */
+enum lq_handshake_result {
+    LQ_HANDSHAKE_DONE,
+    LQ_HANDSHAKE_WANT_READ,  /* call again when the socket is readable */
     LQ_HANDSHAKE_WANT_WRITE, /* call again when the socket is writable */
-    LQ_SHAKE_FAILED,         /* one side rejected the other; see lq_tls_fault */
+    LQ_HANDSHAKE_FAILED,     /* one side rejected the other; see lq_tls_fault */
     LQ_HANDSHAKE_CLOSED, /* the peer closed without an alert; errno is 0 unless the socket failed */
 };
 
@@ -24,7 +24,7 @@ void lq_tls_accept(struct lq_stream *stream, struct lq_trust_store *trust, enum 
 void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const char *host);
 
 /* Advances the handshake. The stream may be read or written only after this has returned DONE. */
-enum lq_shake lq_tls_shake(struct lq_stream *stream);
+enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream);
 
 /* Returns the TLS error that failed the handshake or a read, or NULL if there was none. */
 const struct lq_tls_fault *lq_tls_fault(const struct lq_stream *stream);

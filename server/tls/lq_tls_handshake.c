@@ -104,7 +104,7 @@ static bool verify_peer(struct lq_tls *tls, const struct lq_pem *chain,
                         struct lq_tls_fault *ret_fault)
 {
     lq_free(tls->identity);
-    tls->identity = lq_trust_store_judge(tls->trust, tls->port, chain, ret_fault);
+    tls->identity = lq_trust_store_verify(tls->trust, tls->port, chain, ret_fault);
     return tls->identity != NULL &&
            (tls->host == NULL || lq_certificate_matches_host(chain->certs[0], tls->host) ||
             lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE,
@@ -176,7 +176,7 @@ void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const c
     tls->host = memcpy(lq_malloc(strlen(host) + 1), host, strlen(host) + 1);
 }
 
-enum lq_shake lq_tls_shake(struct lq_stream *stream)
+enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream)
 {
     struct lq_tls *tls = stream->tls;
     int code = tls->is_established ? 0 : gnutls_handshake(tls->session);
@@ -190,7 +190,7 @@ enum lq_shake lq_tls_shake(struct lq_stream *stream)
     }
     if (code != 0 && code != GNUTLS_E_AGAIN && code != GNUTLS_E_INTERRUPTED) {
         lq_tls_explain(tls, code);
-        return LQ_SHAKE_FAILED;
+        return LQ_HANDSHAKE_FAILED;
     }
     tls->is_established = code == 0;
     if (lq_tls_flush(tls) == LQ_STREAM_BROKEN) {
@@ -198,11 +198,11 @@ enum lq_shake lq_tls_shake(struct lq_stream *stream)
         return LQ_HANDSHAKE_CLOSED;
     }
     if (tls->out.len > 0 || !tls->is_established) {
-        return tls->out.len > 0 ? LQ_HANDSHAKE_WANT_WRITE : LQ_SHAKE_READ;
+        return tls->out.len > 0 ? LQ_HANDSHAKE_WANT_WRITE : LQ_HANDSHAKE_WANT_READ;
     }
     gnutls_credentials_clear(
         tls->session); /* so that a long-lived connection does not pin an old trust store */
     lq_trust_store_drop(tls->trust);
     tls->trust = NULL;
-    return LQ_SHAKE_DONE;
+    return LQ_HANDSHAKE_DONE;
 }

@@ -162,8 +162,9 @@ static bool is_revoked(const struct lq_trust_store *trust, const struct lq_ident
     return false;
 }
 
-struct lq_identity *lq_trust_store_judge(const struct lq_trust_store *trust, enum lq_port_kind port,
-                                         const struct lq_pem *chain, struct lq_tls_fault *ret_fault)
+struct lq_identity *lq_trust_store_verify(const struct lq_trust_store *trust,
+                                          enum lq_port_kind port, const struct lq_pem *chain,
+                                          struct lq_tls_fault *ret_fault)
 {
     char names[LQ_CERTIFICATE_NAMES];
     const struct lq_anchor *anchor;

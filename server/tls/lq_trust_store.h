@@ -83,9 +83,9 @@ const struct lq_anchors *lq_trust_store_anchors(const struct lq_trust_store *tru
 
 /* Verifies a chain that starts with the leaf certificate. Returns the identity, which the caller
  * frees, or NULL with the reason in `ret_fault`. */
-struct lq_identity *lq_trust_store_judge(const struct lq_trust_store *trust, enum lq_port_kind port,
-                                         const struct lq_pem *chain,
-                                         struct lq_tls_fault *ret_fault);
+struct lq_identity *lq_trust_store_verify(const struct lq_trust_store *trust,
+                                          enum lq_port_kind port, const struct lq_pem *chain,
+                                          struct lq_tls_fault *ret_fault);
 
 /* Checks only the validity periods of a chain. Sets `ret_ends_s` to the earliest expiry. */
 bool lq_trust_store_check_validity(const struct lq_pem *chain, int64_t *ret_ends_s,

@@ -239,7 +239,7 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
                lq_tls_fail(ret_fault, 0,
                            "the certificate lacks the key usage serverAuth, or digitalSignature");
     }
-    identity = lq_trust_store_judge(loading->trust, LQ_PORT_PEER, &loading->own, ret_fault);
+    identity = lq_trust_store_verify(loading->trust, LQ_PORT_PEER, &loading->own, ret_fault);
     if (identity == NULL) {
         return false;
     }

@@ -186,11 +186,11 @@ static void begin(struct bench *bench, const struct options *options)
 {
     const uint8_t secret[16] = {7};
     *bench = (struct bench){.origin = {.node = 1, .incarnation = 1}, .seed = options->seed};
-    bench->stamp.caps = (struct lq_caps){.keys = UINT64_MAX,
-                                         .waiters_per_key = UINT64_MAX,
-                                         .waiters = UINT64_MAX,
-                                         .state_bytes = UINT64_MAX};
-    bench->table = lq_table_new_alone(secret, 1);
+    bench->stamp.limits = (struct lq_table_limits){.keys = UINT64_MAX,
+                                                   .waiters_per_key = UINT64_MAX,
+                                                   .waiters = UINT64_MAX,
+                                                   .state_bytes = UINT64_MAX};
+    bench->table = lq_table_new_standalone(secret, 1);
     lq_outcomes_init(&bench->outcomes);
     bench->slots = malloc(options->most * sizeof *bench->slots);
     must(bench->slots != NULL, "out of memory");
@@ -227,7 +227,7 @@ static struct slices in_slices(struct bench *bench, uint64_t n, void (*step)(str
         for (uint64_t i = 0; i < slice; i++) {
             step(bench);
         }
-        lq_mem_settle(); /* as the server does in each turn */
+        lq_mem_consolidate(); /* as the server does in each turn */
         slices_ms[at] = (double)(cpu_ns() - begun_ns) / 1e6;
         done += slice;
         bench->stamp.time_ms++;

@@ -185,7 +185,7 @@ static void turn(struct heart_node *node)
         receive_from(node, from);
     }
     lap(node, HEART_RECEIVE);
-    lq_replica_set_wall(node->replica, HEART_WALL_US);
+    lq_replica_set_wall_clock(node->replica, HEART_WALL_US);
     lq_replica_turn(node->replica);
     lap(node, HEART_BEGIN);
     if (heart->clients_turn != NULL) {
@@ -196,10 +196,10 @@ static void turn(struct heart_node *node)
     lap(node, HEART_CLIENTS);
     lq_replica_flush(node->replica);
     lap(node, HEART_FLUSH);
-    while (lq_replica_take(node->replica, &effect)) {
+    while (lq_replica_next_effect(node->replica, &effect)) {
         carry_out(node, &effect);
     }
-    lq_mem_settle(); /* as the server does in each turn */
+    lq_mem_consolidate(); /* as the server does in each turn */
     lap(node, HEART_CARRY);
 }
 

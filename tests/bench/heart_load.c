@@ -157,7 +157,7 @@ static void hear(struct heart_load *load, struct heart_clients *clients)
         lq_buffer_add(input, view.bytes, view.len);
         lq_session_wrote(clients->session, view.len);
     }
-    while (lq_answer_decode(input->bytes + at, input->len - at, &frame, &used) ==
+    while (lq_response_decode(input->bytes + at, input->len - at, &frame, &used) ==
            LQ_DECODED_FRAME) {
         hear_frame(load, clients, &frame);
         at += used;

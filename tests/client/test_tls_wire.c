@@ -41,7 +41,7 @@ static void answer_frames(void)
         peer.n_frames++;
         peer.n_acquires += frame.op == 'A';
         frame.op = frame.op == 'A' ? 'T' : frame.op;
-        (void)SSL_write(peer.ssl, bytes, (int)lq_answer_encode(&frame, bytes, sizeof bytes));
+        (void)SSL_write(peer.ssl, bytes, (int)lq_response_encode(&frame, bytes, sizeof bytes));
         peer.in_len -= used;
         memmove(peer.in, peer.in + used, peer.in_len);
     }
@@ -136,7 +136,7 @@ static void teardown(void)
 static void submit(size_t key_len)
 {
     char key[LOQUET_KEY_MAX];
-    struct lq_order params = {
+    struct lq_request_params params = {
         .goal = LQ_GOAL_ACQUIRE, .key = key, .key_len = key_len, .lease_ms = 1000};
 
     memset(key, 'k', sizeof key);

@@ -113,7 +113,7 @@ START_TEST(reset_after_a_response)
     receive_request(bytes, sizeof bytes);
     ck_assert_int_eq(lq_request_decode(bytes, 13, &frame, &len), LQ_DECODED_FRAME);
     frame.token = 7;
-    len = lq_answer_encode(&frame, answer, sizeof answer);
+    len = lq_response_encode(&frame, answer, sizeof answer);
     ck_assert_int_eq(send(peer, answer, len, MSG_NOSIGNAL), (ssize_t)len);
     reset_peer();
     began_ms = loquet_now_ms();
@@ -159,7 +159,7 @@ static void say(const struct lq_frame *frames, size_t n)
     uint8_t bytes[LQ_FRAME_MAX];
 
     for (size_t i = 0; i < n; i++) {
-        size_t len = lq_answer_encode(&frames[i], bytes, sizeof bytes);
+        size_t len = lq_response_encode(&frames[i], bytes, sizeof bytes);
         ck_assert_int_eq(send(peer, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
     }
 }

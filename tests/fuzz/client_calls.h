@@ -11,7 +11,7 @@
 #define CALLS_MAX 48
 
 struct call {
-    struct lq_order order;
+    struct lq_request_params order;
     struct lq_holder holder;
     struct lq_operation *request; /* NULL: its outcome was taken */
     uint64_t owner;               /* the last one, when its outcome was taken */

@@ -107,14 +107,14 @@ static int lack_snapshot(void *context, uint64_t index, struct lq_snapshot_reade
 }
 
 /* Answers in front of a table in which the key k is held with token 1, and waited for. */
-static struct lq_admin_answer answer_with_locks(const struct lq_admin_request *request)
+static struct lq_admin_response answer_with_locks(const struct lq_admin_request *request)
 {
     static const uint8_t acquire[] = "A\x09\x09owner-idk\n";
     struct lq_monitor monitor;
     struct lq_local_options options = {
-        .caps = {9, 9, 9, 9999, 0}, .sweep_ms = 1, .first_token = 1, .monitor = &monitor};
+        .limits = {9, 9, 9, 9999, 0}, .sweep_ms = 1, .first_token = 1, .monitor = &monitor};
     struct lq_backend *backend;
-    struct lq_admin_answer answer;
+    struct lq_admin_response answer;
     struct lq_admin_job *job;
     lq_monitor_init(&monitor, LQ_HISTORY_BYTES_MIN);
     backend = lq_local_new(&options, 0);
@@ -128,7 +128,7 @@ static struct lq_admin_answer answer_with_locks(const struct lq_admin_request *r
     }
     lq_hub_turn(view.sessions, 1);
     LQ_CHECK(lq_table_counts(view.locks).waiters == 1);
-    answer = lq_admin_answer(request);
+    answer = lq_admin_response(request);
     job = answer.job;
     if (job != NULL) {
         static struct lq_admin admin = {.user.snapshot = lack_snapshot};
@@ -144,7 +144,7 @@ static struct lq_admin_answer answer_with_locks(const struct lq_admin_request *r
     return answer;
 }
 
-static void check_answer(const struct lq_admin_answer *answer)
+static void check_answer(const struct lq_admin_response *answer)
 {
     char *text;
     LQ_CHECK(answer->status >= 200 && answer->status < 600);
@@ -164,7 +164,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     struct lq_admin_request request = {
         .user = &user, .view = &view, .address = "::1", .by = "", .has_room = true};
-    struct lq_admin_answer answer;
+    struct lq_admin_response answer;
     char *method, *path, *type, *host, *body;
 
     if (len < 2) {

@@ -247,7 +247,7 @@ static void answer(struct input *input, struct wire *wire, bool is_spoilt)
     } else if (op == 'F') {
         refuse(input, call, &frame);
     }
-    len = lq_answer_encode(&frame, bytes, sizeof bytes);
+    len = lq_response_encode(&frame, bytes, sizeof bytes);
     if (is_spoilt) {
         uint8_t how = take(input);
         bytes[how % len] ^= (uint8_t)(1 + how / 16);
@@ -299,8 +299,8 @@ static void submit(struct input *input)
 
 static void keep(struct call *call)
 {
-    struct lq_order lock = call->order;
-    struct lq_known known = {call->sent_ms, call->ends_ms, UINT32_MAX};
+    struct lq_request_params lock = call->order;
+    struct lq_lease_info known = {call->sent_ms, call->ends_ms, UINT32_MAX};
     if (!call->is_acquired || call->is_kept || is_shut || now_ms >= call->ends_ms) {
         return;
     }
@@ -447,7 +447,7 @@ static void play_event(struct input *input)
 /* The servers say nothing more: everything still ends within a known time. */
 static void finish(void)
 {
-    uint64_t by_ms = now_ms + LQ_CLOSE_MS + LQ_ANSWER_MARGIN_MS + LATE_MS;
+    uint64_t by_ms = now_ms + LQ_CLOSE_MS + LQ_RESPONSE_MARGIN_MS + LATE_MS;
     for (size_t i = 0; i < n_calls; i++) {
         if (calls[i].is_kept) {
             lq_core_unkeep(core, &leases[i]);

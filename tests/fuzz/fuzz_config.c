@@ -91,8 +91,8 @@ static void check_config(const struct lq_config *config)
         check_option(config, &options[i]);
     }
     if (config->bootstrap) {
-        LQ_CHECK(config->node_id != 0 && config->first_members.n > 0);
-        LQ_CHECK(lq_config_founded_id(config) != 0);
+        LQ_CHECK(config->node_id != 0 && config->initial_members.n > 0);
+        LQ_CHECK(lq_config_members_hash(config) != 0);
     }
     (void)lq_config_cluster_id(config);
 }

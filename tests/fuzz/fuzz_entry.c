@@ -13,7 +13,7 @@ static void check_command(const struct lq_command *command)
     struct lq_buffer out;
     struct lq_commands commands;
     struct lq_command again;
-    struct lq_segment_at at;
+    struct lq_segment_writer at;
     bool is_origins = lq_command_is_from_origin(command->type);
     LQ_CHECK(command->key_len == 0 || lq_key_is_valid(command->key, command->key_len));
     lq_buffer_init(&out);

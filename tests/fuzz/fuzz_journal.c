@@ -90,7 +90,7 @@ static void add_print(struct prints *prints, const struct lq_journal_record *rec
 static void take_record(void *context, const struct lq_journal_record *record,
                         const struct lq_journal_state *state)
 {
-    LQ_CHECK(lq_journal_tail_is_sound(&state->tail));
+    LQ_CHECK(lq_journal_tail_is_valid(&state->tail));
     LQ_CHECK(state->first_index <= state->tail.last.index + 1);
     LQ_CHECK(record->kind != LQ_JOURNAL_ENTRY || record->index == state->tail.last.index);
     add_print(context, record);

@@ -78,7 +78,7 @@ static void check_status(void)
     now = lq_replica_status(self->replica);
     LQ_CHECK(now.term >= before.term && now.commit_index >= before.commit_index);
     LQ_CHECK(now.applied_index <= now.commit_index && now.commit_index <= now.last_index);
-    LQ_CHECK(now.table_ms >= before.table_ms);
+    LQ_CHECK(now.cluster_ms >= before.cluster_ms);
     before = now;
 }
 
@@ -212,7 +212,7 @@ static void take_entry(struct input *input, uint64_t index, struct lq_message_en
 
 static struct lq_message take_head(struct input *input, uint8_t flags)
 {
-    return (struct lq_message){.time_ms = take_near(input, before.table_ms),
+    return (struct lq_message){.time_ms = take_near(input, before.cluster_ms),
                                .ping_ms = take_near(input, 5000),
                                .echo_ms = take_near(input, lq_nodes_own_ms(&nodes, SELF)),
                                .term = take_near(input, before.term),
@@ -252,7 +252,7 @@ static void send_outcomes(struct input *input, uint32_t peer, struct lq_message 
                                                   .lease_ms = 1000 * (uint32_t)take(input),
                                                   .seq = take_near(input, 4),
                                                   .token = take_near(input, 4),
-                                                  .stamp_ms = take_near(input, before.table_ms)};
+                                                  .stamp_ms = take_near(input, before.cluster_ms)};
     }
     put(peer, &message, NULL, outcomes);
 }
@@ -298,7 +298,7 @@ static void echo(uint32_t peer)
     put(peer,
         &(struct lq_message){.kind = LQ_MESSAGE_PING,
                              .ping_ms = nodes.now_ms,
-                             .time_ms = before.table_ms,
+                             .time_ms = before.cluster_ms,
                              .echo_ms = lq_nodes_own_ms(&nodes, SELF)},
         NULL, NULL);
 }

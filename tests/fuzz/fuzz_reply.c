@@ -11,12 +11,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 static void try_status(const json_t *json)
 {
     struct lq_reply_status status;
-    (void)lq_reply_furthest(json);
+    (void)lq_reply_most_caught_up(json);
     if (lq_reply_status(json, &status)) {
-        LQ_CHECK((status.node == 0) == status.is_single);
+        LQ_CHECK((status.node == 0) == status.is_standalone);
         LQ_CHECK(status.role != NULL && status.cluster_id != NULL && status.name != NULL);
         LQ_CHECK(status.is_ready || status.not_ready != NULL);
-        (void)lq_reply_leads(&status);
+        (void)lq_reply_is_leader(&status);
     }
 }
 

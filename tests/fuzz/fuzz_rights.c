@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     for (enum lq_right right = LQ_RIGHT_SEE; rights != NULL && right <= LQ_RIGHT_ADMIN; right++) {
         bool has_key = allows(rights, right, LQ_NEED_KEY);
         LQ_CHECK(has_key || !allows(rights, right, LQ_NEED_PREFIX));
-        LQ_CHECK(!has_key || allows(rights, right, LQ_NEED_SOME));
+        LQ_CHECK(!has_key || allows(rights, right, LQ_NEED_ANY_KEY));
         LQ_CHECK(!has_key || allows(rights, LQ_RIGHT_SEE, LQ_NEED_KEY));
     }
     lq_acl_free(rights);

@@ -50,7 +50,7 @@ static void try_story(FILE *stream, const json_t *json)
     facts.key = lock.key.bytes;
     facts.n_histories = 1;
     for (facts.token = 0; facts.token < 5; facts.token++) {
-        lq_loss_reason_tell(&facts, &story);
+        lq_loss_reason_explain(&facts, &story);
         LQ_CHECK(facts.token == 0 || story.token == facts.token);
         LQ_CHECK((story.end == LQ_LOSS_REASON_UNKNOWN) ==
                  (story.event == NULL && story.holder == NULL));

@@ -1,5 +1,5 @@
 /* Any script of events over a few sessions: what must hold is in
- * tests/unit/support/session_watch.h.
+ * tests/unit/support/session_checker.h.
  *
  * The input: six bytes choose the server's options, then events follow. Each begins with a byte
  * whose low half says what happens (enum event) and whose high half to which of four clients;
@@ -7,7 +7,7 @@
 #include "fuzz_input.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
-#include "session_watch.h"
+#include "session_checker.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,7 +53,7 @@ static struct lq_rig_options take_options(struct input *input)
     options.hub.unread_total_max = choose(input, (const uint64_t[4]){100000, 50, 100, 500});
     options.local.sweep_ms = choose(input, (const uint64_t[4]){5000, 100, 300, 700});
     options.local.quarantine_s = choose(input, (const uint64_t[4]){0, 1, 2, 5});
-    options.local.caps.waiters = choose(input, (const uint64_t[4]){1000, 0, 1, 3});
+    options.local.limits.waiters = choose(input, (const uint64_t[4]){1000, 0, 1, 3});
     return options;
 }
 

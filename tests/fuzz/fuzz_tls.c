@@ -35,13 +35,13 @@ static void say_and_end(const struct lq_stream *from, const gnutls_datum_t *inpu
 
 static void shake(struct lq_stream *own, const struct lq_stream *other, const gnutls_datum_t *input)
 {
-    enum lq_shake result;
+    enum lq_handshake_result result;
     say_and_end(other, input);
     do {
-        result = lq_tls_shake(own);
-    } while (result == LQ_SHAKE_READ);
-    LQ_CHECK(result != LQ_SHAKE_DONE && lq_tls_identity(own) == NULL);
-    if (result == LQ_SHAKE_FAILED) {
+        result = lq_tls_handshake_step(own);
+    } while (result == LQ_HANDSHAKE_WANT_READ);
+    LQ_CHECK(result != LQ_HANDSHAKE_DONE && lq_tls_identity(own) == NULL);
+    if (result == LQ_HANDSHAKE_FAILED) {
         LQ_CHECK(lq_tls_fault(own)->why[0] != '\0');
         lq_tls_refuse(own);
     }
@@ -53,8 +53,8 @@ static void inject(struct lq_stream *own, struct lq_stream *other, const gnutls_
     enum lq_stream_result result;
     size_t len, at = 0;
     for (int i = 0; i < 3; i++) {
-        (void)lq_tls_shake(other);
-        (void)lq_tls_shake(own);
+        (void)lq_tls_handshake_step(other);
+        (void)lq_tls_handshake_step(own);
     }
     (void)other->ops->write(other, &(struct lq_view){input->data, input->size}, 1, &len);
     say_and_end(other, input);
@@ -95,7 +95,7 @@ static void judge(const gnutls_datum_t *input)
     struct lq_tls_fault fault = {0};
     LQ_CHECK(gnutls_x509_crt_init(&cert) == 0);
     if (gnutls_x509_crt_import(cert, input, GNUTLS_X509_FMT_DER) == 0) {
-        struct lq_identity *identity = lq_trust_store_judge(
+        struct lq_identity *identity = lq_trust_store_verify(
             the_trust(), LQ_PORT_CLIENT, &(struct lq_pem){.certs = &cert, .n_certs = 1}, &fault);
         LQ_CHECK(identity == NULL ? fault.why[0] != '\0'
                                   : strcmp(identity->names, "localhost") == 0);

@@ -17,13 +17,13 @@ static void check_shown(const char *text, size_t cap)
 {
     char *shown = lq_malloc(cap), *again = lq_malloc(cap);
     size_t len;
-    lq_text_show(shown, cap, text);
+    lq_text_escape(shown, cap, text);
     len = strlen(shown);
     LQ_CHECK(len < cap && u8_check((const uint8_t *)shown, len) == NULL);
     for (size_t i = 0; i < len; i++) {
         LQ_CHECK((uint8_t)shown[i] >= ' ' && shown[i] != 0x7F);
     }
-    lq_text_show(again, cap, shown);
+    lq_text_escape(again, cap, shown);
     LQ_CHECK(strcmp(shown, again) == 0);
     (void)lq_text_width(shown);
     lq_free(shown);
@@ -42,30 +42,30 @@ static void check_times(const char *text)
 {
     char again[LQ_DURATION_TEXT_MAX];
     uint64_t ms = 0, read_ms;
-    if (!lq_duration_read(text, MAX, &ms)) {
+    if (!lq_duration_parse(text, MAX, &ms)) {
         return;
     }
     LQ_CHECK(ms <= MAX);
     lq_duration_text(again, sizeof again, ms);
-    LQ_CHECK(lq_duration_read(again, MAX, &read_ms) && read_ms == ms);
-    lq_duration_about(again, sizeof again, ms);
-    LQ_CHECK(lq_duration_read(again, ms, &read_ms));
+    LQ_CHECK(lq_duration_parse(again, MAX, &read_ms) && read_ms == ms);
+    lq_duration_approx(again, sizeof again, ms);
+    LQ_CHECK(lq_duration_parse(again, ms, &read_ms));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
-    char odd[LQ_TEXT_ODD_MAX], *text = lq_malloc(len + 1);
+    char odd[LQ_TEXT_HINT_MAX], *text = lq_malloc(len + 1);
 
     memcpy(text, bytes, len);
     text[len] = '\0';
-    check_shown(text, 1 + len * LQ_TEXT_SHOWN_MAX);
+    check_shown(text, 1 + len * LQ_TEXT_ESCAPED_MAX);
     check_shown(text, 1 + len / 2);
     check_numbers(text);
     check_times(text);
-    lq_text_odd(odd, sizeof odd, text);
-    lq_text_odd_line(odd, sizeof odd, text, 2);
+    lq_text_non_ascii_hint(odd, sizeof odd, text);
+    lq_text_non_ascii_hint_for_line(odd, sizeof odd, text, 2);
     LQ_CHECK(memchr(odd, '\0', sizeof odd) != NULL);
-    (void)lq_text_doubt(text);
+    (void)lq_text_key_warning(text);
     (void)lq_text_has_blank(text);
     lq_free(text);
     return 0;

@@ -38,7 +38,7 @@ static uint64_t leader_table_ms(const struct sim_checks *checks)
         status = lq_replica_status(checks->nodes[id].replica);
         if (status.role == LQ_REPLICA_LEADER && status.term > term) {
             term = status.term;
-            table_ms = status.table_ms;
+            table_ms = status.cluster_ms;
         }
     }
     return table_ms;

@@ -95,7 +95,7 @@ static uint64_t latest_table_ms(const struct sim_checks *checks)
     uint64_t latest_ms = 0;
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
         const struct lq_replica *replica = checks->nodes[id].replica;
-        uint64_t table_ms = replica == NULL ? 0 : lq_replica_status(replica).table_ms;
+        uint64_t table_ms = replica == NULL ? 0 : lq_replica_status(replica).cluster_ms;
         latest_ms = table_ms > latest_ms ? table_ms : latest_ms;
     }
     return latest_ms;

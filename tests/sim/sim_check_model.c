@@ -27,7 +27,7 @@ static uint32_t rounded(uint32_t lease_ms)
     return (lease_ms + step - 1) / step * step;
 }
 
-static bool is_too_long(const struct lq_command *command, const struct lq_caps *caps)
+static bool is_too_long(const struct lq_command *command, const struct lq_table_limits *caps)
 {
     return caps->lease_ms != 0 && command->lease_ms > caps->lease_ms;
 }
@@ -35,7 +35,7 @@ static bool is_too_long(const struct lq_command *command, const struct lq_caps *
 /* Whether the key can be had now; if so, it is. */
 static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
                         const struct sim_model_waiter *who, size_t key_len,
-                        const struct lq_caps *caps)
+                        const struct lq_table_limits *caps)
 {
     uint64_t bytes = sim_model_holder_bytes(who->limit) + sim_model_name_bytes(model, who->name);
     if (lock->n_holders > 0) {
@@ -57,7 +57,7 @@ static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
 
 /* Whether an acquire that has to wait may. */
 static bool may_wait(struct sim_model *model, const struct sim_model_lock *lock,
-                     const struct sim_model_waiter *who, const struct lq_caps *caps)
+                     const struct sim_model_waiter *who, const struct lq_table_limits *caps)
 {
     return fits(model, "waiters of a key", lock->n_waiters, 1, caps->waiters_per_key) &&
            fits(model, "waiters", model->n_waiters, 1, caps->waiters) &&
@@ -67,7 +67,7 @@ static bool may_wait(struct sim_model *model, const struct sim_model_lock *lock,
 }
 
 static void acquire(struct sim_model *model, struct sim_model_lock *lock,
-                    const struct lq_command *command, const struct lq_caps *caps)
+                    const struct lq_command *command, const struct lq_table_limits *caps)
 {
     struct sim_model_waiter who = {command->origin, command->seq,
                                    command->owner,  rounded(command->lease_ms),
@@ -165,7 +165,7 @@ static void cancel(struct sim_model *model, const struct lq_command *command)
         return;
     }
     sim_model_tell(model, LQ_OUTCOME_CANCELLED, command->origin, command->target);
-    sim_model_admit(model, lock, LQ_ADMIT_WITH);
+    sim_model_admit(model, lock, LQ_ADMIT_INLINE);
 }
 
 static void refuse(struct sim_model *model, struct sim_model_lock *lock,
@@ -182,7 +182,7 @@ static void refuse(struct sim_model *model, struct sim_model_lock *lock,
 /* Whether a renewal for the holder's present lease exceeds the cap: no lease up to the cap is rounded
  * to such a length. */
 static bool is_kept_too_long(const struct sim_model *model, const struct sim_model_holder *holder,
-                             const struct lq_caps *caps)
+                             const struct lq_table_limits *caps)
 {
     uint32_t cap_ms = (uint32_t)caps->lease_ms;
     return model->is_level_3 && cap_ms != 0 && holder->lease_ms > rounded(cap_ms) &&
@@ -190,7 +190,7 @@ static bool is_kept_too_long(const struct sim_model *model, const struct sim_mod
 }
 
 static void renew(struct sim_model *model, struct sim_model_lock *lock,
-                  const struct lq_command *command, const struct lq_caps *caps)
+                  const struct lq_command *command, const struct lq_table_limits *caps)
 {
     const struct sim_model_holder *found = sim_model_find(lock, command->token);
     bool is_held = found != NULL && found->end_ms > model->time_ms, is_unchanged;
@@ -268,7 +268,7 @@ static void expire(struct sim_model *model, struct sim_model_lock *lock,
 }
 
 static void from_origin(struct sim_model *model, struct sim_model_lock *lock,
-                        const struct lq_command *command, const struct lq_caps *caps)
+                        const struct lq_command *command, const struct lq_table_limits *caps)
 {
     struct sim_model_node *node = &model->nodes[command->origin.node];
     if (!origin_is_open(model, command->origin) || command->seq != node->last_seq + 1) {
@@ -318,7 +318,7 @@ const char *sim_model_apply(struct sim_model *model, const struct lq_command *co
     } else if (command->type == LQ_COMMAND_ORIGIN_CLOSE) {
         close_origin(model, command->origin);
     } else {
-        from_origin(model, &model->locks[key], command, &stamp->caps);
+        from_origin(model, &model->locks[key], command, &stamp->limits);
     }
     return NULL;
 }

@@ -203,7 +203,7 @@ void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
 
 void sim_model_hand_on(struct sim_model *model, struct sim_model_lock *lock)
 {
-    sim_model_admit(model, lock, LQ_ADMIT_WITH);
+    sim_model_admit(model, lock, LQ_ADMIT_INLINE);
     if (lock->n_holders == 0) {
         model->n_keys--;
         model->bytes -= LQ_LOCK_BYTES + lock->key_len;

@@ -180,7 +180,7 @@ static void on_bytes(void *argument, const uint8_t *bytes, size_t len)
     lq_buffer_add(&link->in, bytes, len);
     while (at < link->in.len && !sim_has_failed(link->sim)) {
         enum lq_decoded decoded =
-            lq_answer_decode(link->in.bytes + at, link->in.len - at, &frame, &used);
+            lq_response_decode(link->in.bytes + at, link->in.len - at, &frame, &used);
         if (decoded == LQ_DECODED_MORE) {
             break;
         }

@@ -266,7 +266,7 @@ void sim_conn_vanish(struct sim_conn *conn)
     conn->is_client_done = true;
     conn->is_reading = false;
     conn->window = 0;
-    send_after(conn, TO_SERVER, RESET, LQ_VANISHED_MS * SIM_MS);
+    send_after(conn, TO_SERVER, RESET, LQ_DEAD_CLIENT_MS * SIM_MS);
 }
 
 /* ---- The server's end. */
@@ -387,14 +387,14 @@ static bool write_conn(struct sim_conn *conn)
 
 static void serve(struct sim_conn *conn)
 {
-    enum lq_session_wish wish = lq_session_wish(conn->session);
+    enum lq_session_action wish = lq_session_action(conn->session);
     bool has_more;
-    if (wish == LQ_WISH_ABORT) {
+    if (wish == LQ_SESSION_ACTION_ABORT) {
         close_server(conn, RESET);
         return;
     }
     has_more = write_conn(conn);
-    if (wish == LQ_WISH_CLOSE && !has_more) {
+    if (wish == LQ_SESSION_ACTION_CLOSE && !has_more) {
         close_server(conn, END);
         return;
     }
@@ -443,7 +443,7 @@ void sim_conn_node_died(struct sim_node *node, enum sim_death death)
         } else if (death == SIM_DEATH_PROCESS) {
             send(conn, TO_CLIENT, RESET, NULL, 0);
         } else {
-            send_after(conn, TO_CLIENT, RESET, LQ_VANISHED_MS * SIM_MS);
+            send_after(conn, TO_CLIENT, RESET, LQ_DEAD_CLIENT_MS * SIM_MS);
         }
     }
 }

@@ -229,7 +229,7 @@ static void say_hello(struct sim *sim, uint32_t from, uint32_t to, uint64_t conn
     input->hello = lq_replica_hello(sim->nodes[from].replica, to);
     if (sim->nodes[to].level == 1 || /* it would refuse the other form */
         falls_back(&sim->nodes[from], &sim->nodes[to])) {
-        input->hello = lq_hello_first_form(&input->hello);
+        input->hello = lq_hello_to_v1(&input->hello);
     }
     way->connection = connection;
     way->broken_since_us = 0;
@@ -338,7 +338,7 @@ static void tell_removed(struct sim *sim, struct sim_node *node, uint32_t peer, 
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     struct lq_message message = {
-        .kind = LQ_MESSAGE_REMOVED, .time_ms = status.table_ms, .index = status.applied_index};
+        .kind = LQ_MESSAGE_REMOVED, .time_ms = status.cluster_ms, .index = status.applied_index};
     struct lq_buffer buffer;
     lq_buffer_init(&buffer);
     lq_message_put(&buffer, &message, NULL, NULL);

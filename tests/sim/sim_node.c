@@ -30,7 +30,7 @@ struct moment {
     uint64_t real_us;
 };
 
-static int64_t read_clock(void *context, enum lq_lease_clock_clock clock)
+static int64_t read_clock(void *context, enum lq_lease_clock_source clock)
 {
     const struct moment *moment = context;
     const struct sim_node *node = moment->node;

@@ -38,7 +38,7 @@ static void act_on_disk(struct sim_node *node, const struct sim_input *input)
 {
     struct lq_replica *replica = node->replica;
     if (input->disk == LQ_EFFECT_ALLOCATE && input->flag) {
-        lq_replica_no_room(replica);
+        lq_replica_no_space(replica);
     } else if (input->disk == LQ_EFFECT_ALLOCATE) {
         lq_replica_allocated(replica, lq_rand_next(&node->sim->rand) | 1);
     } else if (input->disk == LQ_EFFECT_SEGMENT) {
@@ -173,9 +173,9 @@ static void tell_note(struct sim_node *node, const struct lq_effect *effect)
         [LQ_NOTE_SNAPSHOT] = {"snapshot taken at entry", true},
         [LQ_NOTE_INSTALLED] = {"snapshot installed at entry", true},
         [LQ_NOTE_ORIGIN_DEAD] = {"closes the origin of node", true},
-        [LQ_NOTE_FULL] = {"disk full", false},
-        [LQ_NOTE_ROOM] = {"disk has room again", false},
-        [LQ_NOTE_SKIP] = {"nobody leads: skips the timeout", false},
+        [LQ_NOTE_DISK_FULL] = {"disk full", false},
+        [LQ_NOTE_DISK_HAS_SPACE] = {"disk has room again", false},
+        [LQ_NOTE_FAST_ELECTION] = {"nobody leads: skips the timeout", false},
     };
     sim_note_hash(node->sim, (uint64_t)effect->note << 32 ^ effect->a << 8 ^ effect->b);
     if (effect->note < 1 || (size_t)effect->note >= sizeof notes / sizeof notes[0]) {
@@ -305,7 +305,7 @@ static bool carry_out(struct sim_node *node, const struct lq_effect *effect)
 static bool carry_out_all(struct sim_node *node)
 {
     struct lq_effect effect;
-    while (lq_replica_take(node->replica, &effect)) {
+    while (lq_replica_next_effect(node->replica, &effect)) {
         if (!carry_out(node, &effect)) {
             return false;
         }
@@ -335,7 +335,7 @@ void sim_node_turn(struct sim_node *node, uint64_t now_ms)
     act_on_all(node);
     sim_conn_read_all(node);
     lq_replica_wake(node->replica, now_ms);
-    lq_replica_set_wall(node->replica, SIM_WALL_US + node->sim->now_us);
+    lq_replica_set_wall_clock(node->replica, SIM_WALL_US + node->sim->now_us);
     lq_replica_turn(node->replica);
     lq_hub_turn(node->hub, now_ms);
     lq_replica_flush(node->replica);

@@ -79,7 +79,7 @@ static void raise_level(struct sim *sim)
         return;
     }
     sim->upgrade.is_raising = true; /* nobody is taken back from now on */
-    result = lq_replica_raise(sim->nodes[leader].replica);
+    result = lq_replica_raise_level(sim->nodes[leader].replica);
     sim_trace(sim, "%u   asked to raise the level: %s", leader, results[result]);
     sim_node_wake(&sim->nodes[leader]);
 }

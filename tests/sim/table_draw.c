@@ -48,12 +48,12 @@ uint64_t table_draw_deadline(const struct table_draw *draw, bool only_contended)
 
 void table_draw_caps(struct table_draw *draw)
 {
-    struct lq_caps *caps = &draw->stamp.caps;
-    *caps = (struct lq_caps){.keys = UINT64_MAX,
-                             .waiters_per_key = WAITERS_MAX,
-                             .waiters = UINT64_MAX,
-                             .state_bytes = UINT64_MAX,
-                             .lease_ms = draw->model.is_level_2 ? LQ_LEASE_MAX_MS : 0};
+    struct lq_table_limits *caps = &draw->stamp.limits;
+    *caps = (struct lq_table_limits){.keys = UINT64_MAX,
+                                     .waiters_per_key = WAITERS_MAX,
+                                     .waiters = UINT64_MAX,
+                                     .state_bytes = UINT64_MAX,
+                                     .lease_ms = draw->model.is_level_2 ? LQ_LEASE_MAX_MS : 0};
     switch (below(draw, 7)) {
     case 0:
         caps->keys = below(draw, draw->n_keys + 1);

@@ -231,7 +231,7 @@ END_TEST
 START_TEST(a_table_time_that_stands_still)
 {
     sim.now_us += SIM_S;
-    replicas[1].status.table_ms += 900;
+    replicas[1].status.cluster_ms += 900;
     sim_checks_node_turn(checks, 1);
     fails("table time: goes on by 900 ms at leader 1, true time by 11000 ms");
 }
@@ -304,7 +304,7 @@ START_TEST(a_grant_that_is_no_news)
 {
     uint64_t id = hold(1);
     sim.now_us += 700 * SIM_MS;
-    replicas[1].status.table_ms = stamp_now().time_ms;
+    replicas[1].status.cluster_ms = stamp_now().time_ms;
     sim_checks_answered(checks, id, LQ_OP_ACQUIRE, 1);
     fails("stale");
 }
@@ -313,7 +313,7 @@ END_TEST
 START_TEST(a_grant_that_is_news_by_table_time)
 {
     uint64_t id = hold(1);
-    replicas[1].status.table_ms = stamp_now().time_ms; /* nobody led since */
+    replicas[1].status.cluster_ms = stamp_now().time_ms; /* nobody led since */
     sim.now_us += 700 * SIM_MS;
     sim_checks_answered(checks, id, LQ_OP_ACQUIRE, 1);
     passes();
@@ -529,11 +529,11 @@ START_TEST(a_request_that_nobody_answers)
 {
     (void)send(LQ_OP_RELEASE, 0, 1);
     sim.now_us += 12 * SIM_S;
-    replicas[1].status.table_ms += 22000;
+    replicas[1].status.cluster_ms += 22000;
     sim_checks_node_turn(checks, 1);
     passes();
     sim.now_us += 2 * SIM_S;
-    replicas[1].status.table_ms += 2000;
+    replicas[1].status.cluster_ms += 2000;
     sim_checks_node_turn(checks, 1);
     fails("service: node 2, which is well, neither answered");
 }

@@ -184,7 +184,7 @@ static struct lq_stamp stamp_now(void)
 {
     return (struct lq_stamp){
         .time_ms = sim.now_us / SIM_MS,
-        .caps = {.keys = 100, .waiters_per_key = 100, .waiters = 100, .state_bytes = 1 << 20}};
+        .limits = {.keys = 100, .waiters_per_key = 100, .waiters = 100, .state_bytes = 1 << 20}};
 }
 
 /* What a node does with the entry at the next index; `change` may spoil the outcomes. */

@@ -261,8 +261,8 @@ static void raise(struct run *run, uint8_t level)
     uint64_t token = run->draw.model.last_token + lq_rand_below(&run->draw.rand, 100) - 50;
     sim_model_raise(&run->draw.model, level, token);
     for (int i = 0; i < 2; i++) {
-        lq_table_raise(run->tables[i],
-                       &(struct lq_level_entry){.level = level, .token = token, .instance = 1});
+        lq_table_raise_level(run->tables[i], &(struct lq_level_entry){
+                                                 .level = level, .token = token, .instance = 1});
         LQ_HOT_ASSERT(lq_table_level(run->tables[i]) == level);
     }
 }

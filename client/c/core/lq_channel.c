@@ -345,7 +345,7 @@ void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms
 enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret_frame)
 {
     size_t used;
-    enum lq_decoded decoded = lq_answer_decode(
+    enum lq_decoded decoded = lq_response_decode(
         channel->in + channel->in_used, channel->in_len - channel->in_used, ret_frame, &used);
     if (decoded == LQ_DECODED_FRAME) {
         channel->in_used += used;

@@ -10,7 +10,7 @@
 static bool was_stale(const struct lq_channel *channel, enum lq_why why)
 {
     return channel->phase == LQ_CHANNEL_OPEN && channel->is_reused &&
-           (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_DISMISSED);
+           (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_CERT_WITHDRAWN);
 }
 
 /* Updates the dial state after a channel is lost or suspended. Returns whether this counts as a

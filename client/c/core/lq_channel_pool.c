@@ -9,7 +9,7 @@
 
 static void set_timer(struct lq_core *core, struct lq_channel *channel, uint64_t at_ms)
 {
-    bool is_set = lq_heap_holds(&channel->timer);
+    bool is_set = lq_heap_is_linked(&channel->timer);
 
     if (at_ms == LQ_NEVER && is_set) {
         lq_heap_remove(&core->channels, &channel->timer);

@@ -62,7 +62,7 @@ static enum lq_why why_of(uint8_t error_code)
     case LQ_WIRE_NEEDS_TLS:
         return LQ_WHY_NEEDS_TLS;
     case LQ_WIRE_CERTIFICATE:
-        return LQ_WHY_DISMISSED;
+        return LQ_WHY_CERT_WITHDRAWN;
     default:
         return LQ_WHY_ERROR_FRAME;
     }
@@ -84,7 +84,7 @@ static void handle_error(struct lq_core *core, struct lq_channel *channel,
     if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
         (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
         struct lq_fault own = fault;
-        own.why = frame->code == LQ_WIRE_NO_RIGHT ? LQ_WHY_NO_RIGHT : fault.why;
+        own.why = frame->code == LQ_WIRE_NO_RIGHT ? LQ_WHY_NO_PERMISSION : fault.why;
         lq_channel_remove(only);
         lq_operation_refused(core, only, now_ms, &own);
     }
@@ -95,7 +95,7 @@ static enum lq_why why_not_done(uint8_t reason)
 {
     switch (reason) {
     case LQ_REASON_NO_RIGHT:
-        return LQ_WHY_NO_RIGHT;
+        return LQ_WHY_NO_PERMISSION;
     case LQ_REASON_RANGE:
         return LQ_WHY_RANGE;
     case LQ_REASON_LEVEL:
@@ -151,7 +151,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
         handle_failed(core, channel, request, frame->code, now_ms);
         return true;
     }
-    request->outcome.is_vague = !channel->has_extensions;
+    request->outcome.may_lack_leader = !channel->has_extensions;
     if (frame->op == LQ_OP_TIMEOUT && channel->has_extensions &&
         lq_operation_wants_holder(core, request)) {
         lq_operation_query_holder(core, request, channel, now_ms);
@@ -263,7 +263,8 @@ void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t l
         if (frame.op == LQ_OP_ERROR) {
             handle_error(core, channel, &frame, now_ms);
         } else if (!handle_frame(core, channel, &frame, now_ms)) {
-            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_UNASKED}, now_ms);
+            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_UNSOLICITED},
+                                 now_ms);
         }
     }
     if (decoded == LQ_DECODED_BAD) {

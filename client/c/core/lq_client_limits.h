@@ -10,7 +10,7 @@
 
 /* How long to wait for a response after sending CANCEL at the deadline (the "cancel at the
  * deadline" rule). */
-#define LQ_ANSWER_MARGIN_MS 1250
+#define LQ_RESPONSE_MARGIN_MS 1250
 
 /* How long to wait for a response after the caller cancels. It is short because a person may be
  * waiting, and a live server responds in milliseconds. */
@@ -22,7 +22,7 @@
 
 /* Timeout for a cleanup release while the client is closing, since the caller of close is waiting.
  */
-#define LQ_UNDO_MS 1250
+#define LQ_CLEANUP_RELEASE_MS 1250
 
 /* A channel that expects a response sends a PING after LQ_PING_AFTER_MS of silence, and is closed
  * if nothing arrives within a further LQ_PING_TIMEOUT_MS. This detects a frozen server in 7 s, but

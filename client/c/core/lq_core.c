@@ -104,7 +104,7 @@ static bool has_queued(const struct lq_core *core)
     return !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]) || core->n_queued_waits > 0;
 }
 
-struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *params,
+struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_request_params *params,
                                     uint64_t now_ms)
 {
     if (!has_queued(core)) { /* this request starts a new round without backoff */
@@ -124,7 +124,8 @@ void lq_core_give_up_by(struct lq_core *core, struct lq_operation *request, uint
     lq_operation_give_up(core, request, now_ms, until_ms);
 }
 
-void lq_core_trouble(const struct lq_operation *request, struct lq_operation_outcome *ret_outcome)
+void lq_core_last_error(const struct lq_operation *request,
+                        struct lq_operation_outcome *ret_outcome)
 {
     ret_outcome->why = request->outcome.why;
     ret_outcome->error_code = request->outcome.error_code;
@@ -165,8 +166,8 @@ void lq_core_shut(struct lq_core *core, uint64_t now_ms)
         if (request->goal == LQ_GOAL_ACQUIRE) {
             lq_operation_give_up(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
         } else {
-            lq_operation_limit_deadline(core, request,
-                                        now_ms + (is_cleanup ? LQ_UNDO_MS : LQ_CANCEL_MARGIN_MS));
+            lq_operation_limit_deadline(
+                core, request, now_ms + (is_cleanup ? LQ_CLEANUP_RELEASE_MS : LQ_CANCEL_MARGIN_MS));
         }
     }
 }

@@ -70,37 +70,37 @@ enum lq_goal { LQ_GOAL_ACQUIRE, LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING, LQ
 /* The most recent error of a request. lq_error_text.h turns it into a message. */
 enum lq_why {
     LQ_WHY_NOTHING,
-    LQ_WHY_DIAL,        /* could not connect */
-    LQ_WHY_EOF,         /* the server closed the connection */
-    LQ_WHY_BROKEN,      /* reading or writing failed */
-    LQ_WHY_GARBAGE,     /* the server sent bytes that are not a valid response */
-    LQ_WHY_UNASKED,     /* a response matched no request */
-    LQ_WHY_ERROR_FRAME, /* the server sent an ERROR frame; see `error_code` */
-    LQ_WHY_SILENT,      /* the server did not respond to a probe or PING */
-    LQ_WHY_SLOW,        /* the response did not arrive in time */
-    LQ_WHY_LATE,        /* a grant arrived after its deadline and is being released */
-    LQ_WHY_LEASE_OVER,  /* a grant's lease expired before it could be confirmed */
-    LQ_WHY_NOT_SENT,    /* the deadline passed before a connection was available */
-    LQ_WHY_GIVEN_UP,    /* the caller canceled the request */
-    LQ_WHY_SHUT,        /* the client is closing */
-    LQ_WHY_HELD,        /* TIMEOUT response: another client holds the lock */
-    LQ_WHY_FULL,        /* BUSY response: the server has reached a limit */
-    LQ_WHY_NOT_HELD,    /* NOT_HELD response: the token does not hold the key */
-    LQ_WHY_NO_LEADER,   /* the server is not ready */
-    LQ_WHY_STOPPING,    /* the server is shutting down */
-    LQ_WHY_REFUSED,     /* FAILED response with a reason unknown to this client; see `code` */
-    LQ_WHY_RANGE,       /* a duration or number exceeds what the servers allow */
-    LQ_WHY_LEVEL,       /* the request needs a higher feature level */
-    LQ_WHY_OLD,         /* the server is too old for the request, so it was not sent */
-    LQ_WHY_NO_RIGHT,    /* permission denied; see `denied` */
-    LQ_WHY_UNTRUSTED,   /* the server's certificate is invalid; `code` is the X509_V_ERR value */
-    LQ_WHY_ALERT,       /* the server rejected our certificate or handshake; `code` is its alert */
-    LQ_WHY_NO_TLS,      /* the client uses TLS but the server does not */
-    LQ_WHY_NEEDS_TLS,   /* the server requires TLS but the client does not use it */
-    LQ_WHY_DISMISSED,   /* the server no longer accepts this connection's certificate */
-    LQ_WHY_QUARANTINE,  /* the servers are in quarantine and accept only releases */
-    LQ_WHY_TWO_INSTANCES, /* live connections lead to two cluster instances; see `conflict` */
-    LQ_WHY_STRAY,         /* renewed, but an unanswered renewal may still shorten the lease */
+    LQ_WHY_DIAL,          /* could not connect */
+    LQ_WHY_EOF,           /* the server closed the connection */
+    LQ_WHY_BROKEN,        /* reading or writing failed */
+    LQ_WHY_GARBAGE,       /* the server sent bytes that are not a valid response */
+    LQ_WHY_UNSOLICITED,   /* a response matched no request */
+    LQ_WHY_ERROR_FRAME,   /* the server sent an ERROR frame; see `error_code` */
+    LQ_WHY_SILENT,        /* the server did not respond to a probe or PING */
+    LQ_WHY_SLOW,          /* the response did not arrive in time */
+    LQ_WHY_LATE,          /* a grant arrived after its deadline and is being released */
+    LQ_WHY_LEASE_OVER,    /* a grant's lease expired before it could be confirmed */
+    LQ_WHY_NOT_SENT,      /* the deadline passed before a connection was available */
+    LQ_WHY_GIVEN_UP,      /* the caller canceled the request */
+    LQ_WHY_SHUT,          /* the client is closing */
+    LQ_WHY_HELD,          /* TIMEOUT response: another client holds the lock */
+    LQ_WHY_FULL,          /* BUSY response: the server has reached a limit */
+    LQ_WHY_NOT_HELD,      /* NOT_HELD response: the token does not hold the key */
+    LQ_WHY_NO_LEADER,     /* the server is not ready */
+    LQ_WHY_STOPPING,      /* the server is shutting down */
+    LQ_WHY_REFUSED,       /* FAILED response with a reason unknown to this client; see `code` */
+    LQ_WHY_RANGE,         /* a duration or number exceeds what the servers allow */
+    LQ_WHY_LEVEL,         /* the request needs a higher feature level */
+    LQ_WHY_OLD,           /* the server is too old for the request, so it was not sent */
+    LQ_WHY_NO_PERMISSION, /* permission denied; see `denied` */
+    LQ_WHY_UNTRUSTED,     /* the server's certificate is invalid; `code` is the X509_V_ERR value */
+    LQ_WHY_ALERT,     /* the server rejected our certificate or handshake; `code` is its alert */
+    LQ_WHY_NO_TLS,    /* the client uses TLS but the server does not */
+    LQ_WHY_NEEDS_TLS, /* the server requires TLS but the client does not use it */
+    LQ_WHY_CERT_WITHDRAWN, /* the server no longer accepts this connection's certificate */
+    LQ_WHY_QUARANTINE,     /* the servers are in quarantine and accept only releases */
+    LQ_WHY_TWO_INSTANCES,  /* live connections lead to two cluster instances; see `conflict` */
+    LQ_WHY_STRAY,          /* renewed, but an unanswered renewal may still shorten the lease */
 };
 
 /* One holder of a lock, as reported by a server. */
@@ -116,7 +116,7 @@ struct lq_holder {
 };
 
 /* The parameters of a request. The core copies the key. */
-struct lq_order {
+struct lq_request_params {
     enum lq_goal goal;
     const void *key; /* must satisfy lq_key_is_valid; unused for PING */
     size_t key_len;
@@ -163,12 +163,13 @@ struct lq_operation_outcome {
     /* The number of unanswered copies of the renewal that could shorten the lease (RENEW, or EXTEND
      * with a nonzero lease). A server may still execute them, which restarts the lease. */
     unsigned n_stray;
-    enum lq_why why;    /* LQ_WHY_NOTHING if and only if the request succeeded */
-    bool is_vague;      /* HELD, FULL: an old server responds the same way when it has no leader */
-    uint8_t error_code; /* ERROR_FRAME: an enum lq_wire_error */
-    int code;           /* DIAL, BROKEN: an errno, or 0 for a timeout */
-    size_t address;     /* the address involved or last tried; SIZE_MAX if none */
-    struct lq_denied denied;     /* set for LQ_WHY_NO_RIGHT */
+    enum lq_why why; /* LQ_WHY_NOTHING if and only if the request succeeded */
+    bool
+        may_lack_leader; /* HELD, FULL: an old server responds the same way when it has no leader */
+    uint8_t error_code;  /* ERROR_FRAME: an enum lq_wire_error */
+    int code;            /* DIAL, BROKEN: an errno, or 0 for a timeout */
+    size_t address;      /* the address involved or last tried; SIZE_MAX if none */
+    struct lq_denied denied;     /* set for LQ_WHY_NO_PERMISSION */
     struct lq_conflict conflict; /* set for LQ_WHY_TWO_INSTANCES */
 };
 
@@ -200,7 +201,7 @@ bool lq_core_wants_lookup(struct lq_core *core);
 
 /* Starts a request. The core owns the returned object, which is valid until its outcome is taken.
  */
-struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *params,
+struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_request_params *params,
                                     uint64_t now_ms);
 
 /* Cancels an acquire, as if its deadline had just passed. Its outcome is still delivered, and other
@@ -213,7 +214,8 @@ void lq_core_give_up_by(struct lq_core *core, struct lq_operation *request, uint
 
 /* Reports the most recent error of a request in progress. Sets only `why`, `error_code`, `code`,
  * `address`, `denied` and `n_stray` in `ret_outcome`. */
-void lq_core_trouble(const struct lq_operation *request, struct lq_operation_outcome *ret_outcome);
+void lq_core_last_error(const struct lq_operation *request,
+                        struct lq_operation_outcome *ret_outcome);
 
 /* Returns the outcome of the next finished request, in completion order, or false if there is none.
  * A grant whose deadline or lease has expired by now is released instead of delivered (the "release
@@ -221,10 +223,10 @@ void lq_core_trouble(const struct lq_operation *request, struct lq_operation_out
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
 /* Starts a cleanup release for a grant that must not be used. The release is retried for
- * LQ_TRANSPORT_MS, or LQ_LEASE_FIRST_MS for a long lease, or LQ_UNDO_MS while the client is
+ * LQ_TRANSPORT_MS, or LQ_LEASE_FIRST_MS for a long lease, or LQ_CLEANUP_RELEASE_MS while the client is
  * closing, but never for longer than the lease. */
-void lq_core_release_grant(struct lq_core *core, const struct lq_order *acquire, uint64_t token,
-                           uint64_t now_ms);
+void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
+                           uint64_t token, uint64_t now_ms);
 
 /* Starts shutting down. Acquires are canceled, new requests fail with CLOSED, other requests get
  * LQ_CANCEL_MARGIN_MS to finish, and automatic renewal stops. Cleanup releases may still finish.
@@ -314,7 +316,7 @@ uint64_t lq_core_due_ms(const struct lq_core *core);
 struct lq_lease;
 
 /* What the client knows about the lease of a held lock. */
-struct lq_known {
+struct lq_lease_info {
     uint64_t sent_ms; /* the earliest time at which the lease can have started */
     uint64_t ends_ms; /* conservative expiry of the lease */
     /* The shortest lease requested by a stray renewal, which may still replace a longer lease at
@@ -323,8 +325,8 @@ struct lq_known {
 };
 
 /* Starts renewing a lock automatically. The key is copied. */
-void lq_core_keep(struct lq_core *core, struct lq_lease *lease, const struct lq_order *lock,
-                  const struct lq_known *known);
+void lq_core_keep(struct lq_core *core, struct lq_lease *lease,
+                  const struct lq_request_params *lock, const struct lq_lease_info *known);
 
 /* Pauses automatic renewal while the caller renews the lock manually, possibly for a shorter lease.
  * The lock counts as lost at `lost_ms` at the latest. Pass LQ_NEVER to resume. */

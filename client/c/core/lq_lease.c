@@ -62,8 +62,8 @@ static void lose(struct lq_core *core, struct lq_lease *lease, enum loquet_loss 
     lq_list_append(&core->lost, &lease->link);
 }
 
-void lq_core_keep(struct lq_core *core, struct lq_lease *lease, const struct lq_order *lock,
-                  const struct lq_known *known)
+void lq_core_keep(struct lq_core *core, struct lq_lease *lease,
+                  const struct lq_request_params *lock, const struct lq_lease_info *known)
 {
     LQ_CHECK(lease->state == LQ_LEASE_FREE && lock->lease_ms >= LQ_LEASE_MIN_MS);
     if (core->is_shut) {
@@ -114,14 +114,14 @@ void lq_core_unkeep(struct lq_core *core, struct lq_lease *lease)
 static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
 {
     uint64_t until_ms = lq_earlier(now_ms + LQ_TRANSPORT_MS, kill_ms(lease));
-    struct lq_order params = {.goal = LQ_GOAL_RENEW,
-                              .key = lease->key,
-                              .key_len = lease->key_len,
-                              .token = lease->token,
-                              .lease_ms = lease->lease_ms,
-                              .extends_only = true,
-                              .deadline_ms = until_ms,
-                              .redial_until_ms = until_ms};
+    struct lq_request_params params = {.goal = LQ_GOAL_RENEW,
+                                       .key = lease->key,
+                                       .key_len = lease->key_len,
+                                       .token = lease->token,
+                                       .lease_ms = lease->lease_ms,
+                                       .extends_only = true,
+                                       .deadline_ms = until_ms,
+                                       .redial_until_ms = until_ms};
 
     lease->renewal = lq_operation_begin(core, &params, LQ_OPERATION_LEASE, now_ms);
     lease->renewal->lease = lease;
@@ -150,7 +150,7 @@ void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
     if (outcome->result == LOQUET_RENEWED) {
         uint32_t duration_ms = certain_ms(lease);
         lq_renewal_plan_renewed(&lease->plan, duration_ms, outcome->sent_ms,
-                                outcome->sent_ms + lq_renewal_plan_span_ms(duration_ms));
+                                outcome->sent_ms + lq_renewal_plan_safe_ms(duration_ms));
     } else {
         /* If the servers no longer allow a lease this long, retry at once. Below level 3, a renewal
          * for the lease's current length is still accepted. */

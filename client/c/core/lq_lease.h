@@ -29,7 +29,7 @@ struct lq_lease {
     size_t key_len;
     uint64_t token;
     uint32_t lease_ms;
-    uint32_t stray_ms; /* see struct lq_known */
+    uint32_t stray_ms; /* see struct lq_lease_info */
     uint64_t lost_ms;  /* see lq_core_cap_lease */
     bool is_capped;    /* the lease is longer than the servers now allow */
     bool left_stray;   /* an automatic renewal went unanswered and may still be executed */

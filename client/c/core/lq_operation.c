@@ -29,7 +29,7 @@ static uint64_t due_ms(const struct lq_operation *request)
 void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request)
 {
     uint64_t at_ms = due_ms(request);
-    bool is_set = lq_heap_holds(&request->timer);
+    bool is_set = lq_heap_is_linked(&request->timer);
 
     if (at_ms == LQ_NEVER && is_set) {
         lq_heap_remove(&core->operations, &request->timer);
@@ -66,7 +66,7 @@ void lq_operation_grant(struct lq_core *core, struct lq_operation *request)
 void lq_operation_free(struct lq_core *core, struct lq_operation *request)
 {
     LQ_CHECK(request->channel == NULL);
-    if (lq_heap_holds(&request->timer)) {
+    if (lq_heap_is_linked(&request->timer)) {
         lq_heap_remove(&core->operations, &request->timer);
     }
     if (request->role != LQ_OPERATION_PLACEHOLDER) {

@@ -125,7 +125,8 @@ struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_m
 /* ---- Submission (lq_operation_submit.c). */
 
 /* Creates a request and queues its first step. The core owns the request. */
-struct lq_operation *lq_operation_begin(struct lq_core *core, const struct lq_order *params,
+struct lq_operation *lq_operation_begin(struct lq_core *core,
+                                        const struct lq_request_params *params,
                                         enum lq_operation_role role, uint64_t now_ms);
 
 /* Queues the next step of a detached request, with the deadline `by_ms`. */

@@ -158,7 +158,7 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
         abandon(core, request, now_ms);
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
     } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
-        cancel(core, request, now_ms + LQ_ANSWER_MARGIN_MS);
+        cancel(core, request, now_ms + LQ_RESPONSE_MARGIN_MS);
         /* without a wait, the deadline was the transport timeout */
     } else if (request->step == LQ_OP_ACQUIRE) {
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);

@@ -35,19 +35,20 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
 
 /* ---- Grants. */
 
-void lq_core_release_grant(struct lq_core *core, const struct lq_order *acquire, uint64_t token,
-                           uint64_t now_ms)
+void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
+                           uint64_t token, uint64_t now_ms)
 {
     /* A leaked long lease could block other clients for hours, so try for longer. */
     bool is_long = acquire->lease_ms > LQ_LEASE_AT_ONCE_MS;
     uint64_t max_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_TRANSPORT_MS;
-    uint64_t until_ms = now_ms + lq_earlier(acquire->lease_ms, core->is_shut ? LQ_UNDO_MS : max_ms);
-    struct lq_order params = {.goal = LQ_GOAL_RELEASE,
-                              .key = acquire->key,
-                              .key_len = acquire->key_len,
-                              .token = token,
-                              .deadline_ms = until_ms,
-                              .redial_until_ms = until_ms};
+    uint64_t until_ms =
+        now_ms + lq_earlier(acquire->lease_ms, core->is_shut ? LQ_CLEANUP_RELEASE_MS : max_ms);
+    struct lq_request_params params = {.goal = LQ_GOAL_RELEASE,
+                                       .key = acquire->key,
+                                       .key_len = acquire->key_len,
+                                       .token = token,
+                                       .deadline_ms = until_ms,
+                                       .redial_until_ms = until_ms};
 
     if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CHORE)) {
         (void)lq_operation_begin(core, &params, LQ_OPERATION_CLEANUP, now_ms);
@@ -57,7 +58,7 @@ void lq_core_release_grant(struct lq_core *core, const struct lq_order *acquire,
 static void release_grant(struct lq_core *core, const struct lq_operation *request, uint64_t token,
                           uint64_t now_ms)
 {
-    struct lq_order acquire = {
+    struct lq_request_params acquire = {
         .key = request->key, .key_len = request->key_len, .lease_ms = request->lease_ms};
 
     lq_core_release_grant(core, &acquire, token, now_ms);
@@ -86,7 +87,7 @@ static bool is_in_time(const struct lq_operation *request, uint64_t now_ms)
 /* Returns the conservative expiry of the lease, counted from when the current frame was sent. */
 static uint64_t lease_end(const struct lq_operation *request)
 {
-    return request->encoded_ms + lq_renewal_plan_span_ms(request->requested_ms);
+    return request->encoded_ms + lq_renewal_plan_safe_ms(request->requested_ms);
 }
 
 /* Starts the RENEW step that restarts or extends the lease of a fresh grant. */
@@ -119,7 +120,7 @@ static void granted(struct lq_core *core, struct lq_operation *request, uint64_t
     } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
         /* After a long wait, the lease may have started at any time since the request was sent. A
          * renewal restarts it at a known time. */
-        renew_grant(core, request, LQ_ANSWER_MARGIN_MS, now_ms);
+        renew_grant(core, request, LQ_RESPONSE_MARGIN_MS, now_ms);
     } else {
         lq_operation_grant(core, request);
     }
@@ -215,7 +216,7 @@ static void not_granted(struct lq_core *core, struct lq_operation *request, uint
     } else {
         request->outcome.why = op == LQ_OP_TIMEOUT ? LQ_WHY_HELD : LQ_WHY_FULL;
     }
-    request->outcome.is_vague &= op == LQ_OP_BUSY || request->wait_ms > 0;
+    request->outcome.may_lack_leader &= op == LQ_OP_BUSY || request->wait_ms > 0;
     lq_operation_finish(core, request, result, now_ms);
 }
 

@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-static enum lq_op first_step(const struct lq_order *params)
+static enum lq_op first_step(const struct lq_request_params *params)
 {
     switch (params->goal) {
     case LQ_GOAL_ACQUIRE:
@@ -30,7 +30,7 @@ static enum lq_op first_step(const struct lq_order *params)
 
 /* Returns whether ACQUIRE and RENEW frames can express the request. They support only exclusive
  * locks, and durations in whole seconds that fit in one byte. */
-static bool is_plain(const struct lq_order *params)
+static bool is_plain(const struct lq_request_params *params)
 {
     bool fits = params->lease_ms % 1000 == 0 && params->lease_ms <= LQ_SECONDS_MAX * 1000 &&
                 params->wait_ms <= LQ_SECONDS_MAX * 1000 && params->limit <= 1;
@@ -49,7 +49,8 @@ void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum
     lq_channel_pool_enqueue(core, request);
 }
 
-struct lq_operation *lq_operation_begin(struct lq_core *core, const struct lq_order *params,
+struct lq_operation *lq_operation_begin(struct lq_core *core,
+                                        const struct lq_request_params *params,
                                         enum lq_operation_role role, uint64_t now_ms)
 {
     bool acquire = params->goal == LQ_GOAL_ACQUIRE;

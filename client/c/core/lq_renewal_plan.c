@@ -10,7 +10,7 @@ static uint64_t clamp(uint64_t value, uint64_t min, uint64_t max)
     return value > max ? max : value;
 }
 
-uint64_t lq_renewal_plan_span_ms(uint32_t lease_ms)
+uint64_t lq_renewal_plan_safe_ms(uint32_t lease_ms)
 {
     return (uint64_t)lease_ms * (100 - LQ_LEASE_MARGIN_PERCENT) / 100;
 }
@@ -72,7 +72,7 @@ enum lq_renewal_plan_act lq_renewal_plan_next(struct lq_renewal_plan *plan, uint
         return LQ_RENEWAL_PLAN_KILL;
     }
     if (plan->termed || now_ms < lq_earlier(plan->term_ms, plan->lease_term_ms)) {
-        return LQ_RENEWAL_PLAN_GO_ON;
+        return LQ_RENEWAL_PLAN_CONTINUE;
     }
     plan->termed = true;
     if (lq_renewal_plan_is_lease_over(plan, now_ms)) {

@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 enum lq_renewal_plan_act {
-    LQ_RENEWAL_PLAN_GO_ON,
+    LQ_RENEWAL_PLAN_CONTINUE,
     LQ_RENEWAL_PLAN_TERM, /* ask the work to stop; returned once */
     LQ_RENEWAL_PLAN_KILL, /* kill the work; returned on every call from then on */
 };
@@ -40,7 +40,7 @@ static inline uint32_t lq_renewal_plan_shorter(uint32_t a_ms, uint32_t b_ms)
 }
 
 /* Returns the part of a lease that the holder can rely on, after allowing for clock drift. */
-uint64_t lq_renewal_plan_span_ms(uint32_t lease_ms);
+uint64_t lq_renewal_plan_safe_ms(uint32_t lease_ms);
 
 /* Returns when to kill the work under a lease. `ends_ms` is the conservative expiry, and may be
  * LQ_NEVER. */

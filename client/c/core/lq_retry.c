@@ -12,7 +12,7 @@
 static bool is_refusal(enum lq_why why)
 {
     return why == LQ_WHY_RANGE || why == LQ_WHY_LEVEL || why == LQ_WHY_OLD ||
-           why == LQ_WHY_NO_RIGHT;
+           why == LQ_WHY_NO_PERMISSION;
 }
 
 static bool is_unready(enum lq_why why)
@@ -62,7 +62,7 @@ static void record_fault(struct lq_operation *request, const struct lq_fault *fa
     request->outcome.error_code = fault->error_code;
     request->outcome.code = fault->code;
     request->outcome.address = fault->address;
-    if (fault->why == LQ_WHY_NO_RIGHT) {
+    if (fault->why == LQ_WHY_NO_PERMISSION) {
         struct lq_denied *denied = &request->outcome.denied;
         denied->is_read = request->step == LQ_OP_WHO;
         denied->key_len = request->key_len;

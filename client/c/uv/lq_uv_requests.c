@@ -25,7 +25,8 @@ static struct loquet_uv_wait *new_wait(struct loquet_uv *client, enum lq_goal go
 
 /* Submits a request, or queues it for rejection. `problem` is an error that was already found in
  * its arguments, or NULL. */
-static void submit(struct loquet_uv_wait *wait, struct lq_order *params, const char *problem)
+static void submit(struct loquet_uv_wait *wait, struct lq_request_params *params,
+                   const char *problem)
 {
     struct loquet_uv *client = wait->client;
 
@@ -44,7 +45,7 @@ static void submit(struct loquet_uv_wait *wait, struct lq_order *params, const c
     lq_uv_wake(client);
 }
 
-static struct loquet_uv_wait *acquire(struct loquet_uv_wait *wait, struct lq_order *params,
+static struct loquet_uv_wait *acquire(struct loquet_uv_wait *wait, struct lq_request_params *params,
                                       const char *problem, loquet_uv_acquired_fn *on_done)
 {
     wait->on_acquired = on_done;
@@ -60,7 +61,7 @@ struct loquet_uv_wait *loquet_uv_acquire(struct loquet_uv *client,
                                          loquet_uv_acquired_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
-    struct lq_order params;
+    struct lq_request_params params;
     const char *problem = lq_api_args_read_request(request, wait->began_ms, &params);
 
     LQ_CHECK(request->cancel == NULL);
@@ -74,7 +75,7 @@ struct loquet_uv_wait *loquet_uv_lock(struct loquet_uv *client,
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
     struct loquet_lock_request known;
-    struct lq_order params;
+    struct lq_request_params params;
     const char *problem = lq_api_args_read_lock(request, wait->began_ms, &known, &params);
 
     if (problem == NULL && known.holder != NULL) {
@@ -97,7 +98,7 @@ void loquet_uv_give_up(struct loquet_uv_wait *wait)
 
 /* Submits a request that operates on a ticket. */
 static void submit_for_ticket(struct loquet_uv_ticket *ticket, struct loquet_uv_wait *wait,
-                              struct lq_order *params, const char *problem)
+                              struct lq_request_params *params, const char *problem)
 {
     wait->ticket = ticket;
     lq_list_append(&ticket->waits, &wait->in_ticket);
@@ -107,8 +108,8 @@ static void submit_for_ticket(struct loquet_uv_ticket *ticket, struct loquet_uv_
 void loquet_uv_release(struct loquet_uv_ticket *ticket, loquet_uv_done_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RELEASE, context);
-    struct lq_order params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
-                                                  wait->began_ms + LQ_TRANSPORT_MS);
+    struct lq_request_params params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
+                                                           wait->began_ms + LQ_TRANSPORT_MS);
 
     wait->on_done = on_done;
     wait->is_legacy = true;
@@ -120,7 +121,7 @@ static struct loquet_uv_wait *renew(struct loquet_uv_ticket *ticket, uint32_t le
                                     const char *problem, loquet_uv_done_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RENEW, context);
-    struct lq_order params =
+    struct lq_request_params params =
         lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RENEW, wait->began_ms + LQ_TRANSPORT_MS);
 
     wait->on_done = on_done;
@@ -154,7 +155,7 @@ void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, ui
                    loquet_uv_told_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_WHO, context);
-    struct lq_order params;
+    struct lq_request_params params;
 
     wait->holder = lq_calloc(1, sizeof *wait->holder);
     wait->on_holder = on_done;
@@ -164,8 +165,8 @@ void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, ui
 
 static void submit_ping(struct loquet_uv_wait *wait)
 {
-    struct lq_order params = {.goal = LQ_GOAL_PING,
-                              .deadline_ms = wait->began_ms + LQ_TRANSPORT_MS};
+    struct lq_request_params params = {.goal = LQ_GOAL_PING,
+                                       .deadline_ms = wait->began_ms + LQ_TRANSPORT_MS};
 
     wait->began_us = lq_time_now_us();
     submit(wait, &params, NULL);
@@ -200,7 +201,7 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
     struct loquet_uv_ticket *ticket = wait->ticket;
 
     if (wait->ret_holder != NULL) {
-        struct lq_order params = {0};
+        struct lq_request_params params = {0};
         if (ticket != NULL) {
             params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_ACQUIRE, 0);
         }

@@ -45,7 +45,7 @@ static void report_not_ready(json_t *problems, const struct lq_health_node *node
         if (nodes[i].json == NULL || status->is_ready) {
             continue;
         }
-        if (status->is_single) {
+        if (status->is_standalone) {
             add(problems, "the server at %s is not ready%s%s", nodes[i].admin,
                 status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
         } else {
@@ -156,7 +156,7 @@ static void report_standalone_servers(json_t *problems, const struct lq_health_n
                                       size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        if (nodes[i].json != NULL && nodes[i].status.is_single) {
+        if (nodes[i].json != NULL && nodes[i].status.is_standalone) {
             add(problems, "%s is a standalone server: it shares no locks with the others",
                 nodes[i].admin);
         }
@@ -272,7 +272,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL) {
             health.n_answered++;
-            health.n_standalone += nodes[i].status.is_single;
+            health.n_standalone += nodes[i].status.is_standalone;
             find_leader(&health, &nodes[i].status);
         }
     }

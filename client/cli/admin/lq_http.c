@@ -196,7 +196,7 @@ static void detect_denial(struct lq_http_call *call)
         call->is_denied = true;
     } else if (lq_locks_json_field_is(call->json, "error", "right") ||
                lq_locks_json_field_is(call->json, "error", "certificate")) {
-        lq_text_show(call->reason, sizeof call->reason, lq_http_why(call));
+        lq_text_escape(call->reason, sizeof call->reason, lq_http_why(call));
         call->is_denied = true;
     }
 }

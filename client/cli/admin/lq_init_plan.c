@@ -46,7 +46,7 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
     const struct lq_reply_status *status = &node->status;
     const char *existing =
         json_string_value(json_object_get(creation_of(node), "existing_cluster"));
-    if (status->is_single) {
+    if (status->is_standalone) {
         return set_verdict(
             plan, LQ_INIT_REFUSE,
             "%s is a standalone server: configure node_id, peer, data_dir and initial_cluster",

@@ -48,7 +48,7 @@ struct run {
 
 /* The result of one round. */
 struct round {
-    enum lq_reply_kind kind; /* LQ_REPLY_STRANGE if there was no usable response */
+    enum lq_reply_kind kind; /* LQ_REPLY_UNEXPECTED if there was no usable response */
     size_t n_answered;
     char denial[400];     /* a node's ACL or certificate error, or "" */
     uint32_t leader;      /* the leader according to some node, or 0 */
@@ -76,7 +76,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
         (void)snprintf(round->denial, sizeof round->denial, "%.77s: %s", address, call->reason);
         return;
     }
-    if (call->status == 0 || reply.kind == LQ_REPLY_STRANGE) {
+    if (call->status == 0 || reply.kind == LQ_REPLY_UNEXPECTED) {
         /* An unexpected response may come from a proxy that did forward the request. */
         run->may_have_begun = run->may_have_begun || call->maybe || call->status != 0;
         set_message(run, "%s: %s", address,
@@ -99,7 +99,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
 /* Sends the change to each node in turn, until one accepts or refuses it. */
 static struct round run_round(struct run *run)
 {
-    struct round round = {.kind = LQ_REPLY_STRANGE};
+    struct round round = {.kind = LQ_REPLY_UNEXPECTED};
     size_t n = run->change->admins->n, first = run->at;
     for (size_t i = 0; i < n; i++) {
         struct lq_http_call call = {.body = run->change->body};
@@ -107,7 +107,7 @@ static struct round run_round(struct run *run)
         lq_http_perform(run->change->admins, at, run->change->path, &call, 1);
         handle_reply(run, &round, at, &call);
         lq_http_done(&call);
-        if (round.kind != LQ_REPLY_STRANGE && round.kind != LQ_REPLY_NOT_LEADER) {
+        if (round.kind != LQ_REPLY_UNEXPECTED && round.kind != LQ_REPLY_NOT_LEADER) {
             break;
         }
     }
@@ -123,8 +123,8 @@ static struct round run_round(struct run *run)
  * effect. */
 static bool handle_status(struct run *run, const struct lq_reply_status *status)
 {
-    bool leads = lq_reply_leads(status);
-    lq_text_show(run->outcome->cluster_id, sizeof run->outcome->cluster_id, status->cluster_id);
+    bool leads = lq_reply_is_leader(status);
+    lq_text_escape(run->outcome->cluster_id, sizeof run->outcome->cluster_id, status->cluster_id);
     run->outcome->leader = leads ? status->node : status->leader;
     if (!leads || status->term != run->term) {
         run->term = leads ? status->term : 0;
@@ -261,7 +261,7 @@ static bool conclude(struct run *run, const struct round *round)
     case LQ_REPLY_REFUSED:
         return end(run, LQ_MEMBER_REFUSED);
     case LQ_REPLY_NOT_LEADER:
-    case LQ_REPLY_STRANGE:
+    case LQ_REPLY_UNEXPECTED:
         break;
     }
     return handle_no_leader(run, round);

@@ -49,7 +49,7 @@ void lq_node_selector_done(struct lq_node_selector *selector)
 static void set_state(struct lq_source *source, enum lq_source_state state, const char *reason)
 {
     source->state = state;
-    lq_text_show(source->call.reason, sizeof source->call.reason, reason);
+    lq_text_escape(source->call.reason, sizeof source->call.reason, reason);
 }
 
 static void begin(struct lq_http *http, struct lq_source *source, const char *path,
@@ -171,8 +171,8 @@ static void check(struct lq_node_selector *selector)
             break;
         }
     }
-    lq_text_show(selector->probe_error, sizeof selector->probe_error,
-                 probe.n_confirmed > 0 ? "" : probe.reason);
+    lq_text_escape(selector->probe_error, sizeof selector->probe_error,
+                   probe.n_confirmed > 0 ? "" : probe.reason);
     selector->is_probe_denied = probe.n_confirmed == 0 && probe.denial != NULL;
     if (selector->is_probe_denied) {
         lq_cli_tls_explain(probe.denial, selector->probe_error, sizeof selector->probe_error);

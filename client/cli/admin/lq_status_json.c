@@ -102,12 +102,12 @@ bool lq_reply_status(const json_t *json, struct lq_reply_status *ret_status)
     *ret_status =
         (struct lq_reply_status){.cluster_id = "",
                                  .instance_id = "",
-                                 .is_single = lq_locks_json_field_is(json, "role", "single")};
+                                 .is_standalone = lq_locks_json_field_is(json, "role", "single")};
     return parse_server(json, ret_status) &&
-           (ret_status->is_single || parse_cluster(json, ret_status));
+           (ret_status->is_standalone || parse_cluster(json, ret_status));
 }
 
-bool lq_reply_leads(const struct lq_reply_status *status)
+bool lq_reply_is_leader(const struct lq_reply_status *status)
 {
     return strcmp(status->role, "leader") == 0;
 }
@@ -133,7 +133,7 @@ static bool is_voter(const json_t *json, uint32_t node)
     return false;
 }
 
-uint32_t lq_reply_furthest(const json_t *json)
+uint32_t lq_reply_most_caught_up(const json_t *json)
 {
     const json_t *peers = json_object_get(json, "peers");
     uint64_t best = 0;
@@ -185,19 +185,19 @@ static struct lq_reply_change read_result(long status, const char *result)
     if (status == 202 && strcmp(result, "started") == 0) {
         return of_kind(LQ_REPLY_STARTED);
     }
-    return of_kind(LQ_REPLY_STRANGE);
+    return of_kind(LQ_REPLY_UNEXPECTED);
 }
 
 struct lq_reply_change lq_reply_change(long status, const json_t *json)
 {
-    struct lq_reply_change change = of_kind(LQ_REPLY_STRANGE);
+    struct lq_reply_change change = of_kind(LQ_REPLY_UNEXPECTED);
     const char *result, *error;
     if (parse_text(json, "result", &result)) {
         return read_result(status, result);
     }
     if (status < 400 || status > 499 || !parse_text(json, "error", &error) ||
         !parse_text(json, "message", &change.message)) {
-        return of_kind(LQ_REPLY_STRANGE);
+        return of_kind(LQ_REPLY_UNEXPECTED);
     }
     if (status == 409 && strcmp(error, "not_leader") == 0) {
         change = of_kind(LQ_REPLY_NOT_LEADER);
@@ -206,7 +206,7 @@ struct lq_reply_change lq_reply_change(long status, const json_t *json)
         return change;
     }
     if (status == 409 && strcmp(error, "busy") != 0) {
-        return of_kind(LQ_REPLY_STRANGE);
+        return of_kind(LQ_REPLY_UNEXPECTED);
     }
     change.kind = status == 409 ? LQ_REPLY_BUSY : LQ_REPLY_REFUSED;
     return change;

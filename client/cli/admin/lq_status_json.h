@@ -22,7 +22,7 @@ struct lq_reply_status {
     const char *name, *cluster_id, *role, *not_ready;
     const char *instance_id; /* "" if unknown, like cluster_id before `loquet cluster init` */
     bool is_ready;
-    bool is_single; /* a standalone server; the cluster fields are 0 or "" */
+    bool is_standalone; /* a standalone server; the cluster fields are 0 or "" */
     uint64_t term, last_index, commit_index, applied_index;
     uint64_t keys, waiters, connections;
     size_t n_members;
@@ -32,11 +32,11 @@ struct lq_reply_status {
 bool lq_reply_status(const json_t *json, struct lq_reply_status *ret_status);
 
 /* Returns true if the node reports that it is the leader. */
-bool lq_reply_leads(const struct lq_reply_status *status);
+bool lq_reply_is_leader(const struct lq_reply_status *status);
 
 /* Given the leader's status, returns the connected voter with the highest match index, excluding
  * the leader. Returns 0 if there is none. */
-uint32_t lq_reply_furthest(const json_t *json);
+uint32_t lq_reply_most_caught_up(const json_t *json);
 
 struct lq_reply_member {
     uint32_t node;
@@ -59,7 +59,7 @@ enum lq_reply_kind {
     LQ_REPLY_BUSY,       /* not started; retry */
     LQ_REPLY_NOT_LEADER, /* retry on the leader */
     LQ_REPLY_REFUSED,    /* the change is not possible */
-    LQ_REPLY_STRANGE,    /* not a valid admin API response */
+    LQ_REPLY_UNEXPECTED, /* not a valid admin API response */
 };
 
 /* The response to a change request. */

@@ -10,7 +10,7 @@
 static void explain(struct lq_http_call *call)
 {
     if (call->reason[0] == '\0') {
-        lq_text_show(call->reason, sizeof call->reason, lq_http_why(call));
+        lq_text_escape(call->reason, sizeof call->reason, lq_http_why(call));
     }
 }
 

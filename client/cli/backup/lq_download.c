@@ -151,7 +151,7 @@ static void poll_statuses(struct run *run)
             continue;
         }
         cluster_id = cluster_id[0] == '\0' ? status->cluster_id : cluster_id;
-        if (status->is_single) {
+        if (status->is_standalone) {
             record_failure(run, REFUSED, admin,
                            "is a standalone server; only a cluster has snapshots", "");
             return;

@@ -34,7 +34,7 @@ static enum lq_exit release_unprinted(struct lq_driver *driver, const struct lq_
     char lease[LQ_DURATION_TEXT_MAX];
 
     lq_duration_text(lease, sizeof lease, held->lease_ms);
-    if (lq_blocking_release(driver, held, LQ_UNDO_MS).result == LOQUET_RELEASED) {
+    if (lq_blocking_release(driver, held, LQ_CLEANUP_RELEASE_MS).result == LOQUET_RELEASED) {
         lq_out_warn("the token could not be written, so '%s' was released again", held->key);
     } else {
         lq_out_warn("the token could not be written, and the release of '%s' is not confirmed: it "
@@ -48,7 +48,7 @@ static enum lq_exit release_unprinted(struct lq_driver *driver, const struct lq_
 static enum lq_exit release_on_signal(const struct lq_cli *cli, struct lq_driver *driver,
                                       const struct lq_held_lock *held, int signal)
 {
-    (void)lq_blocking_release(driver, held, LQ_UNDO_MS);
+    (void)lq_blocking_release(driver, held, LQ_CLEANUP_RELEASE_MS);
     lq_out_note(cli, "loquet: '%s' was released again: interrupted by signal %s", held->key,
                 lq_signals_name(signal));
     return LQ_EXIT_SIGNAL + (enum lq_exit)signal;

@@ -119,7 +119,7 @@ static void *work(void *context)
 static enum lq_exit report_unconnected(const struct bench *bench, const char *why)
 {
     static struct lq_driver driver;
-    struct lq_order params =
+    struct lq_request_params params =
         lq_blocking_params(LQ_GOAL_PING, NULL, lq_time_now_ms() + END_US / 1000);
     struct lq_single_request_response response;
     enum lq_exit code = lq_single_request_open(bench->cli, &driver);

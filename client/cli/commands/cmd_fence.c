@@ -124,7 +124,7 @@ enum lq_exit lq_cmd_fence(const struct lq_cli *cli)
 {
     uint64_t token = 0;
     const char *text = cli->arguments[0], *problem = lq_number_token(text, &token);
-    char hint[LQ_TEXT_ODD_MAX];
+    char hint[LQ_TEXT_HINT_MAX];
     enum lq_exit code;
     int fd = -1, error;
 
@@ -133,7 +133,7 @@ enum lq_exit lq_cmd_fence(const struct lq_cli *cli)
                            "--state FILE is required: it stores the highest token seen");
     }
     if (problem != NULL || token == 0) {
-        lq_text_odd(hint, sizeof hint, text);
+        lq_text_non_ascii_hint(hint, sizeof hint, text);
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid token '%.100s': %s%s", text,
                            problem == NULL ? "tokens are never 0" : problem, hint);
     }

@@ -232,7 +232,7 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
 {
     static struct listing listing;
     const char *prefix = cli->n_arguments > 0 ? cli->arguments[0] : "";
-    const char *warning = lq_text_doubt(prefix);
+    const char *warning = lq_text_key_warning(prefix);
     enum lq_exit code;
 
     if (prefix[0] != '\0' && !lq_key_is_valid((const uint8_t *)prefix, strlen(prefix))) {

@@ -280,9 +280,9 @@ static enum lq_exit run_transfer(struct job *job)
     query_all(job, "/v1/status", calls);
     for (size_t i = 0; i < job->admins.n; i++) {
         if (calls[i].status == 200 && lq_reply_status(calls[i].json, &status) &&
-            lq_reply_leads(&status)) {
+            lq_reply_is_leader(&status)) {
             has_leader = true;
-            job->node = lq_reply_furthest(calls[i].json);
+            job->node = lq_reply_most_caught_up(calls[i].json);
         }
     }
     is_standalone = lq_locks_json_field_is(calls[0].json, "role", "single");

@@ -51,7 +51,8 @@ static uint32_t requested_lease_ms(uint64_t actual_ms)
  * lock has several holders. */
 static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uint64_t sent_ms)
 {
-    struct lq_order params = lq_blocking_params(LQ_GOAL_WHO, held, lq_time_now_ms() + LQ_WHO_MS);
+    struct lq_request_params params =
+        lq_blocking_params(LQ_GOAL_WHO, held, lq_time_now_ms() + LQ_WHO_MS);
     struct lq_single_request_response response;
     struct lq_holder holder;
 
@@ -63,14 +64,14 @@ static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uin
     /* The length is about the time that remained one round trip ago. */
     held->lease_ms = requested_lease_ms(holder.left_ms + response.round_trip_us / 1000);
     /* The estimate may be too long, so cap the expiry at what the server reported. */
-    held->ends_ms = sent_ms + lq_earlier(lq_renewal_plan_span_ms(held->lease_ms),
-                                         lq_renewal_plan_span_ms(holder.left_ms));
+    held->ends_ms = sent_ms + lq_earlier(lq_renewal_plan_safe_ms(held->lease_ms),
+                                         lq_renewal_plan_safe_ms(holder.left_ms));
 }
 
 static bool renew(struct lq_driver *driver, struct lq_held_lock *held,
                   struct lq_single_request_response *ret_response)
 {
-    struct lq_order params =
+    struct lq_request_params params =
         lq_blocking_params(LQ_GOAL_RENEW, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
 
     if (!lq_single_request_send(driver, &params, ret_response)) {

@@ -125,7 +125,7 @@ static void note_min_hold(const struct lq_run *run, const struct lq_run_report *
     char left[LQ_DURATION_TEXT_MAX], key[QUOTED_MAX];
 
     if (report->held_until_ms > now_ms && !report->lost) {
-        lq_duration_about(left, sizeof left, report->held_until_ms - now_ms);
+        lq_duration_approx(left, sizeof left, report->held_until_ms - now_ms);
         quote(run->held.key, key);
         lq_out_note(run->cli,
                     "loquet: '%s' stays held for another %s (--keep-at-least). To release it "
@@ -223,7 +223,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     run.argv = cli->arguments + 1;
     if (!export_lock(&run.held) || !lq_frontend_run(&run, &report)) {
         int error = errno;
-        (void)lq_blocking_release(&driver, &run.held, LQ_UNDO_MS);
+        (void)lq_blocking_release(&driver, &run.held, LQ_CLEANUP_RELEASE_MS);
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "'%s' was not started: %s", run.argv[0],
                            strerrordesc_np(error));
     }

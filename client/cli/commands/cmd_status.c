@@ -50,7 +50,7 @@ static void fill_row(const struct lq_health_node *node, struct lq_row *row)
     for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
         lq_columns_set(row->cells[7 + i], "%" PRIu64, counts[i]);
     }
-    for (size_t i = 0; status->is_single && i < sizeof of_nodes / sizeof *of_nodes; i++) {
+    for (size_t i = 0; status->is_standalone && i < sizeof of_nodes / sizeof *of_nodes; i++) {
         lq_columns_set(row->cells[of_nodes[i]], "-");
     }
 }

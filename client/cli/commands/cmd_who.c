@@ -29,9 +29,9 @@ static void fill_row(struct lq_row *row, const struct lq_holder *holder)
 
     lq_holder_split(holder, address, sizeof address, &name);
     if (holder->held_ms != LQ_HELD_UNKNOWN) {
-        lq_duration_about(held_for, sizeof held_for, holder->held_ms);
+        lq_duration_approx(held_for, sizeof held_for, holder->held_ms);
     }
-    lq_duration_about(left, sizeof left, holder->left_ms);
+    lq_duration_approx(left, sizeof left, holder->left_ms);
     lq_columns_set(row->cells[0], "%s", name[0] != '\0' ? name : "?");
     lq_columns_set(row->cells[1], "%s", address[0] != '\0' ? address : "?");
     lq_columns_set(row->cells[2], "%s", held_for);
@@ -89,7 +89,7 @@ static bool query_holders(const struct lq_cli *cli, struct lq_driver *driver,
     memcpy(key.key, cli->arguments[0], key.key_len);
     for (uint16_t i = 0; i < HOLDERS_MAX && i < holders; i++) {
         struct lq_holder *holder = &ret_holders->items[i];
-        struct lq_order params =
+        struct lq_request_params params =
             lq_blocking_params(LQ_GOAL_WHO, &key, lq_time_now_ms() + LQ_TRANSPORT_MS);
         params.index = i;
         params.holder = holder;

@@ -74,7 +74,7 @@ static void fetch_histories(struct inquiry *inquiry, uint64_t token, const char 
         LQ_CHECK(
             lq_locks_json_history(source->call.json, &inquiry->histories[facts->n_histories++]));
     }
-    lq_loss_reason_tell(facts, &inquiry->loss);
+    lq_loss_reason_explain(facts, &inquiry->loss);
 }
 
 static bool is_truncated(const struct lq_loss_reason_facts *facts)

@@ -14,7 +14,7 @@ void lq_columns_set(char ret_cell[LQ_CELL_MAX], const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    lq_text_show(ret_cell, LQ_CELL_MAX, text);
+    lq_text_escape(ret_cell, LQ_CELL_MAX, text);
 }
 
 static bool is_noted(const struct lq_row *row)

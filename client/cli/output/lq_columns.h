@@ -19,7 +19,7 @@ struct lq_row {
     char note[LQ_CELL_MAX]; /* if not empty, replaces all cells but the first */
 };
 
-/* Formats text into a cell or note, escaped with lq_text_show and truncated to fit. */
+/* Formats text into a cell or note, escaped with lq_text_escape and truncated to fit. */
 __attribute__((format(printf, 2, 3))) void lq_columns_set(char ret_cell[LQ_CELL_MAX],
                                                           const char *format, ...);
 

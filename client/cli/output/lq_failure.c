@@ -51,7 +51,7 @@ static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *drive
     uint64_t took_ms = lq_time_now_ms() - cli->began_ms;
     bool is_refused = outcome->why == LQ_WHY_HELD || outcome->why == LQ_WHY_FULL;
 
-    if (!is_refused || !outcome->is_vague ||
+    if (!is_refused || !outcome->may_lack_leader ||
         outcome->address >= driver->cluster.endpoints.n_addresses ||
         took_ms < (cli->wait_ms == 0 ? LEADERLESS_WAIT_MS : cli->wait_ms)) {
         return false;
@@ -92,7 +92,7 @@ enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struc
     struct loquet_why why;
 
     lq_cluster_explain(&driver->cluster, outcome, &why);
-    if (outcome->why == LQ_WHY_NO_RIGHT) {
+    if (outcome->why == LQ_WHY_NO_PERMISSION) {
         return lq_cli_tls_deny(cli, what, why.text);
     }
     return lq_out_fail(cli, needs_upgrade ? "unsupported" : "invalid",
@@ -193,7 +193,7 @@ static bool fits_original_protocol(uint32_t time_ms)
 /* Names the option that the servers cannot honor, as a suffix for "was not acquired". */
 static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
 {
-    if (why == LQ_WHY_NO_RIGHT) {
+    if (why == LQ_WHY_NO_PERMISSION) {
         return "";
     }
     if (why == LQ_WHY_RANGE) {

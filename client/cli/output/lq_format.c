@@ -16,7 +16,7 @@ __attribute__((format(printf, 3, 0))) static void write_part(char *ret_text, siz
 {
     char part[PART_MAX];
     (void)vsnprintf(part, sizeof part, format, arguments);
-    lq_text_show(ret_text, cap, part);
+    lq_text_escape(ret_text, cap, part);
 }
 
 void lq_format_append(char *text, size_t cap, const char *format, ...)
@@ -46,7 +46,7 @@ struct lq_format lq_format_text(const char *text)
 struct lq_format lq_format_key(const char *key)
 {
     char shown[LQ_TEXT_QUOTED_MAX];
-    lq_text_show(shown, sizeof shown, key);
+    lq_text_escape(shown, sizeof shown, key);
     lq_text_shorten(shown, KEY_COLUMNS);
     return formatf("'%s'", shown);
 }
@@ -68,7 +68,7 @@ struct lq_format lq_format_duration(uint64_t ms)
         return formatf("%" PRIu64 " ms", ms);
     }
     if (ms != LQ_LOCKS_JSON_NONE) {
-        lq_duration_about(formatted.text, sizeof formatted.text, ms);
+        lq_duration_approx(formatted.text, sizeof formatted.text, ms);
     }
     return formatted;
 }

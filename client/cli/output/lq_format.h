@@ -43,7 +43,7 @@ struct lq_format lq_format_as_of(const struct lq_locks_json_as_of *as_of, const 
 /* Formats a warning that a response may be stale, or "" if its node is ready. */
 struct lq_format lq_format_outdated(const struct lq_locks_json_as_of *as_of);
 
-/* Appends formatted text, escaped with lq_text_show and truncated at `cap`. */
+/* Appends formatted text, escaped with lq_text_escape and truncated at `cap`. */
 __attribute__((format(printf, 3, 4))) void lq_format_append(char *text, size_t cap,
                                                             const char *format, ...);
 

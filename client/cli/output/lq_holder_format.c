@@ -28,7 +28,7 @@ void lq_holder_format_detail(char *ret_text, size_t cap, const struct lq_holder 
     const char *name;
 
     lq_holder_split(holder, address, sizeof address, &name);
-    lq_duration_about(left, sizeof left, holder->left_ms);
+    lq_duration_approx(left, sizeof left, holder->left_ms);
     (void)snprintf(ret_text, cap, "holders: %u", holder->holders);
     if (holder->limit < UINT16_MAX) {
         append(ret_text, cap, " of at most %u", holder->limit);
@@ -69,7 +69,7 @@ json_t *lq_holder_format_object(const struct lq_holder *holder)
     set_text(object, "name", name);
     set_text(object, "address", address);
     if (holder->held_ms != LQ_HELD_UNKNOWN) {
-        lq_duration_about(held_for, sizeof held_for, holder->held_ms);
+        lq_duration_approx(held_for, sizeof held_for, holder->held_ms);
         set(object, "held_ms", json_integer((json_int_t)holder->held_ms));
         set_text(object, "held_for", held_for);
     }

@@ -332,7 +332,8 @@ static void append_unknown(struct lq_loss_reason *loss, const struct lq_loss_rea
     }
 }
 
-void lq_loss_reason_tell(const struct lq_loss_reason_facts *facts, struct lq_loss_reason *ret_loss)
+void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
+                            struct lq_loss_reason *ret_loss)
 {
     struct lq_loss_reason *loss = ret_loss;
     uint64_t token = facts->token != 0 ? facts->token : choose_token(facts);

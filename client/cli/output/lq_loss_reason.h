@@ -40,7 +40,8 @@ struct lq_loss_reason {
 /* Explains the grant with `facts->token`. Without a token, picks the most recently lost grant,
  * meaning one that expired, was force-released, or was released by another client. If there is
  * none, picks the current holder, and failing that the latest release. */
-void lq_loss_reason_tell(const struct lq_loss_reason_facts *facts, struct lq_loss_reason *ret_loss);
+void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
+                            struct lq_loss_reason *ret_loss);
 
 /* Returns the JSON result code for `end`. */
 const char *lq_loss_reason_code(enum lq_loss_reason_end end);

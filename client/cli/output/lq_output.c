@@ -100,7 +100,7 @@ void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size
         (void)snprintf(rest, sizeof rest, "%" PRIu64 ".%" PRIu64 " s", left / 1000,
                        left / 100 % 10);
     } else {
-        lq_duration_about(rest, sizeof rest, left);
+        lq_duration_approx(rest, sizeof rest, left);
     }
     if (localtime_r(&when, &local) != NULL) {
         (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &local);
@@ -123,7 +123,7 @@ __attribute__((format(printf, 3, 0))) static void print_line(FILE *stream, const
 {
     char line[LINE_MAX_BYTES], shown[LINE_MAX_BYTES * 4];
     (void)vsnprintf(line, sizeof line, format, arguments);
-    lq_text_show(shown, sizeof shown, line);
+    lq_text_escape(shown, sizeof shown, line);
     (void)fprintf(stream, "%s%s\n", before, shown);
 }
 
@@ -165,7 +165,7 @@ void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token)
 const char *lq_out_key_warning(const struct lq_cli *cli)
 {
     bool has_key = cli->command != NULL && cli->command->has_key && cli->n_arguments > 0;
-    return has_key ? lq_text_doubt(cli->arguments[0]) : NULL;
+    return has_key ? lq_text_key_warning(cli->arguments[0]) : NULL;
 }
 
 /* ---- Finishing the output. */

@@ -33,7 +33,7 @@ void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size
 /* Prints `object` on one line and frees it. Returns false on a write error. */
 bool lq_out_print(FILE *stream, json_t *object);
 
-/* Print one line of text, escaped with lq_text_show so that it cannot control the terminal.
+/* Print one line of text, escaped with lq_text_escape so that it cannot control the terminal.
  * - lq_out_line writes to standard output.
  * - lq_out_warn writes "loquet: MESSAGE" to standard error.
  * - lq_out_note writes to standard error only if that is a terminal or --verbose is set, because
@@ -46,7 +46,7 @@ __attribute__((format(printf, 2, 3))) void lq_out_note(const struct lq_cli *cli,
 /* Prints a note that suggests the `loquet why` command for this grant. */
 void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token);
 
-/* Returns the lq_text_doubt warning for the command's key, or NULL if there is no warning or no
+/* Returns the lq_text_key_warning warning for the command's key, or NULL if there is no warning or no
  * key. */
 const char *lq_out_key_warning(const struct lq_cli *cli);
 

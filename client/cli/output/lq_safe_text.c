@@ -29,13 +29,13 @@ static int next(const char *at, ucs4_t *ret_character)
     return *at == '\0' ? 0 : u8_mbtoucr(ret_character, bytes, strnlen(at, 4));
 }
 
-void lq_text_show(char *ret_text, size_t cap, const char *text)
+void lq_text_escape(char *ret_text, size_t cap, const char *text)
 {
     char *to = ret_text, *end = ret_text + cap;
     ucs4_t character;
     int len;
     while ((len = next(text, &character)) != 0) {
-        char shown[LQ_TEXT_SHOWN_MAX + 1];
+        char shown[LQ_TEXT_ESCAPED_MAX + 1];
         if (len < 0) {
             (void)snprintf(shown, sizeof shown, "\\x%02x", (uint8_t)*text);
         } else if (needs_escape(character)) {
@@ -144,7 +144,7 @@ void lq_text_quote(char ret_text[LQ_TEXT_QUOTED_MAX], const char *bytes, size_t 
     (void)stpcpy(to, whole == PLAIN ? "" : "'");
 }
 
-void lq_text_odd(char *ret_text, size_t cap, const char *text)
+void lq_text_non_ascii_hint(char *ret_text, size_t cap, const char *text)
 {
     ucs4_t character;
     int len;
@@ -165,7 +165,7 @@ void lq_text_odd(char *ret_text, size_t cap, const char *text)
     }
 }
 
-void lq_text_odd_line(char *ret_text, size_t cap, const char *text, int line)
+void lq_text_non_ascii_hint_for_line(char *ret_text, size_t cap, const char *text, int line)
 {
     char *copy;
     for (; line > 1 && strchr(text, '\n') != NULL; line--) {
@@ -173,7 +173,7 @@ void lq_text_odd_line(char *ret_text, size_t cap, const char *text, int line)
     }
     copy = lq_malloc(strcspn(text, "\r\n") + 1);
     *stpncpy(copy, text, strcspn(text, "\r\n")) = '\0';
-    lq_text_odd(ret_text, cap, copy);
+    lq_text_non_ascii_hint(ret_text, cap, copy);
     lq_free(copy);
 }
 
@@ -214,7 +214,7 @@ static bool is_blank(char byte)
     return byte == ' ' || byte == '\t' || byte == '\r';
 }
 
-const char *lq_text_doubt(const char *key)
+const char *lq_text_key_warning(const char *key)
 {
     size_t len = strlen(key);
     if (len > 0 && key[len - 1] == '\r') {

@@ -8,15 +8,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Buffer size for lq_text_odd. */
-#define LQ_TEXT_ODD_MAX 320
+/* Buffer size for lq_text_non_ascii_hint. */
+#define LQ_TEXT_HINT_MAX 320
 
 /* Maximum length of one escaped character, "\U0010ffff". */
-#define LQ_TEXT_SHOWN_MAX 10
+#define LQ_TEXT_ESCAPED_MAX 10
 
 /* Copies `text`, escaping control and bidirectional characters ("\x1b", "\u202e") and invalid UTF-8
  * bytes ("\xff"). Truncates at a character boundary if `cap` is too small. */
-void lq_text_show(char *ret_text, size_t cap, const char *text);
+void lq_text_escape(char *ret_text, size_t cap, const char *text);
 
 /* Returns the display width of escaped text, in terminal columns. */
 size_t lq_text_width(const char *text);
@@ -37,11 +37,11 @@ void lq_text_quote(char ret_text[LQ_TEXT_QUOTED_MAX], const char *bytes, size_t 
 
 /* Writes a hint that names the first character of `text` that is not printable ASCII, such as "
  * (contains a FULLWIDTH DIGIT FIVE, U+FF15)". Writes "" if there is none. The hint has at most
- * LQ_TEXT_ODD_MAX bytes. */
-void lq_text_odd(char *ret_text, size_t cap, const char *text);
+ * LQ_TEXT_HINT_MAX bytes. */
+void lq_text_non_ascii_hint(char *ret_text, size_t cap, const char *text);
 
-/* Like lq_text_odd, but examines only the given line of `text`, counting from 1. */
-void lq_text_odd_line(char *ret_text, size_t cap, const char *text, int line);
+/* Like lq_text_non_ascii_hint, but examines only the given line of `text`, counting from 1. */
+void lq_text_non_ascii_hint_for_line(char *ret_text, size_t cap, const char *text, int line);
 
 /* Returns true if `text` starts with a non-ASCII dash, as word processors substitute for the "-" of
  * an option. */
@@ -52,6 +52,6 @@ bool lq_text_has_blank(const char *text);
 
 /* Returns a phrase that explains why a key may not be what it looks like, such as "starts or ends
  * with whitespace". Returns NULL if the key is unsuspicious. */
-const char *lq_text_doubt(const char *key);
+const char *lq_text_key_warning(const char *key);
 
 #endif

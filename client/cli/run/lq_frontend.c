@@ -133,11 +133,13 @@ static void give_up_lock(struct lq_frontend *frontend)
     struct lq_run *run = frontend->run;
     uint64_t now_ms = lq_time_now_ms();
     uint32_t hold_ms = frontend->group == 0 ? 0 : lq_min_hold_left_ms(&run->min_hold, now_ms);
-    struct lq_order params = lq_blocking_params(LQ_GOAL_RENEW, &run->held, now_ms + LQ_UNDO_MS);
+    struct lq_request_params params =
+        lq_blocking_params(LQ_GOAL_RENEW, &run->held, now_ms + LQ_CLEANUP_RELEASE_MS);
     struct lq_operation_outcome outcome = {.result = LOQUET_INDETERMINATE};
 
     if (hold_ms == 0) {
-        frontend->report.release = lq_blocking_release(run->driver, &run->held, LQ_UNDO_MS).result;
+        frontend->report.release =
+            lq_blocking_release(run->driver, &run->held, LQ_CLEANUP_RELEASE_MS).result;
         return;
     }
     params.lease_ms = hold_ms;

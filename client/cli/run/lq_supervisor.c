@@ -172,7 +172,7 @@ static void enforce_deadlines(struct lq_supervisor *supervisor)
         }
     }
     act = lq_renewal_plan_next(&supervisor->plan, now_ms);
-    if (act == LQ_RENEWAL_PLAN_GO_ON) {
+    if (act == LQ_RENEWAL_PLAN_CONTINUE) {
         return;
     }
     supervisor->report.killed = true;

@@ -21,8 +21,8 @@ static void set_why(struct lq_supervisor *supervisor, const char *why)
 /* ---- Renewing. */
 
 /* Submits a request for the held lock, with deadline `by_ms`. */
-static struct lq_operation *begin(struct lq_supervisor *supervisor, struct lq_order *params,
-                                  uint64_t by_ms)
+static struct lq_operation *begin(struct lq_supervisor *supervisor,
+                                  struct lq_request_params *params, uint64_t by_ms)
 {
     struct lq_operation *request;
 
@@ -35,7 +35,7 @@ static struct lq_operation *begin(struct lq_supervisor *supervisor, struct lq_or
 void lq_supervisor_renew(struct lq_supervisor *supervisor)
 {
     struct lq_run *run = supervisor->run;
-    struct lq_order params = lq_blocking_params(LQ_GOAL_RENEW, &run->held, 0);
+    struct lq_request_params params = lq_blocking_params(LQ_GOAL_RENEW, &run->held, 0);
 
     params.lease_ms = lq_min_hold_lease_ms(&run->min_hold, run->held.lease_ms, lq_time_now_ms());
     params.extends_only = true;
@@ -52,7 +52,7 @@ const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor)
         return "its lease expired and was not renewed (--no-renew)";
     }
     if (supervisor->renewal != NULL) {
-        lq_core_trouble(supervisor->renewal, &outcome);
+        lq_core_last_error(supervisor->renewal, &outcome);
         lq_cluster_explain(&supervisor->run->driver->cluster, &outcome, &supervisor->trouble);
     }
     return supervisor->trouble.text[0] != '\0' ? supervisor->trouble.text
@@ -86,7 +86,7 @@ static void handle_renewal(struct lq_supervisor *supervisor,
         uint32_t certain_ms =
             lq_min_hold_certain_ms(&supervisor->run->min_hold, lease_ms, outcome->sent_ms);
         lq_renewal_plan_renewed(&supervisor->plan, lease_ms, outcome->sent_ms,
-                                outcome->sent_ms + lq_renewal_plan_span_ms(certain_ms));
+                                outcome->sent_ms + lq_renewal_plan_safe_ms(certain_ms));
     } else if (outcome->result == LOQUET_NOT_HELD) {
         lq_supervisor_mark_lost(supervisor,
                                 "the server reports that this client no longer holds it");
@@ -111,10 +111,10 @@ static uint64_t last_by_ms(const struct lq_supervisor *supervisor, uint64_t now_
         return now_ms + LOST_RELEASE_MS;
     }
     if (supervisor->report.end == LQ_RUN_INTERRUPTED) { /* the sender of the signal is waiting */
-        return now_ms + LQ_UNDO_MS;
+        return now_ms + LQ_CLEANUP_RELEASE_MS;
     }
     if (ends_ms < by_ms) { /* a release is of little use after the lease expires */
-        return ends_ms > now_ms + LQ_UNDO_MS ? ends_ms : now_ms + LQ_UNDO_MS;
+        return ends_ms > now_ms + LQ_CLEANUP_RELEASE_MS ? ends_ms : now_ms + LQ_CLEANUP_RELEASE_MS;
     }
     return by_ms;
 }
@@ -133,7 +133,7 @@ static void end(struct lq_supervisor *supervisor)
     struct lq_operation_outcome open = {.n_stray = 0};
 
     if (supervisor->renewal != NULL) {
-        lq_core_trouble(supervisor->renewal, &open);
+        lq_core_last_error(supervisor->renewal, &open);
     }
     supervisor->report.has_stray |= open.n_stray > 0;
     supervisor->state = LQ_SUPERVISOR_DONE;
@@ -146,7 +146,7 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
     uint32_t hold_ms = has_run(supervisor) && !supervisor->report.lost
                            ? lq_min_hold_left_ms(&run->min_hold, now_ms)
                            : 0;
-    struct lq_order params =
+    struct lq_request_params params =
         lq_blocking_params(hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE, &run->held, 0);
 
     supervisor->state = LQ_SUPERVISOR_RELEASING;

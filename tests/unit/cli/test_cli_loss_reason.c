@@ -61,7 +61,7 @@ static struct lq_locks_json_holder *hold(uint64_t token, uint64_t left_ms)
 
 static const char *explain(enum lq_loss_reason_end end)
 {
-    lq_loss_reason_tell(&facts, &loss);
+    lq_loss_reason_explain(&facts, &loss);
     ck_assert_str_eq(lq_loss_reason_code(loss.end), lq_loss_reason_code(end));
     return loss.sentence;
 }

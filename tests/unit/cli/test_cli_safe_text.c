@@ -24,7 +24,7 @@ static const struct {
 START_TEST(unsafe_characters_are_escaped)
 {
     char shown[100];
-    lq_text_show(shown, sizeof shown, texts[_i].text);
+    lq_text_escape(shown, sizeof shown, texts[_i].text);
     ck_assert_str_eq(shown, texts[_i].shown);
 }
 END_TEST
@@ -32,13 +32,13 @@ END_TEST
 START_TEST(is_cut_between_characters)
 {
     char shown[8];
-    lq_text_show(shown, 6, "caf\u00e9s");
+    lq_text_escape(shown, 6, "caf\u00e9s");
     ck_assert_str_eq(shown, "caf\u00e9");
-    lq_text_show(shown, 5, "caf\u00e9");
+    lq_text_escape(shown, 5, "caf\u00e9");
     ck_assert_str_eq(shown, "caf");
-    lq_text_show(shown, 4, "a\x1b");
+    lq_text_escape(shown, 4, "a\x1b");
     ck_assert_str_eq(shown, "a");
-    lq_text_show(shown, 1, "a");
+    lq_text_escape(shown, 1, "a");
     ck_assert_str_eq(shown, "");
 }
 END_TEST
@@ -54,20 +54,20 @@ END_TEST
 
 START_TEST(non_ascii_characters_are_named)
 {
-    char hint[LQ_TEXT_ODD_MAX];
-    lq_text_odd(hint, sizeof hint, "127.0.0.1:7311 ~");
+    char hint[LQ_TEXT_HINT_MAX];
+    lq_text_non_ascii_hint(hint, sizeof hint, "127.0.0.1:7311 ~");
     ck_assert_str_eq(hint, "");
-    lq_text_odd(hint, sizeof hint, "1\uff15");
+    lq_text_non_ascii_hint(hint, sizeof hint, "1\uff15");
     ck_assert_str_eq(hint, " (contains a FULLWIDTH DIGIT FIVE, U+FF15)");
-    lq_text_odd(hint, sizeof hint, "5\u00a0");
+    lq_text_non_ascii_hint(hint, sizeof hint, "5\u00a0");
     ck_assert_str_eq(hint, " (contains a NO-BREAK SPACE, U+00A0)");
-    lq_text_odd(hint, sizeof hint, "5\x1b");
+    lq_text_non_ascii_hint(hint, sizeof hint, "5\x1b");
     ck_assert_str_eq(hint, " (contains a control character, U+001B)");
-    lq_text_odd(hint, sizeof hint, "\xff");
+    lq_text_non_ascii_hint(hint, sizeof hint, "\xff");
     ck_assert_str_eq(hint, " (not valid UTF-8)");
-    lq_text_odd_line(hint, sizeof hint, "\u00e9\n1\uff15\r\n\u00e9", 2);
+    lq_text_non_ascii_hint_for_line(hint, sizeof hint, "\u00e9\n1\uff15\r\n\u00e9", 2);
     ck_assert_str_eq(hint, " (contains a FULLWIDTH DIGIT FIVE, U+FF15)");
-    lq_text_odd_line(hint, sizeof hint, "\u00e9\n15", 2);
+    lq_text_non_ascii_hint_for_line(hint, sizeof hint, "\u00e9\n15", 2);
     ck_assert_str_eq(hint, "");
 }
 END_TEST
@@ -96,7 +96,7 @@ static const struct {
 
 START_TEST(keys_that_mislead)
 {
-    const char *warning = lq_text_doubt(keys[_i].key);
+    const char *warning = lq_text_key_warning(keys[_i].key);
     if (keys[_i].expected == NULL) {
         ck_assert_ptr_null(warning);
     } else {

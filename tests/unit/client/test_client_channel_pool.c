@@ -414,7 +414,7 @@ START_TEST(unsolicited_responses)
     answer_frame(channel, &frame, 1001);
     ck_assert(!lq_core_is_open(channel));
     expect(LOQUET_INDETERMINATE, 1001);
-    ck_assert_int_eq(outcome.why, LQ_WHY_UNASKED);
+    ck_assert_int_eq(outcome.why, LQ_WHY_UNSOLICITED);
     (void)acquire(5000, 30, 2000); /* an unsent request survives the protocol error */
     channel = connect_now(2000);
     frame.owner = last_owner;

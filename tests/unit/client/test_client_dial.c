@@ -184,7 +184,7 @@ END_TEST
 
 START_TEST(each_request_gets_a_full_round)
 {
-    struct lq_order params;
+    struct lq_request_params params;
     use_addresses(3);
     (void)acquire(60000, 30, 1000); /* keeps the core dialing */
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
@@ -248,12 +248,12 @@ START_TEST(last_error_of_pending_request)
     void *got;
     lq_core_set_io(channel, &io);
     ck_assert_ptr_eq(lq_core_io(channel), &io);
-    lq_core_trouble(request, &trouble);
+    lq_core_last_error(request, &trouble);
     ck_assert_int_eq(trouble.why, LQ_WHY_NOTHING);
     ck_assert_uint_eq(trouble.address, SIZE_MAX);
     lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 111);
     lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 112); /* the repeated report is ignored */
-    lq_core_trouble(request, &trouble);
+    lq_core_last_error(request, &trouble);
     ck_assert_int_eq(trouble.why, LQ_WHY_DIAL);
     ck_assert_int_eq(trouble.code, 111);
     ck_assert_uint_eq(trouble.address, 0);

@@ -87,12 +87,12 @@ static void teardown(void)
 
 static struct lq_operation *submit(enum lq_goal goal, const char *key)
 {
-    struct lq_order params = {.goal = goal,
-                              .key = key,
-                              .key_len = strlen(key),
-                              .token = 7,
-                              .lease_ms = 30000,
-                              .deadline_ms = lq_time_now_ms() + TIMEOUT_MS};
+    struct lq_request_params params = {.goal = goal,
+                                       .key = key,
+                                       .key_len = strlen(key),
+                                       .token = 7,
+                                       .lease_ms = 30000,
+                                       .deadline_ms = lq_time_now_ms() + TIMEOUT_MS};
     return lq_driver_submit(&driver, &params, &why);
 }
 
@@ -166,7 +166,7 @@ static void answer(uint8_t op, const struct lq_frame *request)
 
     frame.op = op;
     frame.token = op == 'A' ? 7 : request->token;
-    len = lq_answer_encode(&frame, bytes, sizeof bytes);
+    len = lq_response_encode(&frame, bytes, sizeof bytes);
     ck_assert_int_eq(send(peer, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
 }
 
@@ -282,7 +282,7 @@ END_TEST
 START_TEST(same_addresses)
 {
     static struct lq_endpoints first, again, other;
-    struct lq_order params = {
+    struct lq_request_params params = {
         .goal = LQ_GOAL_ACQUIRE, .key = "k", .key_len = 1, .lease_ms = 30000, .wait_ms = 100};
     struct lq_operation_outcome outcome;
 

@@ -58,7 +58,7 @@ START_TEST(messages_report_uncertainty)
     struct lq_operation_outcome held = {.why = LQ_WHY_HELD}, gone = {.why = LQ_WHY_NOT_HELD};
 
     ck_assert_ptr_null(strstr(explain(held), "leader"));
-    held.is_vague = true;
+    held.may_lack_leader = true;
     ck_assert_ptr_nonnull(strstr(explain(held), "leader"));
     ck_assert_ptr_null(strstr(explain(gone), "first request"));
     gone.repeated = true;

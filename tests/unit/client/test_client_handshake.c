@@ -127,7 +127,7 @@ END_TEST
  */
 START_TEST(probe_response_does_not_reset_backoff)
 {
-    struct lq_order params = params_of(LQ_GOAL_RELEASE, 1000);
+    struct lq_request_params params = params_of(LQ_GOAL_RELEASE, 1000);
     params.redial_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     for (int i = 0; i < 3; i++) {

@@ -150,7 +150,7 @@ START_TEST(unconfirmed_keeps_the_earlier_end)
 {
     struct lq_channel *common;
     (void)confirming(30, 16000, &common);
-    lq_core_tick(core, 17000 + LQ_ANSWER_MARGIN_MS);
+    lq_core_tick(core, 17000 + LQ_RESPONSE_MARGIN_MS);
     expect(LOQUET_ACQUIRED, 18250);
     ck_assert_uint_eq(outcome.ends_ms, 1000 + 29400);
 }
@@ -160,7 +160,7 @@ START_TEST(unconfirmed_expired_grant_is_released)
 {
     struct lq_channel *common;
     (void)confirming(1, 16000, &common);
-    lq_core_tick(core, 17000 + LQ_ANSWER_MARGIN_MS);
+    lq_core_tick(core, 17000 + LQ_RESPONSE_MARGIN_MS);
     expect_late(18250);
 }
 END_TEST
@@ -196,10 +196,10 @@ END_TEST
 
 static void keep(uint32_t lease_s, uint64_t sent_ms)
 {
-    struct lq_order lock = params_of(LQ_GOAL_RENEW, sent_ms);
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, sent_ms);
     lock.lease_ms = lease_s * 1000;
     lq_core_keep(core, &lease, &lock,
-                 &(struct lq_known){sent_ms, sent_ms + (uint64_t)lease_s * 980, UINT32_MAX});
+                 &(struct lq_lease_info){sent_ms, sent_ms + (uint64_t)lease_s * 980, UINT32_MAX});
 }
 
 static void expect_loss(enum loquet_loss loss, uint64_t now_ms)
@@ -359,7 +359,7 @@ START_TEST(shut_ends_everything)
     expect(LOQUET_CLOSED, 2500);       /* the renewal */
     ck_assert(!lq_core_is_idle(core)); /* the cleanup release is still pending */
     ck_assert(!closed() || !lq_core_is_open(channel));
-    lq_core_tick(core, 2003 + LQ_UNDO_MS);
+    lq_core_tick(core, 2003 + LQ_CLEANUP_RELEASE_MS);
     ck_assert(lq_core_is_idle(core));
     ck_assert_uint_eq(lq_core_due_ms(core), 0);
     ck_assert_uint_ge(closed(), 1);

@@ -25,7 +25,8 @@ static void teardown_hold(void)
 /* Starts a manual renewal. */
 static void begin(uint32_t lease_s, uint64_t now_ms)
 {
-    struct lq_order params = lq_lock_state_params(&state, LQ_GOAL_RENEW, now_ms + LQ_TRANSPORT_MS);
+    struct lq_request_params params =
+        lq_lock_state_params(&state, LQ_GOAL_RENEW, now_ms + LQ_TRANSPORT_MS);
 
     params.lease_ms = lease_s * 1000;
     params.user = &state;
@@ -331,7 +332,7 @@ END_TEST
 
 START_TEST(grant_is_released_during_shutdown)
 {
-    struct lq_order acquire_params = params_of(LQ_GOAL_ACQUIRE, 1000);
+    struct lq_request_params acquire_params = params_of(LQ_GOAL_ACQUIRE, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
 

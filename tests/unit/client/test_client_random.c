@@ -52,10 +52,10 @@ static void hold(struct call *call, const struct lq_operation_outcome *outcome)
     call->stray_ms = outcome->n_stray > 0 ? call->params.lease_ms : UINT32_MAX;
     call->next_ms = model.now_ms + below(2000);
     if (chance(3) && !shut) {
-        struct lq_order lock = call->params;
+        struct lq_request_params lock = call->params;
         lock.token = call->token;
         lq_core_keep(core, &call->lease, &lock,
-                     &(struct lq_known){outcome->sent_ms, outcome->ends_ms, UINT32_MAX});
+                     &(struct lq_lease_info){outcome->sent_ms, outcome->ends_ms, UINT32_MAX});
         call->next_ms += below(4000);
     }
 }
@@ -139,7 +139,7 @@ static void turn(void)
 static struct call *new_call(enum lq_goal goal)
 {
     struct call *call = &model.calls[model.n_calls];
-    call->params = (struct lq_order){.goal = goal, .user = call};
+    call->params = (struct lq_request_params){.goal = goal, .user = call};
     call->submitted_ms = model.now_ms;
     call->conn = call->wire_conn = -1;
     model.n_calls++;
@@ -150,7 +150,7 @@ static void submit(struct call *call)
 {
     call->by_ms = call->deadline_ms + LATE_MS;
     if (call->params.goal == LQ_GOAL_ACQUIRE && call->params.wait_ms > 0) {
-        call->by_ms += LQ_ANSWER_MARGIN_MS;
+        call->by_ms += LQ_RESPONSE_MARGIN_MS;
     }
     call->by_ms += call->params.holder != NULL ? LQ_WHO_MS : 0;
     call->request = lq_core_submit(core, &call->params, model.now_ms);
@@ -333,7 +333,8 @@ START_TEST(rounds)
             }
             turn();
             if (shut) {
-                MUST(model.now_ms < shut_ms + LQ_CANCEL_MARGIN_MS + LQ_UNDO_MS + 2 * LATE_MS,
+                MUST(model.now_ms <
+                         shut_ms + LQ_CANCEL_MARGIN_MS + LQ_CLEANUP_RELEASE_MS + 2 * LATE_MS,
                      "closing takes too long");
             } else if (model.now_ms >= shut_in_ms ||
                        (model.n_calls >= MODEL_CALLS / 2 && all_done() && chance(50))) {

@@ -106,7 +106,7 @@ END_TEST
 START_TEST(releases_and_renewals_wait_for_a_leader)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW};
-    struct lq_order params = params_of(goals[_i % 2], 1000);
+    struct lq_request_params params = params_of(goals[_i % 2], 1000);
     struct lq_channel *channel;
     params.redial_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);

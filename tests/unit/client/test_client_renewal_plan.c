@@ -8,9 +8,9 @@ START_TEST(plan_by_the_clock)
     lq_renewal_plan_init(&plan, 1000, 1000, 1980);
     ck_assert_uint_eq(plan.renew_ms, 1333);
     ck_assert_uint_eq(lq_renewal_plan_due_ms(&plan), 1680);
-    ck_assert_int_eq(lq_renewal_plan_next(&plan, 1679), LQ_RENEWAL_PLAN_GO_ON);
+    ck_assert_int_eq(lq_renewal_plan_next(&plan, 1679), LQ_RENEWAL_PLAN_CONTINUE);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1680), LQ_RENEWAL_PLAN_TERM);
-    ck_assert_int_eq(lq_renewal_plan_next(&plan, 1681), LQ_RENEWAL_PLAN_GO_ON);
+    ck_assert_int_eq(lq_renewal_plan_next(&plan, 1681), LQ_RENEWAL_PLAN_CONTINUE);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1880), LQ_RENEWAL_PLAN_KILL);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1881), LQ_RENEWAL_PLAN_KILL);
     ck_assert(lq_renewal_plan_is_lease_over(&plan, 1680));
@@ -22,10 +22,10 @@ START_TEST(plan_renewed_and_ended)
     struct lq_renewal_plan plan;
     lq_renewal_plan_init(&plan, 1000, 1000, 1980);
     lq_renewal_plan_renewed(&plan, 1000, 1500, 2480);
-    ck_assert_int_eq(lq_renewal_plan_next(&plan, 1900), LQ_RENEWAL_PLAN_GO_ON);
+    ck_assert_int_eq(lq_renewal_plan_next(&plan, 1900), LQ_RENEWAL_PLAN_CONTINUE);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 2180), LQ_RENEWAL_PLAN_TERM);
     lq_renewal_plan_renewed(&plan, 1000, 2190, 3170); /* too late to prevent the kill */
-    ck_assert_int_eq(lq_renewal_plan_next(&plan, 2379), LQ_RENEWAL_PLAN_GO_ON);
+    ck_assert_int_eq(lq_renewal_plan_next(&plan, 2379), LQ_RENEWAL_PLAN_CONTINUE);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 2380), LQ_RENEWAL_PLAN_KILL);
     lq_renewal_plan_init(&plan, 30000, 1000, 30400);
     lq_renewal_plan_end(&plan, 2000, 1000, 5000);

@@ -141,7 +141,7 @@ START_TEST(cancel_and_the_answer_margin)
     cancel = written(channel, 3000);
     ck_assert_int_eq(cancel.op, 'C');
     ck_assert_uint_eq(cancel.owner, frame.owner);
-    answer(channel, frame, answers[_i], 3000 + LQ_ANSWER_MARGIN_MS);
+    answer(channel, frame, answers[_i], 3000 + LQ_RESPONSE_MARGIN_MS);
     expect(results[_i], 4300);
     ck_assert(lq_core_is_open(channel));
 }
@@ -163,9 +163,9 @@ START_TEST(margin_over_closes_the_session)
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
     lq_core_tick(core, 3000);
-    lq_core_tick(core, 3000 + LQ_ANSWER_MARGIN_MS - 1);
+    lq_core_tick(core, 3000 + LQ_RESPONSE_MARGIN_MS - 1);
     expect_nothing(4249);
-    lq_core_tick(core, 3000 + LQ_ANSWER_MARGIN_MS);
+    lq_core_tick(core, 3000 + LQ_RESPONSE_MARGIN_MS);
     expect(LOQUET_INDETERMINATE, 4250);
     ck_assert_int_eq(outcome.why, LQ_WHY_SLOW);
     ck_assert(!lq_core_is_open(channel));

@@ -19,10 +19,10 @@ static struct lq_channel *connect_extended(uint64_t now_ms)
     return channel;
 }
 
-static struct lq_order lock_params(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit,
-                                   uint64_t now_ms)
+static struct lq_request_params lock_params(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit,
+                                            uint64_t now_ms)
 {
-    struct lq_order params = params_of(LQ_GOAL_ACQUIRE, now_ms);
+    struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, now_ms);
     params.wait_ms = wait_ms;
     params.lease_ms = lease_ms;
     params.limit = limit;
@@ -33,7 +33,7 @@ static struct lq_order lock_params(uint32_t wait_ms, uint32_t lease_ms, uint16_t
 static struct lq_operation *want(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit,
                                  uint64_t now_ms)
 {
-    struct lq_order params = lock_params(wait_ms, lease_ms, limit, now_ms);
+    struct lq_request_params params = lock_params(wait_ms, lease_ms, limit, now_ms);
     return lq_core_submit(core, &params, now_ms);
 }
 
@@ -70,7 +70,7 @@ START_TEST(renewals_use_the_oldest_frame)
 {
     static const uint32_t leases_ms[] = {30000, 255000, 1500, 256000, 0};
     static const char ops[] = "KKLLL";
-    struct lq_order params = params_of(LQ_GOAL_RENEW, 1000);
+    struct lq_request_params params = params_of(LQ_GOAL_RENEW, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
     params.lease_ms = leases_ms[_i];
@@ -151,7 +151,7 @@ START_TEST(all_servers_are_old)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW,
                                          LQ_GOAL_WHO};
-    struct lq_order params = params_of(goals[_i], 1000);
+    struct lq_request_params params = params_of(goals[_i], 1000);
     size_t address;
     use_addresses(3);
     params.wait_ms = _i == 1 ? 60000 : 0;
@@ -175,12 +175,12 @@ END_TEST
 START_TEST(no_futile_search_for_newer_server)
 {
     struct lq_lease lease = {0};
-    struct lq_order lock = params_of(LQ_GOAL_RENEW, 0);
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_channel *channel = NULL;
     size_t address;
     use_addresses(2);
     if (_i == 0) {
-        lq_core_keep(core, &lease, &lock, &(struct lq_known){1000, 30000, UINT32_MAX});
+        lq_core_keep(core, &lease, &lock, &(struct lq_lease_info){1000, 30000, UINT32_MAX});
     }
     (void)want(0, 30000, 3, 1000);
     for (int i = 0; i < 1 + _i; i++) {
@@ -364,12 +364,12 @@ END_TEST
 START_TEST(long_lease_is_renewed_every_minute)
 {
     struct lq_lease lease = {0};
-    struct lq_order lock = params_of(LQ_GOAL_RENEW, 0);
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_channel *channel;
     struct lq_frame frame;
     enum loquet_loss loss;
     lock.lease_ms = 2 * HOUR_MS;
-    lq_core_keep(core, &lease, &lock, &(struct lq_known){1000, 1000 + HOUR_MS, UINT32_MAX});
+    lq_core_keep(core, &lease, &lock, &(struct lq_lease_info){1000, 1000 + HOUR_MS, UINT32_MAX});
     ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_RENEW_MAX_MS);
     lq_core_tick(core, 61000);
     channel = connect_extended(61000);
@@ -424,7 +424,7 @@ static void check_holder(void)
 
 START_TEST(holder_query)
 {
-    struct lq_order params = params_of(LQ_GOAL_WHO, 1000);
+    struct lq_request_params params = params_of(LQ_GOAL_WHO, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
     params.index = 5;
@@ -447,7 +447,7 @@ END_TEST
 
 START_TEST(holder_query_is_unanswered)
 {
-    struct lq_order params = params_of(LQ_GOAL_WHO, 1000);
+    struct lq_request_params params = params_of(LQ_GOAL_WHO, 1000);
     struct lq_channel *channel;
     params.holder = &holder;
     (void)lq_core_submit(core, &params, 1000);
@@ -462,7 +462,7 @@ END_TEST
 /* Starts an acquire that wants to know the holder, and answers it with TIMEOUT at time 1010. */
 static struct lq_channel *refused(uint32_t wait_ms, struct lq_operation **ret_request)
 {
-    struct lq_order params = lock_params(wait_ms, 30000, 1, 1000);
+    struct lq_request_params params = lock_params(wait_ms, 30000, 1, 1000);
     struct lq_channel *channel;
     params.holder = &holder;
     *ret_request = lq_core_submit(core, &params, 1000);
@@ -520,7 +520,7 @@ END_TEST
 /* No holder query is sent if the caller cancels or the server is too old. */
 START_TEST(holder_query_is_skipped)
 {
-    struct lq_order params = lock_params(60000, 30000, 1, 1000);
+    struct lq_request_params params = lock_params(60000, 30000, 1, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
     struct lq_operation *request;

@@ -186,14 +186,14 @@ END_TEST
 /* Automatic renewal keeps retrying after a rejected certificate or a revoked permission. */
 START_TEST(renewal_is_retried_until_lease_expires)
 {
-    struct lq_order lock = params_of(LQ_GOAL_RENEW, 0);
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_lease lease = {0};
     struct lq_channel *channel;
     enum loquet_loss loss;
     uint64_t now_ms = 1000;
     size_t address, tries = 0;
     use_addresses(1);
-    lq_core_keep(core, &lease, &lock, &(struct lq_known){1000, 30000, UINT32_MAX});
+    lq_core_keep(core, &lease, &lock, &(struct lq_lease_info){1000, 30000, UINT32_MAX});
     for (; lq_core_take_lost(core, now_ms, &loss) == NULL; now_ms += 10) {
         lq_core_tick(core, now_ms);
         channel = lq_core_next_dial(core, now_ms, &address);
@@ -216,7 +216,7 @@ START_TEST(permission_denied_is_final)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW, LQ_GOAL_WHO,
                                          LQ_GOAL_RELEASE};
-    struct lq_order params = params_of(goals[_i], 1000);
+    struct lq_request_params params = params_of(goals[_i], 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
     char text[256];

@@ -6,7 +6,7 @@
 static struct lq_channel *channel_with(size_t n_releases, uint64_t now_ms)
 {
     for (size_t i = 0; i < n_releases; i++) {
-        struct lq_order params = params_of(LQ_GOAL_RELEASE, now_ms);
+        struct lq_request_params params = params_of(LQ_GOAL_RELEASE, now_ms);
         params.token = TOKEN + i;
         (void)lq_core_submit(core, &params, now_ms);
     }
@@ -55,7 +55,7 @@ END_TEST
 START_TEST(writes_are_bounded)
 {
     static uint8_t key[LQ_KEY_MAX];
-    struct lq_order params = params_of(LQ_GOAL_RELEASE, 1000);
+    struct lq_request_params params = params_of(LQ_GOAL_RELEASE, 1000);
     struct lq_channel *channel;
     size_t len, n = 0;
 
@@ -86,7 +86,7 @@ START_TEST(nobody_reads)
     struct lq_channel *channel;
     for (int i = 0; i < 40; i++) {
         static uint8_t key[LQ_KEY_MAX];
-        struct lq_order params = params_of(LQ_GOAL_ACQUIRE, 1000);
+        struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
         memset(key, 'k', sizeof key);
         params.key = key;
         params.key_len = sizeof key;
@@ -115,7 +115,7 @@ END_TEST
 START_TEST(room_for_the_next_piece)
 {
     static uint8_t stream[8 * LQ_FRAME_MAX], key[LQ_KEY_MAX];
-    struct lq_order params = params_of(LQ_GOAL_ACQUIRE, 1000);
+    struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
     struct lq_frame frame = {
         .op = LQ_OP_ACQUIRE, .token = TOKEN, .key = key, .key_len = LQ_KEY_MAX};
     struct lq_channel *channel;
@@ -127,7 +127,7 @@ START_TEST(room_for_the_next_piece)
     for (uint64_t i = 0; i < 8; i++) {
         frame.owner = OWNER + 1 + i;
         (void)lq_core_submit(core, &params, 1000);
-        len += lq_answer_encode(&frame, stream + len, sizeof stream - len);
+        len += lq_response_encode(&frame, stream + len, sizeof stream - len);
     }
     channel = connect_now(1000);
     for (int i = 0; i < 8; i++) {

@@ -111,7 +111,7 @@ static void check_equal(const struct lq_journal_state *state, const struct model
     for (uint64_t i = model->mark.index + 1; i <= model->last; i++) {
         LQ_HOT_ASSERT(term_at(state, i) == model->terms[i]);
     }
-    LQ_HOT_ASSERT(lq_journal_tail_is_sound(tail));
+    LQ_HOT_ASSERT(lq_journal_tail_is_valid(tail));
 }
 
 /* Generates a record with arbitrary values near the current state. Most such records are invalid.

@@ -8,7 +8,7 @@
 static char text[512];
 static struct lq_conf conf;
 
-static enum lq_conf_find begin(const char *what)
+static enum lq_conf_result begin(const char *what)
 {
     memset(text, 'x', sizeof text);
     (void)snprintf(text, sizeof text, "%s", what);
@@ -18,7 +18,7 @@ static enum lq_conf_find begin(const char *what)
 
 static const struct {
     const char *text;
-    enum lq_conf_find found;
+    enum lq_conf_result found;
     unsigned line;
 } rows[] = {
     {"", LQ_CONF_END, 2},
@@ -56,7 +56,7 @@ static const struct {
 
 START_TEST(scan_results)
 {
-    enum lq_conf_find found = begin(rows[_i].text);
+    enum lq_conf_result found = begin(rows[_i].text);
     ck_assert_msg(found == rows[_i].found && conf.line == rows[_i].line, "%s: %d at line %u",
                   rows[_i].text, (int)found, conf.line);
 }
@@ -68,7 +68,7 @@ START_TEST(a_fault_names_its_key)
     ck_assert_str_eq(conf.name, "sweep_ms");
     ck_assert_uint_eq(conf.line, 2);
     for (int fault = LQ_CONF_LARGE; fault <= LQ_CONF_LONG_PATH; fault++) {
-        ck_assert_str_ne(lq_conf_fault_text((enum lq_conf_find)fault), "no fault");
+        ck_assert_str_ne(lq_conf_fault_text((enum lq_conf_result)fault), "no fault");
     }
 }
 END_TEST

@@ -91,7 +91,7 @@ static const struct {
 START_TEST(durations_are_read)
 {
     uint64_t ms = WRONG;
-    bool is_read = lq_duration_read(durations[_i].text, DAY, &ms);
+    bool is_read = lq_duration_parse(durations[_i].text, DAY, &ms);
     ck_assert_msg(is_read == (durations[_i].ms != WRONG), "'%s'", durations[_i].text);
     ck_assert_msg(ms == durations[_i].ms, "'%s': %llu", durations[_i].text, (unsigned long long)ms);
 }
@@ -126,10 +126,10 @@ START_TEST(durations_are_written)
 
     lq_duration_text(text, sizeof text, ms);
     ck_assert_str_eq(text, texts[_i].text);
-    ck_assert(lq_duration_read(text, LQ_DURATION_MAX_MS, &again) && again == ms);
-    lq_duration_about(text, sizeof text, ms);
+    ck_assert(lq_duration_parse(text, LQ_DURATION_MAX_MS, &again) && again == ms);
+    lq_duration_approx(text, sizeof text, ms);
     ck_assert_str_eq(text, texts[_i].about);
-    ck_assert(lq_duration_read(text, ms, &again));
+    ck_assert(lq_duration_parse(text, ms, &again));
 }
 END_TEST
 

@@ -12,7 +12,7 @@ static uint64_t seed;
 
 static const struct lq_stamp stamp = {
     .time_ms = UINT64_C(0x0102030405060708),
-    .caps = {
+    .limits = {
         .keys = 1, .waiters_per_key = 2, .waiters = 3, .state_bytes = UINT64_MAX, .lease_ms = 5}};
 static const struct lq_origin_id origin = {.node = 7, .incarnation = UINT64_C(0x1122334455667788)};
 static const struct lq_origin_id no_origin = {0};
@@ -129,7 +129,7 @@ static void write_segment(struct lq_buffer *out, struct lq_rand *rand, enum lq_s
                           uint64_t first_seq, struct script *script)
 {
     bool is_origin = kind == LQ_SEGMENT_ORIGIN;
-    struct lq_segment_at at =
+    struct lq_segment_writer at =
         lq_segment_begin(out, kind, is_origin ? origin : no_origin, is_origin ? first_seq : 0);
     size_t n = 1 + lq_rand_below(rand, 8);
     for (size_t i = 0; i < n; i++) {
@@ -208,7 +208,7 @@ START_TEST(the_bytes_are_as_documented)
                                  .key_len = 1,
                                  .key = (const uint8_t *)"k"};
     struct lq_buffer out;
-    struct lq_segment_at at;
+    struct lq_segment_writer at;
     lq_buffer_init(&out);
     lq_entry_begin(&out, &stamp, 1);
     at = lq_segment_begin(&out, LQ_SEGMENT_ORIGIN, origin, 5);
@@ -290,7 +290,7 @@ START_TEST(faults_are_refused)
                                  .key_len = 1,
                                  .key = (const uint8_t *)"k"};
     struct lq_buffer out;
-    struct lq_segment_at at;
+    struct lq_segment_writer at;
     lq_buffer_init(&out);
     lq_entry_begin(&out, &stamp, 1);
     at = lq_segment_begin(&out, LQ_SEGMENT_ORIGIN, origin, 1);
@@ -308,7 +308,7 @@ START_TEST(sequence_number_overflow_is_rejected)
     struct lq_command command = {.type = LQ_COMMAND_CANCEL, .target = 1};
     struct lq_buffer out;
     struct lq_commands commands;
-    struct lq_segment_at at;
+    struct lq_segment_writer at;
     lq_buffer_init(&out);
     at = lq_segment_begin(&out, LQ_SEGMENT_ORIGIN, origin, UINT64_MAX);
     lq_segment_add(&out, &at, &command);

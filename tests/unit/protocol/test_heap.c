@@ -22,13 +22,13 @@ static void insert(struct lq_heap *heap, struct item *item, uint64_t at_ms)
 {
     item->at_ms = at_ms;
     lq_heap_insert(heap, &item->node, at_ms);
-    LQ_HOT_ASSERT(lq_heap_holds(&item->node));
+    LQ_HOT_ASSERT(lq_heap_is_linked(&item->node));
 }
 
 static void drop(struct lq_heap *heap, struct item *item)
 {
     lq_heap_remove(heap, &item->node);
-    LQ_HOT_ASSERT(!lq_heap_holds(&item->node));
+    LQ_HOT_ASSERT(!lq_heap_is_linked(&item->node));
 }
 
 static struct item *new_items(size_t n)
@@ -45,7 +45,7 @@ static uint64_t smallest(const struct item *items, size_t n)
 {
     uint64_t found = LQ_NEVER;
     for (size_t i = 0; i < n; i++) {
-        if (lq_heap_holds(&items[i].node) && items[i].at_ms < found) {
+        if (lq_heap_is_linked(&items[i].node) && items[i].at_ms < found) {
             found = items[i].at_ms;
         }
     }
@@ -87,7 +87,7 @@ START_TEST(matches_an_array_on_random_operations)
         struct item *item = &items[lq_rand_below(&rand, n)];
         uint64_t draw = lq_rand_below(&rand, times + 1);
         uint64_t at_ms = draw == times ? LQ_NEVER : draw;
-        if (!lq_heap_holds(&item->node)) {
+        if (!lq_heap_is_linked(&item->node)) {
             insert(&heap, item, at_ms);
             count++;
         } else if (lq_rand_below(&rand, 2) == 0) {

@@ -73,7 +73,7 @@ static void draw_pause(struct machine *machine)
     }
 }
 
-static int64_t read_clock(void *context, enum lq_lease_clock_clock clock)
+static int64_t read_clock(void *context, enum lq_lease_clock_source clock)
 {
     struct machine *machine = context;
 

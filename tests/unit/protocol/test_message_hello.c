@@ -139,7 +139,7 @@ static struct lq_hello draw(struct lq_rand *rand, uint8_t level)
                              .to = (uint32_t)lq_rand_below(rand, UINT32_MAX) + 1,
                              .boot = 1 + lq_rand_below(rand, UINT64_MAX)};
     if (level > 1) {
-        hello.is_question = lq_rand_below(rand, 2) == 1;
+        hello.is_probe = lq_rand_below(rand, 2) == 1;
         hello.since = 1 + lq_rand_below(rand, hello.boot);
         hello.before = lq_rand_below(rand, hello.since);
         hello.near = lq_rand_next(rand);
@@ -151,7 +151,7 @@ static void check_same(const struct lq_hello *hello, const struct lq_hello *want
 {
     ck_assert_int_eq(hello->is_blank, wanted->is_blank);
     ck_assert_int_eq(hello->is_fresh, wanted->is_fresh);
-    ck_assert_int_eq(hello->is_question, wanted->is_question);
+    ck_assert_int_eq(hello->is_probe, wanted->is_probe);
     ck_assert_uint_eq(hello->level, wanted->level);
     ck_assert_uint_eq(hello->cluster, wanted->cluster);
     ck_assert_uint_eq(hello->from, wanted->from);
@@ -174,7 +174,7 @@ START_TEST(a_hello_is_read_as_written)
         lq_hello_put(&out, &wanted);
         ck_assert_uint_eq(out.len, LQ_MESSAGE_LEN_BYTES + body_of(levels[_i]));
         ck_assert_int_eq(
-            lq_message_unframe(out.bytes, out.len, LQ_GREETING_MAX, &body, &body_len, &used),
+            lq_message_unframe(out.bytes, out.len, LQ_HELLO_BODY_MAX, &body, &body_len, &used),
             LQ_FRAMED_ONE);
         ck_assert(lq_hello_decode(body, body_len, &hello));
         check_same(&hello, &wanted);
@@ -188,9 +188,9 @@ END_TEST
 START_TEST(version_1_keeps_only_its_own_fields)
 {
     struct lq_rand rand = lq_rand_of(seed, 7);
-    struct lq_hello hello = draw(&rand, 2), first = lq_hello_first_form(&hello);
+    struct lq_hello hello = draw(&rand, 2), first = lq_hello_to_v1(&hello);
     hello.level = 1;
-    hello.is_question = false;
+    hello.is_probe = false;
     hello.before = hello.since = hello.near = 0;
     check_same(&first, &hello);
 }
@@ -351,7 +351,7 @@ START_TEST(no_bit_of_a_refusal_may_differ)
         uint8_t *at = out.bytes + LQ_MESSAGE_LEN_BYTES + bit / 8;
         *at = (uint8_t)(*at ^ 1U << bit % 8);
         ck_assert_int_eq(is_refusal(out.bytes + LQ_MESSAGE_LEN_BYTES, REFUSAL_BODY, &refusal),
-                         bit / 8 == 5 && *at >= 1 && *at <= LQ_REFUSAL_ANOTHER);
+                         bit / 8 == 5 && *at >= 1 && *at <= LQ_REFUSAL_DUPLICATE);
         *at = (uint8_t)(*at ^ 1U << bit % 8);
     }
     lq_buffer_done(&out);

@@ -54,7 +54,7 @@ static int act(struct node *node)
 {
     struct lq_effect effect;
     int pending = -1;
-    while (lq_replica_take(node->replica, &effect)) {
+    while (lq_replica_next_effect(node->replica, &effect)) {
         if (effect.kind == LQ_EFFECT_SEGMENT) {
             (void)files_add(&node->files, effect.write.number, SEGMENT_BYTES);
             files_write(&node->files, &effect.seal);
@@ -127,7 +127,7 @@ static enum lq_answer_kind send_request(struct node *node, enum lq_op op, const 
 
 static void end_quarantine(struct node *node)
 {
-    ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_TOO_EARLY);
+    ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_QUARANTINED);
     ck_assert_int_eq(lq_replica_end_quarantine(node->replica, LQ_QUARANTINE_END),
                      LQ_CHANGE_STARTED);
 }
@@ -154,8 +154,9 @@ static void check_held(const struct lq_table *table, struct lq_origin_id origin,
     struct lq_outcome grant;
     ck_assert(lq_table_grant(table, (const uint8_t *)key, strlen(key), token, &holder));
     ck_assert_uint_eq(holder.end_ms, stamp_ms + holder.lease_ms + 1);
-    ck_assert_int_ne(lq_table_fate(table, origin, seq, (const uint8_t *)key, strlen(key), &grant),
-                     LQ_FATE_HOLDING);
+    ck_assert_int_ne(
+        lq_table_acquire_status(table, origin, seq, (const uint8_t *)key, strlen(key), &grant),
+        LQ_ACQUIRE_HOLDING);
 }
 
 /* Checks that the new node leads and serves, keeps the old locks, and grants one again only after
@@ -228,9 +229,9 @@ START_TEST(the_state_is_that_of_the_log)
                                       &head, &state, &check),
                      LQ_SNAPFILE_OK);
     back = lq_snapshot_restore(state.bytes, state.len, secret);
-    lq_table_reborn(table, LQ_DISASTER_RECOVERY_TOKENS, 0);
+    lq_table_disaster_recovery(table, LQ_DISASTER_RECOVERY_TOKENS, 0);
     lq_table_forget_origins(table, (struct lq_origin_id){NODE, (uint64_t)BOOT << 32 | 1});
-    lq_table_raise(table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
+    lq_table_raise_level(table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
     lq_table_set_instance(table, lq_table_instance(back));
     ck_assert_uint_eq(lq_table_digest(back), lq_table_digest(table));
     ck_assert_uint_eq(lq_table_counts(back).time_ms, 5000);

@@ -40,14 +40,15 @@ static void restore(uint8_t level, uint64_t max_lease_ms, const char *key, uint3
     struct lq_outcomes outcomes = {0};
     struct lq_buffer file;
     if (level > 1) {
-        lq_table_raise(table, &(struct lq_level_entry){
-                                  .level = level, .instance = 7, .max_lease_ms = max_lease_ms});
+        lq_table_raise_level(
+            table,
+            &(struct lq_level_entry){.level = level, .instance = 7, .max_lease_ms = max_lease_ms});
     }
     if (lease_ms > 0) {
         command.origin = one;
         command.seq = 4;
         command.lease_ms = lease_ms;
-        lq_table_apply(table, &command, &(struct lq_stamp){.time_ms = 6000, .caps = caps},
+        lq_table_apply(table, &command, &(struct lq_stamp){.time_ms = 6000, .limits = caps},
                        &outcomes);
     }
     file = file_of(head, table);

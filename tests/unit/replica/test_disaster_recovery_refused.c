@@ -199,7 +199,7 @@ START_TEST(impossible_backups)
                                     .term = impossible[_i].term,
                                     .members_index = 1};
     struct lq_buffer file;
-    lq_table_reborn(table, impossible[_i].token_raise, 0);
+    lq_table_disaster_recovery(table, impossible[_i].token_raise, 0);
     file = file_of(head, table);
     check_not_restored(file.bytes, file.len, impossible[_i].why);
     lq_buffer_done(&file);

@@ -175,18 +175,18 @@ END_TEST
 START_TEST(a_removed_leader_steps_down_and_stops)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "A 60 60 7 key");
+    lq_rig_send_text(client, "A 60 60 7 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
     nodes.nodes[1].may_stop = true;
     ck_assert_int_eq(change(1, LQ_CHANGE_REMOVE, 1), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 2000);
     ck_assert_ptr_null(nodes.nodes[1].replica);
     ck_assert_ptr_nonnull(strstr(nodes.nodes[1].stop_text, "removed"));
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
-    lq_rig_say(client, "R 1 key");
+    lq_rig_send_text(client, "R 1 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "R 1 key");
+    LQ_RECEIVES(client, "R 1 key");
 }
 END_TEST
 
@@ -194,9 +194,9 @@ START_TEST(the_origin_of_a_removed_node_is_closed)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(holder, "A 60 60 7 key");
+    lq_rig_send_text(holder, "A 60 60 7 key");
     lq_nodes_advance(&nodes, 50);
-    lq_rig_say(waiter, "A 60 60 8 key");
+    lq_rig_send_text(waiter, "A 60 60 8 key");
     lq_nodes_advance(&nodes, 50);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
     nodes.nodes[3].may_stop = true;
@@ -243,7 +243,7 @@ START_TEST(a_transfer_waits_for_a_node_that_lags)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
     starved = 2;
     nodes.filter = starve;
-    lq_rig_say(client, "A 0 60 7 key");
+    lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 50);
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 2), LQ_CHANGE_STARTED);
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_BUSY);
@@ -260,15 +260,15 @@ START_TEST(after_a_transfer_that_failed_proposals_go_on)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
     starved = 2;
     nodes.filter = starve;
-    lq_rig_say(client, "A 0 60 7 key");
+    lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 2), LQ_CHANGE_STARTED);
-    lq_rig_say(client, "R 1 key");
+    lq_rig_send_text(client, "R 1 key");
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(client, ""); /* proposals pause so that the target can catch up */
+    LQ_RECEIVES(client, ""); /* proposals pause so that the target can catch up */
     lq_nodes_advance(&nodes, 700);
-    LQ_HEARS(client, "R 1 key");
+    LQ_RECEIVES(client, "R 1 key");
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
 }
 END_TEST
@@ -278,16 +278,16 @@ START_TEST(a_leader_with_a_full_disk_transfers_leadership)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
     nodes.nodes[1].is_full = true;
     for (unsigned i = 0; i < 1500 && lq_nodes_leader(&nodes) == 1; i++) {
-        lq_rig_say(client, "A 0 60 %u key%u", i, i);
+        lq_rig_send_text(client, "A 0 60 %u key%u", i, i);
         lq_nodes_advance(&nodes, 3);
     }
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 1);
     ck_assert(lq_nodes_status(&nodes, 1).is_full);
     lq_nodes_advance(&nodes, 500);
-    (void)lq_rig_hear(client);
-    lq_rig_say(client, "A 0 60 7 last");
+    (void)lq_rig_recv_text(client);
+    lq_rig_send_text(client, "A 0 60 7 last");
     lq_nodes_advance(&nodes, 100);
-    ck_assert_uint_eq(lq_rig_hear_count(client, LQ_OP_ACQUIRE), 1);
+    ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 1);
     nodes.nodes[1].is_full = false;
     lq_nodes_advance(&nodes, 2000);
     ck_assert(!lq_nodes_status(&nodes, 1).is_full);
@@ -333,12 +333,12 @@ START_TEST(a_slow_disk_acknowledges_nothing)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     nodes.nodes[2].holds_disk = nodes.nodes[3].holds_disk = true;
-    lq_rig_say(client, "A 20 60 7 key");
+    lq_rig_send_text(client, "A 20 60 7 key");
     lq_nodes_advance(&nodes, 300);
-    LQ_HEARS(client, "");
+    LQ_RECEIVES(client, "");
     nodes.nodes[3].holds_disk = false;
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
 }
 END_TEST
 
@@ -346,9 +346,9 @@ START_TEST(state_survives_a_restart_of_all_nodes)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     uint64_t boots[4];
-    lq_rig_say(client, "A 20 100 7 key; A 20 100 8 other; R 2 other");
+    lq_rig_send_text(client, "A 20 100 7 key; A 20 100 8 other; R 2 other");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(client, "A 1 7 key; A 2 8 other; R 2 other");
+    LQ_RECEIVES(client, "A 1 7 key; A 2 8 other; R 2 other");
     for (uint32_t id = 1; id <= 3; id++) {
         boots[id] = lq_nodes_status(&nodes, id).boot;
         lq_nodes_kill(&nodes, id);
@@ -361,9 +361,9 @@ START_TEST(state_survives_a_restart_of_all_nodes)
         ck_assert_uint_gt(lq_nodes_status(&nodes, id).boot, boots[id]);
     }
     client = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(client, "R 1 key; A 0 60 9 key");
+    lq_rig_send_text(client, "R 1 key; A 0 60 9 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(client, "R 1 key; A 3 9 key");
+    LQ_RECEIVES(client, "R 1 key; A 3 9 key");
 }
 END_TEST
 

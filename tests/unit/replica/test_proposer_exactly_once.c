@@ -56,9 +56,9 @@ START_TEST(the_local_table_responds_if_outcomes_are_lost)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = drop_outcomes;
-    lq_rig_say(client, "A 10 5 7 key; A 0 5 8 key; K 5 1 key; R 1 key; R 1 key");
+    lq_rig_send_text(client, "A 10 5 7 key; A 0 5 8 key; K 5 1 key; R 1 key; R 1 key");
     lq_nodes_advance(&nodes, 200);
-    LQ_HEARS(client, "A 1 7 key; T 8 key; K 1 key; R 1 key; N 1 key");
+    LQ_RECEIVES(client, "A 1 7 key; T 8 key; K 1 key; R 1 key; N 1 key");
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
 }
 END_TEST
@@ -69,11 +69,11 @@ START_TEST(commands_are_resent_when_a_new_leader_requests_them)
 {
     struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);
     lq_nodes_kill(&nodes, 1);
-    lq_rig_say(two, "R 1 key");
-    lq_rig_say(three, "R 1 key");
+    lq_rig_send_text(two, "R 1 key");
+    lq_rig_send_text(three, "R 1 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(two, "N 1 key");
-    LQ_HEARS(three, "N 1 key");
+    LQ_RECEIVES(two, "N 1 key");
+    LQ_RECEIVES(three, "N 1 key");
 }
 END_TEST
 
@@ -91,14 +91,14 @@ START_TEST(the_leaders_outcome_can_precede_the_local_table)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = no_entries_to_two;
-    lq_rig_say(client, "A 10 5 7 key; R 1 key");
+    lq_rig_send_text(client, "A 10 5 7 key; R 1 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(client, "A 1 7 key; R 1 key");
+    LQ_RECEIVES(client, "A 1 7 key; R 1 key");
     ck_assert_uint_eq(n_acquired, 0);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
     nodes.filter = NULL;
     lq_nodes_advance(&nodes, 300);
-    LQ_HEARS(client, "");
+    LQ_RECEIVES(client, "");
     ck_assert_uint_eq(n_acquired, 1);
 }
 END_TEST
@@ -118,11 +118,11 @@ START_TEST(a_command_that_comes_twice_is_done_once)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = double_submits;
     for (int i = 0; i < 10; i++) {
-        lq_rig_say(client, "A 0 5 %d key%d", i, i);
+        lq_rig_send_text(client, "A 0 5 %d key%d", i, i);
         lq_nodes_advance(&nodes, 1);
     }
     lq_nodes_advance(&nodes, 200);
-    ck_assert_uint_eq(lq_rig_hear_count(client, LQ_OP_ACQUIRE), 10);
+    ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 10);
     ck_assert_uint_eq(n_acquired, 10);
 }
 END_TEST
@@ -148,11 +148,11 @@ START_TEST(a_lost_command_is_requested_again_at_once)
     nodes.filter = drop_one_submit;
     n_to_drop = 1;
     lq_nodes_advance(&nodes, 100);
-    lq_rig_say(client, "A 0 5 7 first");
+    lq_rig_send_text(client, "A 0 5 7 first");
     lq_nodes_advance(&nodes, 1);
-    lq_rig_say(client, "A 0 5 8 second");
+    lq_rig_send_text(client, "A 0 5 8 second");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(client, "A 1 7 first; A 2 8 second");
+    LQ_RECEIVES(client, "A 1 7 first; A 2 8 second");
     ck_assert_uint_eq(n_to_drop, 0);
 }
 END_TEST
@@ -163,9 +163,9 @@ START_TEST(a_lost_last_command_comes_again_after_a_while)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = drop_one_submit;
     n_to_drop = 2;
-    lq_rig_say(client, "A 0 5 7 first");
+    lq_rig_send_text(client, "A 0 5 7 first");
     lq_nodes_advance(&nodes, 1000);
-    LQ_HEARS(client, "A 1 7 first");
+    LQ_RECEIVES(client, "A 1 7 first");
 }
 END_TEST
 
@@ -188,7 +188,7 @@ START_TEST(lost_doubled_and_reordered_commands_are_done_once_each_in_order)
     nodes.filter = anything;
     random_of_filter = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     for (unsigned i = 0; i < 60; i++) {
-        lq_rig_say(client, "A 0 60 %u key%u", i, i);
+        lq_rig_send_text(client, "A 0 60 %u key%u", i, i);
         lq_nodes_advance(&nodes, lq_rand_below(&random_of_filter, 4));
     }
     lq_nodes_advance(&nodes, 3000);
@@ -213,12 +213,12 @@ START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
 {
     struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);
     uint64_t since;
-    lq_rig_say(two, "A 20 60 7 key");
+    lq_rig_send_text(two, "A 20 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(three, "A 60 60 8 key"); /* joins the wait queue */
+    lq_rig_send_text(three, "A 60 60 8 key"); /* joins the wait queue */
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(two, "A 1 7 key");
-    lq_rig_say(two, "A 0 60 9 in-flight; R 1 key; A 60 60 10 key");
+    LQ_RECEIVES(two, "A 1 7 key");
+    lq_rig_send_text(two, "A 0 60 9 in-flight; R 1 key; A 60 60 10 key");
     lq_nodes_advance(&nodes, 1);
     lq_nodes_kill(&nodes, 1);
     since = nodes.now_ms;
@@ -227,11 +227,11 @@ START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
         ck_assert_uint_lt(nodes.now_ms, since + 1500); /* allow for a split vote */
     }
     lq_nodes_advance(&nodes, 300);
-    LQ_HEARS(two, "A 2 9 in-flight; R 1 key");
-    LQ_HEARS(three, "A 3 8 key"); /* the waiter kept its place in the queue */
-    lq_rig_say(three, "R 3 key");
+    LQ_RECEIVES(two, "A 2 9 in-flight; R 1 key");
+    LQ_RECEIVES(three, "A 3 8 key"); /* the waiter kept its place in the queue */
+    lq_rig_send_text(three, "R 3 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(two, "A 4 10 key");
+    LQ_RECEIVES(two, "A 4 10 key");
     ck_assert_uint_eq(n_acquired, 4);
     ck_assert_uint_eq(n_released, 2);
 }
@@ -245,7 +245,7 @@ START_TEST(once_across_many_leaders)
     uint64_t n = 0;
     struct lq_frame answer;
     for (unsigned i = 0; i < 150; i++) {
-        lq_rig_say(client, "A 0 60 %u key%u", i, i);
+        lq_rig_send_text(client, "A 0 60 %u key%u", i, i);
         lq_nodes_advance(&nodes, lq_rand_below(&rand, 20));
         if (i % 10 == 5) {
             uint32_t leader = lq_nodes_leader(&nodes);
@@ -279,15 +279,15 @@ START_TEST(the_origin_itself_becomes_the_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     for (unsigned i = 0; i < 6; i++) {
-        lq_rig_say(client, "A 60 60 %u key", i);
+        lq_rig_send_text(client, "A 60 60 %u key", i);
         lq_nodes_advance(&nodes, 3);
         (void)lq_replica_change(nodes.nodes[i % 2 == 0 ? 1 : 2].replica, LQ_CHANGE_TRANSFER,
                                 i % 2 == 0 ? 2 : 1, NULL);
-        lq_rig_say(client, "A 0 60 %u other%u", 100 + i, i);
+        lq_rig_send_text(client, "A 0 60 %u other%u", 100 + i, i);
         lq_nodes_advance(&nodes, 200);
         ck_assert_uint_eq(lq_nodes_leader(&nodes), i % 2 == 0 ? 2 : 1);
     }
-    ck_assert_uint_eq(lq_rig_hear_count(client, LQ_OP_ACQUIRE), 7);
+    ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 7);
     ck_assert_uint_eq(n_acquired, 7);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 2), 5);
 }

@@ -27,9 +27,9 @@ static void restart(uint64_t max_lease_ms)
 
 static void check_answer(const char *request, const char *answer)
 {
-    lq_rig_say(client, "%s", request);
+    lq_rig_send_text(client, "%s", request);
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(client, answer);
+    LQ_RECEIVES(client, answer);
 }
 
 START_TEST(extend_only_never_shortens_a_lease)

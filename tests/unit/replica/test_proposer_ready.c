@@ -22,7 +22,7 @@ static void connect_both(void)
 {
     prober = lq_nodes_connect(&nodes, 2);
     other = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(prober, "P probe");
+    lq_rig_send_text(prober, "P probe");
     lq_nodes_advance(&nodes, 5);
 }
 
@@ -32,7 +32,7 @@ static void set_up(void)
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_lead(&nodes, 1);
     connect_both();
-    LQ_HEARS(prober, "I 2 1 ; P probe");
+    LQ_RECEIVES(prober, "I 2 1 ; P probe");
 }
 
 static void lose_quorum(void)
@@ -40,7 +40,7 @@ static void lose_quorum(void)
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(prober, ""); /* no report yet, because this may be a normal election */
+    LQ_RECEIVES(prober, ""); /* no report yet, because this may be a normal election */
 }
 
 /* ---- INFO frames. */
@@ -52,14 +52,14 @@ START_TEST(a_node_without_a_leader_since_its_start)
     lq_nodes_start(&nodes, 2);
     lq_nodes_advance(&nodes, 5);
     connect_both();
-    LQ_HEARS(prober, "I 1 0 ; P probe");
-    lq_rig_say(prober, "A 0 5 1 key; A 60 5 2 key; R 3 key");
+    LQ_RECEIVES(prober, "I 1 0 ; P probe");
+    lq_rig_send_text(prober, "A 0 5 1 key; A 60 5 2 key; R 3 key");
     lq_nodes_advance(&nodes, 5);
-    LQ_HEARS(prober, "F A 4 1 key; F A 4 2 key; F R 4 3 key");
+    LQ_RECEIVES(prober, "F A 4 1 key; F A 4 2 key; F R 4 3 key");
     lq_nodes_start(&nodes, 1);
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 2000);
-    LQ_HEARS(prober, "I 2 0 ; I 2 1 ");
+    LQ_RECEIVES(prober, "I 2 0 ; I 2 1 ");
 }
 END_TEST
 
@@ -70,9 +70,9 @@ START_TEST(only_the_second_probe_learns_the_instance)
     char expected[80];
     (void)snprintf(expected, sizeof expected, "D %" PRIu64 "; I 3 1 ; P probe3",
                    lq_nodes_status(&nodes, 1).instance);
-    lq_rig_say(other, "P probe3");
+    lq_rig_send_text(other, "P probe3");
     lq_nodes_advance(&nodes, 5);
-    LQ_HEARS(other, expected);
+    LQ_RECEIVES(other, expected);
 }
 END_TEST
 
@@ -83,13 +83,13 @@ START_TEST(a_wait_that_no_leader_saw_is_not_reported_as_held)
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 100);
-    lq_rig_say(prober, "A 1 5 1 free; A 60 5 2 free");
-    lq_rig_say(other, "A 1 5 3 free");
+    lq_rig_send_text(prober, "A 1 5 1 free; A 60 5 2 free");
+    lq_rig_send_text(other, "A 1 5 3 free");
     lq_nodes_advance(&nodes, 500);
-    lq_rig_say(prober, "C 2 free");
+    lq_rig_send_text(prober, "C 2 free");
     lq_nodes_advance(&nodes, 600);
-    LQ_HEARS(prober, "F A 4 2 free; F A 4 1 free");
-    LQ_HEARS(other, "T 3 free");
+    LQ_RECEIVES(prober, "F A 4 2 free; F A 4 1 free");
+    LQ_RECEIVES(other, "T 3 free");
 }
 END_TEST
 
@@ -107,16 +107,16 @@ START_TEST(an_election_does_not_change_readiness)
         } else {
             lq_nodes_cut(&nodes, leader, true); /* the leader goes silent */
         }
-        lq_rig_say(prober, "A 0 5 1 key; R %d key", i + 1);
+        lq_rig_send_text(prober, "A 0 5 1 key; R %d key", i + 1);
         lq_nodes_advance(&nodes, 2000);
-        ck_assert_msg(strchr(lq_rig_hear(prober), 'I') == NULL, "round %d", i);
+        ck_assert_msg(strchr(lq_rig_recv_text(prober), 'I') == NULL, "round %d", i);
         if (i % 2 == 0) {
             lq_nodes_start(&nodes, leader);
         } else {
             lq_nodes_cut(&nodes, leader, false);
         }
         lq_nodes_advance(&nodes, 2000);
-        LQ_HEARS(prober, "");
+        LQ_RECEIVES(prober, "");
     }
 }
 END_TEST
@@ -125,10 +125,10 @@ START_TEST(a_partitioned_node_is_not_ready)
 {
     lq_nodes_cut(&nodes, 2, true);
     lq_nodes_advance(&nodes, LONG_MS);
-    LQ_HEARS(prober, "I 2 0 ");
+    LQ_RECEIVES(prober, "I 2 0 ");
     lq_nodes_cut(&nodes, 2, false);
     lq_nodes_advance(&nodes, LONG_MS);
-    LQ_HEARS(prober, "I 2 1 ");
+    LQ_RECEIVES(prober, "I 2 1 ");
 }
 END_TEST
 
@@ -139,7 +139,7 @@ START_TEST(a_pause_does_not_change_readiness)
     lq_nodes_advance(&nodes, 2 * LONG_MS);
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 1000);
-    LQ_HEARS(prober, "");
+    LQ_RECEIVES(prober, "");
 }
 END_TEST
 
@@ -148,31 +148,31 @@ END_TEST
 START_TEST(requests_that_no_leader_saw_are_rejected)
 {
     lose_quorum();
-    lq_rig_say(prober, "A 60 5 1 key; R 3 key; K 5 4 key");
-    lq_rig_say(other, "A 60 5 1 key; A 0 5 2 key");
+    lq_rig_send_text(prober, "A 60 5 1 key; R 3 key; K 5 4 key");
+    lq_rig_send_text(other, "A 60 5 1 key; A 0 5 2 key");
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(prober, "");
+    LQ_RECEIVES(prober, "");
     lq_nodes_advance(&nodes, LONG_MS);
-    LQ_HEARS(prober, "I 2 0 ; F A 4 1 key; F R 4 3 key; F K 4 4 key");
-    LQ_HEARS(other, "B 2 key"); /* an older client gets BUSY */
-    lq_rig_say(prober, "A 60 5 5 key; A 0 5 6 key; K 5 4 key");
+    LQ_RECEIVES(prober, "I 2 0 ; F A 4 1 key; F R 4 3 key; F K 4 4 key");
+    LQ_RECEIVES(other, "B 2 key"); /* an older client gets BUSY */
+    lq_rig_send_text(prober, "A 60 5 5 key; A 0 5 6 key; K 5 4 key");
     lq_nodes_advance(&nodes, 5);
-    LQ_HEARS(prober, "F A 4 5 key; F A 4 6 key; F K 4 4 key");
+    LQ_RECEIVES(prober, "F A 4 5 key; F A 4 6 key; F K 4 4 key");
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).held_requests, 1);
     lq_nodes_start(&nodes, 1);
     lq_nodes_advance(&nodes, 2000);
-    LQ_HEARS(prober, "I 2 1 ");
-    LQ_HEARS(other, "A 1 1 key"); /* the waiter kept its place */
+    LQ_RECEIVES(prober, "I 2 1 ");
+    LQ_RECEIVES(other, "A 1 1 key"); /* the waiter kept its place */
 }
 END_TEST
 
 START_TEST(an_acquire_that_does_not_wait_has_its_answer_within_a_second)
 {
     lose_quorum();
-    lq_rig_say(prober, "A 0 5 1 key");
+    lq_rig_send_text(prober, "A 0 5 1 key");
     lq_nodes_advance(&nodes, 990);
     lq_nodes_advance(&nodes, 30);
-    ck_assert_ptr_nonnull(strstr(lq_rig_hear(prober), "F A 4 1 key"));
+    ck_assert_ptr_nonnull(strstr(lq_rig_recv_text(prober), "F A 4 1 key"));
 }
 END_TEST
 
@@ -181,17 +181,17 @@ END_TEST
 START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 {
     lq_nodes_cut(&nodes, 2, true);
-    lq_rig_say(prober, "K 5 1 key; R 2 key; A 9 5 1 free");
+    lq_rig_send_text(prober, "K 5 1 key; R 2 key; A 9 5 1 free");
     lq_nodes_advance(&nodes, 1000);
-    lq_rig_say(prober, "R 1 key; K 5 2 key; K 5 2 key; R 3 key; A 9 5 2 key");
+    lq_rig_send_text(prober, "R 1 key; K 5 2 key; K 5 2 key; R 3 key; A 9 5 2 key");
     lq_nodes_advance(&nodes, LONG_MS);
-    LQ_HEARS(prober, "I 2 0 ; F R 4 3 key; F A 4 2 key");
-    lq_rig_say(prober, "R 2 key; R 4 key");
+    LQ_RECEIVES(prober, "I 2 0 ; F R 4 3 key; F A 4 2 key");
+    lq_rig_send_text(prober, "R 2 key; R 4 key");
     lq_nodes_advance(&nodes, 5);
-    LQ_HEARS(prober, "F R 4 4 key");
+    LQ_RECEIVES(prober, "F R 4 4 key");
     lq_nodes_cut(&nodes, 2, false);
     lq_nodes_advance(&nodes, 2000);
-    LQ_HEARS(prober, "I 2 1 ; N 1 key; N 2 key; A 1 1 free; N 1 key; N 2 key; N 2 key; N 2 key");
+    LQ_RECEIVES(prober, "I 2 1 ; N 1 key; N 2 key; A 1 1 free; N 1 key; N 2 key; N 2 key; N 2 key");
 }
 END_TEST
 
@@ -200,17 +200,17 @@ END_TEST
 START_TEST(waiters_of_a_node_that_stops_leave_the_queue_and_know_it)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(holder, "A 0 60 7 key");
+    lq_rig_send_text(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(prober, "A 60 5 1 key; A 60 5 2 key");
-    lq_rig_say(other, "A 60 5 3 key");
+    lq_rig_send_text(prober, "A 60 5 1 key; A 60 5 2 key");
+    lq_rig_send_text(other, "A 60 5 3 key");
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 3), 3);
     lq_hub_stop(nodes.nodes[2].hub);
     lq_nodes_advance(&nodes, 50);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 3), 0);
-    LQ_HEARS(prober, "I 2 0 ; F A 5 1 key; F A 5 2 key; E 6");
-    LQ_HEARS(other, "B 3 key; E 6");
+    LQ_RECEIVES(prober, "I 2 0 ; F A 5 1 key; F A 5 2 key; E 6");
+    LQ_RECEIVES(other, "B 3 key; E 6");
     ck_assert(lq_hub_is_empty(nodes.nodes[2].hub));
 }
 END_TEST
@@ -219,16 +219,16 @@ END_TEST
 START_TEST(a_grant_that_precedes_the_cancel_is_delivered)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 1);
-    lq_rig_say(holder, "A 0 60 7 key");
+    lq_rig_send_text(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(prober, "A 60 5 1 key");
+    lq_rig_send_text(prober, "A 60 5 1 key");
     lq_nodes_advance(&nodes, 20);
     nodes.latency_ms = 10;
-    lq_rig_say(holder, "R 1 key");
+    lq_rig_send_text(holder, "R 1 key");
     lq_nodes_advance(&nodes, 5);
     lq_hub_stop(nodes.nodes[2].hub);
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(prober, "I 2 0 ; A 2 1 key; E 6");
+    LQ_RECEIVES(prober, "I 2 0 ; A 2 1 key; E 6");
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 2);
 }
 END_TEST
@@ -238,15 +238,15 @@ END_TEST
 START_TEST(an_unknown_outcome_gets_no_response)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(holder, "A 0 60 7 key");
+    lq_rig_send_text(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(prober, "A 60 5 1 key");
+    lq_rig_send_text(prober, "A 60 5 1 key");
     lq_nodes_advance(&nodes, 20);
     lq_nodes_cut(&nodes, 2, true);
     lq_hub_stop(nodes.nodes[2].hub);
     lq_nodes_advance(&nodes, 2000);
-    LQ_HEARS(prober, "I 2 0 ");
-    LQ_HEARS(other, "E 6");
+    LQ_RECEIVES(prober, "I 2 0 ");
+    LQ_RECEIVES(other, "E 6");
     ck_assert(!lq_hub_has_stopped(nodes.nodes[2].hub));
 }
 END_TEST

@@ -60,9 +60,9 @@ START_TEST(a_fresh_grant_is_delivered_as_it_is)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.latency_ms = 20;
-    lq_rig_say(client, "A 20 1 7 short; A 20 60 8 long");
+    lq_rig_send_text(client, "A 20 1 7 short; A 20 60 8 long");
     lq_nodes_advance(&nodes, 150);
-    LQ_HEARS(client, "A 1 7 short; A 2 8 long");
+    LQ_RECEIVES(client, "A 1 7 short; A 2 8 long");
     ck_assert_uint_eq(n_renewed, 0);
 }
 END_TEST
@@ -70,14 +70,14 @@ END_TEST
 START_TEST(a_stale_grant_is_delivered_once_a_renewal_has_proved_it)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "A 20 30 7 key");
+    lq_rig_send_text(client, "A 20 30 7 key");
     lq_nodes_advance(&nodes, 1);
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
     ck_assert_uint_eq(n_renewed, 1);
     lq_nodes_advance(&nodes, 29200); /* the lease runs from the renewal */
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
@@ -88,14 +88,14 @@ START_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "A 20 1 7 key");
+    lq_rig_send_text(client, "A 20 1 7 key");
     lq_nodes_advance(&nodes, 1);
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 2500);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(client, "");
+    LQ_RECEIVES(client, "");
     ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
     ck_assert_uint_eq(n_not_held, 1);
     ck_assert_int_eq(other->end, LQ_RIG_CONNECTED);
@@ -120,27 +120,27 @@ static bool misses_a_renewal(void)
 START_TEST(a_renewal_that_came_late_itself_is_proved_again_and_again)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "A 20 30 7 key");
+    lq_rig_send_text(client, "A 20 30 7 key");
     lq_nodes_advance(&nodes, 1);
     for (int i = 0; i < 4; i++) {
         ck_assert(misses_a_renewal());
-        LQ_HEARS(client, "");
+        LQ_RECEIVES(client, "");
     }
     lq_nodes_advance(&nodes, 300);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
 }
 END_TEST
 
 START_TEST(a_grant_that_is_not_confirmed_in_time_is_released)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "A 20 30 7 key");
+    lq_rig_send_text(client, "A 20 30 7 key");
     lq_nodes_advance(&nodes, 1);
     for (int i = 0; misses_a_renewal(); i++) {
         ck_assert_int_lt(i, 6);
     }
     lq_nodes_advance(&nodes, 1000);
-    LQ_HEARS(client, "");
+    LQ_RECEIVES(client, "");
     ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
@@ -151,12 +151,12 @@ START_TEST(a_grant_delayed_by_a_partition_is_stale)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     cut_inbound(true);
-    lq_rig_say(client, "A 20 30 7 key");
+    lq_rig_send_text(client, "A 20 30 7 key");
     lq_nodes_advance(&nodes, 700);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
     cut_inbound(false);
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
     ck_assert_uint_eq(n_renewed, 1);
 }
 END_TEST
@@ -168,11 +168,11 @@ END_TEST
 static struct lq_rig_client *renews_late(const char *more)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "A 20 2 7 key");
+    lq_rig_send_text(client, "A 20 2 7 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(client, "A 1 7 key");
-    lq_rig_say(client, "K 2 1 key");
-    lq_rig_say(client, "%s", more);
+    LQ_RECEIVES(client, "A 1 7 key");
+    lq_rig_send_text(client, "K 2 1 key");
+    lq_rig_send_text(client, "%s", more);
     lq_nodes_advance(&nodes, 1);
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 1200);
@@ -185,7 +185,7 @@ START_TEST(a_stale_renewal_is_reported_once_another_confirms_it)
 {
     struct lq_rig_client *client = renews_late("");
     lq_nodes_advance(&nodes, 300);
-    LQ_HEARS(client, "K 1 key");
+    LQ_RECEIVES(client, "K 1 key");
     ck_assert_uint_eq(n_renewed, 2);
     lq_nodes_advance(&nodes, 1600); /* the lease runs from the second renewal */
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
@@ -196,10 +196,10 @@ START_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
 {
     struct lq_rig_client *client = renews_late("");
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
-    lq_rig_say(other, "R 1 key");
+    lq_rig_send_text(other, "R 1 key");
     lq_nodes_advance(&nodes, 300);
-    LQ_HEARS(other, "R 1 key");
-    LQ_HEARS(client, "N 1 key");
+    LQ_RECEIVES(other, "R 1 key");
+    LQ_RECEIVES(client, "N 1 key");
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
 }
 END_TEST
@@ -210,7 +210,7 @@ START_TEST(a_stale_renewal_with_a_successor_closes_the_session)
 {
     struct lq_rig_client *client = renews_late("R 1 key");
     lq_nodes_advance(&nodes, 300);
-    LQ_HEARS(client, "");
+    LQ_RECEIVES(client, "");
     ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
     ck_assert_uint_eq(n_renewed, 1);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
@@ -222,9 +222,9 @@ START_TEST(a_stale_renewal_holds_up_no_other_token)
 {
     struct lq_rig_client *client = renews_late("A 0 60 8 other");
     lq_nodes_advance(&nodes, 1);
-    lq_rig_say(client, "R 2 other");
+    lq_rig_send_text(client, "R 2 other");
     lq_nodes_advance(&nodes, 400);
-    LQ_HEARS(client, "K 1 key; A 2 8 other; R 2 other");
+    LQ_RECEIVES(client, "K 1 key; A 2 8 other; R 2 other");
 }
 END_TEST
 
@@ -236,9 +236,9 @@ START_TEST(a_closed_origin_loses_only_numbered_requests)
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *held = lq_nodes_connect(&nodes, 2);
     uint64_t incarnation = lq_nodes_status(&nodes, 2).incarnation;
-    lq_rig_say(holder, "A 20 60 7 key");
+    lq_rig_send_text(holder, "A 20 60 7 key");
     lq_nodes_advance(&nodes, 50);
-    lq_rig_say(waiter, "A 60 60 8 key");
+    lq_rig_send_text(waiter, "A 60 60 8 key");
     lq_nodes_advance(&nodes, 50);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
     nodes.nodes[2].is_paused = true;
@@ -247,15 +247,15 @@ START_TEST(a_closed_origin_loses_only_numbered_requests)
     lq_nodes_advance(&nodes, 1000); /* the origin times out, so its waiters are dequeued */
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_ORIGIN_DEAD], 1);
-    lq_rig_say(held, "A 60 60 9 other");
+    lq_rig_send_text(held, "A 60 60 9 other");
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 1000);
-    LQ_HEARS(waiter, "");
+    LQ_RECEIVES(waiter, "");
     ck_assert_int_eq(waiter->end, LQ_RIG_ABORTED);
     ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_CLOSED], 1);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).incarnation, incarnation + 1);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
-    LQ_HEARS(held, "A 2 9 other");
+    LQ_RECEIVES(held, "A 2 9 other");
     ck_assert_int_eq(held->end, LQ_RIG_CONNECTED);
 }
 END_TEST
@@ -265,9 +265,9 @@ START_TEST(the_waiters_of_a_process_that_died_leave_the_queue_soon)
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *dead = lq_nodes_connect(&nodes, 3);
     uint64_t boot = lq_nodes_status(&nodes, 3).boot;
-    lq_rig_say(holder, "A 20 60 7 key");
+    lq_rig_send_text(holder, "A 20 60 7 key");
     lq_nodes_advance(&nodes, 50);
-    lq_rig_say(dead, "A 60 60 8 key");
+    lq_rig_send_text(dead, "A 60 60 8 key");
     lq_nodes_advance(&nodes, 50);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 300);
@@ -285,9 +285,9 @@ START_TEST(a_node_that_leaves_closes_its_own_origin)
 {
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(holder, "A 20 60 7 key");
+    lq_rig_send_text(holder, "A 20 60 7 key");
     lq_nodes_advance(&nodes, 50);
-    lq_rig_say(waiter, "A 60 60 8 key");
+    lq_rig_send_text(waiter, "A 60 60 8 key");
     lq_nodes_advance(&nodes, 50);
     lq_replica_leave(nodes.nodes[2].replica);
     lq_nodes_advance(&nodes, 100);
@@ -318,11 +318,11 @@ static void log_much(struct lq_rig_client *client)
 {
     uint64_t index = lq_nodes_status(&nodes, 2).last_index;
     for (unsigned i = 0; i < 200 && lq_nodes_status(&nodes, 1).first_index <= index + 25; i++) {
-        lq_rig_say(client, "A 0 60 %u filler%u", 1000 + i, i);
+        lq_rig_send_text(client, "A 0 60 %u filler%u", 1000 + i, i);
         lq_nodes_advance(&nodes, 5);
     }
     ck_assert_uint_gt(lq_nodes_status(&nodes, 1).first_index, index + 1);
-    (void)lq_rig_hear(client);
+    (void)lq_rig_recv_text(client);
 }
 
 static void heal_with_a_snapshot(void)
@@ -345,37 +345,37 @@ START_TEST(an_installed_snapshot_resolves_pending_requests)
     struct lq_rig_client *release = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *querier = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *idle = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(holder, "A 20 100 7 first; A 20 100 7 second");
+    lq_rig_send_text(holder, "A 20 100 7 first; A 20 100 7 second");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(holder, "A 1 7 first; A 2 7 second");
+    LQ_RECEIVES(holder, "A 1 7 first; A 2 7 second");
     cut_inbound(true);
-    lq_rig_say(waits, "A 100 60 1 first");
-    lq_rig_say(holds, "A 100 60 2 second");
-    lq_rig_say(ended, "A 100 1 3 third");
-    lq_rig_say(refused, "A 0 60 4 first");
-    lq_rig_say(release, "R 99 first");
-    lq_rig_say(querier, "W 0 first");
+    lq_rig_send_text(waits, "A 100 60 1 first");
+    lq_rig_send_text(holds, "A 100 60 2 second");
+    lq_rig_send_text(ended, "A 100 1 3 third");
+    lq_rig_send_text(refused, "A 0 60 4 first");
+    lq_rig_send_text(release, "R 99 first");
+    lq_rig_send_text(querier, "W 0 first");
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 2);
-    lq_rig_say(holder, "R 2 second");
+    lq_rig_send_text(holder, "R 2 second");
     lq_nodes_advance(&nodes, 1200);
     log_much(holder);
     heal_with_a_snapshot();
-    LQ_HEARS(waits, "");
+    LQ_RECEIVES(waits, "");
     ck_assert_int_eq(waits->end, LQ_RIG_CONNECTED);
-    LQ_HEARS(holds, "A 4 2 second");
+    LQ_RECEIVES(holds, "A 4 2 second");
     ck_assert_int_eq(ended->end, LQ_RIG_ABORTED);
     ck_assert_int_eq(refused->end, LQ_RIG_ABORTED);
     ck_assert_int_eq(release->end, LQ_RIG_ABORTED);
-    LQ_HEARS(querier, "F W 4 0 first"); /* a query changes nothing, so it fails definitely */
+    LQ_RECEIVES(querier, "F W 4 0 first"); /* a query changes nothing, so it fails definitely */
     ck_assert_int_eq(querier->end, LQ_RIG_CONNECTED);
     ck_assert_int_eq(idle->end, LQ_RIG_CONNECTED);
-    lq_rig_say(holder, "R 1 first");
+    lq_rig_send_text(holder, "R 1 first");
     lq_nodes_advance(&nodes, 100);
-    ck_assert_uint_eq(lq_rig_hear_count(waits, LQ_OP_ACQUIRE), 1);
-    lq_rig_say(idle, "A 0 60 9 another");
+    ck_assert_uint_eq(lq_rig_recv_count(waits, LQ_OP_ACQUIRE), 1);
+    lq_rig_send_text(idle, "A 0 60 9 another");
     lq_nodes_advance(&nodes, 100);
-    ck_assert_uint_eq(lq_rig_hear_count(idle, LQ_OP_ACQUIRE), 1);
+    ck_assert_uint_eq(lq_rig_recv_count(idle, LQ_OP_ACQUIRE), 1);
 }
 END_TEST
 
@@ -385,13 +385,13 @@ START_TEST(commands_missing_from_a_snapshot_are_resent)
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_cut(&nodes, 2, true);
-    lq_rig_say(client, "A 60 60 1 key; A 60 60 2 key2; R 1 key3");
+    lq_rig_send_text(client, "A 60 60 1 key; A 60 60 2 key2; R 1 key3");
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_gt(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
     log_much(other);
     lq_nodes_cut(&nodes, 2, false);
     heal_with_a_snapshot();
-    ck_assert_uint_eq(lq_rig_hear_count(client, LQ_OP_ACQUIRE), 2);
+    ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 2);
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
 }
 END_TEST

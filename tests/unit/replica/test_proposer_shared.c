@@ -45,19 +45,19 @@ START_TEST(holders_of_all_nodes)
 {
     struct lq_rig_client *one = lq_nodes_connect(&nodes, 1), *two = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *three = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(one, "S 0 60000 2 7 key");
+    lq_rig_send_text(one, "S 0 60000 2 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(two, "S 0 60000 3 8 key");
+    lq_rig_send_text(two, "S 0 60000 3 8 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(three, "S 0 60000 3 9 key; S 2500 60000 3 10 key; L 0 2 key; A 0 9 11 key");
+    lq_rig_send_text(three, "S 0 60000 3 9 key; S 2500 60000 3 10 key; L 0 2 key; A 0 9 11 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(one, "A 1 7 key");
-    LQ_HEARS(two, "A 2 8 key");
-    LQ_HEARS(three, "T 9 key; K 2 key; T 11 key");
-    lq_rig_say(two, "R 1 key");
+    LQ_RECEIVES(one, "A 1 7 key");
+    LQ_RECEIVES(two, "A 2 8 key");
+    LQ_RECEIVES(three, "T 9 key; K 2 key; T 11 key");
+    lq_rig_send_text(two, "R 1 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(two, "R 1 key");
-    LQ_HEARS(three, "A 3 10 key");
+    LQ_RECEIVES(two, "R 1 key");
+    LQ_RECEIVES(three, "A 3 10 key");
 }
 END_TEST
 
@@ -68,12 +68,12 @@ START_TEST(queries_are_served_from_the_local_table)
                          *querier = lq_nodes_connect(&nodes, 2);
     struct lq_frame answer;
     lq_session_set_client(holder->session, "10.0.0.7");
-    lq_rig_say(holder, "I web-3; S 0 60000 5 7 key");
+    lq_rig_send_text(holder, "I web-3; S 0 60000 5 7 key");
     lq_nodes_advance(&nodes, 20);
     nodes.filter = no_entries_to_two;
-    lq_rig_say(querier, "W 0 key; A 0 60 8 other");
+    lq_rig_send_text(querier, "W 0 key; A 0 60 8 other");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(querier, "A 2 8 other");
+    LQ_RECEIVES(querier, "A 2 8 other");
     nodes.filter = NULL;
     lq_nodes_advance(&nodes, 300);
     ck_assert(lq_rig_next(querier, &answer));
@@ -84,7 +84,7 @@ START_TEST(queries_are_served_from_the_local_table)
     ck_assert(answer.lease_ms > 59000 && answer.lease_ms <= 61000);
     ck_assert_uint_eq(answer.name_len, 14);
     ck_assert_mem_eq(answer.name, "10.0.0.7 web-3", 14);
-    LQ_HEARS(querier, "");
+    LQ_RECEIVES(querier, "");
 }
 END_TEST
 
@@ -94,11 +94,11 @@ START_TEST(a_query_omits_expired_holders)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     struct lq_frame answer;
     size_t n_held = 0, n_free = 0;
-    lq_rig_say(client, "A 0 1 7 key; A 0 60 8 other");
+    lq_rig_send_text(client, "A 0 1 7 key; A 0 60 8 other");
     lq_nodes_advance(&nodes, 980);
-    lq_rig_hear(client);
+    lq_rig_recv_text(client);
     for (int i = 0; i < 60; i++) {
-        lq_rig_say(client, "W 0 key");
+        lq_rig_send_text(client, "W 0 key");
         lq_nodes_advance(&nodes, 1);
     }
     while (lq_rig_next(client, &answer)) {
@@ -115,32 +115,32 @@ START_TEST(a_query_that_times_out_fails_definitely)
 {
     struct lq_rig_client *querier = lq_nodes_connect(&nodes, 2);
     nodes.filter = no_entries_to_two;
-    lq_rig_say(querier, "W 0 key");
+    lq_rig_send_text(querier, "W 0 key");
     lq_nodes_advance(&nodes, 4900);
-    LQ_HEARS(querier, "");
+    LQ_RECEIVES(querier, "");
     lq_nodes_advance(&nodes, 200);
-    LQ_HEARS(querier, "F W 4 0 key");
+    LQ_RECEIVES(querier, "F W 4 0 key");
     nodes.filter = NULL;
     lq_nodes_advance(&nodes, 1000);
-    LQ_HEARS(querier, "");
-    lq_rig_say(querier, "W 0 key");
+    LQ_RECEIVES(querier, "");
+    lq_rig_send_text(querier, "W 0 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(querier, "W 0 0 0 0 0 0 '' key");
+    LQ_RECEIVES(querier, "W 0 0 0 0 0 0 '' key");
 }
 END_TEST
 
 START_TEST(refusals_keep_the_order_of_their_token)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "A 0 60 7 key");
+    lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
     nodes.filter = no_entries_to_two; /* the leader reports the other outcomes first */
-    lq_rig_say(client, "L 5000 1 key; L 1 1 key; L 0 1 key; R 1 key; L 1 1 key; W 1000 key");
+    lq_rig_send_text(client, "L 5000 1 key; L 1 1 key; L 0 1 key; R 1 key; L 1 1 key; W 1000 key");
     lq_nodes_advance(&nodes, 20);
     nodes.filter = NULL;
     lq_nodes_advance(&nodes, 300);
-    LQ_HEARS(client, "A 1 7 key; F W 2 1000 key; K 1 key; F L 2 1 key; K 1 key; R 1 key; "
-                     "F L 2 1 key");
+    LQ_RECEIVES(client, "A 1 7 key; F W 2 1000 key; K 1 key; F L 2 1 key; K 1 key; R 1 key; "
+                        "F L 2 1 key");
 }
 END_TEST
 
@@ -150,21 +150,22 @@ START_TEST(without_a_leader)
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 3000);
-    lq_rig_say(client, "S 0 1000 1 1 k; S 9000 1000 1 2 k; L 0 3 k; W 4 k; A 9 5 5 k; K 9 6 k");
+    lq_rig_send_text(client,
+                     "S 0 1000 1 1 k; S 9000 1000 1 2 k; L 0 3 k; W 4 k; A 9 5 5 k; K 9 6 k");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(client, "F S 4 1 k; F S 4 2 k; F L 4 3 k; F W 4 4 k; F A 4 5 k; F K 4 6 k");
+    LQ_RECEIVES(client, "F S 4 1 k; F S 4 2 k; F L 4 3 k; F W 4 4 k; F A 4 5 k; F K 4 6 k");
 }
 END_TEST
 
 START_TEST(the_leaders_lease_limit_applies)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2), *old = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(old, "A 0 10 1 key; A 0 11 2 other; K 11 1 key");
+    lq_rig_send_text(old, "A 0 10 1 key; A 0 11 2 other; K 11 1 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(old, "A 1 1 key; B 2 other; E 8");
-    lq_rig_say(client, "S 0 10001 1 1 other; L 10001 1 key; K 11 1 key; K 10 1 key");
+    LQ_RECEIVES(old, "A 1 1 key; B 2 other; E 8");
+    lq_rig_send_text(client, "S 0 10001 1 1 other; L 10001 1 key; K 11 1 key; K 10 1 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(client, "F S 2 1 other; F L 2 1 key; F K 2 1 key; K 1 key");
+    LQ_RECEIVES(client, "F S 2 1 other; F L 2 1 key; F K 2 1 key; K 1 key");
 }
 END_TEST
 
@@ -173,9 +174,10 @@ START_TEST(a_cluster_of_level_1)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_session_set_client(client->session, "10.0.0.7");
-    lq_rig_say(client, "P probe; I me; S 0 1000 1 1 k; L 0 2 k; W 3 k; A 0 5 4 k; K 5 1 k; R 1 k");
+    lq_rig_send_text(client,
+                     "P probe; I me; S 0 1000 1 1 k; L 0 2 k; W 3 k; A 0 5 4 k; K 5 1 k; R 1 k");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(client, "I 1 1 ; P probe; F S 3 1 k; F L 3 2 k; F W 3 3 k; A 1 4 k; K 1 k; R 1 k");
+    LQ_RECEIVES(client, "I 1 1 ; P probe; F S 3 1 k; F L 3 2 k; F W 3 3 k; A 1 4 k; K 1 k; R 1 k");
 }
 END_TEST
 

@@ -175,17 +175,17 @@ START_TEST(an_empty_disk_is_blank)
 {
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_BLANK);
     ck_assert_str_eq(lq_recovery_text(recovery), "");
-    ck_assert_uint_eq(lq_recovery_facts(recovery).term, 0);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).term, 0);
 }
 END_TEST
 
 START_TEST(a_clean_journal_is_all_there)
 {
-    struct lq_recovery_facts facts;
+    struct lq_recovery_summary facts;
     write_log(40);
     ck_assert_uint_gt(journal.segment.number, 2);
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
-    facts = lq_recovery_facts(recovery);
+    facts = lq_recovery_summary(recovery);
     ck_assert_uint_eq(facts.term, 4);
     ck_assert_uint_eq(facts.vote, 2);
     ck_assert_uint_eq(facts.boot, 3);
@@ -207,9 +207,9 @@ START_TEST(the_newest_members_count_and_replaced_ones_do_not)
     put_entry(13, 5);
     flush();
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).members.n, 4);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 13);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_term, 5);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).members.n, 4);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 13);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_term, 5);
 }
 END_TEST
 
@@ -223,8 +223,8 @@ START_TEST(a_torn_last_batch_is_left_out)
     ck_assert_uint_gt(last_write.len, LQ_SECTOR);
     memset(files[last_write.number] + last_write.offset + last_write.len - LQ_SECTOR, 0, LQ_SECTOR);
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_TORN);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 4);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).vote, 2);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 4);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).vote, 2);
     ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "torn"));
 }
 END_TEST
@@ -303,9 +303,9 @@ START_TEST(a_snapshot_within_the_log_keeps_the_log)
     flush();
     ck_assert(offer_snapshot(20, 4));
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).snapshot_index, 20);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).first_index, 1);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 40);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).snapshot_index, 20);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).first_index, 1);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 40);
     ck_assert(!recovery->needs_restart);
 }
 END_TEST
@@ -316,7 +316,7 @@ START_TEST(a_snapshot_without_its_mark_keeps_the_log)
     write_log(40);
     ck_assert(offer_snapshot(20, 4));
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 40);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 40);
     ck_assert(!recovery->needs_restart);
 }
 END_TEST
@@ -327,10 +327,10 @@ START_TEST(a_snapshot_ahead_of_the_journal_replaces_the_log)
     ck_assert(offer_snapshot(20, 4));
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
     ck_assert(recovery->needs_restart);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).first_index, 21);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 20);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_term, 4);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).vote, 2);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).first_index, 21);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 20);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_term, 4);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).vote, 2);
 }
 END_TEST
 
@@ -341,8 +341,8 @@ START_TEST(a_snapshot_that_contradicts_the_log_replaces_it)
     ck_assert(offer_snapshot(20, 5));
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
     ck_assert(recovery->needs_restart);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 20);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_term, 5);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 20);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_term, 5);
 }
 END_TEST
 
@@ -355,8 +355,8 @@ START_TEST(the_log_continues_after_an_installed_snapshot)
     ck_assert(offer_snapshot(30, 4));
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
     ck_assert(!recovery->needs_restart);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).first_index, 31);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 31);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).first_index, 31);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 31);
 }
 END_TEST
 
@@ -387,8 +387,8 @@ START_TEST(an_older_snapshot_is_enough_if_the_log_continues_from_it)
     flush();
     ck_assert(offer_snapshot(10, 4)); /* as if the newer snapshot were corrupt */
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).snapshot_index, 10);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 40);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).snapshot_index, 10);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 40);
     ck_assert(!recovery->needs_restart);
 }
 END_TEST
@@ -418,12 +418,12 @@ START_TEST(old_segments_that_were_deleted_are_not_missed)
     ck_assert_ptr_null(files[1]);
     ck_assert(offer_snapshot(30, 4));
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
-    ck_assert_uint_gt(lq_recovery_facts(recovery).first_index, 1);
-    ck_assert_uint_le(lq_recovery_facts(recovery).first_index, 31);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 40);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).term, 4);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).vote, 2);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).boot, 3);
+    ck_assert_uint_gt(lq_recovery_summary(recovery).first_index, 1);
+    ck_assert_uint_le(lq_recovery_summary(recovery).first_index, 31);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 40);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).term, 4);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).vote, 2);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).boot, 3);
     ck_assert_uint_ne(recovery->log.base.term, 0); /* the cluster clock needs this term */
 }
 END_TEST
@@ -485,7 +485,7 @@ START_TEST(data_from_a_later_release_is_refused)
         lq_recovery_limit(recovery, LQ_LEVEL_MAX - 1);
     }
     flush();
-    ck_assert_int_eq(offer_journal(), _i == 3 ? LQ_RECOVERY_GOOD : LQ_RECOVERY_LATER);
+    ck_assert_int_eq(offer_journal(), _i == 3 ? LQ_RECOVERY_GOOD : LQ_RECOVERY_TOO_NEW);
     ck_assert((strstr(lq_recovery_text(recovery), "log entry 2 was written by a later release") !=
                NULL) == (_i < 3));
     lq_buffer_done(&bytes);

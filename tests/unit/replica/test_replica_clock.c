@@ -32,7 +32,7 @@ START_TEST(a_message_read_late_is_timed_when_it_is_read)
     ping.term = status.term;
     ping.prev_index = status.last_index;
     ping.prev_term = status.term;
-    ping.time_ms = status.table_ms + 1000;
+    ping.time_ms = status.cluster_ms + 1000;
     lq_buffer_init(&bytes);
     lq_message_put(&bytes, &ping, NULL, NULL);
 
@@ -40,10 +40,10 @@ START_TEST(a_message_read_late_is_timed_when_it_is_read)
     ck_assert(lq_replica_receive(replica, leader, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
                                  bytes.len - LQ_MESSAGE_LEN_BYTES, read_ms));
     lq_buffer_done(&bytes);
-    ck_assert_uint_eq(lq_replica_status(replica).table_ms, ping.time_ms);
+    ck_assert_uint_eq(lq_replica_status(replica).cluster_ms, ping.time_ms);
     lq_replica_wake(replica, read_ms + 1000);
-    ck_assert_uint_gt(lq_replica_status(replica).table_ms, ping.time_ms + 900);
-    ck_assert_uint_lt(lq_replica_status(replica).table_ms, ping.time_ms + 1000);
+    ck_assert_uint_gt(lq_replica_status(replica).cluster_ms, ping.time_ms + 900);
+    ck_assert_uint_lt(lq_replica_status(replica).cluster_ms, ping.time_ms + 1000);
     nodes.now_ms += 2000; /* catch up with that node's clock */
 }
 END_TEST

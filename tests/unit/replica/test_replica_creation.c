@@ -52,7 +52,7 @@ static struct lq_hello survivor(uint64_t cluster, uint32_t to)
 static bool observe_hello(uint32_t id, struct lq_hello hello)
 {
     lq_replica_wake(replica_of(id), lq_nodes_own_ms(&nodes, id));
-    return lq_replica_heard(replica_of(id), &hello);
+    return lq_replica_observe_hello(replica_of(id), &hello);
 }
 
 /* ---- loquet cluster init */
@@ -67,7 +67,7 @@ START_TEST(empty_nodes_wait_for_init_and_write_nothing)
         ck_assert_ptr_null(nodes.nodes[id].segments[1]);
         lq_replica_wake(replica_of(id), lq_nodes_own_ms(&nodes, id));
         lq_replica_init(replica_of(id), CREATED, 5000);
-        lq_rig_say(lq_nodes_connect(&nodes, id), "P 1"); /* triggers an iteration */
+        lq_rig_send_text(lq_nodes_connect(&nodes, id), "P 1"); /* triggers an iteration */
     }
     lq_nodes_advance(&nodes, 4900); /* the wait for init does not count toward the quarantine */
     ck_assert(lq_replica_quarantine(replica_of(1)).is_active);
@@ -124,7 +124,8 @@ START_TEST(a_raise_keeps_the_instance_id)
     for (uint32_t id = 1; id <= 3; id++) {
         lq_nodes_kill(&nodes, id);
     }
-    ck_assert_int_eq(lq_replica_raise(replica_of(lq_nodes_form(&nodes, 3))), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(replica_of(lq_nodes_form(&nodes, 3))),
+                     LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).level, 3);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).instance, nodes.options.cluster);

@@ -52,13 +52,13 @@ static void assert_gone(enum request request, unsigned token, unsigned n_live)
     struct lq_force_release *force = NULL;
     struct lq_frame answer;
     if (request == ACQUIRE) {
-        lq_rig_say(other, "S 0 5000 %u 99 key", n_live + 1);
+        lq_rig_send_text(other, "S 0 5000 %u 99 key", n_live + 1);
     } else if (request == WHO) {
-        lq_rig_say(other, "W 0 key");
+        lq_rig_send_text(other, "W 0 key");
     } else if (request == RELEASE) {
-        lq_rig_say(other, "R %u key", token);
+        lq_rig_send_text(other, "R %u key", token);
     } else {
-        struct lq_force_release_order order = {
+        struct lq_force_release_params order = {
             (const uint8_t *)"key", 3, nodes.wall_us + token, "operator", "", ""};
         force = lq_force_release_begin(nodes.nodes[1].hub, &order);
     }
@@ -78,11 +78,11 @@ static void assert_gone(enum request request, unsigned token, unsigned n_live)
 static void share(unsigned n)
 {
     for (unsigned i = 1; i <= n; i++) {
-        lq_rig_say(holder, "S 0 2000 %u %u key", n, i);
+        lq_rig_send_text(holder, "S 0 2000 %u %u key", n, i);
         lq_nodes_advance(&nodes, i == 1 ? 40 : 0);
     }
     lq_nodes_advance(&nodes, 1940);
-    ck_assert_uint_eq(lq_rig_hear_count(holder, LQ_OP_ACQUIRE), n);
+    ck_assert_uint_eq(lq_rig_recv_count(holder, LQ_OP_ACQUIRE), n);
     stall_commits();
 }
 
@@ -90,7 +90,7 @@ START_TEST(the_first_holder_is_being_renewed)
 {
     form(LEVEL_OF(_i));
     share(2);
-    lq_rig_say(holder, "L 30000 1 key");
+    lq_rig_send_text(holder, "L 30000 1 key");
     lq_nodes_advance(&nodes, 100);
     assert_gone(REQUEST_OF(_i), 2, 1);
 }
@@ -100,7 +100,7 @@ START_TEST(the_first_holder_is_being_released)
 {
     form(LEVEL_OF(_i));
     share(2);
-    lq_rig_say(holder, "R 1 key");
+    lq_rig_send_text(holder, "R 1 key");
     lq_nodes_advance(&nodes, 100);
     assert_gone(REQUEST_OF(_i), 2, 0);
 }
@@ -123,7 +123,7 @@ START_TEST(all_but_one_of_many_holders_are_being_renewed)
     form(LEVEL_OF(_i));
     share(N);
     for (unsigned token = 1; token < N; token++) {
-        lq_rig_say(holder, "L 30000 %u key", token);
+        lq_rig_send_text(holder, "L 30000 %u key", token);
     }
     lq_nodes_advance(&nodes, 100);
     assert_gone(REQUEST_OF(_i), N, N - 1);
@@ -134,7 +134,7 @@ START_TEST(the_grant_is_uncommitted)
 {
     form(LEVEL_OF(_i));
     stall_commits();
-    lq_rig_say(holder, "A 0 1 1 key");
+    lq_rig_send_text(holder, "A 0 1 1 key");
     lq_nodes_advance(&nodes, 1001);
     assert_gone(REQUEST_OF(_i), 1, 0);
 }
@@ -143,11 +143,11 @@ END_TEST
 START_TEST(a_shortening_renewal_is_uncommitted)
 {
     form(LEVEL_OF(_i));
-    lq_rig_say(holder, "A 0 60 1 key");
+    lq_rig_send_text(holder, "A 0 60 1 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(holder, "A 1 1 key");
+    LQ_RECEIVES(holder, "A 1 1 key");
     stall_commits();
-    lq_rig_say(holder, "K 1 1 key");
+    lq_rig_send_text(holder, "K 1 1 key");
     lq_nodes_advance(&nodes, 1001);
     assert_gone(REQUEST_OF(_i), 1, 0);
 }

@@ -25,10 +25,10 @@ static void tear_down(void)
 static void hold_and_wait(int node)
 {
     waiter = lq_nodes_connect(&nodes, (uint32_t)node);
-    lq_rig_say(holder, "A 0 3 7 key");
+    lq_rig_send_text(holder, "A 0 3 7 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(holder, "A 1 7 key");
-    lq_rig_say(waiter, "A 60 60 8 key");
+    LQ_RECEIVES(holder, "A 1 7 key");
+    lq_rig_send_text(waiter, "A 60 60 8 key");
     lq_nodes_advance(&nodes, 2900);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
@@ -50,9 +50,9 @@ START_TEST(a_disconnected_waiter_gets_no_grant)
     pause_leader();
     lq_nodes_advance(&nodes, 50);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
-    lq_rig_say(next, "A 0 5 9 key");
+    lq_rig_send_text(next, "A 0 5 9 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(next, "A 2 9 key"); /* no token was issued in between */
+    LQ_RECEIVES(next, "A 2 9 key"); /* no token was issued in between */
 }
 END_TEST
 
@@ -61,7 +61,7 @@ START_TEST(a_connected_waiter_gets_the_grant)
     hold_and_wait(_i);
     pause_leader();
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(waiter, "A 2 8 key");
+    LQ_RECEIVES(waiter, "A 2 8 key");
 }
 END_TEST
 
@@ -72,10 +72,10 @@ START_TEST(an_acquire_skips_expired_holders_and_cancelled_waiters)
     hold_and_wait(2);
     nodes.nodes[1].is_paused = true;
     lq_nodes_break(&nodes, waiter);
-    lq_rig_say(next, "A 0 5 9 key; A 0 5 10 key");
+    lq_rig_send_text(next, "A 0 5 9 key; A 0 5 10 key");
     pause_leader();
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(next, "A 2 9 key; T 10 key");
+    LQ_RECEIVES(next, "A 2 9 key; T 10 key");
 }
 END_TEST
 
@@ -84,11 +84,11 @@ START_TEST(a_release_after_the_end_is_too_late)
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     hold_and_wait(2);
     nodes.nodes[1].is_paused = true;
-    lq_rig_say(other, "R 1 key");
+    lq_rig_send_text(other, "R 1 key");
     pause_leader();
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(other, "N 1 key");
-    LQ_HEARS(waiter, "A 2 8 key");
+    LQ_RECEIVES(other, "N 1 key");
+    LQ_RECEIVES(waiter, "A 2 8 key");
 }
 END_TEST
 
@@ -98,18 +98,18 @@ START_TEST(a_release_admits_many_waiters)
 {
     enum { READERS = 3000 };
     waiter = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(holder, "A 0 60 7 key");
+    lq_rig_send_text(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(holder, "A 1 7 key");
+    LQ_RECEIVES(holder, "A 1 7 key");
     for (int i = 0; i < READERS; i++) {
-        lq_rig_say(waiter, "S 60000 60000 65535 %d key", i + 1);
+        lq_rig_send_text(waiter, "S 60000 60000 65535 %d key", i + 1);
         lq_nodes_advance(&nodes, i % 1000 == 0);
     }
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), READERS);
-    lq_rig_say(holder, "R 1 key");
+    lq_rig_send_text(holder, "R 1 key");
     lq_nodes_advance(&nodes, 200);
-    ck_assert_uint_eq(lq_rig_hear_count(waiter, LQ_OP_ACQUIRE), READERS);
+    ck_assert_uint_eq(lq_rig_recv_count(waiter, LQ_OP_ACQUIRE), READERS);
 }
 END_TEST
 

@@ -97,11 +97,11 @@ static void draw_options(void)
     options->snapshot_entries = PICK(1, 64, LARGE);
     options->snapshot_bytes = PICK(4096, LARGE);
     options->trailing_entries = PICK(0, LARGE, LARGE);
-    options->caps = (struct lq_caps){.keys = PICK(1, LARGE, LARGE, LARGE),
-                                     .waiters_per_key = PICK(1, LARGE, LARGE),
-                                     .waiters = PICK(1, LARGE, LARGE),
-                                     .state_bytes = PICK(4096, LARGE, LARGE, LARGE),
-                                     .lease_ms = PICK(LQ_LEASE_MIN_MS, LQ_LEASE_MAX_MS)};
+    options->caps = (struct lq_table_limits){.keys = PICK(1, LARGE, LARGE, LARGE),
+                                             .waiters_per_key = PICK(1, LARGE, LARGE),
+                                             .waiters = PICK(1, LARGE, LARGE),
+                                             .state_bytes = PICK(4096, LARGE, LARGE, LARGE),
+                                             .lease_ms = PICK(LQ_LEASE_MIN_MS, LQ_LEASE_MAX_MS)};
 }
 
 /* Fills the member list with standbys that have the longest addresses and never start. */
@@ -138,9 +138,9 @@ static const char *key_text(unsigned key)
 static struct lq_rig_client *connect_named(uint32_t node, int name_len)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, node);
-    lq_rig_say(client, "P probe");
+    lq_rig_send_text(client, "P probe");
     if (name_len > 0) {
-        lq_rig_say(client, "I %0*zu", name_len, nodes.n_clients);
+        lq_rig_send_text(client, "I %0*zu", name_len, nodes.n_clients);
     }
     return client;
 }
@@ -196,8 +196,8 @@ static void acquire_many(unsigned n)
     for (unsigned i = 0; i < n; i++) {
         unsigned key = i % n_keys;
         bool is_writer = i < n_keys && wait_ms > 0; /* the readers queued after it need ADMITs */
-        lq_rig_say(sender(), "S %u 1000 %u %u %s", wait_ms, is_writer ? 1 : limit, key + 1,
-                   key_text(key));
+        lq_rig_send_text(sender(), "S %u 1000 %u %u %s", wait_ms, is_writer ? 1 : limit, key + 1,
+                         key_text(key));
     }
 }
 
@@ -205,12 +205,12 @@ static void force_release(const struct grant *grant)
 {
     char text[LQ_NAME_MAX + 1];
     const char *key = key_text(grant->key);
-    struct lq_force_release_order order = {.key = (const uint8_t *)key,
-                                           .key_len = strlen(key),
-                                           .token = nodes.wall_us + grant->token,
-                                           .address = "operator",
-                                           .by = text,
-                                           .reason = text};
+    struct lq_force_release_params order = {.key = (const uint8_t *)key,
+                                            .key_len = strlen(key),
+                                            .token = nodes.wall_us + grant->token,
+                                            .address = "operator",
+                                            .by = text,
+                                            .reason = text};
     (void)snprintf(text, sizeof text, "%0*d", LQ_NAME_MAX, 1);
     lq_force_release_drop(lq_force_release_begin(nodes.nodes[PICK(1, 2, 3)].hub, &order));
 }
@@ -225,13 +225,14 @@ static void use_grants(void)
         if (i < N_FORCED) {
             force_release(grant);
         } else if (op == 'R') {
-            lq_rig_say(sender(), "R %" PRIu64 " %s", grant->token, key);
+            lq_rig_send_text(sender(), "R %" PRIu64 " %s", grant->token, key);
         } else if (op == 'W') {
-            lq_rig_say(sender(), "W %d %s", LQ_HOLDER_INDEX_MAX, key);
+            lq_rig_send_text(sender(), "W %d %s", LQ_HOLDER_INDEX_MAX, key);
         } else if (op == 'L') {
-            lq_rig_say(sender(), "L %" PRIu64 " %" PRIu64 " %s", PICK(0, 1000), grant->token, key);
+            lq_rig_send_text(sender(), "L %" PRIu64 " %" PRIu64 " %s", PICK(0, 1000), grant->token,
+                             key);
         } else {
-            lq_rig_say(sender(), "S 0 1000 1 %u %s", grant->key + 1, key);
+            lq_rig_send_text(sender(), "S 0 1000 1 %u %s", grant->key + 1, key);
         }
     }
 }
@@ -320,13 +321,13 @@ START_TEST(full_entries_do_not_starve_expiry)
     lq_nodes_lead(&nodes, 1);
     client = connect_named(2, 0);
     key_len = LQ_KEY_MAX;
-    lq_rig_say(client, "A 0 1 1 %s", key_text(0));
+    lq_rig_send_text(client, "A 0 1 1 %s", key_text(0));
     lq_nodes_advance(&nodes, 950);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, key_text(0)), 1);
     nodes.latency_ms = 5;
     for (int ms = 0; ms < 400; ms++) {
-        lq_rig_say(client, "W 0 %s", key_text(1));
-        lq_rig_say(client, "W 0 %s", key_text(2));
+        lq_rig_send_text(client, "W 0 %s", key_text(1));
+        lq_rig_send_text(client, "W 0 %s", key_text(2));
         lq_nodes_advance(&nodes, 1);
     }
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, key_text(0)), 0);

@@ -43,7 +43,7 @@ static uint64_t first_token(uint32_t id)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, id);
     struct lq_frame answer;
     client->token_base = 0;
-    lq_rig_say(client, "A 0 10 7 key");
+    lq_rig_send_text(client, "A 0 10 7 key");
     lq_nodes_advance(&nodes, 100);
     ck_assert(lq_rig_next(client, &answer) && answer.op == LQ_OP_ACQUIRE);
     return answer.token;
@@ -141,11 +141,11 @@ START_TEST(a_new_cluster_grants_nothing_in_its_quarantine)
     lq_nodes_advance(&nodes, 1000);
     ck_assert_ptr_nonnull(strstr(lq_replica_not_ready(leader()), "quarantine"));
     client = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "A 60 10 7 key");
+    lq_rig_send_text(client, "A 60 10 7 key");
     lq_nodes_advance(&nodes, 8500);
-    LQ_HEARS(client, "");
+    LQ_RECEIVES(client, "");
     lq_nodes_advance(&nodes, 1500);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
     for (uint32_t id = 1; id <= 3; id++) { /* the option applies only to new clusters */
         lq_nodes_kill(&nodes, id);
     }
@@ -170,34 +170,36 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     uint32_t id;
     form_at_1();
     ck_assert_uint_eq(first_token(1), 1);
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_DONE); /* level 1 is its highest level */
+    ck_assert_int_eq(lq_replica_raise_level(leader()),
+                     LQ_CHANGE_DONE); /* level 1 is its highest level */
     install(1, 0);
     install(2, 0);
     lq_nodes_lead(&nodes, 1);
-    ck_assert_int_eq(lq_replica_raise(nodes.nodes[2].replica), LQ_CHANGE_NOT_LEADER);
-    ck_assert_int_eq(lq_replica_lacks(leader(), 1, 2), LQ_LACKS_NOTHING);
-    ck_assert_int_eq(lq_replica_lacks(leader(), 2, 2), LQ_LACKS_NOTHING);
-    ck_assert_int_eq(lq_replica_lacks(leader(), 3, 2), LQ_LACKS_RELEASE);
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_raise_level(nodes.nodes[2].replica), LQ_CHANGE_NOT_LEADER);
+    ck_assert_int_eq(lq_replica_level_blocker(leader(), 1, 2), LQ_BLOCKER_NONE);
+    ck_assert_int_eq(lq_replica_level_blocker(leader(), 2, 2), LQ_BLOCKER_NONE);
+    ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_OLD_RELEASE);
+    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
     install(3, 2); /* no raise to an intermediate level, which would be irreversible */
     lq_nodes_lead(&nodes, 1);
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
     install(3, 0);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 10);
-    ck_assert_int_eq(lq_replica_lacks(leader(), 3, 2), LQ_LACKS_LINK);
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_LINK_DOWN);
+    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
     install(1, 0); /* the new leader may or may not have seen node 3 */
     id = lq_nodes_leader(&nodes);
-    ck_assert_int_eq(lq_replica_lacks(leader(), 3, 2), id == 1 ? LQ_LACKS_CONTACT : LQ_LACKS_LINK);
+    ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2),
+                     id == 1 ? LQ_BLOCKER_NO_CONTACT : LQ_BLOCKER_LINK_DOWN);
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 1000);
     ck_assert(all_at(1));
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED);
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
     ck_assert(all_at(LQ_LEVEL_MAX));
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_DONE);
+    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_DONE);
     lq_nodes_advance(&nodes, 12000); /* let the first lock's lease end */
     ck_assert_uint_gt(first_token(2), LQ_NODES_WALL_US);
 }
@@ -215,7 +217,7 @@ START_TEST(a_downgrade_is_possible_until_the_raise)
         install(id, 0);
     }
     client = lq_nodes_connect(&nodes, 1);
-    lq_rig_say(client, "A 0 255 7 key");
+    lq_rig_send_text(client, "A 0 255 7 key");
     lq_nodes_advance(&nodes, 100);
     for (uint32_t id = 1; id <= 3; id++) {
         install(id, 1);
@@ -224,7 +226,7 @@ START_TEST(a_downgrade_is_possible_until_the_raise)
     for (uint32_t id = 1; id <= 3; id++) {
         install(id, 0);
     }
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 2, "key"), 1);
     lq_nodes_kill(&nodes, 3);
@@ -235,7 +237,7 @@ START_TEST(a_downgrade_is_possible_until_the_raise)
             lq_recovery_segment(recovery, number, nodes.nodes[3].segments[number], 64 * LQ_SECTOR);
         }
     }
-    ck_assert_int_eq(lq_recovery_end(recovery), LQ_RECOVERY_LATER);
+    ck_assert_int_eq(lq_recovery_end(recovery), LQ_RECOVERY_TOO_NEW);
     lq_recovery_free(recovery);
 }
 END_TEST
@@ -252,14 +254,15 @@ START_TEST(an_uncommitted_level_is_rolled_back)
     }
     old = lq_nodes_leader(&nodes);
     lq_nodes_cut(&nodes, old, true);
-    ck_assert_int_eq(lq_replica_raise(nodes.nodes[old].replica), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(nodes.nodes[old].replica), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 3000);
     ck_assert_uint_ne(lq_nodes_leader(&nodes), old);
     lq_nodes_cut(&nodes, old, false);
     lq_nodes_advance(&nodes, 3000);
     ck_assert(all_at(1));
     lq_nodes_lead(&nodes, old);
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED); /* must append a new entry */
+    ck_assert_int_eq(lq_replica_raise_level(leader()),
+                     LQ_CHANGE_STARTED); /* must append a new entry */
     lq_nodes_advance(&nodes, 100);
     ck_assert(all_at(LQ_LEVEL_MAX));
 }
@@ -270,7 +273,7 @@ END_TEST
 static void put_long_segment(struct lq_buffer *out, uint64_t incarnation)
 {
     struct lq_origin_id id = {.node = 3, .incarnation = incarnation};
-    struct lq_segment_at at = lq_segment_begin(out, LQ_SEGMENT_ORIGIN, id, 1);
+    struct lq_segment_writer at = lq_segment_begin(out, LQ_SEGMENT_ORIGIN, id, 1);
     lq_segment_add(out, &at,
                    &(struct lq_command){.type = LQ_COMMAND_ACQUIRE,
                                         .limit = 3,
@@ -323,7 +326,7 @@ START_TEST(no_entry_is_applied_ahead_of_its_level)
     entry.check = lq_journal_entry_check(2, 1, entry.type, bytes.bytes, bytes.len);
     ck_assert_int_eq(lq_replay_entry(&replay, 2, &entry), LQ_REPLAY_LEVEL);
     ck_assert_uint_eq(lq_table_counts(table).time_ms, 0);
-    lq_table_raise(table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(table, &(struct lq_level_entry){.level = 2});
     ck_assert_int_eq(lq_replay_entry(&replay, 2, &entry), LQ_REPLAY_OK);
     lq_replay_done(&replay);
     lq_buffer_done(&bytes);
@@ -344,7 +347,7 @@ static void an_earlier_release_refuses(uint32_t id)
     }
     ck_assert_ptr_nonnull(newest);
     ck_assert(!lq_recovery_snapshot(recovery, newest->bytes, newest->len));
-    ck_assert_int_eq(lq_recovery_end(recovery), LQ_RECOVERY_LATER);
+    ck_assert_int_eq(lq_recovery_end(recovery), LQ_RECOVERY_TOO_NEW);
     ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "a snapshot was written by a later"));
     lq_recovery_free(recovery);
 }

@@ -118,7 +118,7 @@ START_TEST(each_fault_is_named)
     struct lq_replica_options options = valid_options();
     const char *text;
     faults[_i].spoil(&options);
-    text = lq_replica_options_fault(&options);
+    text = lq_replica_options_error(&options);
     ck_assert_msg(text != NULL, "fault %d was not detected", _i);
     ck_assert_msg(strstr(text, faults[_i].expected) != NULL, "fault %d: %s", _i, text);
 }
@@ -127,10 +127,10 @@ END_TEST
 START_TEST(the_defaults_are_valid)
 {
     struct lq_replica_options options = valid_options();
-    ck_assert_ptr_null(lq_replica_options_fault(&options)); /* a node that is added later */
+    ck_assert_ptr_null(lq_replica_options_error(&options)); /* a node that is added later */
     ck_assert(lq_members_add(&options.bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
     ck_assert(lq_members_add(&options.bootstrap, 2, "node2:1", LQ_ROLE_VOTER));
-    ck_assert_ptr_null(lq_replica_options_fault(&options));
+    ck_assert_ptr_null(lq_replica_options_error(&options));
 }
 END_TEST
 
@@ -143,7 +143,7 @@ START_TEST(boundary_values_are_valid)
     options.entry_bytes = LQ_MESSAGE_MAX / 4;
     options.snapshot_entries = options.snapshot_bytes = options.outbox_bytes = 1;
     options.trailing_entries = 0;
-    ck_assert_ptr_null(lq_replica_options_fault(&options));
+    ck_assert_ptr_null(lq_replica_options_error(&options));
 }
 END_TEST
 

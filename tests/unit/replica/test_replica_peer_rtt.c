@@ -41,9 +41,9 @@ static struct lq_replica *partition_node_3(unsigned n)
     client = lq_nodes_connect(&nodes, 1);
     lq_nodes_advance(&nodes, 200);
     nodes.is_cut[1][3] = true;
-    lq_rig_say(client, "A 0 60 7 key");
+    lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
     return nodes.nodes[1].replica;
 }
 
@@ -105,9 +105,9 @@ START_TEST(a_frozen_voter_does_not_slow_the_others)
     lq_nodes_advance(&nodes, 200);
     nodes.nodes[3].is_paused = true;
     for (unsigned i = 0; i < 600; i++) {
-        lq_rig_say(client, "A 0 60 %u key%u", i, i);
+        lq_rig_send_text(client, "A 0 60 %u key%u", i, i);
         lq_nodes_advance(&nodes, 5);
-        ck_assert_uint_eq(lq_rig_hear_count(client, LQ_OP_ACQUIRE), 1);
+        ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 1);
     }
 }
 END_TEST
@@ -128,15 +128,15 @@ START_TEST(short_leases_work_with_high_latency)
     lq_nodes_advance(&nodes, 2000);
     clients[1] = lq_nodes_connect(&nodes, 1);
     clients[2] = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(clients[1], "A 0 1 7 near");
+    lq_rig_send_text(clients[1], "A 0 1 7 near");
     lq_nodes_advance(&nodes, 320);
-    LQ_HEARS(clients[1], "A 1 7 near");
-    lq_rig_say(clients[1], "K 1 1 near");
+    LQ_RECEIVES(clients[1], "A 1 7 near");
+    lq_rig_send_text(clients[1], "K 1 1 near");
     lq_nodes_advance(&nodes, 320);
-    LQ_HEARS(clients[1], "K 1 near");
-    lq_rig_say(clients[2], "A 0 2 8 far");
+    LQ_RECEIVES(clients[1], "K 1 near");
+    lq_rig_send_text(clients[2], "A 0 2 8 far");
     lq_nodes_advance(&nodes, 700);
-    LQ_HEARS(clients[2], "A 2 8 far");
+    LQ_RECEIVES(clients[2], "A 2 8 far");
 }
 END_TEST
 

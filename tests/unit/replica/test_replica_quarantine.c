@@ -109,18 +109,18 @@ START_TEST(an_operator_ends_the_quarantine)
     start_all();
     lq_nodes_advance(&nodes, 2000);
     client = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(client, "S 9000 5000 1 7 key");
+    lq_rig_send_text(client, "S 9000 5000 1 7 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "F S 4 7 key"); /* this client has not probed for feature level 3 */
+    LQ_RECEIVES(client, "F S 4 7 key"); /* this client has not probed for feature level 3 */
     ck_assert_int_eq(
         lq_replica_end_quarantine(replica_of(lq_nodes_leader(&nodes) % 3 + 1), LQ_QUARANTINE_END),
         LQ_CHANGE_NOT_LEADER);
     ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_END), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 1000);
     ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_END), LQ_CHANGE_DONE);
-    lq_rig_say(client, "S 0 5000 1 8 key");
+    lq_rig_send_text(client, "S 0 5000 1 8 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "A 1 8 key");
+    LQ_RECEIVES(client, "A 1 8 key");
 }
 END_TEST
 
@@ -132,17 +132,19 @@ START_TEST(only_releases_succeed_while_another_instance_answers)
     form_as_restored();
     client = lq_nodes_connect(&nodes, lq_nodes_leader(&nodes) % 3 + 1);
     plain = lq_nodes_connect(&nodes, lq_nodes_leader(&nodes));
-    lq_rig_say(client, "S 0 200000 1 1 key; S 200000 5000 1 2 key");
+    lq_rig_send_text(client, "S 0 200000 1 1 key; S 200000 5000 1 2 key");
     lq_nodes_advance(&nodes, 100);
-    lq_rig_say(plain, "A 200 5 3 key");
+    lq_rig_send_text(plain, "A 200 5 3 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "A 1 1 key");
+    LQ_RECEIVES(client, "A 1 1 key");
     other_answers(1000);
-    LQ_HEARS(client, "F S 4 2 key");
-    LQ_HEARS(plain, "B 3 key");
-    lq_rig_say(client, "S 0 5000 1 4 free; W 0 key; L 0 1 key; X 5000 1 key; K 5 1 key; R 1 key");
+    LQ_RECEIVES(client, "F S 4 2 key");
+    LQ_RECEIVES(plain, "B 3 key");
+    lq_rig_send_text(client,
+                     "S 0 5000 1 4 free; W 0 key; L 0 1 key; X 5000 1 key; K 5 1 key; R 1 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "F S 4 4 free; F W 6 0 key; F L 4 1 key; F X 4 1 key; F K 4 1 key; R 1 key");
+    LQ_RECEIVES(client,
+                "F S 4 4 free; F W 6 0 key; F L 4 1 key; F X 4 1 key; F K 4 1 key; R 1 key");
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
 END_TEST

@@ -113,7 +113,7 @@ START_TEST(not_ready_when_commits_stall)
     lq_nodes_advance(&nodes, 1000);
     nodes.nodes[follower].holds_disk = nodes.nodes[third].holds_disk = true;
     is_ready(leader);
-    lq_rig_say(client, "A 0 60 1 key");
+    lq_rig_send_text(client, "A 0 60 1 key");
     lq_nodes_advance(&nodes, 200);
     is_ready(leader); /* the commit may just be slow */
     lq_nodes_advance(&nodes, UINT64_C(4) * nodes.options.election_ms);

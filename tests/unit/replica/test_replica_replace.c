@@ -86,9 +86,9 @@ static void check_node_4_at(uint32_t gone, const char *address)
         ck_assert(lq_nodes_status(&nodes, id).is_serving);
     }
     client = lq_nodes_connect(&nodes, 4);
-    lq_rig_say(client, "A 0 60 99 through-four");
+    lq_rig_send_text(client, "A 0 60 99 through-four");
     lq_nodes_advance(&nodes, 50);
-    ck_assert_uint_eq(lq_rig_hear_count(client, LQ_OP_ACQUIRE), 1);
+    ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 1);
 }
 
 static void check_node_4_replaced(uint32_t gone)
@@ -111,9 +111,9 @@ START_TEST(a_voter_is_replaced)
     uint32_t old_node = (uint32_t)_i, other = old_node == 2 ? 3 : 2;
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, other);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, old_node);
-    lq_rig_say(holder, "A 0 60 7 key");
+    lq_rig_send_text(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(waiter, "A 60 60 8 key");
+    lq_rig_send_text(waiter, "A 60 60 8 key");
     lq_nodes_advance(&nodes, 100); /* until a heartbeat spreads the commit index */
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, other), 1);
     ck_assert(is_origin_open(other, old_node));
@@ -125,10 +125,10 @@ START_TEST(a_voter_is_replaced)
     ck_assert(!is_origin_open(other, old_node));
     ck_assert(is_origin_open(other, 4));
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, other), 0);
-    LQ_HEARS(holder, "A 1 7 key");
-    lq_rig_say(holder, "R 1 key");
+    LQ_RECEIVES(holder, "A 1 7 key");
+    lq_rig_send_text(holder, "R 1 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(holder, "R 1 key");
+    LQ_RECEIVES(holder, "R 1 key");
     ck_assert_int_eq(replace(old_node, 4, "node4:1"), LQ_CHANGE_DONE);
 }
 END_TEST
@@ -389,9 +389,9 @@ START_TEST(a_failed_transfer_is_logged)
     ck_assert_uint_eq(*n_failed, 0);
     lq_nodes_advance(&nodes, 200);
     ck_assert_uint_eq(*n_failed, 1);
-    lq_rig_say(client, "A 0 60 7 key");
+    lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
     lq_nodes_cut(&nodes, 2, false);
     lq_nodes_advance(&nodes, 500);
@@ -441,9 +441,9 @@ START_TEST(a_voter_needed_for_quorum_is_not_removed)
     ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 2, NULL), LQ_CHANGE_BUSY);
     ck_assert_int_eq(replace(2, 4, "node2:1"), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 2000);
-    lq_rig_say(client, "A 0 60 7 key");
+    lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "A 1 7 key");
+    LQ_RECEIVES(client, "A 1 7 key");
     nodes.nodes[2].may_stop = true;
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 2000);

@@ -78,7 +78,7 @@ static void take_lock(size_t key_len)
         key[i] = letters[lq_rand_below(&rand_of_keys, sizeof letters - 1)];
     }
     key[key_len > (size_t)head ? key_len : (size_t)head] = 0;
-    lq_rig_say(client, "A 0 255 %u %s", ++n_locks, key);
+    lq_rig_send_text(client, "A 0 255 %u %s", ++n_locks, key);
 }
 
 static void take_locks(unsigned n)
@@ -271,9 +271,9 @@ static void check_node_3(void)
     start_again(3);
     ck_assert_uint_eq(n_locks_at(3), n_locks_at(1));
     third = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(third, "A 0 60 7 of-three");
+    lq_rig_send_text(third, "A 0 60 7 of-three");
     lq_nodes_advance(&nodes, 50);
-    ck_assert_uint_eq(lq_rig_hear_count(third, LQ_OP_ACQUIRE), 1);
+    ck_assert_uint_eq(lq_rig_recv_count(third, LQ_OP_ACQUIRE), 1);
 }
 
 START_TEST(a_large_snapshot_is_sent_in_chunks)

@@ -68,7 +68,7 @@ static void run_after_copy(unsigned starts)
     stop(1);
     lq_nodes_advance(&nodes, 2000);
     client = lq_nodes_connect(&nodes, 3);
-    lq_rig_say(client, "A 0 60 7 key");
+    lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 200);
     ck_assert_uint_ne(lq_nodes_holder(&nodes, 3, "key"), 0);
     stop(2);
@@ -215,8 +215,8 @@ START_TEST(a_copy_with_the_logged_boot_number_stops)
     ck_assert(lq_replica_receive(nodes.nodes[2].replica, 1, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
                                  bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_own_ms(&nodes, 2)));
     lq_buffer_done(&bytes);
-    ck_assert(lq_replica_take(nodes.nodes[2].replica, &effect));
-    ck_assert(effect.kind == LQ_EFFECT_STOP && effect.is_old_copy);
+    ck_assert(lq_replica_next_effect(nodes.nodes[2].replica, &effect));
+    ck_assert(effect.kind == LQ_EFFECT_STOP && effect.is_rolled_back);
 }
 END_TEST
 
@@ -274,7 +274,7 @@ START_TEST(a_fallback_to_the_first_form_is_accepted)
     stop(2);
     (void)lq_nodes_form(&nodes, 3);
     hello = lq_replica_hello(nodes.nodes[2].replica, 1);
-    first = lq_hello_first_form(&hello);
+    first = lq_hello_to_v1(&hello);
     ck_assert_uint_lt(hello.since, hello.boot);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);

@@ -80,7 +80,7 @@ static void fill(struct lq_node_view *view)
                                                .commit_index = 15,
                                                .applied_index = 16,
                                                .snapshot_index = 17,
-                                               .table_ms = 18,
+                                               .cluster_ms = 18,
                                                .outbox_bytes = 19,
                                                .held_requests = 20,
                                                .log_bytes = 21,
@@ -99,9 +99,10 @@ static void fill(struct lq_node_view *view)
                                            .match_index = 27};
     view->peers[1] = (struct lq_node_peer){
         .node = 9, .link = {.since_ms = 100001, .text = "refused \xff"}, .heard_ms = UINT64_MAX};
-    view->firsts[0] = (struct lq_node_first){.node = 1};
-    view->firsts[1] = (struct lq_node_first){.node = 2, .missing = "Connection refused"};
-    view->n_firsts = 2;
+    view->initial_members[0] = (struct lq_node_initial_member){.node = 1};
+    view->initial_members[1] =
+        (struct lq_node_initial_member){.node = 2, .missing = "Connection refused"};
+    view->n_initial_members = 2;
     view->table = (struct lq_table_counts){.keys = 28,
                                            .waiters = 29,
                                            .state_bytes = 30,
@@ -114,8 +115,8 @@ static void fill(struct lq_node_view *view)
         .writes = 39, .bytes = 40, .last_us = 41, .longest_us = 42, .free_bytes = 43};
     view->turns.longest_us = 44;
     view->replica.level = 45;
-    view->unready[0] = (struct lq_node_unready){2, LQ_LACKS_RELEASE};
-    view->unready[1] = (struct lq_node_unready){3, LQ_LACKS_CONTACT};
+    view->unready[0] = (struct lq_node_unready){2, LQ_BLOCKER_OLD_RELEASE};
+    view->unready[1] = (struct lq_node_unready){3, LQ_BLOCKER_NO_CONTACT};
     view->n_unready = 2;
 }
 

@@ -322,19 +322,19 @@ END_TEST
 
 START_TEST(idle_clients_cannot_hold_all_slots)
 {
-    static struct client idle[LQ_ADMIN_LINKS_MAX];
+    static struct client idle[LQ_ADMIN_CONNS_MAX];
     struct rig rig;
     struct client client;
     uint64_t began_ms = lq_clock_ms();
     rig_open(&rig);
-    for (size_t i = 0; i < LQ_ADMIN_LINKS_MAX; i++) {
+    for (size_t i = 0; i < LQ_ADMIN_CONNS_MAX; i++) {
         client_open(&rig, &idle[i]);
         rig_turn(&rig);
     }
     ck_assert_int_eq(get(&rig, &client, "/livez"), 200);
     ck_assert_uint_lt(lq_clock_ms() - began_ms, LQ_ADMIN_TIMEOUT_MS / 2);
     ck_assert_uint_ge(lq_clock_ms() - began_ms, LQ_ADMIN_FULL_TIMEOUT_MS);
-    for (size_t i = 0; i < LQ_ADMIN_LINKS_MAX; i++) {
+    for (size_t i = 0; i < LQ_ADMIN_CONNS_MAX; i++) {
         client_close(&idle[i]);
     }
     rig_close(&rig);
@@ -343,7 +343,7 @@ END_TEST
 
 START_TEST(clients_beyond_the_limit_are_served)
 {
-    static struct client many[3 * LQ_ADMIN_LINKS_MAX];
+    static struct client many[3 * LQ_ADMIN_CONNS_MAX];
     size_t n = sizeof many / sizeof *many;
     struct rig rig;
     rig_open(&rig);
@@ -352,7 +352,7 @@ START_TEST(clients_beyond_the_limit_are_served)
         client_send_text(&rig, &many[i],
                          "GET /livez HTTP/1.1\r\nHost: localhost\r\n"
                          "Connection: close\r\n\r\n");
-        ck_assert_uint_le(rig.admin->n_conns, LQ_ADMIN_LINKS_MAX);
+        ck_assert_uint_le(rig.admin->n_conns, LQ_ADMIN_CONNS_MAX);
     }
     for (size_t i = 0; i < n; i++) {
         client_await_end(&rig, &many[i]);

@@ -219,8 +219,8 @@ START_TEST(invalid_changes_are_explained)
     rig_open(&rig);
     rig.result = LQ_CHANGE_INVALID;
     rig.view.replica.level = 1;
-    rig.view.unready[0] = (struct lq_node_unready){2, LQ_LACKS_RELEASE};
-    rig.view.unready[1] = (struct lq_node_unready){3, LQ_LACKS_LINK};
+    rig.view.unready[0] = (struct lq_node_unready){2, LQ_BLOCKER_OLD_RELEASE};
+    rig.view.unready[1] = (struct lq_node_unready){3, LQ_BLOCKER_LINK_DOWN};
     rig.view.n_unready = 2;
     ck_assert_int_eq(
         send_request(&rig, &client, invalid_rows[_i].line, JSON_TYPE, invalid_rows[_i].body), 400);

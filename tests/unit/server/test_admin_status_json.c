@@ -28,7 +28,7 @@ START_TEST(status_is_understood)
     ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
     json = parsed(&client);
     ck_assert(lq_reply_status(json, &status));
-    ck_assert(lq_reply_leads(&status) && status.is_ready);
+    ck_assert(lq_reply_is_leader(&status) && status.is_ready);
     ck_assert_uint_eq(status.node, 1);
     ck_assert_uint_eq(status.leader, 1);
     ck_assert_uint_eq(status.term, 2);
@@ -48,7 +48,7 @@ START_TEST(status_is_understood)
     ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
     json = parsed(&client);
     ck_assert(lq_reply_status(json, &status));
-    ck_assert(!lq_reply_leads(&status));
+    ck_assert(!lq_reply_is_leader(&status));
     ck_assert_uint_eq(status.leader, 0);
     json_decref(json);
     rig_close(&rig);
@@ -93,12 +93,12 @@ START_TEST(transfer_target_is_a_connected_voter)
     rig.view.peers[4] = (struct lq_node_peer){.node = 9, .link.is_up = true, .match_index = 60};
     ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
     json = parsed(&client);
-    ck_assert_uint_eq(lq_reply_furthest(json), 4);
+    ck_assert_uint_eq(lq_reply_most_caught_up(json), 4);
     json_decref(json);
     rig.view.n_peers = 0;
     ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
     json = parsed(&client);
-    ck_assert_uint_eq(lq_reply_furthest(json), 0);
+    ck_assert_uint_eq(lq_reply_most_caught_up(json), 0);
     json_decref(json);
     rig_close(&rig);
 }
@@ -136,8 +136,8 @@ START_TEST(results_of_changes_are_understood)
         }
         json_decref(json);
     }
-    ck_assert_int_eq(lq_reply_change(0, NULL).kind, LQ_REPLY_STRANGE);
-    ck_assert_int_eq(lq_reply_change(200, NULL).kind, LQ_REPLY_STRANGE);
+    ck_assert_int_eq(lq_reply_change(0, NULL).kind, LQ_REPLY_UNEXPECTED);
+    ck_assert_int_eq(lq_reply_change(200, NULL).kind, LQ_REPLY_UNEXPECTED);
     rig_close(&rig);
 }
 END_TEST

@@ -49,10 +49,10 @@ START_TEST(bootstrapping_node)
                                    "--bootstrap", MEMBERS)),
                   "%s", error.text);
     ck_assert_uint_eq(config.node_id, 2);
-    ck_assert_uint_eq(config.first_members.n, 3);
-    ck_assert_str_eq(config.first_members.items[2].address, "node-3.example:7312");
-    ck_assert_uint_eq(config.first_members.items[2].role, LQ_ROLE_VOTER);
-    ck_assert_uint_ne(lq_config_founded_id(&config), 0);
+    ck_assert_uint_eq(config.initial_members.n, 3);
+    ck_assert_str_eq(config.initial_members.items[2].address, "node-3.example:7312");
+    ck_assert_uint_eq(config.initial_members.items[2].role, LQ_ROLE_VOTER);
+    ck_assert_uint_ne(lq_config_members_hash(&config), 0);
 }
 END_TEST
 
@@ -64,7 +64,7 @@ static uint64_t id_of(const char *members, const char *name)
     ck_assert_msg(
         read_flags(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--bootstrap", list, called)),
         "%s", error.text);
-    return lq_config_founded_id(&config);
+    return lq_config_members_hash(&config);
 }
 
 START_TEST(the_id_of_a_new_cluster)

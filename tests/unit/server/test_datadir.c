@@ -230,7 +230,7 @@ START_TEST(failed_sync_leaves_no_identity)
 {
     open_datadir();
     lq_file_calls.fsync = failing_sync;
-    ck_assert(!lq_datadir_identify(&dir, CLUSTER, NODE));
+    ck_assert(!lq_datadir_write_identity(&dir, CLUSTER, NODE));
     says(dir.text, "identity: cannot write: Input/output error");
     ck_assert(!dir.has_identity);
     ck_assert(!exists("identity"));
@@ -248,7 +248,7 @@ START_TEST(a_directory_is_durable_before_it_has_an_identity)
     refuses("..: cannot sync: Input/output error");
     lq_file_calls.fsync = fsync;
     open_datadir();
-    ck_assert(lq_datadir_identify(&dir, CLUSTER, NODE));
+    ck_assert(lq_datadir_write_identity(&dir, CLUSTER, NODE));
     lq_datadir_close(&dir);
     lq_file_calls.fsync = failing_sync;
     open_datadir();

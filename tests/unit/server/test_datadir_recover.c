@@ -26,10 +26,10 @@ static void write_snapshot(uint64_t index)
     lq_buffer_done(&file);
 }
 
-static struct lq_recovery_facts facts_of(enum lq_recovery_verdict verdict)
+static struct lq_recovery_summary facts_of(enum lq_recovery_verdict verdict)
 {
     struct lq_recovery *recovery = recover_datadir(verdict);
-    struct lq_recovery_facts facts = lq_recovery_facts(recovery);
+    struct lq_recovery_summary facts = lq_recovery_summary(recovery);
     lq_recovery_free(recovery);
     return facts;
 }
@@ -51,7 +51,7 @@ END_TEST
 
 START_TEST(all_state_is_recovered)
 {
-    struct lq_recovery_facts facts;
+    struct lq_recovery_summary facts;
     write_segments(&rig.files);
     write_snapshot(3);
     facts = facts_of(LQ_RECOVERY_GOOD);
@@ -80,7 +80,7 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
     {
         enum lq_recovery_verdict verdict;
         struct lq_recovery *recovery = lq_datadir_recover(&dir, hash_secret, &verdict);
-        ck_assert_uint_eq(lq_recovery_facts(recovery).last_index,
+        ck_assert_uint_eq(lq_recovery_summary(recovery).last_index,
                           rig.journal.state.tail.last.index);
         lq_recovery_free(recovery);
     }
@@ -213,7 +213,7 @@ START_TEST(temp_files_and_old_snapshots_are_removed)
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 5);
     says(dir.text, snapshot_of(6, LAST_TERM));
     says(dir.text, "was skipped");
-    ck_assert_str_eq(dir.passed_over, snapshot_of(6, LAST_TERM));
+    ck_assert_str_eq(dir.skipped_snapshot, snapshot_of(6, LAST_TERM));
     ck_assert(exists(snapshot_of(6, LAST_TERM)) && exists(snapshot_of(5, 1)));
     ck_assert(exists(snapshot_of(4, 1)) && !exists(snapshot_of(3, 1)));
     ck_assert(!exists("spare-making.tmp") && !exists("spare-ready.tmp"));

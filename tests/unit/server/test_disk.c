@@ -99,7 +99,7 @@ START_TEST(a_thousand_batches_are_found_again)
     ck_assert_uint_gt(journal.segment.number, 5);
     stop_disk();
     recovery = recover_datadir(LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).term, 1000);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).term, 1000);
     lq_recovery_free(recovery);
     ck_assert(!exists("spare-making.tmp") && !exists("spare-ready.tmp"));
 }
@@ -114,7 +114,7 @@ START_TEST(journal_resumes_after_restart)
     write_term(2); /* reopens the segment */
     stop_disk();
     recovery = recover_datadir(LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).term, 2);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).term, 2);
     lq_recovery_free(recovery);
 }
 END_TEST
@@ -130,7 +130,7 @@ START_TEST(segment_of_an_earlier_boot_is_sealed)
     write_term(2);
     stop_disk();
     recovery = recover_datadir(LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).term, 2);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).term, 2);
     lq_recovery_free(recovery);
 }
 END_TEST

@@ -258,7 +258,7 @@ static void expect_recovered_term(uint64_t term)
     struct lq_recovery *recovery;
     stop_disk();
     recovery = recover_datadir(LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).term, term);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).term, term);
     lq_recovery_free(recovery);
 }
 
@@ -323,10 +323,10 @@ START_TEST(enospc_on_allocate_is_recoverable)
     static bool *const which[] = {&fail_reserving, &fail_writes, &fail_syncs, &fail_syncs};
     break_disk(which[_i], 1 + _i / 3, _i == 1 ? EDQUOT : ENOSPC);
     allocate();
-    expect_result(LQ_DISK_NO_ROOM);
+    expect_result(LQ_DISK_NO_SPACE);
     ck_assert(!exists("spare-making.tmp") && !exists("spare-ready.tmp"));
     allocate();
-    expect_result(LQ_DISK_NO_ROOM);
+    expect_result(LQ_DISK_NO_SPACE);
     fail_with = 0;
     write_term(1);
 }
@@ -361,7 +361,7 @@ START_TEST(preallocation_tolerates_enospc)
         (void)usleep(1000);
     }
     allocate();
-    expect_result(LQ_DISK_NO_ROOM);
+    expect_result(LQ_DISK_NO_SPACE);
     fail_with = 0;
     write_term(1);
 }
@@ -485,7 +485,7 @@ START_TEST(stopping_waits_for_what_is_in_progress)
     stop_disk();
     ck_assert_int_eq(pthread_join(opener, NULL), 0);
     recovery = recover_datadir(LQ_RECOVERY_GOOD);
-    ck_assert_uint_eq(lq_recovery_facts(recovery).term, 2);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).term, 2);
     lq_recovery_free(recovery);
 }
 END_TEST

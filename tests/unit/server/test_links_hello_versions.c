@@ -53,7 +53,7 @@ static int link_with_old(void)
     struct lq_hello hello;
     int fd = take_hello(&hello);
     ck_assert_uint_eq(hello.level, 2);
-    ck_assert(!hello.is_question);
+    ck_assert(!hello.is_probe);
     close(fd);
     fd = take_hello(&hello);
     ck_assert_uint_eq(hello.level, 1);
@@ -79,7 +79,7 @@ START_TEST(old_peer_is_probed_again)
 {
     struct lq_hello hello;
     int link = link_with_old(), fd = take_hello(&hello);
-    ck_assert(hello.is_question && hello.level == 2 && hello.to == 2);
+    ck_assert(hello.is_probe && hello.level == 2 && hello.to == 2);
     close(fd);
     run_for(&rig, 100);
     ck_assert(a->events[2].is_linked && !raw_is_closed(link));
@@ -98,13 +98,13 @@ START_TEST(mistaken_fallback_is_corrected)
     int link = link_with_old(), fd = take_hello(&hello);
     mine.level = 2;
     mine.since = mine.boot;
-    ck_assert(hello.is_question);
+    ck_assert(hello.is_probe);
     raw_hello(fd, &mine);
     RUN_UNTIL(&rig, raw_is_closed(link) && raw_is_closed(fd));
     close(fd);
     close(link);
     fd = take_hello(&hello);
-    ck_assert(!hello.is_question && hello.level == 2);
+    ck_assert(!hello.is_probe && hello.level == 2);
     raw_hello(fd, &mine);
     RUN_UNTIL(&rig, a->events[2].ups == 2);
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
@@ -119,7 +119,7 @@ START_TEST(probe_gets_a_reply_but_no_link)
     int link = link_with_old(), fd = raw_connect(a->port);
     ask.level = 2;
     ask.since = ask.boot;
-    ask.is_question = true;
+    ask.is_probe = true;
     raw_hello(fd, &ask);
     RUN_UNTIL(&rig, raw_waiting(fd) == LQ_HELLO_2_BYTES);
     ck_assert(recv(fd, bytes, sizeof bytes, 0) == sizeof bytes);
@@ -174,7 +174,7 @@ START_TEST(a_refused_first_form_is_repeated_in_the_second)
     }
     refuse_as_copy(fd);
     fd = take_hello(&hello);
-    ck_assert(hello.level == 2 && !hello.is_question);
+    ck_assert(hello.level == 2 && !hello.is_probe);
     ck_assert_uint_eq(a->events[2].refusals, 0);
     refuse_as_copy(fd);
     RUN_UNTIL(&rig, a->events[2].refusals == 1);

@@ -159,8 +159,8 @@ START_TEST(silence_is_closed_in_time)
     mute = raw_listen(b->port);
     a->events[2].refused_downs = 0;
     RUN_UNTIL(&rig, raw_is_closed(silent) && raw_is_closed(half) && raw_is_closed(held));
-    ck_assert_uint_ge(lq_clock_ms() - begin_ms, LQ_GREETING_MS);
-    ck_assert_uint_le(lq_clock_ms() - begin_ms, LQ_GREETING_MS + 2000);
+    ck_assert_uint_ge(lq_clock_ms() - begin_ms, LQ_HELLO_TIMEOUT_MS);
+    ck_assert_uint_le(lq_clock_ms() - begin_ms, LQ_HELLO_TIMEOUT_MS + 2000);
     RUN_UNTIL(&rig, log_lines(&rig, "cannot reach a node\" node=2") == 2);
     ck_assert_str_eq(lq_links_status(a->links, 2).text, "timed out waiting for the peer's HELLO");
     ck_assert_uint_eq(a->events[2].refused_downs, 0); /* a hung peer is not reported as dead */
@@ -286,7 +286,7 @@ static const struct {
     {LQ_LINK_NOT_MEMBER, "this node was removed"},
     {LQ_LINK_LOST_DISK, "this node's disk was lost"},
     {LQ_LINK_OLD_DISK, "a copy"},
-    {LQ_LINK_OLD_LIFE, "remote node has already seen a later boot"},
+    {LQ_LINK_OLD_BOOT, "remote node has already seen a later boot"},
 };
 
 /* The dialer receives the reason on every attempt, but logs it only once. */

@@ -69,7 +69,7 @@ START_TEST(no_text_is_truncated)
 {
     const struct lq_hello mine = {.from = MOST, .to = MOST - 1, .cluster = UINT64_MAX};
     struct lq_hello theirs = {.from = MOST - 1, .to = MOST - 2, .cluster = 1, .is_blank = true};
-    for (int verdict = LQ_LINK_OK + 1; verdict <= LQ_LINK_OLD_LIFE; verdict++) {
+    for (int verdict = LQ_LINK_OK + 1; verdict <= LQ_LINK_OLD_BOOT; verdict++) {
         ck_assert_int_eq(
             (int)lq_link_refusal_of(lq_link_refusal_reason((enum lq_link_verdict)verdict)),
             verdict);
@@ -80,7 +80,7 @@ START_TEST(no_text_is_truncated)
         ck_assert(words.why[0] != '\0' && words.advice[0] != '\0');
         says("", "");
     }
-    ck_assert_int_eq((int)lq_link_refusal_of(LQ_REFUSAL_ANOTHER), LQ_LINK_OK);
+    ck_assert_int_eq((int)lq_link_refusal_of(LQ_REFUSAL_DUPLICATE), LQ_LINK_OK);
 }
 END_TEST
 

@@ -210,7 +210,7 @@ static void check_new_datadir(uint32_t node)
     struct lq_datadir fresh;
     struct lq_recovery *recovery;
     enum lq_recovery_verdict verdict;
-    struct lq_recovery_facts facts;
+    struct lq_recovery_summary facts;
     if (!lq_datadir_open(&fresh, new_path)) {
         ck_abort_msg("%s", fresh.text);
     }
@@ -219,7 +219,7 @@ static void check_new_datadir(uint32_t node)
     recovery = lq_datadir_recover(&fresh, hash_secret, &verdict);
     ck_assert_ptr_nonnull(recovery);
     ck_assert_int_eq(verdict, LQ_RECOVERY_GOOD);
-    facts = lq_recovery_facts(recovery);
+    facts = lq_recovery_summary(recovery);
     ck_assert_uint_eq(facts.members.n, 1);
     ck_assert_uint_eq(facts.members.items[0].node, node);
     ck_assert_str_eq(facts.members.items[0].address, "three.example:7000");

@@ -253,7 +253,7 @@ START_TEST(foreign_directories_are_rejected)
     refuses("letter.txt");
     ck_assert_int_eq(unlink(path_of("letter.txt")), 0);
     ck_assert(lq_datadir_open(&dir, home));
-    ck_assert(lq_datadir_identify(&dir, 1, 7));
+    ck_assert(lq_datadir_write_identity(&dir, 1, 7));
     lq_datadir_close(&dir);
     refuses("--node-id 7");
 }

@@ -15,7 +15,7 @@ static const struct {
     enum lq_need_kind kind;
     unsigned n_rights; /* expected permissions: 0 none, 1 see, 2 lock, 3 admin */
 } cases[] = {
-    {"", "a", "k", LQ_NEED_SOME, 0},
+    {"", "a", "k", LQ_NEED_ANY_KEY, 0},
     {"see a k", "a", "k", LQ_NEED_KEY, 1},
     {"lock a k", "a", "k", LQ_NEED_KEY, 2},
     {"admin a k\nsee a k", "a", "k", LQ_NEED_KEY, 3},
@@ -23,7 +23,7 @@ static const struct {
     {"admin a k", "aa", "k", LQ_NEED_KEY, 0},
     {"admin a k", "A", "k", LQ_NEED_KEY, 0},
     {"admin a k", "a", "k", LQ_NEED_PREFIX, 0},
-    {"lock a k", "a", "", LQ_NEED_SOME, 2},
+    {"lock a k", "a", "", LQ_NEED_ANY_KEY, 2},
     {"lock a k*", "a", "k", LQ_NEED_KEY, 2},
     {"lock a k*", "a", "kk", LQ_NEED_PREFIX, 2},
     {"lock a k*", "a", "", LQ_NEED_PREFIX, 0},

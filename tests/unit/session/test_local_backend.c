@@ -350,7 +350,7 @@ static void begin_in_quarantine(void)
 {
     struct lq_local_options options = lq_local_rig_defaults();
     options.quarantine_s = 2;
-    options.caps.waiters = 3;
+    options.limits.waiters = 3;
     begin_with(&options);
 }
 

@@ -49,7 +49,7 @@ static void model_done(struct model *model)
 static void put(struct model *model, const struct lq_frame *frame)
 {
     uint8_t encoded[LQ_FRAME_MAX];
-    size_t len = lq_answer_encode(frame, encoded, sizeof encoded);
+    size_t len = lq_response_encode(frame, encoded, sizeof encoded);
     LQ_HOT_ASSERT(model->n < FRAMES_MAX);
     model->starts[model->n++] = model->len;
     memcpy(model->bytes + model->len, encoded, len);
@@ -111,7 +111,7 @@ static void check_taken(struct model *model)
         uint64_t budget = 3;
         while (lq_outbuf_take_grant(&model->out, &model->pool, &budget, &answer)) {
             uint8_t encoded[LQ_FRAME_MAX];
-            size_t len = lq_answer_encode(&answer, encoded, sizeof encoded);
+            size_t len = lq_response_encode(&answer, encoded, sizeof encoded);
             LQ_HOT_ASSERT(next < model->n);
             LQ_HOT_ASSERT(memcmp(encoded, model->bytes + model->starts[next], len) == 0);
             next = next_grant(model, next + 1);

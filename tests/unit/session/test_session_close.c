@@ -12,7 +12,7 @@ START_TEST(eof_after_nothing)
 {
     lq_rig_send_eof(a);
     lq_rig_turn(rig);
-    LQ_HEARS(a, "");
+    LQ_RECEIVES(a, "");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
     lq_trio_check_idle(2);
 }
@@ -21,12 +21,12 @@ END_TEST
 /* The client sends its requests and closes right away, as `printf ... | nc -N` does. */
 START_TEST(eof_after_requests)
 {
-    lq_rig_say(a, "A 9 5 7 k; A 0 5 8 j; K 5 2 j; R 9 k; P 3");
+    lq_rig_send_text(a, "A 9 5 7 k; A 0 5 8 j; K 5 2 j; R 9 k; P 3");
     lq_rig_send(a, "A", 1); /* a partial frame, which is ignored */
     lq_rig_turn(rig);
     lq_rig_send_eof(a);
     lq_rig_turn(rig);
-    LQ_HEARS(a, "P 3; A 1 7 k; A 2 8 j; K 2 j; N 9 k");
+    LQ_RECEIVES(a, "P 3; A 1 7 k; A 2 8 j; K 2 j; N 9 k");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2); /* granted locks stay held */
 }
@@ -40,7 +40,7 @@ START_TEST(eof_in_the_same_turn)
     lq_session_input(b->session, (const uint8_t *)acquire, sizeof acquire - 1);
     lq_session_eof(b->session);
     lq_rig_turn(rig);
-    LQ_HEARS(b, "T 7 k");
+    LQ_RECEIVES(b, "T 7 k");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_trio_check_idle(2);
 }
@@ -49,17 +49,17 @@ END_TEST
 START_TEST(eof_cancels_waiting_acquires)
 {
     lq_trio_hold();
-    lq_rig_say(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
-    lq_rig_say(c, "A 9 5 4 k");
+    lq_rig_send_text(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
+    lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_go(rig);
-    lq_rig_say(b, "A 9 5 5 k; A 0 5 6 j");
+    lq_rig_send_text(b, "A 9 5 5 k; A 0 5 6 j");
     lq_rig_send_eof(b);
     lq_rig_go(rig);
-    LQ_HEARS(b, "A 2 6 j; T 2 k; T 3 k; T 2 k; T 5 k");
+    LQ_RECEIVES(b, "A 2 6 j; T 2 k; T 3 k; T 2 k; T 5 k");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(c, "A 3 4 k"); /* c is now first in the queue */
+    LQ_RECEIVES(c, "A 3 4 k"); /* c is now first in the queue */
 }
 END_TEST
 
@@ -68,31 +68,31 @@ END_TEST
 START_TEST(eof_in_the_turn_of_its_grant)
 {
     lq_trio_hold();
-    lq_rig_say(b, "A 9 5 2 k");
-    lq_rig_say(c, "A 9 5 4 k");
+    lq_rig_send_text(b, "A 9 5 2 k");
+    lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_go(rig);
     lq_rig_send_eof(b);
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "T 2 k");
-    LQ_HEARS(c, "A 2 4 k");
+    LQ_RECEIVES(b, "T 2 k");
+    LQ_RECEIVES(c, "A 2 4 k");
     lq_trio_check_idle(2);
 }
 END_TEST
 
 START_TEST(eof_in_the_turn_of_an_expiry)
 {
-    lq_rig_say(a, "A 0 2 1 k");
+    lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_go(rig);
-    lq_rig_say(b, "A 9 5 2 k");
+    lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_go(rig);
     rig->now_ms += 2001;
     lq_rig_send_eof(b);
     lq_rig_go(rig);
-    LQ_HEARS(b, "T 2 k");
-    lq_rig_say(c, "A 0 5 4 k");
+    LQ_RECEIVES(b, "T 2 k");
+    lq_rig_send_text(c, "A 0 5 4 k");
     lq_rig_go(rig);
-    LQ_HEARS(c, "A 2 4 k");
+    LQ_RECEIVES(c, "A 2 4 k");
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -102,16 +102,16 @@ END_TEST
 START_TEST(acquire_eof_and_release_in_one_iteration)
 {
     static const uint8_t acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x02k\n";
-    lq_rig_say(b, "A 0 5 1 k");
+    lq_rig_send_text(b, "A 0 5 1 k");
     lq_rig_go(rig);
     lq_session_input(a->session, acquire, sizeof acquire - 1);
     lq_session_eof(a->session);
-    lq_rig_say(b, "R 1 k");
+    lq_rig_send_text(b, "R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "T 2 k");
-    lq_rig_say(c, "A 0 5 4 k");
+    LQ_RECEIVES(a, "T 2 k");
+    lq_rig_send_text(c, "A 0 5 4 k");
     lq_rig_go(rig);
-    ck_assert_uint_eq(lq_rig_hear_count(c, LQ_OP_ACQUIRE), 1);
+    ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -120,14 +120,14 @@ END_TEST
 START_TEST(eof_with_many_waiters_during_a_release)
 {
     lq_trio_hold();
-    for (int i = 0; i < 3 * LQ_TURN_ENDINGS; i++) {
-        lq_rig_say(b, "A 9 5 2 k");
+    for (int i = 0; i < 3 * LQ_TURN_CLOSE_WORK; i++) {
+        lq_rig_send_text(b, "A 9 5 2 k");
     }
     lq_rig_go(rig);
     lq_rig_send_eof(b);
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
-    ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_TIMEOUT), 3 * LQ_TURN_ENDINGS);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), 3 * LQ_TURN_CLOSE_WORK);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     lq_trio_check_idle(2);
 }
@@ -137,19 +137,19 @@ END_TEST
 START_TEST(eof_closes_after_the_last_answer)
 {
     lq_rig_set_window(a, 0);
-    lq_rig_say(a, "A 0 5 7 k; P 1");
+    lq_rig_send_text(a, "A 0 5 7 k; P 1");
     lq_rig_send_eof(a);
     lq_rig_go(rig);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
-    ck_assert_int_eq(lq_session_wish(a->session), LQ_WISH_CLOSE);
+    ck_assert_int_eq(lq_session_action(a->session), LQ_SESSION_ACTION_CLOSE);
     ck_assert(!lq_session_wants_input(a->session));
     lq_rig_set_window(a, 10);
-    LQ_HEARS(a, "P 1");
+    LQ_RECEIVES(a, "P 1");
     lq_rig_set_window(a, 18);
-    LQ_HEARS(a, "...");
+    LQ_RECEIVES(a, "...");
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
     lq_rig_set_window(a, 1);
-    LQ_HEARS(a, "A 1 7 k");
+    LQ_RECEIVES(a, "A 1 7 k");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
 }
 END_TEST
@@ -159,14 +159,14 @@ START_TEST(nothing_comes_after_the_end)
 {
     lq_trio_hold();
     lq_rig_set_window(b, 0);
-    lq_rig_say(b, "A 9 5 2 k");
+    lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send_eof(b);
     lq_rig_go(rig);
     lq_session_input(b->session, (const uint8_t *)"P", 1);
     lq_session_eof(b->session);
     lq_rig_go(rig);
     lq_rig_set_window(b, LQ_RIG_OPEN_WINDOW);
-    LQ_HEARS(b, "T 2 k");
+    LQ_RECEIVES(b, "T 2 k");
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -176,15 +176,15 @@ END_TEST
 START_TEST(error_cancels_waiting_acquires_silently)
 {
     lq_trio_hold();
-    lq_rig_say(b, "A 9 5 2 k; A 0 5 3 j");
-    lq_rig_say(c, "A 9 5 4 k");
+    lq_rig_send_text(b, "A 9 5 2 k; A 0 5 3 j");
+    lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "A 2 3 j");
-    lq_rig_say(b, "A 9 5 5 k; A 0 5 6 k; P 1");
+    LQ_RECEIVES(b, "A 2 3 j");
+    lq_rig_send_text(b, "A 9 5 5 k; A 0 5 6 k; P 1");
     lq_rig_send(b, "?", 1);
-    lq_rig_say(b, "P 2; R 1 k");
+    lq_rig_send_text(b, "P 2; R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "P 1; T 6 k; E 1"); /* only the acquire without a wait gets TIMEOUT */
+    LQ_RECEIVES(b, "P 1; T 6 k; E 1"); /* only the acquire without a wait gets TIMEOUT */
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 1);
@@ -230,15 +230,15 @@ END_TEST
 START_TEST(broken_while_waiting)
 {
     lq_trio_hold();
-    lq_rig_say(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
-    lq_rig_say(c, "A 9 5 4 k");
+    lq_rig_send_text(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
+    lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_go(rig);
     lq_rig_break(b);
     lq_rig_turn(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 1);
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_turn(rig);
-    LQ_HEARS(c, "A 2 4 k");
+    LQ_RECEIVES(c, "A 2 4 k");
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -248,13 +248,13 @@ END_TEST
 START_TEST(broken_in_the_turn_of_its_grant)
 {
     lq_trio_hold();
-    lq_rig_say(b, "A 9 5 2 k");
-    lq_rig_say(c, "A 9 5 4 k");
+    lq_rig_send_text(b, "A 9 5 2 k");
+    lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_go(rig);
     lq_rig_break(b);
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
-    ck_assert_uint_eq(lq_rig_hear_count(c, LQ_OP_ACQUIRE), 1);
+    ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -262,15 +262,15 @@ END_TEST
 /* Like the previous test, but the holder's lease expires. */
 START_TEST(broken_in_the_turn_of_an_expiry)
 {
-    lq_rig_say(a, "A 0 2 1 k");
+    lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_go(rig);
-    lq_rig_say(b, "A 9 5 2 k");
-    lq_rig_say(c, "A 9 5 4 k");
+    lq_rig_send_text(b, "A 9 5 2 k");
+    lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_go(rig);
     rig->now_ms += 2001;
     lq_rig_break(b);
     lq_rig_go(rig);
-    ck_assert_uint_eq(lq_rig_hear_count(c, LQ_OP_ACQUIRE), 1);
+    ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -279,10 +279,10 @@ START_TEST(broken_while_ending)
 {
     lq_trio_hold();
     lq_rig_set_window(b, 0);
-    lq_rig_say(b, "A 9 5 2 k; A 0 5 3 j");
+    lq_rig_send_text(b, "A 9 5 2 k; A 0 5 3 j");
     lq_rig_send_eof(b);
     lq_rig_go(rig);
-    ck_assert_int_eq(lq_session_wish(b->session), LQ_WISH_CLOSE);
+    ck_assert_int_eq(lq_session_action(b->session), LQ_SESSION_ACTION_CLOSE);
     lq_rig_break(b);
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1); /* j was released */
@@ -299,7 +299,7 @@ START_TEST(broken_with_input_held_back)
     a = lq_rig_connect(rig);
     b = lq_rig_connect(rig);
     lq_trio_hold();
-    lq_rig_say(b, "A 9 5 2 k; R 1 k");
+    lq_rig_send_text(b, "A 9 5 2 k; R 1 k");
     lq_rig_go(rig);
     ck_assert(!lq_session_wants_input(b->session));
     lq_rig_break(b);
@@ -313,21 +313,21 @@ END_TEST
 START_TEST(stop_notifies_all_clients)
 {
     lq_trio_hold();
-    lq_rig_say(b, "A 9 5 2 k");
+    lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send(c, "A\x09", 2);
     lq_rig_go(rig);
     lq_rig_set_window(a, 0);
-    lq_rig_say(a, "P 1");
+    lq_rig_send_text(a, "P 1");
     lq_rig_go(rig);
     lq_hub_stop(rig->hub);
-    lq_rig_say(b, "P 2");
+    lq_rig_send_text(b, "P 2");
     ck_assert(!lq_session_wants_input(b->session));
     lq_rig_go(rig);
-    LQ_HEARS(b, "B 2 k; E 6"); /* the waiting acquire gets BUSY */
-    LQ_HEARS(c, "E 6");
+    LQ_RECEIVES(b, "B 2 k; E 6"); /* the waiting acquire gets BUSY */
+    LQ_RECEIVES(c, "E 6");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
-    LQ_HEARS(a, "P 1; E 6");
+    LQ_RECEIVES(a, "P 1; E 6");
     lq_trio_check_idle(0);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_hub_stop(rig->hub);
@@ -345,8 +345,8 @@ START_TEST(stop_after_requests)
     lq_session_eof(c->session);
     lq_hub_stop(rig->hub);
     lq_rig_go(rig);
-    LQ_HEARS(b, "A 2 3 j; R 1 k; A 3 2 k; N 7 k; E 6");
-    LQ_HEARS(c, ""); /* no ERROR, because c's EOF came first */
+    LQ_RECEIVES(b, "A 2 3 j; R 1 k; A 3 2 k; N 7 k; E 6");
+    LQ_RECEIVES(c, ""); /* no ERROR, because c's EOF came first */
     lq_trio_check_idle(0);
 }
 END_TEST
@@ -358,7 +358,7 @@ START_TEST(freed_in_the_middle)
     struct lq_rig_bytes bytes = {0};
     lq_trio_hold();
     lq_rig_set_window(b, 0);
-    lq_rig_say(b, "A 9 5 2 k; A 9 5 2 k; A 0 5 3 j");
+    lq_rig_send_text(b, "A 9 5 2 k; A 9 5 2 k; A 0 5 3 j");
     lq_rig_send(b, "A", 1);
     lq_rig_go(rig);
     lq_rig_break(b);

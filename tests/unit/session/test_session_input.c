@@ -68,7 +68,7 @@ static char *answers_to(const struct lq_rig_bytes *bytes, const uint8_t *cut, bo
     }
     lq_rig_send_eof(client);
     lq_rig_go(fresh);
-    answers = strdup(lq_rig_hear(client));
+    answers = strdup(lq_rig_recv_text(client));
     lq_rig_free(fresh);
     return answers;
 }
@@ -146,14 +146,14 @@ START_TEST(half_a_frame_waits_for_its_rest)
 {
     lq_rig_send(a, "A\0\x05\0\0\0\0\0\0\0\x07ke", 13);
     lq_rig_go(rig);
-    lq_rig_say(b, "A 0 5 1 other");
+    lq_rig_send_text(b, "A 0 5 1 other");
     lq_rig_advance(rig, 1000000);
-    LQ_HEARS(a, "");
-    LQ_HEARS(b, "A 1 1 other");
+    LQ_RECEIVES(a, "");
+    LQ_RECEIVES(b, "A 1 1 other");
     ck_assert(lq_session_wants_input(a->session));
     lq_rig_send(a, "y\n", 2);
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 2 7 key");
+    LQ_RECEIVES(a, "A 2 7 key");
 }
 END_TEST
 
@@ -204,16 +204,16 @@ START_TEST(bad_frame_gets_its_error_code)
     struct lq_rig_client *clients[] = {a, b};
     for (int i = 0; i < 2; i++) {
         struct lq_rig_client *client = clients[i];
-        lq_rig_say(client, "A 0 255 7 k%d", i);
+        lq_rig_send_text(client, "A 0 255 7 k%d", i);
         for (size_t at = 0; at < fault->len; at++) {
             lq_rig_send(client, fault->bytes + at, 1);
             if (i == 1) {
                 lq_rig_turn(rig);
             }
         }
-        lq_rig_say(client, "R %d k%d; A 0 5 8 never", i + 1, i);
+        lq_rig_send_text(client, "R %d k%d; A 0 5 8 never", i + 1, i);
         lq_rig_go(rig);
-        ck_assert_str_eq(lq_rig_hear(client) + strlen("A 1 7 k0; "), fault->answer);
+        ck_assert_str_eq(lq_rig_recv_text(client) + strlen("A 1 7 k0; "), fault->answer);
         ck_assert_int_eq(client->end, LQ_RIG_CLOSED);
     }
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
@@ -231,12 +231,12 @@ START_TEST(a_key_is_too_long_at_1025)
     lq_rig_send(b, "R" NUMBER, 9);
     lq_rig_send(b, key, LQ_KEY_MAX);
     lq_rig_go(rig);
-    LQ_HEARS(a, "");
+    LQ_RECEIVES(a, "");
     lq_rig_send(a, "k", 1);
     lq_rig_send(b, "\n", 1);
     lq_rig_go(rig);
-    LQ_HEARS(a, "E 3");
-    ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_NOT_HELD), 1);
+    LQ_RECEIVES(a, "E 3");
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_NOT_HELD), 1);
 }
 END_TEST
 
@@ -256,10 +256,10 @@ END_TEST
  * cancels gets no response. */
 START_TEST(a_cancel_before_a_bad_frame_is_answered)
 {
-    lq_rig_say(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; C 2 k");
+    lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; C 2 k");
     lq_rig_send(a, "?", 1);
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; T 2 k; E 1");
+    LQ_RECEIVES(a, "A 1 1 k; T 2 k; E 1");
 }
 END_TEST
 
@@ -267,10 +267,10 @@ END_TEST
  * connection. */
 START_TEST(a_grant_before_a_bad_frame_is_answered)
 {
-    lq_rig_say(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; R 1 k");
+    lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; R 1 k");
     lq_rig_send(a, "?", 1);
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; R 1 k; A 2 2 k; E 1");
+    LQ_RECEIVES(a, "A 1 1 k; R 1 k; A 2 2 k; E 1");
     ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 2);
 }
 END_TEST
@@ -285,7 +285,7 @@ START_TEST(input_after_a_bad_frame_is_ignored)
     lq_session_input(a->session, (const uint8_t *)"P" NUMBER "\n", 10);
     lq_rig_go(rig);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
-    LQ_HEARS(a, "E 1");
+    LQ_RECEIVES(a, "E 1");
 }
 END_TEST
 

@@ -68,10 +68,10 @@ static void send_pairs(struct lq_rig_client *client, unsigned i, unsigned round)
     (void)round;
     for (unsigned at = 0; at < DEPTH; at++) {
         last_token++;
-        lq_rig_say(client,
-                   "A 5 30 %u a-key-of-thirty-two-bytes-%04u; R %llu "
-                   "a-key-of-thirty-two-bytes-%04u",
-                   at, i * DEPTH + at, (unsigned long long)last_token, i * DEPTH + at);
+        lq_rig_send_text(client,
+                         "A 5 30 %u a-key-of-thirty-two-bytes-%04u; R %llu "
+                         "a-key-of-thirty-two-bytes-%04u",
+                         at, i * DEPTH + at, (unsigned long long)last_token, i * DEPTH + at);
     }
 }
 
@@ -93,15 +93,15 @@ static void send_small(struct lq_rig_client *client, unsigned i, unsigned round)
     (void)i;
     (void)round;
     for (unsigned at = 0; at < DEPTH; at++) {
-        lq_rig_say(client,
-                   "A 0 5 1 held; R 99 held; K 5 99 held; K 255 1 held; P 3; C 9 held; R 7 j");
+        lq_rig_send_text(
+            client, "A 0 5 1 held; R 99 held; K 5 99 held; K 255 1 held; P 3; C 9 held; R 7 j");
     }
 }
 
 START_TEST(other_requests_allocate_nothing)
 {
     struct lq_hub_counters counters;
-    lq_rig_say(clients[0], "A 0 255 1 held");
+    lq_rig_send_text(clients[0], "A 0 255 1 held");
     lq_rig_go(rig);
     ck_assert_uint_eq(count_allocations(send_small, &counters), 0);
     ck_assert_uint_eq(counters.requests, 7 * ROUNDS * N_CLIENTS * DEPTH);
@@ -114,17 +114,17 @@ END_TEST
 static void send_shared(struct lq_rig_client *client, unsigned i, unsigned round)
 {
     if (i == 0) {
-        lq_rig_say(client, "A 0 200 1 shared");
+        lq_rig_send_text(client, "A 0 200 1 shared");
         last_token++;
     } else {
-        lq_rig_say(client, "A 200 200 1 shared");
+        lq_rig_send_text(client, "A 200 200 1 shared");
     }
     (void)round;
 }
 
 static void send_release(struct lq_rig_client *client, unsigned i, unsigned round)
 {
-    lq_rig_say(client, "R %llu shared", (unsigned long long)last_token + i);
+    lq_rig_send_text(client, "R %llu shared", (unsigned long long)last_token + i);
     last_token += i == N_CLIENTS - 1 ? N_CLIENTS - 1 : 0;
     (void)round;
 }
@@ -153,7 +153,8 @@ static void send_cancelled(struct lq_rig_client *client, unsigned i, unsigned ro
 {
     (void)round;
     for (unsigned at = 0; at < DEPTH; at++) {
-        lq_rig_say(client, "A 9 9 %u held; C %u held; A 9 9 %u held; C %u held", at, at, i, i);
+        lq_rig_send_text(client, "A 9 9 %u held; C %u held; A 9 9 %u held; C %u held", at, at, i,
+                         i);
     }
 }
 
@@ -161,7 +162,7 @@ START_TEST(a_cancelled_waiter_allocates_twice_at_most)
 {
     struct lq_hub_counters counters;
     uint64_t allocations;
-    lq_rig_say(clients[0], "A 0 255 1 held");
+    lq_rig_send_text(clients[0], "A 0 255 1 held");
     lq_rig_go(rig);
     allocations = count_allocations(send_cancelled, &counters);
     ck_assert_uint_eq(counters.timeouts, 2 * ROUNDS * N_CLIENTS * DEPTH);
@@ -178,7 +179,7 @@ static void send_expired(struct lq_rig_client *client, unsigned i, unsigned roun
         rig->now_ms += 1001;
     }
     for (unsigned at = 0; at < DEPTH; at++) {
-        lq_rig_say(client, "A 0 1 1 key-%u", i * DEPTH + at);
+        lq_rig_send_text(client, "A 0 1 1 key-%u", i * DEPTH + at);
     }
 }
 

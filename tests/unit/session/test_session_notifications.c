@@ -16,9 +16,9 @@ static void become_ready(bool is_ready)
 
 START_TEST(probe_gets_info_then_pong)
 {
-    lq_rig_say(a, "I somebody; P 7; P probe; P 8");
+    lq_rig_send_text(a, "I somebody; P 7; P probe; P 8");
     lq_rig_go(rig);
-    LQ_HEARS(a, "P 7; I 2 1 ; P probe; P 8");
+    LQ_RECEIVES(a, "P 7; I 2 1 ; P probe; P 8");
     ck_assert_uint_eq(lq_script.n_submitted, 0);
 }
 END_TEST
@@ -29,28 +29,28 @@ START_TEST(the_server_has_a_name)
     options.hub.name = "node1\nand what no frame can hold";
     lq_script_teardown();
     lq_trio_begin(&options);
-    lq_rig_say(a, "P probe");
+    lq_rig_send_text(a, "P probe");
     lq_rig_go(rig);
-    LQ_HEARS(a, "I 2 1 node1; P probe");
+    LQ_RECEIVES(a, "I 2 1 node1; P probe");
 }
 END_TEST
 
 START_TEST(only_probing_clients_get_notifications)
 {
     struct lq_rig_client *other = lq_rig_connect(rig);
-    lq_rig_say(a, "P probe");
+    lq_rig_send_text(a, "P probe");
     lq_rig_go(rig);
-    LQ_HEARS(a, "I 2 1 ; P probe");
+    LQ_RECEIVES(a, "I 2 1 ; P probe");
     become_ready(true);
-    LQ_HEARS(a, "");
+    LQ_RECEIVES(a, "");
     become_ready(false);
-    LQ_HEARS(a, "I 2 0 ");
-    lq_rig_say(a, "P probe");
+    LQ_RECEIVES(a, "I 2 0 ");
+    lq_rig_send_text(a, "P probe");
     lq_rig_go(rig);
-    LQ_HEARS(a, "I 2 0 ; P probe");
+    LQ_RECEIVES(a, "I 2 0 ; P probe");
     become_ready(true);
-    LQ_HEARS(a, "I 2 1 ");
-    LQ_HEARS(other, "");
+    LQ_RECEIVES(a, "I 2 1 ");
+    LQ_RECEIVES(other, "");
 }
 END_TEST
 
@@ -65,11 +65,11 @@ START_TEST(client_reports_its_name)
     lq_rig_send(a, "\nP", 2);
     lq_rig_send(a, "\0\0\0\0\0\0\0\x05\n", 9);
     lq_rig_go(rig);
-    LQ_HEARS(a, "P 5");
+    LQ_RECEIVES(a, "P 5");
     lq_rig_send(a, "I", 1);
     lq_rig_send(a, name, LQ_KEY_MAX + 1);
     lq_rig_go(rig);
-    LQ_HEARS(a, "E 3");
+    LQ_RECEIVES(a, "E 3");
 }
 END_TEST
 
@@ -77,16 +77,16 @@ END_TEST
 
 START_TEST(probing_clients_get_failed_with_a_reason)
 {
-    lq_rig_say(a, "P probe");
+    lq_rig_send_text(a, "P probe");
     lq_rig_go(rig);
-    LQ_HEARS(a, "I 2 1 ; P probe");
+    LQ_RECEIVES(a, "I 2 1 ; P probe");
     lq_script_begin("A 0 5 1 k; A 9 5 2 k; R 3 k; K 5 4 j; K 5 4 j");
     become_ready(false);
     for (size_t i = 0; i < 4; i++) {
         lq_script_give(i, LQ_ANSWER_REFUSED, 0);
     }
     lq_script_answer(4, LQ_ANSWER_RENEWED, 0);
-    LQ_HEARS(a, "I 2 0 ; F A 4 1 k; F A 4 2 k; F R 4 3 k; F K 4 4 j; K 4 j");
+    LQ_RECEIVES(a, "I 2 0 ; F A 4 1 k; F A 4 2 k; F R 4 3 k; F K 4 4 j; K 4 j");
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 2);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
 }
@@ -97,12 +97,12 @@ START_TEST(old_clients_get_busy_or_error)
     lq_script_begin("A 0 5 1 k; A 9 5 2 k; R 3 k; A 9 5 5 j");
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
     lq_script_answer(1, LQ_ANSWER_REFUSED, 0);
-    LQ_HEARS(a, "B 1 k; B 2 k");
+    LQ_RECEIVES(a, "B 1 k; B 2 k");
     lq_script_answer(2, LQ_ANSWER_REFUSED, 0);
-    LQ_HEARS(a, ""); /* ERROR is delayed until all outcomes are known */
+    LQ_RECEIVES(a, ""); /* ERROR is delayed until all outcomes are known */
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(3, LQ_ANSWER_CANCELLED, 0);
-    LQ_HEARS(a, "E 7");
+    LQ_RECEIVES(a, "E 7");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
 }
 END_TEST
@@ -113,7 +113,7 @@ START_TEST(no_response_follows_an_omitted_one)
     lq_script_begin("K 5 4 k; R 4 k");
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
     lq_script_answer(1, LQ_ANSWER_NOT_HELD, 0);
-    LQ_HEARS(a, "");
+    LQ_RECEIVES(a, "");
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
 }
 END_TEST
@@ -132,39 +132,39 @@ END_TEST
 
 START_TEST(shutdown_is_announced)
 {
-    lq_rig_say(a, "P probe");
+    lq_rig_send_text(a, "P probe");
     lq_rig_go(rig);
-    (void)lq_rig_hear(a);
+    (void)lq_rig_recv_text(a);
     lq_hub_announce_shutdown(rig->hub);
     lq_hub_announce_shutdown(rig->hub);
     lq_script_begin("R 3 k"); /* requests are still served */
     lq_script_answer(0, LQ_ANSWER_RELEASED, 0);
-    LQ_HEARS(a, "I 2 0 ; R 3 k");
+    LQ_RECEIVES(a, "I 2 0 ; R 3 k");
     become_ready(false);
     become_ready(true);
-    LQ_HEARS(a, "");
+    LQ_RECEIVES(a, "");
 }
 END_TEST
 
 START_TEST(stop_cancels_waiting_acquires)
 {
-    lq_rig_say(a, "P probe");
+    lq_rig_send_text(a, "P probe");
     lq_rig_go(rig);
-    (void)lq_rig_hear(a);
+    (void)lq_rig_recv_text(a);
     lq_script_begin("A 9 5 1 k; A 9 5 2 k; A 0 5 3 j; R 4 i; A 9 5 5 h");
-    lq_rig_say(a, "C 5 h");
+    lq_rig_send_text(a, "C 5 h");
     lq_rig_go(rig);
     lq_rig_stop(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 3);
-    LQ_HEARS(a, "I 2 0 ");
+    LQ_RECEIVES(a, "I 2 0 ");
     lq_script_give(0, LQ_ANSWER_CANCELLED, 0);
     lq_script_give(1, LQ_ANSWER_GRANTED, 7); /* the grant won the race with the cancel */
     lq_script_give(2, LQ_ANSWER_TIMEOUT, 0);
     lq_script_give(4, LQ_ANSWER_CANCELLED, 0); /* the client itself canceled this one */
     lq_rig_go(rig);
-    LQ_HEARS(a, "F A 5 1 k; A 7 2 k; T 3 j; T 5 h");
+    LQ_RECEIVES(a, "F A 5 1 k; A 7 2 k; T 3 j; T 5 h");
     lq_script_answer(3, LQ_ANSWER_RELEASED, 0);
-    LQ_HEARS(a, "R 4 i; E 6");
+    LQ_RECEIVES(a, "R 4 i; E 6");
     ck_assert(lq_hub_has_stopped(rig->hub));
     ck_assert(lq_hub_is_empty(rig->hub));
 }

@@ -1,12 +1,12 @@
 /* Randomized session test. A few clients send all kinds of requests, split at random, with
  * duplicate owners, guessed tokens and corrupt bytes. They disconnect in any state or stop reading,
- * under small limits and varying time steps. support/session_watch.h lists the invariants.
+ * under small limits and varying time steps. support/session_checker.h lists the invariants.
  *
  * LQ_OPS sets the number of actions, and LQ_SEED the seed. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_watch.h"
+#include "support/session_checker.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -77,9 +77,9 @@ static struct lq_rig_options draw_options(struct run *run)
     options.hub.unread_timeout_ms = PICK(run, 1, 1000, 30000);
     options.local.sweep_ms = PICK(run, 30, 300, 5000, 5000);
     options.local.quarantine_s = PICK(run, 0, 0, 0, 1, 5);
-    options.local.caps.keys = PICK(run, 1, 2, 1000, 1000);
-    options.local.caps.waiters_per_key = PICK(run, 1, 3, 1000, 1000);
-    options.local.caps.waiters = PICK(run, 0, 4, 1000, 1000);
+    options.local.limits.keys = PICK(run, 1, 2, 1000, 1000);
+    options.local.limits.waiters_per_key = PICK(run, 1, 3, 1000, 1000);
+    options.local.limits.waiters = PICK(run, 0, 4, 1000, 1000);
     return options;
 }
 

@@ -9,15 +9,15 @@ START_TEST(unsent_grant_is_released)
 {
     lq_trio_hold();
     lq_rig_set_window(b, 0);
-    lq_rig_say(b, "A 9 200 2 k");
-    lq_rig_say(c, "A 100 200 3 k");
+    lq_rig_send_text(b, "A 9 200 2 k");
+    lq_rig_send_text(c, "A 100 200 3 k");
     lq_rig_go(rig);
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 2);
     lq_rig_break(b);
     lq_rig_go(rig);
-    LQ_HEARS(c, "A 3 3 k");
+    LQ_RECEIVES(c, "A 3 3 k");
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 1);
     lq_trio_check_idle(2);
 }
@@ -26,7 +26,7 @@ END_TEST
 START_TEST(a_grant_stands_once_a_byte_was_sent)
 {
     lq_rig_set_window(b, 1);
-    lq_rig_say(b, "A 9 200 2 k");
+    lq_rig_send_text(b, "A 9 200 2 k");
     lq_rig_go(rig);
     lq_rig_break(b);
     lq_rig_go(rig);
@@ -46,9 +46,9 @@ START_TEST(exactly_the_unsent_grants_are_released)
         struct lq_rig_client *client = lq_rig_connect(rig);
         lq_rig_set_window(client, sent);
         for (unsigned i = 0; i < n; i++) {
-            lq_rig_say(client, "A 9 200 2 k%03u", i);
+            lq_rig_send_text(client, "A 9 200 2 k%03u", i);
             lq_rig_go(rig);
-            lq_rig_say(client, "P 1");
+            lq_rig_send_text(client, "P 1");
             lq_rig_go(rig);
         }
         lq_rig_break(client);
@@ -58,7 +58,7 @@ START_TEST(exactly_the_unsent_grants_are_released)
             char key[8];
             (void)snprintf(key, sizeof key, "k%03u", (unsigned)i);
             ck_assert_uint_eq(lq_rig_holder(rig, key, 4) != 0, i < n_stand);
-            lq_rig_say(a, "R %llu %s", (unsigned long long)lq_rig_holder(rig, key, 4), key);
+            lq_rig_send_text(a, "R %llu %s", (unsigned long long)lq_rig_holder(rig, key, 4), key);
         }
         lq_rig_go(rig);
         sent += sent > 100 ? 997 : 0;
@@ -70,10 +70,10 @@ END_TEST
 /* Other unsent responses are simply dropped; a release or renewal is not undone. */
 START_TEST(other_unsent_answers_undo_nothing)
 {
-    lq_rig_say(a, "A 0 200 1 k; A 0 2 2 j");
+    lq_rig_send_text(a, "A 0 200 1 k; A 0 2 2 j");
     lq_rig_go(rig);
     lq_rig_set_window(b, 0);
-    lq_rig_say(b, "R 1 k; K 200 2 j; A 0 5 3 j; R 9 j");
+    lq_rig_send_text(b, "R 1 k; K 200 2 j; A 0 5 3 j; R 9 j");
     lq_rig_go(rig);
     lq_rig_break(b);
     lq_rig_advance(rig, 10000);

@@ -11,25 +11,25 @@
  * after its deadline. */
 START_TEST(a_wait_ends_in_time)
 {
-    lq_rig_say(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 255 5 4 k");
+    lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 255 5 4 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k");
+    LQ_RECEIVES(a, "A 1 1 k");
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), rig->now_ms + 1001);
     lq_rig_advance(rig, 1000);
-    LQ_HEARS(a, "");
+    LQ_RECEIVES(a, "");
     lq_rig_advance(rig, 1);
-    LQ_HEARS(a, "T 2 k");
+    LQ_RECEIVES(a, "T 2 k");
     lq_rig_advance(rig, 999);
-    LQ_HEARS(a, "");
+    LQ_RECEIVES(a, "");
     lq_rig_advance(rig, 1);
-    LQ_HEARS(a, "T 3 k");
-    lq_rig_say(a, "K 255 1 k");
+    LQ_RECEIVES(a, "T 3 k");
+    lq_rig_send_text(a, "K 255 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "K 1 k");
+    LQ_RECEIVES(a, "K 1 k");
     lq_rig_advance(rig, 252999);
-    LQ_HEARS(a, "");
+    LQ_RECEIVES(a, "");
     lq_rig_advance(rig, 1);
-    LQ_HEARS(a, "T 4 k");
+    LQ_RECEIVES(a, "T 4 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
 END_TEST
@@ -37,27 +37,27 @@ END_TEST
 /* A wait is measured from the iteration that received the request, not from server startup. */
 START_TEST(a_wait_counts_from_its_request)
 {
-    lq_rig_say(a, "A 0 255 1 k");
+    lq_rig_send_text(a, "A 0 255 1 k");
     lq_rig_go(rig);
     lq_rig_advance(rig, 7777);
-    lq_rig_say(b, "A 3 5 2 k");
+    lq_rig_send_text(b, "A 3 5 2 k");
     lq_rig_go(rig);
     lq_rig_advance(rig, 3000);
-    LQ_HEARS(b, "");
+    LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 1);
-    LQ_HEARS(b, "T 2 k");
+    LQ_RECEIVES(b, "T 2 k");
 }
 END_TEST
 
 /* A late iteration times out all waits that have expired. */
 START_TEST(late_iteration_times_out_all_expired_waits)
 {
-    lq_rig_say(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 30 5 4 k");
+    lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 30 5 4 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k");
+    LQ_RECEIVES(a, "A 1 1 k");
     rig->now_ms += 10000;
     lq_rig_turn(rig);
-    LQ_HEARS(a, "T 2 k; T 3 k");
+    LQ_RECEIVES(a, "T 2 k; T 3 k");
 }
 END_TEST
 
@@ -67,12 +67,12 @@ START_TEST(many_waits_time_out_in_batches)
 {
     unsigned n = 3 * LQ_TURN_TIMEOUTS + 10;
     struct lq_table_counts before;
-    lq_rig_say(a, "A 0 255 1 k");
+    lq_rig_send_text(a, "A 0 255 1 k");
     for (unsigned i = 0; i < n; i++) {
-        lq_rig_say(a, "A 1 5 %u k", i + 2);
+        lq_rig_send_text(a, "A 1 5 %u k", i + 2);
     }
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k");
+    LQ_RECEIVES(a, "A 1 1 k");
     rig->now_ms += 1001;
     do {
         before = lq_rig_counts(rig);
@@ -81,7 +81,7 @@ START_TEST(many_waits_time_out_in_batches)
         ck_assert_uint_le(before.waiters - lq_rig_counts(rig).waiters, LQ_TURN_TIMEOUTS);
         ck_assert_uint_lt(lq_rig_counts(rig).waiters, before.waiters);
     } while (lq_rig_counts(rig).waiters > 0);
-    ck_assert_uint_eq(lq_rig_hear_count(a, LQ_OP_TIMEOUT), n);
+    ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_TIMEOUT), n);
 }
 END_TEST
 
@@ -89,20 +89,20 @@ END_TEST
 
 START_TEST(an_expired_key_is_taken_over)
 {
-    lq_rig_say(a, "A 0 1 1 k; A 0 1 1 j");
+    lq_rig_send_text(a, "A 0 1 1 k; A 0 1 1 j");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; A 2 1 j");
+    LQ_RECEIVES(a, "A 1 1 k; A 2 1 j");
     rig->now_ms += 1000;
-    lq_rig_say(b, "A 0 5 2 k");
+    lq_rig_send_text(b, "A 0 5 2 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "T 2 k");
+    LQ_RECEIVES(b, "T 2 k");
     rig->now_ms += 1;
-    lq_rig_say(b, "A 0 5 2 k; A 9 5 3 j");
+    lq_rig_send_text(b, "A 0 5 2 k; A 9 5 3 j");
     lq_rig_go(rig);
-    LQ_HEARS(b, "A 3 2 k; A 4 3 j");
-    lq_rig_say(a, "R 1 k; K 9 2 j");
+    LQ_RECEIVES(b, "A 3 2 k; A 4 3 j");
+    lq_rig_send_text(a, "R 1 k; K 9 2 j");
     lq_rig_go(rig);
-    LQ_HEARS(a, "N 1 k; N 2 j");
+    LQ_RECEIVES(a, "N 1 k; N 2 j");
 }
 END_TEST
 
@@ -110,60 +110,60 @@ END_TEST
  * waiter. */
 START_TEST(expiry_grants_to_waiters_in_order)
 {
-    lq_rig_say(a, "A 0 2 1 k");
+    lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_go(rig);
-    lq_rig_say(b, "A 9 1 2 k");
-    lq_rig_say(c, "A 9 1 3 k");
+    lq_rig_send_text(b, "A 9 1 2 k");
+    lq_rig_send_text(c, "A 9 1 3 k");
     lq_rig_go(rig);
-    lq_rig_say(b, "A 9 1 4 k");
+    lq_rig_send_text(b, "A 9 1 4 k");
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_RIG_START_MS + 2001);
     lq_rig_advance(rig, 2000);
-    LQ_HEARS(b, "");
+    LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 1);
-    LQ_HEARS(b, "A 2 2 k");
+    LQ_RECEIVES(b, "A 2 2 k");
     lq_rig_advance(rig, 1000);
-    LQ_HEARS(c, "");
+    LQ_RECEIVES(c, "");
     lq_rig_advance(rig, 1);
-    LQ_HEARS(c, "A 3 3 k");
-    LQ_HEARS(b, "");
+    LQ_RECEIVES(c, "A 3 3 k");
+    LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 1001);
-    LQ_HEARS(b, "A 4 4 k");
+    LQ_RECEIVES(b, "A 4 4 k");
 }
 END_TEST
 
 /* A lease starts at the grant, however long the wait was. */
 START_TEST(a_lease_counts_from_its_grant)
 {
-    lq_rig_say(a, "A 0 5 1 k; A 9 3 2 k");
+    lq_rig_send_text(a, "A 0 5 1 k; A 9 3 2 k");
     lq_rig_go(rig);
     lq_rig_advance(rig, 4000);
-    lq_rig_say(b, "R 1 k");
+    lq_rig_send_text(b, "R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; A 2 2 k");
+    LQ_RECEIVES(a, "A 1 1 k; A 2 2 k");
     lq_rig_advance(rig, 3000);
-    lq_rig_say(b, "A 0 1 3 k");
+    lq_rig_send_text(b, "A 0 1 3 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "R 1 k; T 3 k");
+    LQ_RECEIVES(b, "R 1 k; T 3 k");
     lq_rig_advance(rig, 1);
-    lq_rig_say(b, "A 0 1 3 k");
+    lq_rig_send_text(b, "A 0 1 3 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "A 3 3 k");
+    LQ_RECEIVES(b, "A 3 3 k");
 }
 END_TEST
 
 /* A renewal postpones the expiry, but not the waiters' deadlines. */
 START_TEST(a_renewal_holds_waiters_off)
 {
-    lq_rig_say(a, "A 0 2 1 k");
-    lq_rig_say(b, "A 3 5 2 k");
+    lq_rig_send_text(a, "A 0 2 1 k");
+    lq_rig_send_text(b, "A 3 5 2 k");
     lq_rig_go(rig);
     lq_rig_advance(rig, 1500);
-    lq_rig_say(a, "K 2 1 k");
+    lq_rig_send_text(a, "K 2 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; K 1 k");
+    LQ_RECEIVES(a, "A 1 1 k; K 1 k");
     lq_rig_advance(rig, 1501);
-    LQ_HEARS(b, "T 2 k");
+    LQ_RECEIVES(b, "T 2 k");
 }
 END_TEST
 
@@ -172,19 +172,19 @@ START_TEST(many_locks_expire_in_batches)
 {
     unsigned n = 2 * LQ_TURN_EXPIRES + 10;
     for (unsigned i = 0; i < n; i++) {
-        lq_rig_say(a, "A 0 1 %u key-%u", i, i);
-        lq_rig_say(b, "A 9 9 %u key-%u", i, i);
+        lq_rig_send_text(a, "A 0 1 %u key-%u", i, i);
+        lq_rig_send_text(b, "A 9 9 %u key-%u", i, i);
     }
     lq_rig_go(rig);
-    ck_assert_uint_eq(lq_rig_hear_count(a, LQ_OP_ACQUIRE), n);
+    ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_ACQUIRE), n);
     rig->now_ms += 1001;
     lq_rig_turn(rig);
-    ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_ACQUIRE), LQ_TURN_EXPIRES);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), LQ_TURN_EXPIRES);
     ck_assert_uint_le(lq_hub_deadline(rig->hub), rig->now_ms);
-    lq_rig_say(c, "A 0 5 1 key-%u; A 0 5 1 key-0", n - 1);
+    lq_rig_send_text(c, "A 0 5 1 key-%u; A 0 5 1 key-0", n - 1);
     lq_rig_go(rig); /* c must not jump the queue in the meantime */
-    ck_assert_uint_eq(lq_rig_hear_count(c, LQ_OP_TIMEOUT), 2);
-    ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_ACQUIRE), n - LQ_TURN_EXPIRES);
+    ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_TIMEOUT), 2);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), n - LQ_TURN_EXPIRES);
 }
 END_TEST
 
@@ -193,23 +193,23 @@ END_TEST
 /* If a lease and a wait expire at the same instant, the waiter gets the lock. */
 START_TEST(a_grant_wins_over_a_timeout)
 {
-    lq_rig_say(a, "A 0 2 1 k; A 2 5 2 k");
+    lq_rig_send_text(a, "A 0 2 1 k; A 2 5 2 k");
     lq_rig_go(rig);
     lq_rig_advance(rig, 2001);
-    LQ_HEARS(a, "A 1 1 k; A 2 2 k");
+    LQ_RECEIVES(a, "A 1 1 k; A 2 2 k");
 }
 END_TEST
 
 /* If a release arrives in the iteration in which the wait expires, the waiter gets the lock. */
 START_TEST(a_release_wins_over_a_timeout)
 {
-    lq_rig_say(a, "A 0 9 1 k");
-    lq_rig_say(b, "A 2 5 2 k");
+    lq_rig_send_text(a, "A 0 9 1 k");
+    lq_rig_send_text(b, "A 2 5 2 k");
     lq_rig_go(rig);
     rig->now_ms += 2001;
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_turn(rig);
-    LQ_HEARS(b, "A 2 2 k");
+    LQ_RECEIVES(b, "A 2 2 k");
 }
 END_TEST
 
@@ -217,31 +217,31 @@ END_TEST
  * gets only ERROR. */
 START_TEST(an_ending_wins_over_a_timeout)
 {
-    lq_rig_say(a, "A 0 9 1 k");
-    lq_rig_say(b, "A 2 5 2 k");
+    lq_rig_send_text(a, "A 0 9 1 k");
+    lq_rig_send_text(b, "A 2 5 2 k");
     lq_rig_go(rig);
     rig->now_ms += 2001;
     lq_rig_send(b, "?", 1);
     lq_rig_go(rig);
-    LQ_HEARS(b, "E 1");
+    LQ_RECEIVES(b, "E 1");
 }
 END_TEST
 
 /* Expiry runs before an iteration's requests, whether they are releases, renewals or acquires. */
 START_TEST(expiry_goes_ahead_of_requests)
 {
-    lq_rig_say(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");
-    lq_rig_say(b, "A 9 5 2 k");
+    lq_rig_send_text(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");
+    lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; A 2 1 j; A 3 1 i");
+    LQ_RECEIVES(a, "A 1 1 k; A 2 1 j; A 3 1 i");
     rig->now_ms += 2001;
     /* I has expired but is not swept yet, so its release succeeds. */
-    lq_rig_say(a, "R 1 k; K 9 2 j; R 3 i");
-    lq_rig_say(c, "A 0 5 3 k; A 0 5 3 j");
+    lq_rig_send_text(a, "R 1 k; K 9 2 j; R 3 i");
+    lq_rig_send_text(c, "A 0 5 3 k; A 0 5 3 j");
     lq_rig_turn(rig);
-    LQ_HEARS(b, "A 4 2 k");
-    LQ_HEARS(a, "N 1 k; N 2 j; R 3 i");
-    LQ_HEARS(c, "T 3 k; A 5 3 j");
+    LQ_RECEIVES(b, "A 4 2 k");
+    LQ_RECEIVES(a, "N 1 k; N 2 j; R 3 i");
+    LQ_RECEIVES(c, "T 3 k; A 5 3 j");
 }
 END_TEST
 
@@ -250,17 +250,17 @@ END_TEST
 START_TEST(the_sweep_removes_what_has_expired)
 {
     lq_rig_advance(rig, 1000);
-    lq_rig_say(a, "A 0 1 1 k; A 0 9 2 j");
+    lq_rig_send_text(a, "A 0 1 1 k; A 0 9 2 j");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; A 2 2 j");
+    LQ_RECEIVES(a, "A 1 1 k; A 2 2 j");
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_RIG_START_MS + LQ_SWEEP_MS_DEFAULT);
     lq_rig_advance(rig, 3999);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
     lq_rig_advance(rig, 1);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "N 1 k");
+    LQ_RECEIVES(a, "N 1 k");
     lq_rig_advance(rig, 9999); /* j expired 1 ms after the previous sweep */
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_rig_advance(rig, 1);
@@ -271,12 +271,12 @@ END_TEST
 
 START_TEST(release_succeeds_until_the_sweep)
 {
-    lq_rig_say(a, "A 0 1 1 k");
+    lq_rig_send_text(a, "A 0 1 1 k");
     lq_rig_go(rig);
     lq_rig_advance(rig, 4000);
-    lq_rig_say(a, "R 1 k");
+    lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; R 1 k");
+    LQ_RECEIVES(a, "A 1 1 k; R 1 k");
 }
 END_TEST
 

@@ -60,7 +60,7 @@ void rig_open_at(struct rig *rig, const char *address)
                                       .is_ready = true};
     lq_log_set_level(LQ_LOG_WARN);
     ck_assert_int_eq(uv_loop_init(&rig->loop), 0);
-    rig->admin = lq_admin_start(&rig->loop, lq_listen_open(address, "--admin", LQ_ADMIN_LINKS_MAX),
+    rig->admin = lq_admin_start(&rig->loop, lq_listen_open(address, "--admin", LQ_ADMIN_CONNS_MAX),
                                 address, &user);
     ck_assert_ptr_nonnull(rig->admin);
     ck_assert_int_eq(getsockname(rig->admin->fd, (struct sockaddr *)&bound, &len), 0);

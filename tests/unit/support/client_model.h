@@ -36,7 +36,7 @@ extern const char *const model_keys[MODEL_KEYS];
 /* One request of the simulated caller. For an acquire, the later fields record what the servers did
  * with it. */
 struct call {
-    struct lq_order params;
+    struct lq_request_params params;
     struct lq_operation *request; /* valid while the request is in progress */
     struct call *of;              /* for a release or renewal, the acquire that it refers to */
     struct lq_lease lease;

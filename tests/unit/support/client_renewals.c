@@ -44,7 +44,7 @@ void begin_renewal(struct call *grant, uint32_t lease_ms)
 {
     grant->is_renewing = true;
     grant->claimed_ms =
-        lq_earlier(grant->claimed_ms, model.now_ms + lq_renewal_plan_span_ms(lease_ms));
+        lq_earlier(grant->claimed_ms, model.now_ms + lq_renewal_plan_safe_ms(lease_ms));
     if (grant->lease.left_stray) {
         grant->stray_ms = lq_renewal_plan_shorter(grant->stray_ms, grant->params.lease_ms);
     }
@@ -66,9 +66,9 @@ void check_renewal(const struct call *call, const struct lq_operation_outcome *o
     }
     MUST(!grant->has_stray || grant->stray_ms != UINT32_MAX,
          "a RENEW or EXTEND is still in transit");
-    LQ_HOT_ASSERT(outcome->ends_ms == outcome->sent_ms + lq_renewal_plan_span_ms(lease_ms));
+    LQ_HOT_ASSERT(outcome->ends_ms == outcome->sent_ms + lq_renewal_plan_safe_ms(lease_ms));
     grant->claimed_ms = outcome->sent_ms +
-                        lq_renewal_plan_span_ms(lq_renewal_plan_shorter(lease_ms, grant->stray_ms));
+                        lq_renewal_plan_safe_ms(lq_renewal_plan_shorter(lease_ms, grant->stray_ms));
     MUST(grant->ends_ms >= grant->claimed_ms, "the reported expiry is after the end of the lease");
     MUST(!model.steady || grant->ends_ms <= model.now_ms + lease_ms, "a lease was not shortened");
 }

@@ -30,20 +30,20 @@ void teardown(void)
 
 /* ---- The caller. Requests redial until their deadline, except for acquires without a wait. */
 
-struct lq_order params_of(enum lq_goal goal, uint64_t now_ms)
+struct lq_request_params params_of(enum lq_goal goal, uint64_t now_ms)
 {
-    return (struct lq_order){.goal = goal,
-                             .key = "key",
-                             .key_len = goal == LQ_GOAL_PING ? 0 : 3,
-                             .token = TOKEN,
-                             .lease_ms = 30000,
-                             .deadline_ms = now_ms + 3000,
-                             .redial_until_ms = now_ms + 3000};
+    return (struct lq_request_params){.goal = goal,
+                                      .key = "key",
+                                      .key_len = goal == LQ_GOAL_PING ? 0 : 3,
+                                      .token = TOKEN,
+                                      .lease_ms = 30000,
+                                      .deadline_ms = now_ms + 3000,
+                                      .redial_until_ms = now_ms + 3000};
 }
 
 struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms)
 {
-    struct lq_order params = params_of(LQ_GOAL_ACQUIRE, now_ms);
+    struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, now_ms);
     last_owner++;
     params.wait_ms = wait_ms;
     params.lease_ms = lease_s * 1000;
@@ -53,7 +53,7 @@ struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms
 
 struct lq_operation *submit(enum lq_goal goal, uint64_t now_ms)
 {
-    struct lq_order params = params_of(goal, now_ms);
+    struct lq_request_params params = params_of(goal, now_ms);
     return lq_core_submit(core, &params, now_ms);
 }
 
@@ -158,7 +158,7 @@ void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len,
 void answer_frame(struct lq_channel *channel, const struct lq_frame *frame, uint64_t now_ms)
 {
     uint8_t bytes[LQ_FRAME_MAX];
-    receive_bytes(channel, bytes, lq_answer_encode(frame, bytes, sizeof bytes), now_ms);
+    receive_bytes(channel, bytes, lq_response_encode(frame, bytes, sizeof bytes), now_ms);
 }
 
 void answer(struct lq_channel *channel, struct lq_frame request, char op, uint64_t now_ms)

@@ -27,7 +27,7 @@ void teardown(void);
 
 /* ---- The caller. Requests redial until their deadline, except for acquires without a wait. */
 
-struct lq_order params_of(enum lq_goal goal, uint64_t now_ms);
+struct lq_request_params params_of(enum lq_goal goal, uint64_t now_ms);
 
 struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms);
 

@@ -24,7 +24,7 @@ static struct call *take_owner(uint64_t owner)
 }
 
 /* Returns whether an ACQUIRE frame can express the request. */
-static bool is_plain(const struct lq_order *params)
+static bool is_plain(const struct lq_request_params *params)
 {
     return params->limit <= 1 && params->lease_ms % 1000 == 0 && params->lease_ms <= 255000 &&
            params->wait_ms <= 255000;
@@ -72,7 +72,7 @@ static void check_acquired(struct call *call, const struct lq_operation_outcome 
     MUST(is_held(call), "a grant was delivered outside its lease");
     MUST(outcome->ends_ms <= call->ends_ms, "the reported expiry is after the end of the lease");
     MUST(model.now_ms < call->deadline_ms, "a grant was delivered after its deadline");
-    MUST(outcome->ends_ms - outcome->sent_ms == lq_renewal_plan_span_ms(call->params.lease_ms),
+    MUST(outcome->ends_ms - outcome->sent_ms == lq_renewal_plan_safe_ms(call->params.lease_ms),
          "the lease is shorter than requested");
     LQ_HOT_ASSERT(model.now_ms < outcome->ends_ms);
 }

@@ -159,8 +159,8 @@ void arrive(struct conn *conn)
             model.now_ms < model.frozen_ms[conn->address]) {
             return;
         }
-        len = lq_answer_encode(&conn->answers[first].frame, conn->in + conn->in_len,
-                               sizeof conn->in - conn->in_len);
+        len = lq_response_encode(&conn->answers[first].frame, conn->in + conn->in_len,
+                                 sizeof conn->in - conn->in_len);
         conn->in_len += len;
         conn->in_total += len;
         note_delivery(conn, &conn->answers[first].frame);
@@ -199,7 +199,7 @@ static void send_garbage(struct conn *conn, int index)
     /* a server that supports FAILED shuts down only through stop_server */
     size_t least = conn->probed ? 1 : 0;
     fault(6000);
-    conn->in_len = lq_answer_encode(&frames[least + below(3 - least)], conn->in, sizeof conn->in);
+    conn->in_len = lq_response_encode(&frames[least + below(3 - least)], conn->in, sizeof conn->in);
     conn->in_total += conn->in_len;
     conn->stopped |= conn->in[0] == LQ_OP_ERROR; /* nothing is executed after an ERROR */
     read_in(conn, index);

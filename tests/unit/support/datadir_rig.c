@@ -111,7 +111,7 @@ void open_datadir(void)
 void create_datadir(void)
 {
     open_datadir();
-    ck_assert(lq_datadir_identify(&dir, CLUSTER, NODE));
+    ck_assert(lq_datadir_write_identity(&dir, CLUSTER, NODE));
 }
 
 void write_segments(const struct files *files)

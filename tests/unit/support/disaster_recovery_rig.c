@@ -1,7 +1,7 @@
 #include "disaster_recovery_rig.h"
 
 const uint8_t secret[16] = {1, 2, 3};
-const struct lq_caps caps = {100, 100, 100, 1 << 20, 0};
+const struct lq_table_limits caps = {100, 100, 100, 1 << 20, 0};
 const struct lq_origin_id one = {1, UINT64_C(1) << 32 | 1};
 const struct lq_origin_id three = {NODE, BOOT << 32 | 2};
 
@@ -21,13 +21,13 @@ struct lq_command acquire(const char *key, uint8_t wait_s, uint8_t lease_s)
 void begin_entry(struct lq_buffer *out, uint64_t time_ms)
 {
     lq_buffer_init(out);
-    lq_entry_begin(out, &(struct lq_stamp){.time_ms = time_ms, .caps = caps}, 1);
+    lq_entry_begin(out, &(struct lq_stamp){.time_ms = time_ms, .limits = caps}, 1);
 }
 
 static void add_command(struct lq_buffer *out, struct lq_origin_id origin, uint64_t seq,
                         struct lq_command command)
 {
-    struct lq_segment_at at = lq_segment_begin(out, LQ_SEGMENT_ORIGIN, origin, seq);
+    struct lq_segment_writer at = lq_segment_begin(out, LQ_SEGMENT_ORIGIN, origin, seq);
     command.origin = origin;
     command.seq = seq;
     lq_segment_add(out, &at, &command);
@@ -36,7 +36,8 @@ static void add_command(struct lq_buffer *out, struct lq_origin_id origin, uint6
 
 void add_opening(struct lq_buffer *out, struct lq_origin_id origin)
 {
-    struct lq_segment_at at = lq_segment_begin(out, LQ_SEGMENT_LEADER, (struct lq_origin_id){0}, 0);
+    struct lq_segment_writer at =
+        lq_segment_begin(out, LQ_SEGMENT_LEADER, (struct lq_origin_id){0}, 0);
     lq_segment_add(out, &at,
                    &(struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = origin});
     lq_entry_count_segment(out);

@@ -2,7 +2,7 @@
 
 uv_loop_t loop;
 struct lq_disk *disk;
-struct lq_disk_answer answer;
+struct lq_disk_result answer;
 struct lq_journal journal;
 struct lq_journal_write last_write;
 

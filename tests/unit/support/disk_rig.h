@@ -10,7 +10,7 @@
 
 extern uv_loop_t loop;
 extern struct lq_disk *disk;
-extern struct lq_disk_answer answer; /* the latest result */
+extern struct lq_disk_result answer; /* the latest result */
 extern struct lq_journal journal;
 extern struct lq_journal_write last_write;
 

@@ -64,7 +64,7 @@ static enum lq_link_verdict user_up(void *context, const struct lq_hello *hello)
         return LQ_LINK_WRONG_NODE;
     }
     if (hello->boot < events->boot) {
-        return LQ_LINK_OLD_LIFE;
+        return LQ_LINK_OLD_BOOT;
     }
     if (verdict == LQ_LINK_OK) {
         events->ups++;
@@ -150,7 +150,7 @@ void node_start(struct node *node)
 {
     const struct lq_links_user user = {.context = node,
                                        .wake = user_wake,
-                                       .can_greet = user_can_greet,
+                                       .can_send_hello = user_can_greet,
                                        .hello = user_hello,
                                        .level = user_level,
                                        .up = user_up,

@@ -6,10 +6,10 @@
 
 struct lq_local_options lq_local_rig_defaults(void)
 {
-    return (struct lq_local_options){.caps = {.keys = 1000000,
-                                              .waiters_per_key = 1000,
-                                              .waiters = 1000000,
-                                              .state_bytes = UINT64_MAX},
+    return (struct lq_local_options){.limits = {.keys = 1000000,
+                                                .waiters_per_key = 1000,
+                                                .waiters = 1000000,
+                                                .state_bytes = UINT64_MAX},
                                      .sweep_ms = LQ_LOCAL_RIG_SWEEP,
                                      .first_token = 1};
 }

@@ -109,7 +109,7 @@ static void act(struct lq_nodes *nodes, struct lq_nodes_node *node, const struct
 {
     struct lq_replica *replica = node->replica;
     if (effect->kind == LQ_EFFECT_ALLOCATE && node->is_full) {
-        lq_replica_no_room(replica);
+        lq_replica_no_space(replica);
     } else if (effect->kind == LQ_EFFECT_ALLOCATE) {
         node->allocated_len = effect->len;
         lq_replica_allocated(replica, ++nodes->salt);

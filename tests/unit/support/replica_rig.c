@@ -318,10 +318,10 @@ static void serve(struct lq_rig_client *client)
         lq_session_wrote(client->session, len);
         client->delivered += len;
     }
-    if (lq_session_wish(client->session) != LQ_WISH_SERVE) {
-        enum lq_session_wish wish = lq_session_wish(client->session);
+    if (lq_session_action(client->session) != LQ_SESSION_ACTION_SERVE) {
+        enum lq_session_action wish = lq_session_action(client->session);
         lq_session_closed(client->session);
-        end_client(client, wish == LQ_WISH_CLOSE ? LQ_RIG_CLOSED : LQ_RIG_ABORTED);
+        end_client(client, wish == LQ_SESSION_ACTION_CLOSE ? LQ_RIG_CLOSED : LQ_RIG_ABORTED);
     }
 }
 
@@ -330,7 +330,7 @@ static void serve(struct lq_rig_client *client)
 static void take_effects(struct lq_nodes *nodes, struct lq_nodes_node *node)
 {
     struct lq_effect effect;
-    while (lq_replica_take(node->replica, &effect)) {
+    while (lq_replica_next_effect(node->replica, &effect)) {
         if (effect.kind == LQ_EFFECT_SEND) {
             send_all(nodes, node->id, &effect);
         } else if (effect.kind == LQ_EFFECT_NOTE) {
@@ -372,7 +372,7 @@ static void turn(struct lq_nodes *nodes, struct lq_nodes_node *node)
 {
     struct lq_session *session;
     lq_replica_wake(node->replica, lq_nodes_own_ms(nodes, node->id));
-    lq_replica_set_wall(node->replica, nodes->wall_us);
+    lq_replica_set_wall_clock(node->replica, nodes->wall_us);
     if (!node->holds_disk) {
         lq_nodes_run_disk(nodes, node);
     }

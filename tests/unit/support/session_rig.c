@@ -28,10 +28,10 @@ struct lq_rig_options lq_rig_defaults(void)
                 .unread_total_max = LQ_UNREAD_TOTAL_DEFAULT,
                 .unread_timeout_ms = LQ_UNREAD_TIMEOUT_S_DEFAULT * UINT64_C(1000),
                 .secret = "owners hashed so"},
-        .local = {.caps = {.keys = LQ_KEYS_DEFAULT,
-                           .waiters_per_key = LQ_WAITERS_PER_KEY_DEFAULT,
-                           .waiters = LQ_WAITERS_DEFAULT,
-                           .state_bytes = LQ_STATE_BYTES_DEFAULT},
+        .local = {.limits = {.keys = LQ_KEYS_DEFAULT,
+                             .waiters_per_key = LQ_WAITERS_PER_KEY_DEFAULT,
+                             .waiters = LQ_WAITERS_DEFAULT,
+                             .state_bytes = LQ_STATE_BYTES_DEFAULT},
                   .sweep_ms = LQ_SWEEP_MS_DEFAULT,
                   .first_token = 1,
                   .secret = "keys hashed thus"}};
@@ -143,15 +143,15 @@ static void serve(struct lq_rig_client *client)
         lq_session_wrote(client->session, len);
     }
     client->delivered += len;
-    switch (lq_session_wish(client->session)) {
-    case LQ_WISH_SERVE:
+    switch (lq_session_action(client->session)) {
+    case LQ_SESSION_ACTION_SERVE:
         break;
-    case LQ_WISH_CLOSE:
+    case LQ_SESSION_ACTION_CLOSE:
         if (client->delivered == client->answers.len) {
             end(client, LQ_RIG_CLOSED);
         }
         break;
-    case LQ_WISH_ABORT:
+    case LQ_SESSION_ACTION_ABORT:
         end(client, LQ_RIG_ABORTED);
         break;
     }

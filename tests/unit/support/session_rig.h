@@ -1,7 +1,7 @@
 /* A test fixture that runs a hub and the standalone backend with virtual time and in-memory
  * connections. A client's input is delivered when its session wants input, and its responses drain
  * as a simulated send window allows. The fixture checks nothing itself: see session_text.h for
- * scripted tests and session_watch.h for randomized ones. */
+ * scripted tests and session_checker.h for randomized ones. */
 #ifndef LQ_SESSION_RIG_H
 #define LQ_SESSION_RIG_H
 

@@ -93,7 +93,7 @@ void lq_script_answer(size_t at, enum lq_answer_kind kind, uint64_t token)
 
 void lq_script_begin(const char *script)
 {
-    lq_rig_say(a, "%s", script);
+    lq_rig_send_text(a, "%s", script);
     lq_rig_go(rig);
     for (size_t i = 0; i < lq_script.n_submitted; i++) {
         if (lq_script.submitted[i]->op == LQ_OP_ACQUIRE && lq_script.submitted[i]->wait_ms > 0) {

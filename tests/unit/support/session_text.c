@@ -103,7 +103,7 @@ void lq_rig_encode(struct lq_rig_bytes *bytes, const char *script)
     encode(bytes, script, 0);
 }
 
-void lq_rig_say(struct lq_rig_client *client, const char *format, ...)
+void lq_rig_send_text(struct lq_rig_client *client, const char *format, ...)
 {
     static char script[SCRIPT_MAX];
     va_list arguments;
@@ -132,7 +132,7 @@ static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 bool lq_rig_next(struct lq_rig_client *client, struct lq_frame *ret_answer)
 {
     size_t used = 0;
-    enum lq_decoded decoded = lq_answer_decode(
+    enum lq_decoded decoded = lq_response_decode(
         client->answers.at + client->heard, client->delivered - client->heard, ret_answer, &used);
     LQ_CHECK(decoded != LQ_DECODED_BAD);
     if (decoded == LQ_DECODED_FRAME) {
@@ -211,7 +211,7 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     }
 }
 
-const char *lq_rig_hear(struct lq_rig_client *client)
+const char *lq_rig_recv_text(struct lq_rig_client *client)
 {
     struct lq_frame answer;
     client->text.len = 0;
@@ -225,7 +225,7 @@ const char *lq_rig_hear(struct lq_rig_client *client)
     return (const char *)client->text.at;
 }
 
-size_t lq_rig_hear_count(struct lq_rig_client *client, enum lq_op op)
+size_t lq_rig_recv_count(struct lq_rig_client *client, enum lq_op op)
 {
     struct lq_frame answer;
     size_t count = 0;

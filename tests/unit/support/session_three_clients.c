@@ -23,9 +23,9 @@ void lq_trio_teardown(void)
 
 void lq_trio_hold(void)
 {
-    lq_rig_say(a, "A 0 200 1 k");
+    lq_rig_send_text(a, "A 0 200 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k");
+    LQ_RECEIVES(a, "A 1 1 k");
 }
 
 void lq_trio_check_idle(uint64_t n)

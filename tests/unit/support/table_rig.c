@@ -9,18 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct lq_caps lq_table_rig_no_caps(void)
+struct lq_table_limits lq_table_rig_no_limits(void)
 {
-    return (struct lq_caps){.keys = UINT64_MAX,
-                            .waiters_per_key = UINT64_MAX,
-                            .waiters = UINT64_MAX,
-                            .state_bytes = UINT64_MAX};
+    return (struct lq_table_limits){.keys = UINT64_MAX,
+                                    .waiters_per_key = UINT64_MAX,
+                                    .waiters = UINT64_MAX,
+                                    .state_bytes = UINT64_MAX};
 }
 
 void lq_table_rig_init(struct lq_table_rig *rig)
 {
     static const uint8_t secret[16] = {1, 2, 3};
-    *rig = (struct lq_table_rig){.stamp = {.time_ms = 1000, .caps = lq_table_rig_no_caps()}};
+    *rig = (struct lq_table_rig){.stamp = {.time_ms = 1000, .limits = lq_table_rig_no_limits()}};
     rig->table = lq_table_new(secret, 1);
     lq_outcomes_init(&rig->outcomes);
     LQ_CHECK(strcmp(lq_table_rig_do(rig, "O 1; O 2"), "1/0 opened; 2/0 opened") == 0);

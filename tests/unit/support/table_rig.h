@@ -43,7 +43,7 @@ struct lq_table_rig {
 };
 
 /* Returns table limits that can never be reached. */
-struct lq_caps lq_table_rig_no_caps(void);
+struct lq_table_limits lq_table_rig_no_limits(void);
 
 /* Creates a table at time 1000 whose first token is 1, with origins 1 and 2 open. */
 void lq_table_rig_init(struct lq_table_rig *rig);

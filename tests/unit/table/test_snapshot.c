@@ -40,7 +40,7 @@ static void bench_init(struct bench *bench, uint64_t stream)
     lq_outcomes_init(&bench->outcomes);
     bench->stamp = (struct lq_stamp){
         .time_ms = 1000,
-        .caps = {.keys = 35, .waiters_per_key = 6, .waiters = 100, .state_bytes = 1 << 20}};
+        .limits = {.keys = 35, .waiters_per_key = 6, .waiters = 100, .state_bytes = 1 << 20}};
 }
 
 static void bench_done(struct bench *bench)
@@ -160,7 +160,7 @@ static void raise(struct bench *bench)
 {
     for (int i = 0; i < 2; i++) {
         if (bench->tables[i] != NULL) {
-            lq_table_raise(bench->tables[i], &(struct lq_level_entry){.level = 2});
+            lq_table_raise_level(bench->tables[i], &(struct lq_level_entry){.level = 2});
         }
     }
 }

@@ -174,14 +174,16 @@ END_TEST
 
 /* ---- The status of an acquire. */
 
-static enum lq_fate status_of(uint32_t node, uint64_t incarnation, uint64_t seq, const char *key,
-                              struct lq_outcome *ret)
+static enum lq_acquire_status status_of(uint32_t node, uint64_t incarnation, uint64_t seq,
+                                        const char *key, struct lq_outcome *ret)
 {
-    return lq_table_fate(rig.table, (struct lq_origin_id){.node = node, .incarnation = incarnation},
-                         seq, (const uint8_t *)key, strlen(key), ret);
+    return lq_table_acquire_status(rig.table,
+                                   (struct lq_origin_id){.node = node, .incarnation = incarnation},
+                                   seq, (const uint8_t *)key, strlen(key), ret);
 }
 
-static void check_status(uint32_t node, uint64_t seq, const char *key, enum lq_fate status)
+static void check_status(uint32_t node, uint64_t seq, const char *key,
+                         enum lq_acquire_status status)
 {
     struct lq_outcome untouched = {.kind = 99};
     ck_assert_int_eq(status_of(node, 1, seq, key, &untouched), status);
@@ -192,7 +194,7 @@ static void check_holds(uint32_t node, uint64_t seq, const char *key, uint64_t t
                         uint8_t lease_s, uint64_t stamp_ms)
 {
     struct lq_outcome outcome;
-    ck_assert_int_eq(status_of(node, 1, seq, key, &outcome), LQ_FATE_HOLDING);
+    ck_assert_int_eq(status_of(node, 1, seq, key, &outcome), LQ_ACQUIRE_HOLDING);
     ck_assert_int_eq(outcome.kind, LQ_OUTCOME_GRANTED);
     ck_assert_uint_eq(outcome.origin.node, node);
     ck_assert_uint_eq(outcome.origin.incarnation, 1);
@@ -210,19 +212,19 @@ START_TEST(acquire_status)
     check_holds(1, 4, "j", 2, 5, 1000);
     check_status(1, 2, "k", LQ_ACQUIRE_WAITING);
     check_status(2, 1, "k", LQ_ACQUIRE_WAITING);
-    check_status(1, 3, "k", LQ_FATE_GONE); /* timed out */
-    check_status(1, 5, "k", LQ_FATE_GONE); /* not applied yet */
-    check_status(1, 1, "j", LQ_FATE_GONE); /* wrong key */
-    check_status(2, 9, "i", LQ_FATE_GONE);
-    check_status(3, 1, "k", LQ_FATE_GONE); /* unknown origin */
-    ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_FATE_GONE);
-    ck_assert_int_eq(status_of(1, 2, 2, "k", &outcome), LQ_FATE_GONE);
+    check_status(1, 3, "k", LQ_ACQUIRE_GONE); /* timed out */
+    check_status(1, 5, "k", LQ_ACQUIRE_GONE); /* not applied yet */
+    check_status(1, 1, "j", LQ_ACQUIRE_GONE); /* wrong key */
+    check_status(2, 9, "i", LQ_ACQUIRE_GONE);
+    check_status(3, 1, "k", LQ_ACQUIRE_GONE); /* unknown origin */
+    ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_ACQUIRE_GONE);
+    ck_assert_int_eq(status_of(1, 2, 2, "k", &outcome), LQ_ACQUIRE_GONE);
     (void)lq_table_rig_after(&rig, 700, "R 1 1 k");
-    check_status(1, 1, "k", LQ_FATE_GONE);
+    check_status(1, 1, "k", LQ_ACQUIRE_GONE);
     check_holds(1, 2, "k", 3, 6, 1700);
     (void)lq_table_rig_after(&rig, 50, "K 2 9 3 k; C 2 1"); /* renewed through another origin */
     check_holds(1, 2, "k", 3, 9, 1750);
-    check_status(2, 1, "k", LQ_FATE_GONE); /* canceled */
+    check_status(2, 1, "k", LQ_ACQUIRE_GONE); /* canceled */
 }
 END_TEST
 
@@ -235,13 +237,13 @@ START_TEST(acquire_status_after_expiry_and_close)
     check_holds(1, 1, "k", 1, 5, 1000);
     run_script("O 1.2");
     check_holds(1, 1, "k", 1, 5, 1000);
-    check_status(1, 2, "k", LQ_FATE_GONE);
+    check_status(1, 2, "k", LQ_ACQUIRE_GONE);
     run_script("A 1.2/1 9 5 7 k");
     ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_ACQUIRE_WAITING);
-    check_status(1, 1, "j", LQ_FATE_GONE);
+    check_status(1, 1, "j", LQ_ACQUIRE_GONE);
     DO("X 1 k", "expired; 1.2/1 granted 2");
-    check_status(1, 1, "k", LQ_FATE_GONE);
-    ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_FATE_HOLDING);
+    check_status(1, 1, "k", LQ_ACQUIRE_GONE);
+    ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_ACQUIRE_HOLDING);
     ck_assert_uint_eq(outcome.stamp_ms, 10000);
 }
 END_TEST
@@ -274,7 +276,7 @@ START_TEST(a_snapshot_keeps_acquire_status_and_origins)
     check_holds(1, 1, "k", 1, 9, 1000);
     check_holds(2, 2, "j", 2, 1, 1000);
     check_status(1, 2, "k", LQ_ACQUIRE_WAITING);
-    check_status(2, 1, "k", LQ_FATE_GONE);
+    check_status(2, 1, "k", LQ_ACQUIRE_GONE);
     check_origin(1, 1, true, 2, 1);
     check_origin(2, 1, false, 3, 0);
     check_due(2001, SIZE_MAX, "2 j");
@@ -363,7 +365,7 @@ END_TEST
 START_TEST(recovery_closes_origins_and_raises_tokens)
 {
     run_script("O 3; Q 3; A 1 0 5 1 k; A 1 9 5 2 k; A 2 9 5 3 k; A 2 0 9 4 j; A 1 9 5 5 j");
-    lq_table_reborn(rig.table, UINT64_C(1) << 40, 0);
+    lq_table_disaster_recovery(rig.table, UINT64_C(1) << 40, 0);
     ck_assert_uint_eq(lq_table_digest(rig.table), lq_table_digest_recomputed(rig.table));
     ck_assert_uint_eq(lq_table_counts(rig.table).waiters, 0);
     ck_assert_uint_eq(lq_table_counts(rig.table).keys, 2);
@@ -384,9 +386,9 @@ END_TEST
 START_TEST(recovery_of_an_empty_table)
 {
     struct lq_table *table = lq_table_new((const uint8_t[16]){1}, 1);
-    lq_table_reborn(table, 0, 0);
+    lq_table_disaster_recovery(table, 0, 0);
     ck_assert_uint_eq(lq_table_counts(table).last_token, 0);
-    lq_table_reborn(table, UINT64_MAX, 0);
+    lq_table_disaster_recovery(table, UINT64_MAX, 0);
     ck_assert_uint_eq(lq_table_counts(table).last_token, UINT64_MAX);
     ck_assert_uint_eq(lq_table_digest(table), lq_table_digest_recomputed(table));
     lq_table_free(table);
@@ -396,7 +398,7 @@ END_TEST
 START_TEST(token_overflow_aborts)
 {
     run_script("A 1 0 5 1 k");
-    lq_table_reborn(rig.table, UINT64_MAX, 0);
+    lq_table_disaster_recovery(rig.table, UINT64_MAX, 0);
 }
 END_TEST
 

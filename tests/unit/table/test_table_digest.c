@@ -68,7 +68,7 @@ static uint64_t digest_at_2(const char *script)
     struct lq_table_rig rig;
     uint64_t digest;
     lq_table_rig_init(&rig);
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     (void)lq_table_rig_do(&rig, script);
     digest = lq_table_digest(rig.table);
     lq_table_rig_done(&rig);
@@ -133,7 +133,7 @@ START_TEST(does_not_depend_on_secret_or_map)
     for (int which = 0; which < 2; which++) {
         const uint8_t secret[16] = {(uint8_t)(which * 77 + 1)};
         struct lq_table *table = lq_table_new(secret, 1);
-        struct lq_stamp stamp = {.time_ms = 5, .caps = lq_table_rig_no_caps()};
+        struct lq_stamp stamp = {.time_ms = 5, .limits = lq_table_rig_no_limits()};
         struct lq_outcomes outcomes;
         struct lq_command command = {.type = LQ_COMMAND_ORIGIN_OPEN,
                                      .origin = {.node = 7, .incarnation = 3}};

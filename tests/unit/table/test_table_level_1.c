@@ -167,7 +167,7 @@ static void begin(struct history *history)
     *history = (struct history){.table = lq_table_new(secret, 1), .random = 1, .seen = 1};
     history->stamp = (struct lq_stamp){
         .time_ms = 1000,
-        .caps = {.keys = 20, .waiters_per_key = 6, .waiters = 60, .state_bytes = 20000}};
+        .limits = {.keys = 20, .waiters_per_key = 6, .waiters = 60, .state_bytes = 20000}};
     lq_outcomes_init(&history->outcomes);
 }
 

@@ -47,22 +47,22 @@ START_TEST(raising_the_level_changes_no_lock)
     DO("A 1 0 5 1 a; A 2 9 5 2 a", "1/1 granted 1; 2/1 queued");
     before_bytes = size();
     ck_assert_uint_eq(lq_table_level(rig.table), 1);
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2, .token = 100});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2, .token = 100});
     ck_assert_uint_eq(lq_table_level(rig.table), 2);
     ck_assert_uint_eq(size(), before_bytes);
     ck_assert_uint_eq(lq_table_digest(rig.table), lq_table_digest_recomputed(rig.table));
     ck_assert_uint_eq(holder("a").granted_ms, LQ_NEVER);
     DO("K 1 5 1 a; R 1 1 a", "1/2 renewed; 1/3 released; 2/1 granted 101");
     ck_assert_uint_eq(holder("a").granted_ms, 1000);
-    lq_table_raise(rig.table,
-                   &(struct lq_level_entry){.level = 2, .token = 7}); /* tokens never decrease */
+    lq_table_raise_level(
+        rig.table, &(struct lq_level_entry){.level = 2, .token = 7}); /* tokens never decrease */
     DO("R 1 101 a; A 1 0 5 1 a", "1/4 released; 1/5 granted 102");
 }
 END_TEST
 
 START_TEST(leases_are_rounded_up)
 {
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("S 1 0 1001 1 1 a", "1/1 granted 1");
     ck_assert_uint_eq(rig.outcomes.items[0].lease_ms, 1008);
     ck_assert_uint_eq(holder("a").end_ms, 1000 + 1008 + 1);
@@ -79,12 +79,12 @@ END_TEST
 
 START_TEST(max_lease_is_enforced)
 {
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
-    rig.stamp.caps.lease_ms = 60001;
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
+    rig.stamp.limits.lease_ms = 60001;
     DO("S 1 0 60002 1 1 a; S 1 0 60001 1 1 a; S 1 0 60002 1 1 a; S 1 9 60002 1 1 a",
        "1/1 too long; 1/2 granted 1; 1/3 too long; 1/4 too long");
     DO("L 1 60002 1 a; L 1 60002 9 a; L 1 60000 1 a", "1/5 too long; 1/6 too long; 1/7 renewed");
-    rig.stamp.caps.lease_ms = 30000;
+    rig.stamp.limits.lease_ms = 30000;
     /* At this level, max_lease does not apply to a renewal with lease 0. */
     DO("L 1 0 1 a; L 1 60000 1 a", "1/8 renewed; 1/9 too long");
 }
@@ -92,7 +92,7 @@ END_TEST
 
 START_TEST(names_follow_their_acquire)
 {
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("I web-1; A 1 0 5 1 a; I web-2; A 1 9 5 1 a; I web-3; K 1 5 1 a; A 1 0 5 1 b",
        "1/1 granted 1; 1/2 queued; 1/3 renewed; 1/4 granted 2");
     assert_name("a", "web-1");
@@ -106,14 +106,14 @@ END_TEST
 START_TEST(a_name_counts_once_toward_the_state_size)
 {
     uint64_t plain_bytes = LQ_LOCK_BYTES + 1, name_bytes = LQ_NAME_BYTES + 5;
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("I web-1; A 1 0 5 1 a; A 1 0 5 1 b", "1/1 granted 1; 1/2 granted 2");
     ck_assert_uint_eq(size(), 2 * plain_bytes + name_bytes);
     DO("A 1 9 5 1 b; R 1 2 b; R 1 1 a", "1/3 queued; 1/4 released; 1/3 granted 3; 1/5 released");
     ck_assert_uint_eq(size(), plain_bytes + name_bytes);
     DO("R 1 3 b", "1/6 released");
     ck_assert_uint_eq(size(), 0);
-    rig.stamp.caps.state_bytes = 2 * plain_bytes + name_bytes;
+    rig.stamp.limits.state_bytes = 2 * plain_bytes + name_bytes;
     DO("A 1 0 5 1 a; I web-2; A 1 0 5 1 b; I web-1; A 1 0 5 1 b",
        "1/7 granted 4; 1/8 busy; 1/9 granted 5");
 }
@@ -123,7 +123,7 @@ END_TEST
 START_TEST(many_names)
 {
     char script[64];
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     for (unsigned i = 0; i < 3000; i++) {
         (void)snprintf(script, sizeof script, "I client-%u; A 1 0 5 1 %u", i * 7 % 1000, i);
         (void)lq_table_rig_do(&rig, script);
@@ -149,9 +149,9 @@ END_TEST
 START_TEST(recovery_continues_above_all_tokens)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");
-    lq_table_reborn(rig.table, 10, 5);
+    lq_table_disaster_recovery(rig.table, 10, 5);
     DO("O 3; A 3 0 5 1 b", "3/0 opened; 3/1 granted 12");
-    lq_table_reborn(rig.table, 10, 1000);
+    lq_table_disaster_recovery(rig.table, 10, 1000);
     DO("O 4; A 4 0 5 1 c", "4/0 opened; 4/1 granted 1001");
 }
 END_TEST

@@ -26,7 +26,7 @@ static struct seen present[KEYS];
 static void setup(void)
 {
     lq_table_rig_init(&rig);
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     for (unsigned i = 0; i < KEYS; i++) {
         present[i] = (struct seen){0};
         (void)snprintf(present[i].key, sizeof present[i].key, "%c%u", 'a' + i % 3, i);

@@ -23,7 +23,7 @@ static void on_loss(void *context, const struct lq_event *event)
 static void setup(void)
 {
     lq_table_rig_init(&rig);
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     lq_monitor_init(&monitor, LQ_HISTORY_BYTES_MIN);
     lq_monitor_attach(&monitor, rig.table, (struct lq_gap){.kind = LQ_GAP_START, .index = 7});
     monitor.index = 8;
@@ -43,7 +43,7 @@ static void after(uint64_t ms, const char *script)
 }
 
 /* Formats the history of the key "k" as "kind token name/by; ...", newest first. */
-static const char *history_text(struct lq_recall search)
+static const char *history_text(struct lq_history_search search)
 {
     static const char *const kinds[] = {"granted", "handed",  "released", "renewed", "cancelled",
                                         "dropped", "expired", "forced",   "late"};
@@ -52,20 +52,20 @@ static const char *history_text(struct lq_recall search)
     size_t len = 0;
     search.key = (const uint8_t *)"k";
     search.key_len = 1;
-    lq_recall_begin(&search, monitor.history, lq_key_hash(rig.table, search.key, 1));
-    while (!lq_recall_step(&search, monitor.history, 1)) {
+    lq_history_search_begin(&search, monitor.history, lq_key_hash(rig.table, search.key, 1));
+    while (!lq_history_search_step(&search, monitor.history, 1)) {
     }
-    for (size_t at = 0; lq_recall_next(&search, &at, &event);) {
+    for (size_t at = 0; lq_history_search_next(&search, &at, &event);) {
         len += (size_t)snprintf(text + len, sizeof text - len, "%s %" PRIu64 " %.*s/%.*s; ",
-                                kinds[event.facts.kind], event.facts.token, event.facts.name_len,
-                                event.name, event.facts.by_len, event.by);
+                                kinds[event.fields.kind], event.fields.token, event.fields.name_len,
+                                event.name, event.fields.by_len, event.by);
     }
     (void)snprintf(text + len, sizeof text - len, "%s", search.has_more ? "more" : "end");
     lq_buffer_done(&search.found);
     return text;
 }
 
-static const struct lq_recall all = {.limit = 20};
+static const struct lq_history_search all = {.limit = 20};
 
 START_TEST(every_kind_of_event)
 {
@@ -75,9 +75,9 @@ START_TEST(every_kind_of_event)
     ck_assert_str_eq(history_text(all),
                      "released 3 c/c; handed 3 c/; forced 2 b/op; handed 2 b/; expired 1 a/; late "
                      "1 /a; renewed 1 a/y; dropped 0 d/; cancelled 0 d/; granted 1 a/; end");
-    ck_assert_str_eq(history_text((struct lq_recall){.limit = 2, .token = 2}),
+    ck_assert_str_eq(history_text((struct lq_history_search){.limit = 2, .token = 2}),
                      "forced 2 b/op; handed 2 b/; end");
-    ck_assert_str_eq(history_text((struct lq_recall){.limit = 2, .only_losses = true}),
+    ck_assert_str_eq(history_text((struct lq_history_search){.limit = 2, .only_losses = true}),
                      "forced 2 b/op; expired 1 a/; more");
     ck_assert_uint_eq(n_losses, 2);
     ck_assert_uint_eq(monitor.counts.acquires, 5);
@@ -95,7 +95,7 @@ START_TEST(the_first_and_last_late_renewal_are_kept)
     after(5003, "I first; K 1 5 1 k; I -; X 1 k; I b; K 1 5 1 k; K 1 5 1 k; I last; K 1 5 1 k");
     ck_assert_str_eq(history_text(all),
                      "late 1 /last; expired 1 a/; late 1 /first; granted 1 a/; end");
-    ck_assert_str_eq(history_text((struct lq_recall){.limit = 3, .only_losses = true}),
+    ck_assert_str_eq(history_text((struct lq_history_search){.limit = 3, .only_losses = true}),
                      "late 1 /last; expired 1 a/; late 1 /first; end");
 }
 END_TEST
@@ -138,11 +138,11 @@ static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_
 {
     uint8_t text[LQ_NAME_MAX];
     struct lq_event event = {
-        .facts = {.time_ms = n, .key_len = key_len}, .key = key, .name = text, .reason = text};
+        .fields = {.time_ms = n, .key_len = key_len}, .key = key, .name = text, .reason = text};
     memset(text, (uint8_t)n, sizeof text);
-    event.facts.name_len = (uint8_t)lq_rand_below(rand, LQ_NAME_MAX + 1);
-    event.facts.reason_len = (uint8_t)(1 + lq_rand_below(rand, LQ_NAME_MAX));
-    event.facts.kind = lq_rand_below(rand, 4) == 0 ? LQ_EVENT_FORCED : LQ_EVENT_GRANTED;
+    event.fields.name_len = (uint8_t)lq_rand_below(rand, LQ_NAME_MAX + 1);
+    event.fields.reason_len = (uint8_t)(1 + lq_rand_below(rand, LQ_NAME_MAX));
+    event.fields.kind = lq_rand_below(rand, 4) == 0 ? LQ_EVENT_FORCED : LQ_EVENT_GRANTED;
     lq_history_add(monitor.history, &event, 1);
 }
 
@@ -154,18 +154,20 @@ START_TEST(a_search_survives_ring_wraparound)
     struct lq_rand rand = lq_rand_of(seed, (uint64_t)_i);
     uint16_t key_len = _i == 0 ? 1 : LQ_KEY_MAX;
     for (uint64_t n = 0; n < 5000;) {
-        struct lq_recall search = {.key = key, .key_len = key_len, .limit = SIZE_MAX};
+        struct lq_history_search search = {.key = key, .key_len = key_len, .limit = SIZE_MAX};
         uint64_t next = n, reach_ms;
         struct lq_event event;
-        lq_recall_begin(&search, monitor.history, 1);
+        lq_history_search_begin(&search, monitor.history, 1);
         do {
             add_numbered(&rand, key, key_len, ++n);
-        } while (!lq_recall_step(&search, monitor.history, 2));
+        } while (!lq_history_search_step(&search, monitor.history, 2));
         reach_ms = lq_history_reach(monitor.history).all_ms;
-        for (size_t at = 0; lq_recall_next(&search, &at, &event); next = event.facts.time_ms - 1) {
-            ck_assert(next > reach_ms ? event.facts.time_ms == next : event.facts.time_ms <= next);
-            ck_assert_uint_eq(event.reason[event.facts.reason_len - 1],
-                              (uint8_t)event.facts.time_ms);
+        for (size_t at = 0; lq_history_search_next(&search, &at, &event);
+             next = event.fields.time_ms - 1) {
+            ck_assert(next > reach_ms ? event.fields.time_ms == next
+                                      : event.fields.time_ms <= next);
+            ck_assert_uint_eq(event.reason[event.fields.reason_len - 1],
+                              (uint8_t)event.fields.time_ms);
         }
         ck_assert(next <= reach_ms && (reach_ms == 0 || reach_ms + 8 < n));
         lq_buffer_done(&search.found);

@@ -13,7 +13,7 @@ static struct lq_table_rig rig;
 static void setup(void)
 {
     lq_table_rig_init(&rig);
-    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
 }
 
 static void teardown(void)
@@ -155,7 +155,7 @@ START_TEST(a_standalone_table_expires_shared_grants_singly)
     struct lq_command expire;
     int n = 0;
     lq_table_free(rig.table);
-    rig.table = lq_table_new_alone(secret, 1);
+    rig.table = lq_table_new_standalone(secret, 1);
     DO("O 1; S 1 0 2000 9 1 k; S 1 0 1500 9 2 k; S 1 0 1000 9 3 k",
        "1/0 opened; 1/1 granted 1; 1/2 granted 2; 1/3 granted 3");
     rig.stamp.time_ms += 1600;
@@ -175,23 +175,27 @@ START_TEST(acquire_status_of_shared_holders)
     struct lq_origin_id origin = {.node = 1, .incarnation = 1};
     DO("S 1 0 5000 2 1 k; S 1 0 1500 2 2 k; S 1 900 5000 2 3 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued");
-    ck_assert_int_eq(lq_table_fate(rig.table, origin, 2, key, 1, &grant), LQ_FATE_HOLDING);
+    ck_assert_int_eq(lq_table_acquire_status(rig.table, origin, 2, key, 1, &grant),
+                     LQ_ACQUIRE_HOLDING);
     ck_assert_uint_eq(grant.token, 2);
     ck_assert_uint_eq(grant.lease_ms, 1504);
     ck_assert_uint_eq(grant.stamp_ms, 1000);
-    ck_assert_int_eq(lq_table_fate(rig.table, origin, 3, key, 1, &grant), LQ_ACQUIRE_WAITING);
+    ck_assert_int_eq(lq_table_acquire_status(rig.table, origin, 3, key, 1, &grant),
+                     LQ_ACQUIRE_WAITING);
     DO("R 1 2 k", "1/4 released; 1/3 granted 3");
-    ck_assert_int_eq(lq_table_fate(rig.table, origin, 2, key, 1, &grant), LQ_FATE_GONE);
-    ck_assert_int_eq(lq_table_fate(rig.table, origin, 3, key, 1, &grant), LQ_FATE_HOLDING);
+    ck_assert_int_eq(lq_table_acquire_status(rig.table, origin, 2, key, 1, &grant),
+                     LQ_ACQUIRE_GONE);
+    ck_assert_int_eq(lq_table_acquire_status(rig.table, origin, 3, key, 1, &grant),
+                     LQ_ACQUIRE_HOLDING);
 }
 END_TEST
 
 START_TEST(shared_holders_count_toward_the_state_size)
 {
-    rig.stamp.caps.state_bytes = LQ_LOCK_BYTES + 1 + 2 * LQ_SHARER_BYTES;
+    rig.stamp.limits.state_bytes = LQ_LOCK_BYTES + 1 + 2 * LQ_SHARER_BYTES;
     DO("S 1 0 5000 9 1 k; S 1 0 5000 9 2 k; S 1 0 5000 9 3 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 busy");
-    rig.stamp.caps.state_bytes = LQ_LOCK_BYTES + 1 + LQ_SHARER_BYTES - 1;
+    rig.stamp.limits.state_bytes = LQ_LOCK_BYTES + 1 + LQ_SHARER_BYTES - 1;
     DO("R 1 1 k; R 1 2 k; S 1 0 5000 9 1 k; A 1 0 5 1 k",
        "1/4 released; 1/5 released; 1/6 busy; 1/7 granted 3");
 }
@@ -216,14 +220,14 @@ static void acquire(uint32_t wait_ms, uint16_t limit)
 START_TEST(ten_thousand_readers_behind_a_writer)
 {
     struct lq_command admit;
-    uint64_t n_in = LQ_ADMIT_WITH, n_admits = 0;
+    uint64_t n_in = LQ_ADMIT_INLINE, n_admits = 0;
     acquire(0, 1);
     for (int i = 0; i < 10000; i++) {
         acquire(900, 65535);
     }
     ck_assert(!has_admit());
     (void)lq_table_rig_do(&rig, "R 1 1 k");
-    ck_assert_uint_eq(rig.outcomes.count, 1 + LQ_ADMIT_WITH);
+    ck_assert_uint_eq(rig.outcomes.count, 1 + LQ_ADMIT_INLINE);
     while (lq_table_admit(rig.table, &admit)) {
         rig.outcomes.count = 0;
         lq_table_apply(rig.table, &admit, &rig.stamp, &rig.outcomes);
@@ -232,7 +236,7 @@ START_TEST(ten_thousand_readers_behind_a_writer)
         n_admits++;
     }
     ck_assert_uint_eq(n_in, 10000);
-    ck_assert_uint_eq(n_admits, (10000 - LQ_ADMIT_WITH + LQ_ADMIT_MAX - 1) / LQ_ADMIT_MAX);
+    ck_assert_uint_eq(n_admits, (10000 - LQ_ADMIT_INLINE + LQ_ADMIT_MAX - 1) / LQ_ADMIT_MAX);
     ck_assert_uint_eq(holder(999).token, 1001);
 }
 END_TEST

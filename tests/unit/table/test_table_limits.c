@@ -19,7 +19,7 @@ static void teardown(void)
 
 START_TEST(keys)
 {
-    rig.stamp.caps.keys = 2;
+    rig.stamp.limits.keys = 2;
     DO("A 1 0 5 1 a; A 1 9 5 2 b; A 1 0 5 3 c; A 1 9 5 4 c",
        "1/1 granted 1; 1/2 granted 2; 1/3 busy; 1/4 busy");
     DO("A 1 0 5 5 a; A 1 9 5 6 a", "1/5 timeout; 1/6 queued"); /* these acquires add no key */
@@ -31,7 +31,7 @@ END_TEST
 
 START_TEST(waiters_per_key)
 {
-    rig.stamp.caps.waiters_per_key = 2;
+    rig.stamp.limits.waiters_per_key = 2;
     DO("A 1 0 5 1 a; A 1 9 5 2 a; A 2 9 5 3 a; A 1 9 5 4 a; A 2 0 5 5 a",
        "1/1 granted 1; 1/2 queued; 2/1 queued; 1/3 busy; 2/2 timeout");
     DO("A 1 0 5 6 b; A 1 9 5 7 b", "1/4 granted 2; 1/5 queued");
@@ -42,7 +42,7 @@ END_TEST
 
 START_TEST(waiters)
 {
-    rig.stamp.caps.waiters = 2;
+    rig.stamp.limits.waiters = 2;
     DO("A 1 0 5 1 a; A 1 0 5 2 b; A 1 9 5 3 a; A 1 9 5 4 b; A 1 9 5 5 a; A 1 9 5 6 b",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued; 1/4 queued; 1/5 busy; 1/6 busy");
     DO("A 1 0 5 7 a; A 1 9 5 8 c", "1/7 timeout; 1/8 granted 3"); /* neither acquire is queued */
@@ -52,7 +52,7 @@ END_TEST
 
 START_TEST(no_waiters_at_all)
 {
-    rig.stamp.caps.waiters = 0;
+    rig.stamp.limits.waiters = 0;
     DO("A 1 0 5 1 a; A 1 9 5 2 a; A 1 0 5 3 a", "1/1 granted 1; 1/2 busy; 1/3 timeout");
 }
 END_TEST
@@ -60,10 +60,10 @@ END_TEST
 /* Next to the lock "abc", the size limit leaves room for exactly one lock with a 4-byte key. */
 START_TEST(state_bytes_for_a_key)
 {
-    rig.stamp.caps.state_bytes = 2 * LQ_LOCK_BYTES + 3 + 4;
+    rig.stamp.limits.state_bytes = 2 * LQ_LOCK_BYTES + 3 + 4;
     DO("A 1 0 5 1 abc; A 1 0 5 2 abcde", "1/1 granted 1; 1/2 busy");
     DO("A 1 0 5 3 abcd; A 1 0 5 4 x", "1/3 granted 2; 1/4 busy");
-    ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, rig.stamp.caps.state_bytes);
+    ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, rig.stamp.limits.state_bytes);
     DO("A 1 0 5 5 abc; A 1 9 5 6 abc", "1/5 timeout; 1/6 busy");
     DO("R 1 1 abc; A 1 0 5 7 abc", "1/7 released; 1/8 granted 3");
 }
@@ -71,10 +71,10 @@ END_TEST
 
 START_TEST(state_bytes_for_a_waiter)
 {
-    rig.stamp.caps.state_bytes = LQ_LOCK_BYTES + 1 + 2 * lq_waiter_bytes(1);
+    rig.stamp.limits.state_bytes = LQ_LOCK_BYTES + 1 + 2 * lq_waiter_bytes(1);
     DO("A 1 0 5 1 a; A 1 9 5 2 a; A 1 9 5 3 a; A 1 9 5 4 a; A 1 0 5 5 a",
        "1/1 granted 1; 1/2 queued; 1/3 queued; 1/4 busy; 1/5 timeout");
-    ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, rig.stamp.caps.state_bytes);
+    ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, rig.stamp.limits.state_bytes);
     DO("R 1 1 a; A 1 9 5 6 a; A 1 9 5 7 a", "1/6 released; 1/2 granted 2; 1/7 queued; 1/8 busy");
 }
 END_TEST
@@ -84,7 +84,7 @@ END_TEST
 START_TEST(the_order_of_the_limit_checks)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");
-    rig.stamp.caps = (struct lq_caps){0};
+    rig.stamp.limits = (struct lq_table_limits){0};
     DO("A 1 0 5 2 a; A 1 9 5 3 a; A 1 0 5 4 b; A 1 9 5 5 b",
        "1/2 timeout; 1/3 busy; 1/4 busy; 1/5 busy");
     DO("K 1 5 1 a; R 1 1 a; R 1 1 a; A 1 0 5 6 a",
@@ -97,13 +97,13 @@ START_TEST(limits_may_change_with_every_command)
 {
     DO("A 1 0 5 1 a; A 1 0 5 2 b; A 1 9 5 3 a; A 1 9 5 4 a",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued; 1/4 queued");
-    rig.stamp.caps = (struct lq_caps){
+    rig.stamp.limits = (struct lq_table_limits){
         .keys = 1, .waiters_per_key = 1, .waiters = 1, .state_bytes = LQ_LOCK_BYTES};
     DO("A 1 0 5 5 c; A 1 9 5 6 a; A 1 9 5 7 b", "1/5 busy; 1/6 busy; 1/7 busy");
     DO("R 1 1 a; R 1 3 a; R 1 4 a; R 1 2 b",
        "1/8 released; 1/3 granted 3; 1/9 released; 1/4 granted 4; 1/10 released; 1/11 released");
     DO("A 1 0 5 8 c", "1/12 busy"); /* one byte over the limit */
-    rig.stamp.caps.state_bytes++;
+    rig.stamp.limits.state_bytes++;
     DO("A 1 0 5 9 c", "1/13 granted 5");
 }
 END_TEST

@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* Read size before the link is up: enough for one HELLO or REFUSAL. */
-#define FIRST_BYTES (LQ_MESSAGE_LEN_BYTES + LQ_GREETING_MAX)
+#define FIRST_BYTES (LQ_MESSAGE_LEN_BYTES + LQ_HELLO_BODY_MAX)
 
 /* Maximum reads on a broken connection, enough to drain the kernel's buffer. */
 #define LAST_READS 1024
@@ -57,7 +57,7 @@ static void parse_frames(struct lq_conn *conn)
     const uint8_t *body;
     enum lq_framed framed = LQ_FRAMED_ONE;
     while (framed == LQ_FRAMED_ONE && accepts_frames(conn)) {
-        size_t max = conn->state == LQ_CONN_UP ? LQ_MESSAGE_MAX : LQ_GREETING_MAX;
+        size_t max = conn->state == LQ_CONN_UP ? LQ_MESSAGE_MAX : LQ_HELLO_BODY_MAX;
         framed = lq_message_unframe(conn->in.bytes + used, conn->in.len - used, max, &body, &len,
                                     &frame);
         if (framed == LQ_FRAMED_ONE) {

@@ -21,7 +21,7 @@ static void check_released(size_t n_submitted, uint64_t token)
 static void check_aborted(const char *words)
 {
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
-    LQ_HEARS(a, words);
+    LQ_RECEIVES(a, words);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 0);
 }
 
@@ -65,7 +65,7 @@ END_TEST
 /* The request becomes overdue before the backend has reported it as waiting. */
 START_TEST(overdue_while_it_is_not_open)
 {
-    lq_rig_say(a, "A 0 5 1 k; A 9 5 2 j");
+    lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 j");
     lq_rig_go(rig);
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
     check_aborted("");
@@ -108,7 +108,7 @@ END_TEST
 START_TEST(overdue_while_the_client_cancels)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k");
-    lq_rig_say(a, "C 1 k");
+    lq_rig_send_text(a, "C 1 k");
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
@@ -230,7 +230,7 @@ START_TEST(unknown_when_the_server_stops)
     lq_rig_stop(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_CANCELLED, 0);
-    LQ_HEARS(a, "B 1 k");
+    LQ_RECEIVES(a, "B 1 k");
     ck_assert(!lq_hub_has_stopped(rig->hub));
     lq_script_answer(1, LQ_ANSWER_OVERDUE, 0);
     ck_assert(lq_hub_has_stopped(rig->hub));
@@ -251,7 +251,7 @@ START_TEST(responses_before_the_abort_stay_in_order)
     lq_script_give(0, LQ_ANSWER_RELEASED, 0);
     lq_script_give(2, LQ_ANSWER_OVERDUE, 0);
     lq_script_give(3, LQ_ANSWER_RELEASED, 0);
-    lq_rig_say(a, "P 1");
+    lq_rig_send_text(a, "P 1");
     lq_rig_go(rig);
     check_aborted("P 1; N 2 k; R 1 k");
     lq_script_answer(2, LQ_ANSWER_CANCELLED, 0);
@@ -277,19 +277,19 @@ START_TEST(aborted_session_ignores_all_events)
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
     lq_script_begin("A 9 5 1 k; R 9 j");
     lq_rig_set_window(a, 0);
-    lq_rig_say(a, "P 1");
+    lq_rig_send_text(a, "P 1");
     lq_rig_go(rig);
     lq_script_give(0, LQ_ANSWER_OVERDUE, 0);
     lq_hub_turn(rig->hub, rig->now_ms);
     ck_assert_ptr_eq(lq_hub_take_touched(rig->hub), a->session);
-    ck_assert_int_eq(lq_session_wish(a->session), LQ_WISH_ABORT);
+    ck_assert_int_eq(lq_session_action(a->session), LQ_SESSION_ACTION_ABORT);
     ck_assert(!lq_session_wants_input(a->session));
     lq_session_input(a->session, (const uint8_t *)acquire, sizeof acquire - 1);
     lq_session_eof(a->session);
     lq_script_give(1, LQ_ANSWER_RELEASED, 0);
     rig->now_ms += 2 * LQ_UNREAD_TIMEOUT_S_DEFAULT * UINT64_C(1000);
     lq_hub_stop(rig->hub);
-    ck_assert_int_eq(lq_session_wish(a->session), LQ_WISH_ABORT);
+    ck_assert_int_eq(lq_session_action(a->session), LQ_SESSION_ACTION_ABORT);
     lq_rig_set_window(a, 1); /* one more byte is written, then the connection closes */
     check_aborted("...");
     lq_rig_go(rig);

@@ -9,7 +9,7 @@
 static void queue_many(struct lq_rig_client *client)
 {
     for (unsigned i = 0; i < N_WAITERS; i++) {
-        lq_rig_say(client, "A 255 5 %u k%u", i, i % 4);
+        lq_rig_send_text(client, "A 255 5 %u k%u", i, i % 4);
     }
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, N_WAITERS);
@@ -24,18 +24,18 @@ static void check_batches(void)
         uint64_t before = lq_rig_counts(rig).waiters;
         lq_rig_turn(rig);
         ck_assert(lq_rig_counts(rig).waiters == 0 || lq_hub_deadline(rig->hub) <= rig->now_ms);
-        ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_TURN_ENDINGS);
+        ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_TURN_CLOSE_WORK);
         ck_assert_uint_lt(lq_rig_counts(rig).waiters, before);
         turns++;
     }
-    ck_assert_uint_ge(turns, N_WAITERS / LQ_TURN_ENDINGS / 2);
+    ck_assert_uint_ge(turns, N_WAITERS / LQ_TURN_CLOSE_WORK / 2);
     lq_rig_go(rig);
     lq_trio_check_idle(2);
 }
 
 static void hold_four(void)
 {
-    lq_rig_say(a, "A 0 255 1 k0; A 0 255 1 k1; A 0 255 1 k2; A 0 255 1 k3");
+    lq_rig_send_text(a, "A 0 255 1 k0; A 0 255 1 k1; A 0 255 1 k2; A 0 255 1 k3");
     lq_rig_go(rig);
 }
 
@@ -45,7 +45,7 @@ START_TEST(eof_with_many_waiters)
     queue_many(b);
     lq_rig_send_eof(b);
     check_batches();
-    ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_TIMEOUT), N_WAITERS);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), N_WAITERS);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
 }
 END_TEST
@@ -53,9 +53,9 @@ END_TEST
 /* All sessions close at shutdown, even if there are more than one iteration can close. */
 START_TEST(a_stop_with_many_clients)
 {
-    enum { N_CLIENTS = 3 * LQ_TURN_ENDINGS };
+    enum { N_CLIENTS = 3 * LQ_TURN_CLOSE_WORK };
     for (int i = 0; i < N_CLIENTS; i++) {
-        lq_rig_say(lq_rig_connect(rig), "A 0 255 %d k%d", i, i);
+        lq_rig_send_text(lq_rig_connect(rig), "A 0 255 %d k%d", i, i);
     }
     lq_rig_go(rig);
     lq_rig_stop(rig);
@@ -64,7 +64,7 @@ START_TEST(a_stop_with_many_clients)
     ck_assert(lq_hub_has_stopped(rig->hub));
     for (size_t i = 0; i < rig->n_clients; i++) {
         ck_assert_int_eq(rig->clients[i]->end, LQ_RIG_CLOSED);
-        ck_assert_uint_eq(lq_rig_hear_count(rig->clients[i], LQ_OP_ERROR), 1);
+        ck_assert_uint_eq(lq_rig_recv_count(rig->clients[i], LQ_OP_ERROR), 1);
     }
 }
 END_TEST
@@ -72,7 +72,7 @@ END_TEST
 /* Responses that an iteration had no time to write make the hub request another one. */
 START_TEST(unwritten_responses_request_an_iteration)
 {
-    lq_rig_say(a, "A 0 255 1 k");
+    lq_rig_send_text(a, "A 0 255 1 k");
     lq_rig_turn(rig);
     ck_assert_uint_gt(lq_hub_deadline(rig->hub), rig->now_ms);
     lq_session_input(a->session, (const uint8_t *)"Pnonce678\n", 10);
@@ -111,19 +111,19 @@ END_TEST
 START_TEST(stop_with_many_waiters)
 {
     hold_four();
-    (void)lq_rig_hear(a);
+    (void)lq_rig_recv_text(a);
     queue_many(b);
     lq_hub_stop(rig->hub);
     while (lq_rig_counts(rig).waiters > 0) {
         uint64_t before = lq_rig_counts(rig).waiters;
         lq_rig_turn(rig);
-        ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_TURN_ENDINGS);
+        ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_TURN_CLOSE_WORK);
     }
     lq_rig_go(rig);
-    LQ_HEARS(a, "E 6");
-    ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_BUSY), N_WAITERS);
+    LQ_RECEIVES(a, "E 6");
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_BUSY), N_WAITERS);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
-    LQ_HEARS(c, "E 6");
+    LQ_RECEIVES(c, "E 6");
     lq_trio_check_idle(0);
 }
 END_TEST
@@ -133,7 +133,7 @@ START_TEST(broken_with_many_unsent_grants)
 {
     lq_rig_set_window(b, 0);
     for (unsigned i = 0; i < N_WAITERS; i++) {
-        lq_rig_say(b, "A 0 255 %u key-%u", i, i);
+        lq_rig_send_text(b, "A 0 255 %u key-%u", i, i);
     }
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, N_WAITERS);
@@ -141,7 +141,7 @@ START_TEST(broken_with_many_unsent_grants)
     while (lq_rig_counts(rig).keys > 0) {
         uint64_t before = lq_rig_counts(rig).keys;
         lq_rig_turn(rig);
-        ck_assert_uint_le(before - lq_rig_counts(rig).keys, LQ_TURN_ENDINGS);
+        ck_assert_uint_le(before - lq_rig_counts(rig).keys, LQ_TURN_CLOSE_WORK);
         ck_assert(lq_rig_counts(rig).keys == 0 || lq_hub_deadline(rig->hub) <= rig->now_ms);
     }
     lq_trio_check_idle(2);
@@ -154,9 +154,9 @@ START_TEST(others_are_served_meanwhile)
     hold_four();
     queue_many(b);
     lq_rig_break(b);
-    lq_rig_say(c, "A 0 5 7 free");
+    lq_rig_send_text(c, "A 0 5 7 free");
     lq_rig_turn(rig);
-    LQ_HEARS(c, "A 5 7 free");
+    LQ_RECEIVES(c, "A 5 7 free");
 }
 END_TEST
 

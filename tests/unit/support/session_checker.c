@@ -1,4 +1,4 @@
-#include "session_watch.h"
+#include "session_checker.h"
 
 #include "lq_check.h"
 #include "lq_frame.h"
@@ -172,9 +172,9 @@ static const char *check_answers(struct lq_watch *watch, struct watched *watched
     while (fault == NULL && watched->n_checked < client->answers.len) {
         struct lq_frame answer;
         size_t used;
-        if (lq_answer_decode(client->answers.at + watched->n_checked,
-                             client->answers.len - watched->n_checked, &answer,
-                             &used) != LQ_DECODED_FRAME) {
+        if (lq_response_decode(client->answers.at + watched->n_checked,
+                               client->answers.len - watched->n_checked, &answer,
+                               &used) != LQ_DECODED_FRAME) {
             return "malformed response";
         }
         fault = check_answer(watch, watched, &answer);
@@ -193,8 +193,8 @@ static void record_lost(struct lq_watch *watch, const struct watched *watched)
     struct lq_frame answer;
     size_t used;
     for (size_t at = 0; at < client->answers.len; at += used) {
-        LQ_CHECK(lq_answer_decode(client->answers.at + at, client->answers.len - at, &answer,
-                                  &used) == LQ_DECODED_FRAME);
+        LQ_CHECK(lq_response_decode(client->answers.at + at, client->answers.len - at, &answer,
+                                    &used) == LQ_DECODED_FRAME);
         if (answer.op == LQ_OP_ACQUIRE && at >= client->delivered) {
             lq_grants_lost(&watch->grants, answer.token);
         }

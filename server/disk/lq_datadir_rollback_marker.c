@@ -9,14 +9,14 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-bool lq_datadir_mark_old_copy(struct lq_datadir *dir, const char *reason)
+bool lq_datadir_mark_rolled_back(struct lq_datadir *dir, const char *reason)
 {
     char line[LQ_DATADIR_TEXT];
     (void)snprintf(line, sizeof line, "%s\n", reason);
     return lq_datadir_write(dir, LQ_DATADIR_ROLLBACK_MARKER, line);
 }
 
-bool lq_datadir_is_old_copy(struct lq_datadir *dir)
+bool lq_datadir_is_rolled_back(struct lq_datadir *dir)
 {
     struct stat status;
     if (fstatat(dir->fd, LQ_DATADIR_ROLLBACK_MARKER, &status, AT_SYMLINK_NOFOLLOW) != 0) {

@@ -23,11 +23,11 @@ static void begin_with_unread_max(uint64_t unread_max, uint64_t unread_total_max
 /* Makes client `a` hold key "k" with token 1 and key "j" with token 2. */
 static void hold(void)
 {
-    lq_rig_say(a, "A 0 255 1 k");
+    lq_rig_send_text(a, "A 0 255 1 k");
     lq_rig_go(rig);
-    lq_rig_say(a, "A 0 255 1 j");
+    lq_rig_send_text(a, "A 0 255 1 j");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; A 2 1 j");
+    LQ_RECEIVES(a, "A 1 1 k; A 2 1 j");
 }
 
 /* ---- Pending requests. */
@@ -36,15 +36,15 @@ START_TEST(acquire_over_the_limit_is_busy)
 {
     begin_with_requests_max(2);
     hold();
-    lq_rig_say(b, "A 9 5 1 k; A 9 5 2 k; A 9 5 3 k; A 0 5 4 k; A 0 5 5 free");
+    lq_rig_send_text(b, "A 9 5 1 k; A 9 5 2 k; A 9 5 3 k; A 0 5 4 k; A 0 5 5 free");
     lq_rig_go(rig);
-    LQ_HEARS(b, "B 3 k; B 4 k; B 5 free"); /* busy even if the key is free */
-    lq_rig_say(b, "A 0 5 6 free; P 1; C 1 k");
+    LQ_RECEIVES(b, "B 3 k; B 4 k; B 5 free"); /* busy even if the key is free */
+    lq_rig_send_text(b, "A 0 5 6 free; P 1; C 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "B 6 free; P 1; T 1 k");
-    lq_rig_say(b, "A 0 5 7 free");
+    LQ_RECEIVES(b, "B 6 free; P 1; T 1 k");
+    lq_rig_send_text(b, "A 0 5 7 free");
     lq_rig_go(rig);
-    LQ_HEARS(b, "A 3 7 free");
+    LQ_RECEIVES(b, "A 3 7 free");
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 4);
 }
 END_TEST
@@ -53,24 +53,24 @@ END_TEST
 START_TEST(limit_counts_unsubmitted_requests)
 {
     begin_with_requests_max(2);
-    lq_rig_say(a, "A 0 5 1 k; A 0 5 2 j; A 0 5 3 i");
+    lq_rig_send_text(a, "A 0 5 1 k; A 0 5 2 j; A 0 5 3 i");
     lq_rig_turn(rig);
-    LQ_HEARS(a, "B 3 i; A 1 1 k; A 2 2 j");
-    lq_rig_say(a, "A 0 5 3 i");
+    LQ_RECEIVES(a, "B 3 i; A 1 1 k; A 2 2 j");
+    lq_rig_send_text(a, "A 0 5 3 i");
     lq_rig_turn(rig);
-    LQ_HEARS(a, "A 3 3 i");
+    LQ_RECEIVES(a, "A 3 3 i");
 }
 END_TEST
 
 START_TEST(a_cancel_does_not_count)
 {
     begin_with_requests_max(1);
-    lq_rig_say(a, "C 7 k; C 8 k; A 0 5 7 k; C 7 k; C 8 k");
+    lq_rig_send_text(a, "C 7 k; C 8 k; A 0 5 7 k; C 7 k; C 8 k");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 7 k");
-    lq_rig_say(b, "A 9 5 1 k; C 1 k; C 1 k");
+    LQ_RECEIVES(a, "A 1 7 k");
+    lq_rig_send_text(b, "A 9 5 1 k; C 1 k; C 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "T 1 k");
+    LQ_RECEIVES(b, "T 1 k");
 }
 END_TEST
 
@@ -80,16 +80,16 @@ START_TEST(releases_over_the_limit_are_held_back)
 {
     begin_with_requests_max(1);
     hold();
-    lq_rig_say(b, "A 2 5 1 k; R 2 j; P 1; A 0 5 2 j; A 0 5 3 j; K 5 9 j");
+    lq_rig_send_text(b, "A 2 5 1 k; R 2 j; P 1; A 0 5 2 j; A 0 5 3 j; K 5 9 j");
     lq_rig_go(rig);
-    LQ_HEARS(b, "");
+    LQ_RECEIVES(b, "");
     ck_assert(!lq_session_wants_input(b->session));
     ck_assert_uint_eq(lq_rig_holder(rig, "j", 1), 2);
-    lq_rig_say(b, "P 2");
+    lq_rig_send_text(b, "P 2");
     lq_rig_go(rig);
-    LQ_HEARS(b, "");
+    LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 2001);
-    LQ_HEARS(b, "T 1 k; P 1; B 2 j; B 3 j; R 2 j; P 2; N 9 j");
+    LQ_RECEIVES(b, "T 1 k; P 1; B 2 j; B 3 j; R 2 j; P 2; N 9 j");
     ck_assert(lq_session_wants_input(b->session));
 }
 END_TEST
@@ -100,7 +100,7 @@ START_TEST(held_back_input_resumes_incrementally)
     struct lq_frame answer;
     begin_with_requests_max(1);
     for (unsigned i = 0; i < 3000; i++) {
-        lq_rig_say(a, "R %u some-key-of-middling-length", i);
+        lq_rig_send_text(a, "R %u some-key-of-middling-length", i);
     }
     lq_rig_send_eof(a);
     lq_rig_go(rig);
@@ -117,12 +117,12 @@ START_TEST(bad_frame_after_held_back_input)
 {
     begin_with_requests_max(1);
     hold();
-    lq_rig_say(b, "A 2 5 1 k; R 2 j; R 9 j");
+    lq_rig_send_text(b, "A 2 5 1 k; R 2 j; R 9 j");
     lq_rig_send(b, "?", 1);
     lq_rig_go(rig);
-    LQ_HEARS(b, "");
+    LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 2001);
-    LQ_HEARS(b, "T 1 k; R 2 j; N 9 j; E 1");
+    LQ_RECEIVES(b, "T 1 k; R 2 j; N 9 j; E 1");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
 }
 END_TEST
@@ -133,12 +133,12 @@ START_TEST(bad_frame_after_a_held_back_acquire)
 {
     begin_with_requests_max(3);
     hold();
-    lq_rig_say(b, "A 2 5 1 k; A 2 5 2 k; A 2 5 3 k; R 9 j; A 200 5 4 k");
+    lq_rig_send_text(b, "A 2 5 1 k; A 2 5 2 k; A 2 5 3 k; R 9 j; A 200 5 4 k");
     lq_rig_send(b, "?", 1);
     lq_rig_go(rig);
-    LQ_HEARS(b, "");
+    LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 2001);
-    LQ_HEARS(b, "T 1 k; T 2 k; T 3 k; N 9 j; E 1");
+    LQ_RECEIVES(b, "T 1 k; T 2 k; T 3 k; N 9 j; E 1");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
@@ -149,12 +149,12 @@ START_TEST(eof_after_held_back_input)
 {
     begin_with_requests_max(1);
     hold();
-    lq_rig_say(b, "A 2 5 1 k; R 2 j; R 9 j");
+    lq_rig_send_text(b, "A 2 5 1 k; R 2 j; R 9 j");
     lq_rig_send_eof(b);
     lq_rig_go(rig);
-    LQ_HEARS(b, "");
+    LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 2001);
-    LQ_HEARS(b, "T 1 k; R 2 j; N 9 j");
+    LQ_RECEIVES(b, "T 1 k; R 2 j; N 9 j");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
 }
 END_TEST
@@ -163,11 +163,11 @@ START_TEST(stop_with_input_held_back)
 {
     begin_with_requests_max(1);
     hold();
-    lq_rig_say(b, "A 9 5 1 k; R 2 j");
+    lq_rig_send_text(b, "A 9 5 1 k; R 2 j");
     lq_rig_go(rig);
     lq_hub_stop(rig->hub);
     lq_rig_go(rig);
-    LQ_HEARS(b, "B 1 k; E 6");
+    LQ_RECEIVES(b, "B 1 k; E 6");
     ck_assert_uint_eq(lq_rig_holder(rig, "j", 1), 2);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 0);
 }
@@ -179,13 +179,13 @@ START_TEST(reading_pauses_while_answers_pile_up)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
-    lq_rig_say(a, "P 1; P 2");
+    lq_rig_send_text(a, "P 1; P 2");
     lq_rig_go(rig);
     ck_assert(lq_session_wants_input(a->session));
-    lq_rig_say(a, "P 3");
+    lq_rig_send_text(a, "P 3");
     lq_rig_go(rig);
     ck_assert(!lq_session_wants_input(a->session));
-    lq_rig_say(a, "A 0 5 1 k");
+    lq_rig_send_text(a, "A 0 5 1 k");
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     lq_rig_set_window(a, 1);
@@ -193,7 +193,7 @@ START_TEST(reading_pauses_while_answers_pile_up)
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
-    LQ_HEARS(a, "P 1; P 2; P 3; A 1 1 k");
+    LQ_RECEIVES(a, "P 1; P 2; P 3; A 1 1 k");
 }
 END_TEST
 
@@ -202,7 +202,7 @@ START_TEST(a_client_that_does_not_read_is_aborted)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
-    lq_rig_say(a, "P 1; P 2; A 0 200 1 k");
+    lq_rig_send_text(a, "P 1; P 2; A 0 200 1 k");
     lq_rig_go(rig);
     lq_rig_advance(rig, 29999);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
@@ -221,13 +221,13 @@ START_TEST(stall_timer_runs_while_over_the_limit)
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
     lq_rig_set_window(b, 0);
-    lq_rig_say(a, "P 1; P 2; P 3");
-    lq_rig_say(b, "P 1; P 2; P 3; P 4; P 5");
+    lq_rig_send_text(a, "P 1; P 2; P 3");
+    lq_rig_send_text(b, "P 1; P 2; P 3; P 4; P 5");
     lq_rig_go(rig);
     lq_rig_advance(rig, 20000);
     lq_rig_set_window(a, 1);
     lq_rig_set_window(b, 10);
-    lq_rig_say(a, "P 4");
+    lq_rig_send_text(a, "P 4");
     lq_rig_go(rig);
     lq_rig_advance(rig, 9999);
     ck_assert_int_eq(b->end, LQ_RIG_CONNECTED);
@@ -245,10 +245,10 @@ START_TEST(the_stall_time_counts_from_now)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
-    lq_rig_say(a, "P 1; P 2");
+    lq_rig_send_text(a, "P 1; P 2");
     lq_rig_go(rig);
     rig->now_ms += 100000; /* time passes without an iteration */
-    lq_rig_say(a, "P 3");
+    lq_rig_send_text(a, "P 3");
     lq_rig_go(rig);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
     lq_rig_advance(rig, 29999);
@@ -265,8 +265,8 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
     begin_with_unread_max(1000, 1000000);
     lq_rig_set_window(a, 0);
     lq_rig_set_window(b, 0);
-    lq_rig_say(a, "P 1; P 2");
-    lq_rig_say(b, "P 1; P 2");
+    lq_rig_send_text(a, "P 1; P 2");
+    lq_rig_send_text(b, "P 1; P 2");
     lq_rig_send_eof(a);
     lq_rig_send_eof(b);
     lq_rig_go(rig);
@@ -281,7 +281,7 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
     ck_assert_int_eq(b->end, LQ_RIG_CONNECTED);
     lq_rig_set_window(b, 15);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
-    LQ_HEARS(b, "P 1; P 2");
+    LQ_RECEIVES(b, "P 1; P 2");
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_NEVER);
 }
@@ -294,19 +294,19 @@ START_TEST(total_unread_limit_pauses_slow_clients)
     begin_with_unread_max(1000, 50);
     lq_rig_set_window(a, 0);
     lq_rig_set_window(b, 0);
-    lq_rig_say(a, "P 1; P 2; P 3");
-    lq_rig_say(b, "P 1; P 2");
+    lq_rig_send_text(a, "P 1; P 2; P 3");
+    lq_rig_send_text(b, "P 1; P 2");
     lq_rig_go(rig);
     ck_assert(!lq_session_wants_input(a->session));
     ck_assert(!lq_session_wants_input(b->session));
-    lq_rig_say(c, "P 1; A 0 5 1 k");
+    lq_rig_send_text(c, "P 1; A 0 5 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(c, "P 1; A 1 1 k");
+    LQ_RECEIVES(c, "P 1; A 1 1 k");
     lq_rig_set_window(b, 1);
     lq_rig_go(rig);
     ck_assert(lq_session_wants_input(a->session));
     ck_assert(lq_session_wants_input(b->session));
-    lq_rig_say(b, "P 3");
+    lq_rig_send_text(b, "P 3");
     lq_rig_go(rig);
     ck_assert(!lq_session_wants_input(a->session));
     lq_rig_break(a);
@@ -321,7 +321,7 @@ START_TEST(total_unread_limit_aborts_slow_clients)
 {
     begin_with_unread_max(1000, 30);
     lq_rig_set_window(a, 0);
-    lq_rig_say(a, "P 1; P 2; P 3");
+    lq_rig_send_text(a, "P 1; P 2; P 3");
     lq_rig_go(rig);
     lq_rig_advance(rig, 29999);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
@@ -337,15 +337,16 @@ END_TEST
 START_TEST(table_limits_give_busy)
 {
     struct lq_rig_options options = lq_rig_defaults();
-    options.local.caps =
-        (struct lq_caps){.keys = 2, .waiters_per_key = 2, .waiters = 3, .state_bytes = UINT64_MAX};
+    options.local.limits = (struct lq_table_limits){
+        .keys = 2, .waiters_per_key = 2, .waiters = 3, .state_bytes = UINT64_MAX};
     lq_trio_begin(&options);
     hold();
-    lq_rig_say(b, "A 9 5 1 i; A 0 5 2 i; A 9 5 3 k; A 9 5 4 k; A 9 5 5 k; A 0 5 6 k; A 9 5 7 j");
-    lq_rig_say(c, "A 9 5 8 j; A 0 5 9 j");
+    lq_rig_send_text(b,
+                     "A 9 5 1 i; A 0 5 2 i; A 9 5 3 k; A 9 5 4 k; A 9 5 5 k; A 0 5 6 k; A 9 5 7 j");
+    lq_rig_send_text(c, "A 9 5 8 j; A 0 5 9 j");
     lq_rig_go(rig);
-    LQ_HEARS(b, "B 1 i; B 2 i; B 5 k; T 6 k");
-    LQ_HEARS(c, "B 8 j; T 9 j");
+    LQ_RECEIVES(b, "B 1 i; B 2 i; B 5 k; T 6 k");
+    LQ_RECEIVES(c, "B 8 j; T 9 j");
 }
 END_TEST
 
@@ -353,14 +354,14 @@ END_TEST
 START_TEST(expired_key_is_taken_over_at_the_limit)
 {
     struct lq_rig_options options = lq_rig_defaults();
-    options.local.caps.keys = 1;
+    options.local.limits.keys = 1;
     lq_trio_begin(&options);
-    lq_rig_say(a, "A 0 1 1 k");
+    lq_rig_send_text(a, "A 0 1 1 k");
     lq_rig_go(rig);
     lq_rig_advance(rig, 1001);
-    lq_rig_say(a, "A 0 5 2 k; A 0 5 3 j");
+    lq_rig_send_text(a, "A 0 5 2 k; A 0 5 3 j");
     lq_rig_go(rig);
-    LQ_HEARS(a, "A 1 1 k; A 2 2 k; B 3 j");
+    LQ_RECEIVES(a, "A 1 1 k; A 2 2 k; B 3 j");
 }
 END_TEST
 

@@ -36,7 +36,8 @@ struct lq_conn *lq_conn_new(struct lq_links *links, struct lq_stream stream,
     lq_list_append(&links->conns, &conn->in_conns);
     conn->state = state;
     conn->is_dialled = state == LQ_CONN_CONNECTING;
-    lq_conn_move(conn, state, lq_clock_ms() + (conn->is_dialled ? LQ_CONNECT_MS : LQ_GREETING_MS));
+    lq_conn_move(conn, state,
+                 lq_clock_ms() + (conn->is_dialled ? LQ_CONNECT_MS : LQ_HELLO_TIMEOUT_MS));
     return conn;
 }
 

@@ -6,8 +6,8 @@
  * - Wait queues are FIFO.
  * - ERROR is the last frame and has a cause.
  * - The lock invariants of session_grants.h hold. */
-#ifndef LQ_SESSION_WATCH_H
-#define LQ_SESSION_WATCH_H
+#ifndef LQ_SESSION_CHECKER_H
+#define LQ_SESSION_CHECKER_H
 
 #include "session_rig.h"
 
