@@ -2,11 +2,18 @@
 takes a random time and connections are closed over open requests; and the same with one thing changed."""
 
 import heapq
+from typing import NamedTuple
 
 from history import NS
 from search import Operation
 
 TICK = NS // 2
+
+
+class Lease(NamedTuple):
+    limit: int
+    number: int  # distinguishes a renewed lease from the one before
+    due: int  # it should have expired by then; the service may take the bound of lateness longer
 
 
 class Service:
@@ -16,7 +23,7 @@ class Service:
         self.rng, self.bounds, self.count = rng, bounds, count
         self.operations, self.told = [], []
         self.limits = rng.choice(((1,), (1,), (2,), (1, 3), (2, 3)))  # that are asked for
-        self.queue, self.holds, self.token, self.leases = [], {}, 0, 0  # holds: token -> (limit, number of the lease)
+        self.queue, self.holds, self.token, self.leases = [], {}, 0, 0  # holds: token -> Lease
         self.expired = set()  # tokens whose lease ended, though they were not swept yet
         self.now, self.heap = 1, []
         self.conns = {}  # number -> requests on their way; a connection that was closed is not in it
@@ -96,7 +103,7 @@ class Service:
             self.answer(at, "T")
 
     def has_room(self, each):
-        return len(self.holds) + 1 <= min([each.limit] + [limit for limit, _ in self.holds.values()])
+        return len(self.holds) + 1 <= min([each.limit] + [lease.limit for lease in self.holds.values()])
 
     def touch(self, at, each):
         is_expired = each.op == "R" and each.token in self.expired
@@ -107,7 +114,7 @@ class Service:
         elif each.token not in self.holds:
             self.answer(at, "N")
         elif each.op == "K":
-            self.lease(each, each.token, self.holds[each.token][0])
+            self.lease(each, each.token, self.holds[each.token].limit)
             self.answer(at, "K")
         else:
             self.answer(at, "R")
@@ -122,19 +129,20 @@ class Service:
 
     def lease(self, each, token, limit):
         self.leases += 1
-        self.holds[token] = limit, self.leases
+        self.holds[token] = Lease(limit, self.leases, self.now + each.lease * self.bounds.slow)
         span = self.rng.randint(each.lease * self.bounds.early, each.lease * self.bounds.slow + self.bounds.late)
-        self.after(span, self.expire, token, self.holds[token], self.now + each.lease * self.bounds.slow)
+        self.after(span, self.expire, token, self.holds[token])
 
-    def expire(self, token, lease, due):
+    def expire(self, token, lease):
         if self.holds.get(token) == lease:
             if self.bounds.lazy and not self.queue:
                 self.expired.add(token)
             del self.holds[token]
-            self.admit(min(self.now, due))
+            self.admit(min(self.now, lease.due))
 
     def admit(self, due):
-        """There may be room since `due`."""
+        """There may be room since `due`, or since the end of a lease that is overdue but has not expired yet."""
+        due = min([due] + [lease.due for lease in self.holds.values()])
         while self.queue and self.has_room(self.operations[self.queue[0]]):
             self.grant(self.queue.pop(0), due)
 

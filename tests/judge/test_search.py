@@ -25,6 +25,13 @@ def limits_of(bounds):
                   late_ms=bounds.late * TICK // 1_000_000, fresh_ms=1_000_000, exact=not bounds.lazy)  # fmt: skip
 
 
+def generated(seed):
+    """The random generator, the bounds and the correct history of a seed."""
+    rng = random.Random(seed)
+    bounds = rng.choice(BOUNDS)
+    return rng, bounds, Service(rng, bounds, rng.randint(4, 7)).run()
+
+
 class SearchTest(unittest.TestCase):
     def compared(self, operations, bounds):
         """Whether the search finds it right, and the rules that the judge finds broken."""
@@ -36,9 +43,7 @@ class SearchTest(unittest.TestCase):
         rarely: if it shows only in the order of things within a round trip, or behind answers that got lost."""
         counts = collections.Counter()
         for seed in range(SEED, SEED + ROUNDS):
-            rng = random.Random(seed)
-            bounds = rng.choice(BOUNDS)
-            operations = Service(rng, bounds, rng.randint(4, 7)).run()
+            rng, bounds, operations = generated(seed)
             case = "\nseed %d, %r:\n%s" % (seed, bounds, "\n".join(map(repr, operations)))
             self.assertEqual(self.compared(operations, bounds), (True, set()), "a right history" + case)
             for _ in range(4):
@@ -57,6 +62,16 @@ class SearchTest(unittest.TestCase):
         self.assertLessEqual(missed, 5 + found // 4, "from seed %d: %r" % (SEED, counts))
         self.assertGreater(counts[False, False, True], ROUNDS // 4)
         self.assertGreater(counts[True, False, False], ROUNDS // 4)
+
+    def test_a_grant_behind_an_overdue_lease_is_generated_in_time(self):
+        """One lease of a shared lock is overdue when another holder makes room. The grant was due when the overdue lease was,
+        so the generator must not delay it by the whole bound again; the judge reports it if it does."""
+        for seed, token in ((650906677, 40), (3865383333, 30)):
+            with self.subTest(seed=seed):
+                _, bounds, operations = generated(seed)
+                self.assertEqual(self.compared(operations, bounds), (True, set()))
+                delayed = [each._replace(told=each.told + 1) if each.token == token else each for each in operations]
+                self.assertEqual(self.compared(delayed, bounds), (True, {"late"}))
 
 
 class OpinionTest(unittest.TestCase):
