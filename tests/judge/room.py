@@ -18,12 +18,27 @@ class Room:
     def take(self, begin, limit):
         """Lets out who ends by `begin`, and then no more than it takes until one with this limit fits. Returns when that is,
         and who had to end for it (None: nobody)."""
+        return self._make_room(begin, limit)[-1]
+
+    def take_early(self, begin, limit, granted):
+        """Like take(), where the ends are upper bounds and the grant is known to have happened by `granted`. An earlier grant
+        shows that some holders ended early, but not which. Among equal limits the worst case is that the last ones remain;
+        among different limits there is no single worst case, so all of them remain until their own ends."""
+        is_ambiguous = limit > 1 and len(self._limits) > 1
+        steps = self._make_room(begin, limit)
+        for end, who in steps[1:]:
+            if is_ambiguous and end > granted:
+                self.add(end, who)
+        return steps[-1]
+
+    def _make_room(self, begin, limit):
+        """[(begin, None)], followed by (end, who) of each holder that had to end after `begin`."""
         while self._ends and self._ends[0][0] <= begin:
             self._pop()
-        fits_at, waited_for = begin, None
+        steps = [(begin, None)]
         while not self._fits(limit):
-            fits_at, waited_for = self._pop()
-        return fits_at, waited_for
+            steps.append(self._pop())
+        return steps
 
     def _pop(self):
         end, _, who = heapq.heappop(self._ends)

@@ -29,7 +29,7 @@ def _check_late(case, key, positions):
             at += 1
         if at > 0:
             begin = max(begin, left[at - 1])
-        turn, in_the_way = room.take(begin, hold.limit)
+        turn, in_the_way = room.take_early(begin, hold.limit, acquire.answered)
         due = case.stretch(acquire.sent, turn)
         if in_the_way is not None:
             due = max(due, case.stretch(in_the_way.acquire.answered, turn))

@@ -73,6 +73,10 @@ class SearchTest(unittest.TestCase):
                 delayed = [each._replace(told=each.told + 1) if each.token == token else each for each in operations]
                 self.assertEqual(self.compared(delayed, bounds), (True, {"late"}))
 
+    def test_an_early_grant_among_different_limits_is_no_false_alarm(self):
+        _, bounds, operations = generated(1002831)
+        self.assertEqual(self.compared(operations, bounds), (True, set()))
+
 
 class OpinionTest(unittest.TestCase):
     """The search itself, where it is easy to say what is right."""

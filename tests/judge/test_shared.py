@@ -61,6 +61,22 @@ class SharedTest(StoryCase):
         self.good(waits + "2.2 d < A k 4 7\n5.0 - end")
         self.bad("late", waits + "4.0 d < A k 4 7\n5.0 - end")
 
+    def test_an_early_grant_does_not_show_which_holder_ended(self):
+        """Token 7 needs the end of 5 or of 6. If it was 6, the limit of 5 keeps d waiting until that lease ends."""
+        waits = """
+            0.0 a  > S k 1 0 10 2
+            0.1 a  < A k 1 5
+            0.2 b  > S k 2 0 5 3
+            0.3 b  < A k 2 6
+            0.4 b  > K k 6 20
+            0.5 b  closes own
+            1.0 c  > S k 3 30 30 3
+            2.0 d  > S k 4 30 30 3
+            5.3 c  < A k 3 7
+            """
+        self.good(waits + "10.2 d < A k 4 8\n12.0 - end")
+        self.bad("late", waits + "10.6 d < A k 4 8\n12.0 - end")
+
     def test_milliseconds(self):
         """A lease of no whole number of seconds may be a little longer, and no shorter."""
         asked = "0.0 a > S k 1 0 10 1\n0.1 a < A k 1 5\n0.2 a > L k 5 0\n0.3 a < K k 5\n"
