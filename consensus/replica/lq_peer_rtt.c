@@ -30,9 +30,25 @@
 #define NEXT_STEP_MS 50
 #define RTT_MAX_MS   1000 /* longer samples measure queuing, not the link */
 
+/* Only a trip that started during the current round begins the next one. So everything that one
+ * fault has held back counts once, however slowly it arrives. */
+static void note_round(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
+{
+    if (now_ms < rtt->round_ms + sample_ms) {
+        rtt->least_ms[0] = lq_earlier(rtt->least_ms[0], sample_ms);
+        return;
+    }
+    for (size_t i = LQ_TRIP_ROUNDS - 1; i > 0; i--) {
+        rtt->least_ms[i] = rtt->least_ms[i - 1];
+    }
+    rtt->least_ms[0] = sample_ms;
+    rtt->round_ms = now_ms;
+}
+
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
     uint64_t max_ms = rtt->ms + STEP_MS < RTT_MAX_MS ? rtt->ms + STEP_MS : RTT_MAX_MS;
+    note_round(rtt, sample_ms, now_ms);
     if (sample_ms <= rtt->ms) {
         rtt->ms = sample_ms;
     } else if (now_ms >= rtt->risen_ms + NEXT_STEP_MS) {
@@ -41,28 +57,55 @@ void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
     }
 }
 
-uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica)
+uint64_t lq_trip_usual_ms(const struct lq_rtt *rtt)
+{
+    uint64_t regular_ms = rtt->least_ms[0];
+    for (size_t i = 1; i < LQ_TRIP_ROUNDS; i++) {
+        regular_ms = lq_earlier(regular_ms, rtt->least_ms[i]);
+    }
+    return regular_ms;
+}
+
+static uint64_t current_ms(const struct lq_rtt *rtt)
+{
+    return rtt->ms;
+}
+
+/* The trip to the leader, or to the farthest voter of the nearest majority. */
+static uint64_t deciders_trip_ms(struct lq_replica *replica,
+                                 uint64_t (*estimate_ms)(const struct lq_rtt *))
 {
     const struct lq_members *members = lq_replica_members(replica);
     uint64_t rtts[LQ_MEMBERS_MAX];
     size_t n = 0, n_needed = lq_members_n_voters(members) / 2;
     struct lq_peer *leader = lq_peer_find(replica, replica->leader);
     if (leader != NULL) {
-        return leader->rtt.ms;
+        return estimate_ms(&leader->rtt);
     }
     for (size_t i = 0; i < replica->n_peers; i++) {
         const struct lq_peer *peer = &replica->peers[i];
+        uint64_t trip_ms = estimate_ms(&peer->rtt);
         size_t at = n;
         if (!peer->is_linked || !lq_members_is_voter(members, peer->node) || n == LQ_MEMBERS_MAX) {
             continue;
         }
-        for (; at > 0 && rtts[at - 1] > peer->rtt.ms; at--) {
+        for (; at > 0 && rtts[at - 1] > trip_ms; at--) {
             rtts[at] = rtts[at - 1];
         }
-        rtts[at] = peer->rtt.ms;
+        rtts[at] = trip_ms;
         n++;
     }
     return n_needed > 0 && n >= n_needed ? rtts[n_needed - 1] : 0;
+}
+
+uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica)
+{
+    return deciders_trip_ms(replica, current_ms);
+}
+
+uint64_t lq_peer_rtt_usual_trip_ms(struct lq_replica *replica)
+{
+    return deciders_trip_ms(replica, lq_trip_usual_ms);
 }
 
 /* ---- Follower lag. */

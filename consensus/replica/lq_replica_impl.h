@@ -112,9 +112,16 @@ bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer
 /* Adds a sample to a round-trip time (RTT) estimate. */
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms);
 
+/* The lowest sample of the last LQ_TRIP_ROUNDS rounds, 0 until there were that many. Unlike `ms`, it
+ * is not raised by a pause, a blocked link or an election. */
+uint64_t lq_trip_usual_ms(const struct lq_rtt *rtt);
+
 /* Returns the RTT to the nodes that commit this node's commands. On a follower, that is the RTT to
  * the leader. On the leader, it is the RTT to the slowest voter of the nearest quorum. */
 uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica);
+
+/* The same by lq_trip_usual_ms. */
+uint64_t lq_peer_rtt_usual_trip_ms(struct lq_replica *replica);
 
 /* Resets (begin) and updates (turn) the leader's record of follower lag, and the resulting pause
  * between entries. */

@@ -31,9 +31,14 @@ struct lq_sending {
     uint64_t moved_ms; /* when the peer last requested a new chunk */
 };
 
+/* A delay is usual once it has lasted for this many round trips in a row. */
+#define LQ_TRIP_ROUNDS 4
+
 /* A round-trip time estimate, and when it last increased (lq_peer_rtt.c). */
 struct lq_rtt {
     uint64_t ms, risen_ms;
+    uint64_t least_ms[LQ_TRIP_ROUNDS]; /* the lowest sample of each recent round, newest first */
+    uint64_t round_ms;                 /* when the newest round began */
 };
 
 /* A follower's replication progress, tracked while this node is the leader. */

@@ -29,6 +29,27 @@ START_TEST(an_rtt_falls_at_once_and_rises_in_steps)
 }
 END_TEST
 
+START_TEST(the_usual_trip_rises_only_after_several_separate_delays)
+{
+    struct lq_rtt rtt = {0};
+    uint64_t now_ms = 5000;
+    lq_rtt_record(&rtt, 2, 1000);
+    for (; now_ms < 7000; now_ms += 100) { /* a backlog from one outage drains slowly */
+        lq_rtt_record(&rtt, now_ms - 2000, now_ms);
+        ck_assert_uint_le(lq_trip_usual_ms(&rtt), 2);
+    }
+    lq_rtt_record(&rtt, 2, now_ms);
+    for (int i = 0; i < LQ_TRIP_ROUNDS; i++) {
+        ck_assert_uint_le(lq_trip_usual_ms(&rtt), 2);
+        now_ms += 300;
+        lq_rtt_record(&rtt, 300, now_ms);
+    }
+    ck_assert_uint_eq(lq_trip_usual_ms(&rtt), 300);
+    lq_rtt_record(&rtt, 2, now_ms + 1);
+    ck_assert_uint_eq(lq_trip_usual_ms(&rtt), 2);
+}
+END_TEST
+
 /* ---- Pacing for slow voters. */
 
 /* Forms a cluster of `n` nodes with node 1 as the leader, and drops its messages to node 3. */
@@ -140,11 +161,40 @@ START_TEST(short_leases_work_with_high_latency)
 }
 END_TEST
 
+/* Faults that follow each other inflate both estimates, although the nodes are near. */
+START_TEST(delays_do_not_make_a_stale_grant_fresh)
+{
+    struct lq_rig_client *client;
+    struct lq_replica *follower;
+    struct lq_rtt *estimate;
+    lq_nodes_init(&nodes, 3);
+    nodes.options.election_ms = 1500;
+    (void)lq_nodes_form(&nodes, 3);
+    lq_nodes_lead(&nodes, 1);
+    follower = nodes.nodes[2].replica;
+    client = lq_nodes_connect(&nodes, 2);
+    lq_nodes_advance(&nodes, 500);
+    lq_rig_send_text(client, "A 0 1 7 key");
+    lq_nodes_advance(&nodes, 0);
+    nodes.nodes[2].is_paused = true;
+    lq_nodes_advance(&nodes, 450);
+    estimate = _i == 0 ? &lq_peer_find(follower, 1)->rtt : &follower->proposer.apply_rtt;
+    lq_rtt_record(estimate, 400, lq_nodes_own_ms(&nodes, 2) - 400);
+    lq_rtt_record(estimate, 400, lq_nodes_own_ms(&nodes, 2));
+    nodes.nodes[2].is_paused = false;
+    lq_nodes_advance(&nodes, 10);
+    LQ_RECEIVES(client, "A 1 7 key");
+    lq_nodes_advance(&nodes, 900);
+    ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1); /* the grant was confirmed */
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("replica peer rtt");
     TCase *tcase = tcase_create("replica peer rtt");
     tcase_add_test(tcase, an_rtt_falls_at_once_and_rises_in_steps);
+    tcase_add_test(tcase, the_usual_trip_rises_only_after_several_separate_delays);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("nodes");
     tcase_add_checked_fixture(tcase, NULL, tear_down);
@@ -153,6 +203,7 @@ int main(void)
     tcase_add_test(tcase, of_five_one_may_be_slow);
     tcase_add_test(tcase, a_frozen_voter_does_not_slow_the_others);
     tcase_add_test(tcase, short_leases_work_with_high_latency);
+    tcase_add_loop_test(tcase, delays_do_not_make_a_stale_grant_fresh, 0, 2);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }
