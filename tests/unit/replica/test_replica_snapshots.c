@@ -1,5 +1,7 @@
 /* Tests failed snapshots, chunked transfers, corrupt incoming snapshots, and which files are kept.
  */
+#include "lq_mem.h"
+#include "lq_replica_impl.h"
 #include "lq_replica_limits.h"
 #include "lq_test.h"
 #include "support/replica_disk.h"
@@ -225,6 +227,42 @@ START_TEST(the_two_newest_files_stay)
     ck_assert_uint_eq(newest, lq_nodes_status(&nodes, 3).snapshot_index);
     start_again(3);
     ck_assert_uint_eq(n_locks_at(3), n_locks);
+}
+END_TEST
+
+/* The journal's mark stays at the lost snapshot, and a snapshot below it would move the mark back. */
+START_TEST(no_snapshot_is_taken_below_a_lost_one)
+{
+    struct lq_nodes_node *node = &nodes.nodes[3];
+    struct lq_message append = {.kind = LQ_MESSAGE_APPEND};
+    struct lq_snapshot_name name;
+    uint64_t newest, oldest;
+    nodes.options.trailing_entries = 1000; /* the log reaches back to the older snapshot */
+    start_again(3);
+    take_locks(2 * SNAPSHOT_ENTRIES + 20);
+    ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 2);
+    lq_nodes_kill(&nodes, 3);
+    lq_nodes_advance(&nodes, 10);
+    for (size_t i = 0; i < sizeof node->files / sizeof node->files[0]; i++) {
+        if (node->files[i].name.index == newest) {
+            lq_free(node->files[i].bytes);
+            node->files[i] = (struct lq_nodes_file){0};
+        }
+    }
+    lq_nodes_cut(&nodes, 3, true);
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_advance(&nodes, 10);
+    append.term = append.prev_term = lq_nodes_status(&nodes, 1).term;
+    append.commit = append.prev_index = oldest + 5;
+    lq_engine_receive(node->replica->engine, 1, &append);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 3).applied_index, append.commit);
+    ck_assert(!lq_replica_want_snapshot(node->replica, append.commit, &name));
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 3).snapshot_index, oldest);
+    lq_nodes_cut(&nodes, 3, false);
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_uint_ge(lq_nodes_status(&nodes, 3).snapshot_index, newest);
 }
 END_TEST
 
@@ -497,6 +535,7 @@ static Suite *snapshots_suite(void)
     tcase_add_test(tcase, a_snapshot_leaves_time_for_commits);
     tcase_add_test(tcase, a_spurious_failure_report_is_ignored);
     tcase_add_test(tcase, the_two_newest_files_stay);
+    tcase_add_test(tcase, no_snapshot_is_taken_below_a_lost_one);
     tcase_add_test(tcase, a_large_snapshot_is_sent_in_chunks);
     tcase_add_test(tcase, lost_chunks_are_resent);
     tcase_add_test(tcase, a_transfer_restarts_after_a_full_disk);
