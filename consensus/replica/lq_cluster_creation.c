@@ -62,10 +62,22 @@ bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new)
     return replica->creation.state == LQ_CREATION_FORBIDDEN && is_peer_new;
 }
 
+bool lq_creation_is_cofounder(const struct lq_replica *replica, uint32_t node, uint64_t boot)
+{
+    for (size_t i = 0; i < replica->n_peers; i++) {
+        if (replica->peers[i].node == node) {
+            return boot != 0 && replica->peers[i].founding_boot == boot;
+        }
+    }
+    return false;
+}
+
 bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello *hello)
 {
     struct lq_creation *creation = &replica->creation;
-    if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh) {
+    if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh ||
+        (hello->cluster == replica->options.cluster &&
+         lq_creation_is_cofounder(replica, hello->from, hello->boot))) {
         return !lq_creation_blocks_writes(replica);
     }
     /* A probe comes from a restore of the cluster that used this address. Any other HELLO with a
@@ -95,16 +107,26 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
     lq_creation_try(replica);
 }
 
-/* A HELLO is not enough. A peer that knows of an existing cluster also reports an empty disk, and
- * refuses the link only after this node's reply. The peer's first message proves that it accepted
- * the link. */
+/* Every first member must have told this process that it is new. Then no leader was elected before
+ * this process started, so an earlier disk of this node has promised nothing.
+ *
+ * A hello is not enough: a node that knows of the existing cluster also says that it is empty, and
+ * refuses only after the answer. Its first message shows that it has accepted the link. So does the
+ * creation of the cluster by a peer, which has waited for those messages itself. */
+static bool has_met(const struct lq_replica *replica, const struct lq_peer *peer)
+{
+    return replica->creation.has_peer_created
+               ? peer->was_met_new
+               : peer->is_linked && peer->is_new && peer->has_received;
+}
+
 static bool are_all_connected(struct lq_replica *replica)
 {
     const struct lq_members *members = &replica->options.bootstrap;
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_peer *peer = lq_peer_find(replica, members->items[i].node);
         if (members->items[i].node != replica->options.node &&
-            (peer == NULL || !peer->is_linked || !peer->is_new || !peer->has_received)) {
+            (peer == NULL || !has_met(replica, peer))) {
             return false;
         }
     }
@@ -146,6 +168,23 @@ void lq_creation_try(struct lq_replica *replica)
     if (creation->state == LQ_CREATION_FORMING && are_all_connected(replica)) {
         create(replica);
     }
+}
+
+/* A first member that is forming gets state only by creating the cluster. */
+void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
+                        const struct lq_hello *hello)
+{
+    if (replica->creation.state != LQ_CREATION_FORMING ||
+        lq_members_find(&replica->options.bootstrap, peer->node) == NULL) {
+        return;
+    }
+    peer->was_met_new = peer->was_met_new || peer->is_new;
+    if (hello->is_blank) {
+        peer->founding_boot = hello->boot;
+    } else if (lq_creation_is_cofounder(replica, peer->node, hello->boot)) {
+        replica->creation.has_peer_created = true;
+    }
+    lq_creation_try(replica);
 }
 
 uint64_t lq_creation_deadline(const struct lq_replica *replica)

@@ -204,6 +204,7 @@ static enum lq_link_verdict accept_link(struct lq_replica *replica, const struct
         replica->proposer.sent_to = 0;
     }
     lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL, false);
+    lq_creation_linked(replica, peer, hello);
     return LQ_LINK_OK;
 }
 

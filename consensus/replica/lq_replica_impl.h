@@ -171,6 +171,13 @@ bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new);
 
 /* Creates the cluster if that is allowed and all initial members are connected. */
 void lq_creation_try(struct lq_replica *replica);
+
+/* The peer's hello was accepted. */
+void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
+                        const struct lq_hello *hello);
+
+/* Whether this process of the peer linked with an empty disk while this node was forming. */
+bool lq_creation_is_cofounder(const struct lq_replica *replica, uint32_t node, uint64_t boot);
 uint64_t lq_creation_deadline(const struct lq_replica *replica);
 
 /* ---- lq_quarantine.c */

@@ -64,6 +64,8 @@ struct lq_peer {
     uint64_t boot;             /* boot number in its latest accepted HELLO */
     struct lq_boot boot_info;  /* boot history from that HELLO */
     uint64_t rolled_back_boot; /* latest boot refused as a disk rollback; 0: none */
+    uint64_t founding_boot;    /* the life that linked blank while this node was forming; 0: none */
+    bool was_met_new;          /* it linked blank or fresh while this node was forming */
     uint64_t ping_ms;          /* the peer's latest ping, to be echoed */
     uint64_t echoed_ms;        /* our latest ping that the peer echoed */
     uint64_t sent_ms;          /* when a message was last queued for the peer */
@@ -98,6 +100,7 @@ struct lq_levels {
 struct lq_creation {
     enum lq_creation_state state;
     bool is_initialized;
+    bool has_peer_created; /* a process that linked blank has state now */
     uint64_t listen_until_ms;
     /* The other cluster whose node sent a HELLO, and until when that cluster is assumed to be
      * alive. */

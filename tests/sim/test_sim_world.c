@@ -13,8 +13,6 @@ static void setup(void)
 {
     struct sim_options options = {.seed = lq_test_seed(), .n_nodes = 3, .seconds = 60};
     sim = sim_new(&options);
-    sim_run_until(sim,
-                  3 * SIM_S); /* a first member that is cut off while the cluster forms stays out */
 }
 
 static void teardown(void)

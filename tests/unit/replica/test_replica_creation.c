@@ -181,6 +181,80 @@ START_TEST(hellos_alone_create_no_cluster)
 }
 END_TEST
 
+/* ---- A first member that falls behind while the cluster is created. */
+
+/* Node 3 has heard every hello but no message, so only nodes 1 and 2 create the cluster. */
+static void create_without_node_3(void)
+{
+    nodes.is_cut[1][3] = nodes.is_cut[2][3] = true;
+    start_all();
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert(lq_nodes_status(&nodes, 1).is_serving);
+    ck_assert_int_eq(state_of(3), LQ_CREATION_FORMING);
+}
+
+static enum lq_link_verdict link_again(uint32_t id, struct lq_hello hello)
+{
+    lq_replica_link_down(replica_of(id), hello.from, false);
+    return lq_replica_link_up(replica_of(id), &hello);
+}
+
+START_TEST(a_first_member_that_was_cut_off_still_joins)
+{
+    create_without_node_3();
+    for (uint32_t id = 1; id <= 2; id++) {
+        ck_assert_int_eq(link_again(id, lq_replica_hello(replica_of(3), id)), LQ_LINK_OK);
+    }
+    ck_assert_int_eq(link_again(3, lq_replica_hello(replica_of(1), 3)), LQ_LINK_OK);
+    lq_nodes_cut(&nodes, 3, false);
+    lq_nodes_advance(&nodes, 2000);
+    ck_assert(lq_nodes_status(&nodes, 3).is_serving);
+}
+END_TEST
+
+START_TEST(another_empty_disk_of_that_member_is_refused)
+{
+    struct lq_hello hello;
+    create_without_node_3();
+    hello = lq_replica_hello(replica_of(3), 1);
+    hello.since = hello.boot += 1000;
+    ck_assert_int_eq(link_again(1, hello), LQ_LINK_LOST_DISK);
+}
+END_TEST
+
+/* Node 1 was started on an empty directory by mistake, and is now back on its real one. */
+START_TEST(state_in_another_process_is_no_sign_of_creation)
+{
+    struct lq_hello hello;
+    lq_nodes_cut(&nodes, 3, true);
+    start_all();
+    lq_nodes_advance(&nodes, 100);
+    hello = lq_replica_hello(replica_of(1), 3);
+    hello.is_blank = false;
+    hello.since = hello.boot += 1000;
+    (void)link_again(3, hello);
+    ck_assert_int_eq(state_of(3), LQ_CREATION_FORBIDDEN);
+}
+END_TEST
+
+/* Node 1 may have met an earlier disk of node 3, which then voted for node 2. */
+START_TEST(one_creator_does_not_speak_for_members_that_were_not_met)
+{
+    struct lq_hello hello;
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_advance(&nodes, 100);
+    hello = lq_replica_hello(replica_of(1), 3);
+    hello.is_blank = false;
+    ck_assert_int_eq(link_again(3, hello), LQ_LINK_OK);
+    ck_assert_int_eq(state_of(3), LQ_CREATION_FORMING);
+    hello.from = 2;
+    hello.is_blank = _i == 0;
+    (void)link_again(3, hello);
+    ck_assert_int_eq(state_of(3), _i == 0 ? LQ_CREATION_NONE : LQ_CREATION_FORBIDDEN);
+}
+END_TEST
+
 static Suite *creation_suite(void)
 {
     Suite *suite = suite_create("creation");
@@ -194,6 +268,10 @@ static Suite *creation_suite(void)
     tcase_add_test(tcase, nodes_listen_before_they_create);
     tcase_add_loop_test(tcase, a_node_that_learns_of_its_cluster_never_creates_it, 0, 2);
     tcase_add_test(tcase, hellos_alone_create_no_cluster);
+    tcase_add_test(tcase, a_first_member_that_was_cut_off_still_joins);
+    tcase_add_test(tcase, another_empty_disk_of_that_member_is_refused);
+    tcase_add_test(tcase, state_in_another_process_is_no_sign_of_creation);
+    tcase_add_loop_test(tcase, one_creator_does_not_speak_for_members_that_were_not_met, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
