@@ -85,6 +85,10 @@ bool sim_is_extreme(const struct sim *sim);
 /* How long a message takes one way between nodes that are far apart; 0: there are none. */
 uint64_t sim_far_us(const struct sim *sim);
 
+/* The options that all nodes share. */
+struct lq_replica_options;
+const struct lq_replica_options *sim_replica_options(const struct sim *sim);
+
 /* For how long the node was interrupted between reading its clock and answering, in a turn whose
  * answers arrive now; else 0. */
 uint64_t sim_lag_us(const struct sim *sim, uint32_t node);

@@ -1,6 +1,10 @@
 /* Leases, in true time. Stamps are made before an entry is seen and after whatever is in the log
  * ahead of it was sent by a client; between these two moments each lease began. What follows is
  * never wrong: a lease that is called cut short was, and one that is called too long too. */
+#include "lq_entry.h"
+#include "lq_heap.h"
+#include "lq_journal.h"
+#include "lq_limits.h"
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
@@ -111,7 +115,8 @@ static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder 
         return false;
     }
     grant = sim_requests_grant(checks, holder->token);
-    if (grant->due_ms == 0 || grant->due_ms < checks->term_table_ms) {
+    if (grant->due_ms == 0 || grant->due_ms < checks->term_table_ms ||
+        grant->due_ms < checks->batch_table_ms) {
         uint64_t table_ms = latest_table_ms(checks);
         grant->due_ms = stamp_ms > table_ms ? stamp_ms : table_ms;
     }
@@ -144,6 +149,32 @@ static void find_overdue(struct sim_checks *checks, const struct sim_entry *entr
     }
 }
 
+void sim_leases_measure(struct sim_checks *checks, const struct lq_command *command)
+{
+    struct sim_batch *batch = &checks->batch;
+    batch->entry_len += LQ_SEGMENT_HEADER + LQ_COMMAND_BYTES(command->key_len);
+    if (command->type == LQ_COMMAND_EXPIRE) {
+        batch->n++;
+        batch->len += LQ_EXPIRE_BYTES(command->key_len);
+    } else if (command->type != LQ_COMMAND_ADMIT) {
+        batch->n = batch->len = 0;
+    }
+}
+
+/* Whether the entry ends with as many EXPIREs as its limits allow (lq_entry_builder.c). The leader proposes
+ * the rest only once it has applied these, however long the commit takes. */
+static bool is_batch_full(const struct sim_checks *checks)
+{
+    const struct lq_replica_options *options = sim_replica_options(checks->sim);
+    const struct sim_batch *batch = &checks->batch;
+    size_t entry_max = lq_journal_entry_max(options->segment_bytes);
+    size_t next_len = LQ_SEGMENT_HEADER + LQ_EXPIRE_BYTES(LQ_KEY_MAX);
+    return batch->n > 0 &&
+           (batch->n >= LQ_TURN_EXPIRES ||
+            LQ_SEGMENT_HEADER + batch->len >= lq_earlier(options->entry_bytes, entry_max / 8) ||
+            LQ_ENTRY_HEADER_2 + batch->entry_len + next_len > entry_max);
+}
+
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry)
 {
     uint64_t now_ms = entry->first_us / SIM_MS;
@@ -158,6 +189,10 @@ void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry)
         find_first_of_term(checks, entry);
         find_overdue(checks, entry);
     }
+    if (is_batch_full(checks)) {
+        checks->batch_table_ms = latest_table_ms(checks);
+    }
+    checks->batch = (struct sim_batch){0};
 }
 
 static void find_left(struct sim_checks *checks, uint32_t key,

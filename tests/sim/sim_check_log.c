@@ -138,6 +138,7 @@ static void define(struct sim_checks *checks, uint64_t index, const struct lq_st
 {
     struct sim_model *model = &checks->model;
     const char *fault;
+    sim_leases_measure(checks, command);
     if (n_outcomes > 0 && outcomes[0].kind != LQ_OUTCOME_SKIPPED) {
         sim_leases_command(checks, command, stamp);
     }

@@ -20,6 +20,12 @@ struct sim_entry {
     uint64_t stamp_ms;
 };
 
+/* The EXPIREs at the end of the entry that is being applied. */
+struct sim_batch {
+    size_t n, len;
+    size_t entry_len; /* an upper bound for all commands of the entry */
+};
+
 /* A digest that was taken of a snapshot's bytes. */
 struct sim_picture {
     uint64_t index, hash;
@@ -145,6 +151,8 @@ struct sim_checks {
     uint64_t disturbed_us;         /* the latest disturbance of any node */
     uint64_t led_us, led_table_ms; /* the latest turn of the newest leader, and its table time */
     bool is_disturbed;             /* there was one */
+    struct sim_batch batch;
+    uint64_t batch_table_ms; /* table time when the latest full batch was applied */
 
     /* ---- sim_check_nodes.c */
     struct sim_index leaders; /* by term */
@@ -218,6 +226,7 @@ void sim_leases_command(struct sim_checks *checks, const struct lq_command *comm
                         const struct lq_stamp *stamp);
 
 /* An entry was applied to its end for the first time. */
+void sim_leases_measure(struct sim_checks *checks, const struct lq_command *command);
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry);
 void sim_leases_end(struct sim_checks *checks);
 

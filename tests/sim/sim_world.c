@@ -66,6 +66,11 @@ uint64_t sim_lag_us(const struct sim *sim, uint32_t node)
     return sim->now_us <= sim->nodes[node].lagged_us + 5 * SIM_MS ? sim->nodes[node].lag_us : 0;
 }
 
+const struct lq_replica_options *sim_replica_options(const struct sim *sim)
+{
+    return &sim->replica;
+}
+
 uint64_t sim_far_us(const struct sim *sim)
 {
     return sim->network.far_us;

@@ -228,6 +228,26 @@ START_TEST(a_lease_that_nobody_ends)
 }
 END_TEST
 
+/* An entry takes 2 s to commit. That excuses a lease only if the entry was a full batch. */
+START_TEST(a_lease_waits_for_a_full_batch)
+{
+    struct lq_command other;
+    struct lq_stamp stamp;
+    (void)hold(1);
+    sim.now_us += 11 * SIM_S;
+    stamp = stamp_now();
+    other = command_of(LQ_COMMAND_RENEW, 0, 99);
+    other.lease_ms = 1000;
+    apply(other);
+    sim.now_us += 2 * SIM_S;
+    replicas[1].status.cluster_ms = sim.now_us / SIM_MS;
+    other = _i == 0 ? expire_of(99) : other;
+    apply_on(1, ++last_index, &other, &stamp, NULL);
+    apply(expire_of(98));
+    _i == 0 ? passes() : fails("is still held at table time");
+}
+END_TEST
+
 START_TEST(a_table_time_that_stands_still)
 {
     sim.now_us += SIM_S;
@@ -559,6 +579,7 @@ static Suite *suite_of_checks(void)
     tcase_add_test(tcase, a_lease_cut_short);
     tcase_add_test(tcase, a_lease_that_lasts);
     tcase_add_test(tcase, a_lease_that_nobody_ends);
+    tcase_add_loop_test(tcase, a_lease_waits_for_a_full_batch, 0, 2);
     tcase_add_test(tcase, a_table_time_that_stands_still);
     tcase_add_test(tcase, two_leaders_in_a_term);
     tcase_add_test(tcase, an_answer_before_its_commit);

@@ -3,6 +3,7 @@
 #ifndef TEST_SIM_RIG_H
 #define TEST_SIM_RIG_H
 
+#include "lq_entry.h"
 #include "lq_frame.h"
 #include "lq_planted.h"
 #include "lq_test.h"
@@ -55,6 +56,15 @@ uint64_t sim_lag_us(const struct sim *sim, uint32_t node)
     (void)sim;
     (void)node;
     return 0;
+}
+
+/* One EXPIRE fills a batch. */
+const struct lq_replica_options *sim_replica_options(const struct sim *sim)
+{
+    static const struct lq_replica_options options = {.segment_bytes = 1 << 20,
+                                                      .entry_bytes = LQ_SEGMENT_HEADER + 1};
+    (void)sim;
+    return &options;
 }
 
 uint64_t sim_far_us(const struct sim *sim)
