@@ -79,11 +79,23 @@ class Socket(socket.socket):
         return plain
 
 
+_folders = {}  # process id -> the folder that this process created; a forked child does not own its parent's
+
+
+def discard():
+    """Removes the certificates if this process created them. Call it before exec, which skips exit handlers; the new program then
+    creates its own."""
+    folder = _folders.pop(os.getpid(), None)
+    if folder is not None:
+        os.environ.pop("LQ_TLS_SERVER", None)
+        shutil.rmtree(folder)
+
+
 def _make():
     import lqpki
 
-    folder, maker = tempfile.mkdtemp(prefix="lqtls-"), os.getpid()
-    atexit.register(lambda: os.getpid() == maker and shutil.rmtree(folder))
+    folder = _folders[os.getpid()] = tempfile.mkdtemp(prefix="lqtls-")
+    atexit.register(discard)
     valid = (-4400 * lqpki.DAY, 4400 * lqpki.DAY)  # the failover runs move wall clocks by years
     ca = lqpki.Authority(folder, valid=valid)
     node = ca.node(hosts=lqpki.HOSTS + tuple(f"10.77.0.{number}" for number in range(1, 10)), valid=valid)

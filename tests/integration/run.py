@@ -27,6 +27,7 @@ sys.path[:0] = [FOLDER, HERE]
 
 import lqcase  # noqa: E402
 import lqserver  # noqa: E402
+import lqtls  # noqa: E402
 
 JOBS = int(os.environ.get("LOQUET_TEST_JOBS") or 6)
 
@@ -247,6 +248,7 @@ if __name__ == "__main__":
         work(sys.argv[3:], float(sys.argv[2]))
     elif sys.argv[1:2] == ["--in"]:
         os.environ["LOQUET_TEST_FOLDER"] = sys.argv[2]
+        lqtls.discard()
         os.execv(sys.executable, [sys.executable, os.path.abspath(__file__)] + sys.argv[3:])
     elif "-h" in sys.argv[1:] or "--help" in sys.argv[1:]:
         print(__doc__.strip())

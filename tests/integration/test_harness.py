@@ -1,5 +1,9 @@
 """The harness itself, without a server: request bytes and answers written out by hand, the log parser."""
 
+import os
+import subprocess
+import sys
+import tempfile
 import unittest
 
 import lqwire
@@ -91,3 +95,14 @@ class Log(unittest.TestCase):
     def test_address(self):
         self.assertEqual(parse_address("127.0.0.1:7311"), ("127.0.0.1", 7311))
         self.assertEqual(parse_address("[::1]:7311"), ("::1", 7311))
+
+
+class Certificates(unittest.TestCase):
+    def test_none_remain_after_the_runner_executes_itself(self):
+        here = os.path.dirname(os.path.abspath(__file__))
+        with tempfile.TemporaryDirectory() as folder:
+            environment = dict(os.environ, LQ_TLS="1", TMPDIR=folder)
+            environment.pop("LQ_TLS_SERVER", None)
+            command = [sys.executable, "-B", os.path.join(here, "run.py"), "--in", here, "--help"]
+            subprocess.run(command, env=environment, stdout=subprocess.DEVNULL, check=True, timeout=60)
+            self.assertEqual(os.listdir(folder), [])

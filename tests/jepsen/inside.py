@@ -25,10 +25,11 @@ def way():
     return None
 
 
-def enter(arguments):
+def enter(arguments, before_exec=lambda: None):
     """Executes this program again, with these arguments, inside of new namespaces; returns if that can't be."""
     os.environ["PATH"] += ":/usr/sbin:/sbin"  # nft, tc and ethtool are there; an ordinary user's PATH does not look there
     extra = way()
     if extra is not None:
         os.environ[MARK] = "yes"
+        before_exec()
         os.execvp("unshare", ["unshare", *extra, *NAMESPACES, sys.executable, "-B", os.path.abspath(sys.argv[0]), *arguments])

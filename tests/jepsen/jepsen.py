@@ -38,6 +38,7 @@ import clocks  # noqa: E402
 import history  # noqa: E402
 import inside  # noqa: E402
 import judge  # noqa: E402
+import lqtls  # noqa: E402
 import net as network  # noqa: E402
 import timeline  # noqa: E402
 import workloads  # noqa: E402
@@ -364,7 +365,7 @@ def main():
         options.seed = random.SystemRandom().randrange(1 << 32)
         words += ["--seed", str(options.seed)]
     if not options.loopback and not inside.is_inside():
-        inside.enter(words)
+        inside.enter(words, before_exec=lqtls.discard)
     is_loopback = not inside.is_inside()
     folder = options.build or os.path.join(BUILDS, options.preset)
     if options.list:
