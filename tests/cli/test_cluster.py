@@ -36,7 +36,7 @@ class Levels(CliCase):
 
     def test_an_earlier_release_leads(self):
         cluster = Cluster().start(self)
-        self.assertSays(self.loquet("cluster", "raise", "--admin", cluster.admins), 78, "runs an earlier release")
+        self.assertSays(self.loquet("cluster", "raise", "--admin", cluster.admins), 78, "runs an earlier release: finish the upgrade")
 
     def test_what_is_wrong_is_said(self):
         dead = "127.0.0.1:%d" % self.free_port()

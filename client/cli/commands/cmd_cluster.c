@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OLDER_LEADER "the leader runs an earlier release"
+#define OLDER_LEADER                                                                               \
+    "the node that leads runs an earlier release: finish the upgrade, then try again"
 
 /* A cluster-wide change that the leader performs. */
 struct action {
