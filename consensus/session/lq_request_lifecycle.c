@@ -110,13 +110,19 @@ void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
     queue(hub, request);
 }
 
-void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant)
+static struct lq_request *release_grant(struct lq_session *session, const struct lq_frame *grant)
 {
     struct lq_hub *hub = session->hub;
     struct lq_request *request = lq_request_new(hub, grant, caller_of(session));
     request->op = LQ_OP_RELEASE;
     hub->counters.taken_back++;
     lq_requests_add_orphan(hub, request);
+    return request;
+}
+
+void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant)
+{
+    (void)release_grant(session, grant);
 }
 
 /* ---- Responding. */
@@ -255,8 +261,9 @@ static void on_open(struct lq_hub *hub, struct lq_request *request)
  * client infers it from the closed connection. */
 static void on_unknown(const struct lq_request *request)
 {
-    if (can_respond(request->session)) {
-        lq_session_abort(request->session);
+    struct lq_session *session = (request->undoes != NULL ? request->undoes : request)->session;
+    if (can_respond(session)) {
+        lq_session_abort(session);
     }
 }
 
@@ -284,17 +291,48 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
     }
 }
 
-/* Sends the response and frees the request. If the grant is undeliverable, the request is reused to
- * release the lock. */
+/* A grant crossed the cancel of a half-closed connection. T says that the request does not hold the
+ * lock, so the acquire stays unanswered until the release of that grant has taken effect. */
+static void begin_undo(struct lq_hub *hub, struct lq_request *acquire, uint64_t token)
+{
+    struct lq_frame grant = {
+        .op = LQ_OP_RELEASE, .token = token, .key = acquire->key, .key_len = acquire->key_len};
+    end_wait(hub, acquire);
+    if (acquire->is_open) {
+        unlist_by_owner(hub, acquire);
+        acquire->is_open = false;
+    }
+    release_grant(acquire->session, &grant)->undoes = acquire;
+}
+
+static void finish_undo(struct lq_hub *hub, const struct lq_answer *release)
+{
+    struct lq_request *acquire = release->request->undoes;
+    if (release->kind == LQ_ANSWER_RELEASED || release->kind == LQ_ANSWER_NOT_HELD) {
+        put_answer(acquire, &(struct lq_answer){.kind = LQ_ANSWER_TIMEOUT});
+    } else {
+        on_unknown(acquire);
+    }
+    detach(hub, acquire);
+    lq_request_free(hub, acquire);
+}
+
+/* A grant for nobody is released; everything else ends here. */
 static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
 {
     struct lq_request *request = answer->request;
     struct lq_session *session = request->session;
     bool is_lost = is_undeliverable(request, answer);
     record_outcome(hub, answer);
-    if (can_respond(session) && is_lost) {
+    if (can_respond(session) && is_lost && !LQ_PLANTED(LQ_PLANT_KEEP_FOR_NOBODY)) {
+        begin_undo(hub, request, answer->token);
+        return;
+    }
+    if (request->undoes != NULL) {
+        finish_undo(hub, answer);
+    } else if (can_respond(session) && is_lost) {
         put_answer(request, &(struct lq_answer){.kind = LQ_ANSWER_TIMEOUT});
-    } else if (can_respond(session) && !is_lost &&
+    } else if (can_respond(session) &&
                !(request->is_silent && answer->kind == LQ_ANSWER_CANCELLED)) {
         put_answer(request, answer);
     }

@@ -321,6 +321,67 @@ START_TEST(freed_in_the_middle)
 }
 END_TEST
 
+/* ---- A grant that crosses the cancel of a half-closed connection. */
+
+/* The backend grants token 7 to a waiter whose cancel is under way; the release is submission 1. */
+static void grant_after_eof(void)
+{
+    lq_script_begin("A 9 5 1 k");
+    lq_script.submitted[0]->was_queued = true;
+    lq_rig_send_eof(a);
+    lq_rig_go(rig);
+    ck_assert_uint_eq(lq_script.n_cancelled, 1);
+    lq_script_answer(0, LQ_ANSWER_GRANTED, 7);
+    ck_assert_uint_eq(lq_script.n_submitted, 2);
+    ck_assert_int_eq(lq_script.submitted[1]->op, LQ_OP_RELEASE);
+    ck_assert_uint_eq(lq_script.submitted[1]->token, 7);
+    ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 1);
+    LQ_RECEIVES(a, ""); /* T would be false: the request holds the lock */
+}
+
+static const enum lq_answer_kind lock_is_gone[] = {LQ_ANSWER_RELEASED, LQ_ANSWER_NOT_HELD};
+
+START_TEST(timeout_follows_the_release_of_a_crossed_grant)
+{
+    grant_after_eof();
+    lq_rig_advance(rig, 9001); /* the end of the wait cancels nothing a second time */
+    lq_script_answer(1, lock_is_gone[_i], 0);
+    LQ_RECEIVES(a, "T 1 k");
+    ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
+    ck_assert_uint_eq(lq_script.n_cancelled, 1);
+    ck_assert_uint_eq(lq_script.n_submitted, 2);
+}
+END_TEST
+
+static const enum lq_answer_kind lock_may_remain[] = {LQ_ANSWER_LOST, LQ_ANSWER_REFUSED};
+
+START_TEST(no_timeout_if_the_release_of_a_crossed_grant_fails)
+{
+    grant_after_eof();
+    lq_script_answer(1, lock_may_remain[_i], 0);
+    check_aborted("");
+}
+END_TEST
+
+START_TEST(no_timeout_if_the_release_of_a_crossed_grant_is_overdue)
+{
+    grant_after_eof();
+    lq_script_answer(1, LQ_ANSWER_OVERDUE, 0);
+    check_aborted("");
+    check_released(2, 7);
+}
+END_TEST
+
+START_TEST(connection_breaks_during_the_release_of_a_crossed_grant)
+{
+    grant_after_eof();
+    lq_rig_break(a);
+    lq_rig_go(rig);
+    check_released(2, 7);
+    ck_assert_uint_eq(lq_script.n_cancelled, 1);
+}
+END_TEST
+
 static Suite *session_unknown_suite(void)
 {
     Suite *suite = suite_create("session_unknown");
@@ -348,6 +409,10 @@ static Suite *session_unknown_suite(void)
     tcase_add_test(tcase, aborted_session_ignores_all_events);
     tcase_add_test(tcase, held_back_input_is_not_executed);
     tcase_add_test(tcase, freed_in_the_middle);
+    tcase_add_loop_test(tcase, timeout_follows_the_release_of_a_crossed_grant, 0, 2);
+    tcase_add_loop_test(tcase, no_timeout_if_the_release_of_a_crossed_grant_fails, 0, 2);
+    tcase_add_test(tcase, no_timeout_if_the_release_of_a_crossed_grant_is_overdue);
+    tcase_add_test(tcase, connection_breaks_during_the_release_of_a_crossed_grant);
     suite_add_tcase(suite, tcase);
     return suite;
 }
