@@ -5,7 +5,7 @@ import itertools
 
 from case import FOREVER
 from history import ANY_NODE
-from room import Room
+from room import Presence, Room
 
 SPAN = "token %d of %r"
 
@@ -231,6 +231,28 @@ def _unknown_end(case, key, acquire):
     return end
 
 
+def crossed_from(case, acquire):
+    """A queued acquire whose grant reaches its node after a half-close is answered T, once the node has released that grant.
+    Returns the earliest time of such a grant, or None if the acquire cannot have had one."""
+    shut = acquire.conn.shut
+    if acquire.outcome != "T" or not acquire.wait or shut is None or shut > acquire.answered:
+        return None
+    return acquire.sent if case.in_fault(acquire.sent, shut) else max(acquire.sent, shut - case.late)
+
+
+def untold_spans(case, key):
+    """[(from, to)], sorted: when grants that no client saw may have held the key: lost ones, and those that crossed a half-close.
+    The latter need somebody to have queued behind."""
+    lost = unknown_spans(case, key)
+    crossed = [each for each in key.acquires if crossed_from(case, each) is not None]
+    if not crossed:
+        return lost
+    spans = lost + [(hold.acquire.sent, hold.latest_end) for hold in key.holds] + [(each.sent, each.answered) for each in crossed]
+    present = Presence((begin, end, 1) for begin, end in spans)
+    queued = (each for each in crossed if present.within(each.sent, each.answered)[0] > 1)
+    return sorted(lost + [(crossed_from(case, each), each.answered) for each in queued])
+
+
 def possible_holders(case, key):
     """[(from, to)], merged: when the key may have been held by anybody."""
-    return _merged([(hold.acquire.sent, hold.latest_end) for hold in key.holds] + unknown_spans(case, key))
+    return _merged([(hold.acquire.sent, hold.latest_end) for hold in key.holds] + untold_spans(case, key))

@@ -6,7 +6,7 @@ import bisect
 from case import FOREVER
 from history import LEVEL, NS
 from room import Presence
-from rules_holds import unknown_spans
+from rules_holds import untold_spans
 
 UNKNOWN_AGE = (1 << 64) - 1
 SWEEP = 6 * NS  # simple mode: a lock may lie there for so long after its lease
@@ -34,7 +34,7 @@ class View:
 
     def __init__(self, case, key):
         self.case, self.key = case, key
-        self.lost = unknown_spans(case, key)
+        self.lost = untold_spans(case, key)
         rest = 0 if case.limits.exact else SWEEP
         spans = [(hold.acquire.sent, min(FOREVER, hold.latest_end + rest), hold.limit) for hold in key.holds]
         self.possible = Presence(spans + [(begin, end, 1) for begin, end in self.lost])

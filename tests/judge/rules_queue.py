@@ -5,7 +5,7 @@ import itertools
 
 from case import FOREVER
 from history import ANY_NODE, LEVEL
-from rules_holds import possible_holders, unknown_spans
+from rules_holds import crossed_from, possible_holders, untold_spans
 
 
 def mark_positions(case):
@@ -72,9 +72,11 @@ def check_fifo(case, positions):
 
 def _fits_before(case, key, acquire, other):
     """Whether an acquire without an answer may have been granted in its turn, before another, and have ended by then. The
-    answer must have got lost: it was still on its way when the connection ended."""
+    answer must have got lost: it was still on its way when the connection ended. A grant that crossed a half-close may have
+    shared the key with the other."""
     if acquire.outcome is not None:
-        return False
+        crossed = crossed_from(case, acquire)
+        return crossed is not None and crossed <= other.acquire.answered and min(acquire.limit, other.limit) > 1
     lost_by = acquire.conn.closed or case.history.end
     if key.is_shared:  # and may hold it still
         granted = other.acquire.answered
@@ -186,7 +188,7 @@ def check_late_grants(case):
     for key in case.keys.values():
         if key.is_shared:
             continue
-        lost = unknown_spans(case, key)
+        lost = untold_spans(case, key)
         begins = [begin for begin, _ in lost]
         ends = list(itertools.accumulate((end for _, end in lost), max))
         before = None

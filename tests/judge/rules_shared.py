@@ -4,7 +4,7 @@ import itertools
 
 from history import ANY_NODE
 from room import Presence, Room
-from rules_holds import unknown_spans
+from rules_holds import unknown_spans, untold_spans
 from rules_queue import waits_until
 
 
@@ -46,7 +46,7 @@ def _check_refused(case, key, positions):
     """T: there was no room, or somebody else waited; for who does not wait at some time between question and answer, for who
     waits always."""
     spans = [(hold.acquire.sent, hold.latest_end, hold.limit) for hold in key.holds]
-    spans += [(begin, end, 1) for begin, end in unknown_spans(case, key)]
+    spans += [(begin, end, 1) for begin, end in untold_spans(case, key)]
     holders = Presence(spans)
     waiters = Presence((each.sent, case.done_by(each), 1) for each in key.acquires if each.wait)
 
