@@ -28,6 +28,7 @@ class Service:
         self.now, self.heap = 1, []
         self.conns = {}  # number -> requests on their way; a connection that was closed is not in it
         self.back = {}  # number -> when its last answer came
+        self.replies = {}  # number -> answers to releases and renewals that are on their way
         for _ in range(rng.randint(2, 4)):
             self.connect()
 
@@ -118,8 +119,7 @@ class Service:
             self.answer(at, "K")
         else:
             self.answer(at, "R")
-            del self.holds[each.token]
-            self.admit(self.now)
+            self.admit(min(self.now, self.holds.pop(each.token).due))
 
     def grant(self, at, due):
         self.token += 10
@@ -160,9 +160,15 @@ class Service:
             wait_ends = each.sent + each.wait * self.bounds.slow
             ends = [end for end in (due, wait_ends, each.cancelled) if end is not None]
             told = max(self.now, min(told, min(ends) + self.bounds.late))
+            self.after(told - self.now, self.tell, at, outcome, fields)
         else:
             told = self.back[each.conn] = max(self.back[each.conn], told)
-        self.after(told - self.now, self.tell, at, outcome, fields)
+            self.replies.setdefault(each.conn, []).append((at, outcome, fields))
+            self.after(told - self.now, self.tell_next, each.conn)
+
+    def tell_next(self, conn):
+        """Answers to releases and renewals keep their order, even within a tick."""
+        self.tell(*self.replies[conn].pop(0))
 
     def tell(self, at, outcome, fields):
         each = self.operations[at]

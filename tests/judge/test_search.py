@@ -17,6 +17,12 @@ ROUNDS = 100 * SEEDS
 BOUNDS = (Bounds(2, 2, 1), Bounds(2, 2, 2), Bounds(1, 3, 1), Bounds(2, 3, 1), Bounds(2, 2, 1, True), Bounds(1, 2, 1, True))
 # The rules that the search knows, too. It leaves it to the others how late a grant may be told.
 RULES = {"answers", "tokens", "one holder", "certain leases", "N", "R and K", "fifo", "T", "in time"}
+# Seeds of rare correct histories, and what is special about each.
+PINNED = (
+    (1002831, "an early grant among holders with different limits"),
+    (1045306, "a connection closes between two answers of the same tick"),
+    (1074679, "a release whose answer is lost ends an overdue lease"),
+)
 
 
 def limits_of(bounds):
@@ -32,34 +38,47 @@ def generated(seed):
     return rng, bounds, Service(rng, bounds, rng.randint(4, 7)).run()
 
 
+def mutations(rng, operations):
+    """Up to four histories that differ from this one in a single change."""
+    attempts = (change(rng, operations) for _ in range(4))
+    return [changed for changed in attempts if changed != operations and makes_sense(changed)]
+
+
+def broken_rules(operations, bounds):
+    return {violation.rule for violation in judge.judge(events_of(operations), limits_of(bounds)).violations}
+
+
 class SearchTest(unittest.TestCase):
     def compared(self, operations, bounds):
         """Whether the search finds it right, and the rules that the judge finds broken."""
-        violations = judge.judge(events_of(operations), limits_of(bounds)).violations
-        return Search(operations, bounds).is_right(), {violation.rule for violation in violations}
+        return Search(operations, bounds).is_right(), broken_rules(operations, bounds)
 
-    def test_the_judge_agrees_with_a_search(self):
-        """It must never find a fault where the search finds none. Where the search finds one, the judge may miss it only
-        rarely: if it shows only in the order of things within a round trip, or behind answers that got lost."""
-        counts = collections.Counter()
+    def test_the_judge_raises_no_false_alarm(self):
+        """It must never find a fault where the search finds none."""
         for seed in range(SEED, SEED + ROUNDS):
             rng, bounds, operations = generated(seed)
             case = "\nseed %d, %r:\n%s" % (seed, bounds, "\n".join(map(repr, operations)))
             self.assertEqual(self.compared(operations, bounds), (True, set()), "a right history" + case)
-            for _ in range(4):
-                changed = change(rng, operations)
-                if changed == operations or not makes_sense(changed):
-                    continue
-                is_right, broken = self.compared(changed, bounds)
-                broken &= RULES
-                if is_right:
-                    self.assertEqual(broken, set(), "a false alarm%s\nchanged:\n%s" % (case, "\n".join(map(repr, changed))))
+            for changed in mutations(rng, operations):
+                broken = broken_rules(changed, bounds) & RULES
+                if broken and Search(changed, bounds).is_right():
+                    self.fail("a false alarm of %r%s\nchanged:\n%s" % (broken, case, "\n".join(map(repr, changed))))
+
+    def test_the_judge_misses_few_faults(self):
+        """Where the search finds a fault, the judge may miss it only rarely: if it shows only in the order of things within a
+        round trip, or behind answers that got lost. The seeds are fixed, since a rate on fresh ones exceeds any bound by chance."""
+        counts = collections.Counter()
+        for seed in range(ROUNDS):
+            rng, bounds, operations = generated(seed)
+            for changed in mutations(rng, operations):
+                is_reported = bool(broken_rules(changed, bounds) & RULES)
+                is_right = not is_reported and Search(changed, bounds).is_right()
                 is_lost = any(each.outcome is None for each in changed)
-                counts[is_right, is_lost, bool(broken)] += 1
+                counts[is_right, is_lost, is_reported] += 1
         found, missed = counts[False, False, True], counts[False, False, False]
-        self.assertLessEqual(missed, 2 + found // 15, "from seed %d: %r" % (SEED, counts))
+        self.assertLessEqual(missed, 2 + found // 15, counts)
         found, missed = counts[False, True, True], counts[False, True, False]
-        self.assertLessEqual(missed, 5 + found // 4, "from seed %d: %r" % (SEED, counts))
+        self.assertLessEqual(missed, 5 + found // 4, counts)
         self.assertGreater(counts[False, False, True], ROUNDS // 4)
         self.assertGreater(counts[True, False, False], ROUNDS // 4)
 
@@ -73,9 +92,11 @@ class SearchTest(unittest.TestCase):
                 delayed = [each._replace(told=each.told + 1) if each.token == token else each for each in operations]
                 self.assertEqual(self.compared(delayed, bounds), (True, {"late"}))
 
-    def test_an_early_grant_among_different_limits_is_no_false_alarm(self):
-        _, bounds, operations = generated(1002831)
-        self.assertEqual(self.compared(operations, bounds), (True, set()))
+    def test_pinned_correct_histories_pass(self):
+        for seed, what in PINNED:
+            with self.subTest(what, seed=seed):
+                _, bounds, operations = generated(seed)
+                self.assertEqual(self.compared(operations, bounds), (True, set()))
 
 
 class OpinionTest(unittest.TestCase):
