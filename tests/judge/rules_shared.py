@@ -38,7 +38,7 @@ def _check_late(case, key, positions):
                 hold.token, key.name, (acquire.answered - turn) / 1e9)  # fmt: skip
             case.report("late", text, in_the_way and in_the_way.acquire.answer, acquire.event, acquire.answer)
         case.checked["late"] += 1
-        turn = min(turn, acquire.answered)
+        turn = max(begin, min(turn, acquire.answered))  # the room has already dropped those that end by `begin`
         room.add(hold.due_end, hold)
 
 

@@ -22,6 +22,7 @@ PINNED = (
     (1002831, "an early grant among holders with different limits"),
     (1045306, "a connection closes between two answers of the same tick"),
     (1074679, "a release whose answer is lost ends an overdue lease"),
+    (2230119, "a later token is told before an earlier one"),
 )
 
 
