@@ -4,6 +4,7 @@
 #define LQ_REPLICA_LIMITS_H
 
 #include "lq_entry.h"
+#include "lq_members.h"
 
 /* Commands applied per event loop iteration. The rest wait for the next iteration. */
 #define LQ_TURN_COMMANDS 1024
@@ -35,8 +36,9 @@
  * cluster time. */
 #define LQ_PING_MS 100
 
-/* Limit on linked peers that are not members, such as nodes about to be added. */
-#define LQ_NON_MEMBERS_MAX 3
+/* Linked nodes that are not members according to this node's log. That log may be so old that it lists
+ * none of the present members, the leader included; and a few more nodes may be about to be added. */
+#define LQ_NON_MEMBERS_MAX (LQ_MEMBERS_MAX + 3)
 
 /* Limit on the submissions that a leader queues for future entries. The leader drops any more, and
  * their origins resend them. */

@@ -285,6 +285,16 @@ START_TEST(a_fallback_to_the_first_form_is_accepted)
 }
 END_TEST
 
+/* Every member may have been replaced while this node was down. Any of the new ones may lead. */
+START_TEST(an_outdated_node_links_with_a_whole_new_membership)
+{
+    struct lq_hello hello = lq_replica_hello(nodes.nodes[2].replica, 1);
+    for (hello.from = 10; hello.from < 10 + LQ_MEMBERS_MAX; hello.from++) {
+        ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
+    }
+}
+END_TEST
+
 static void form_at_1(void)
 {
     lq_nodes_init(&nodes, 3);
@@ -305,6 +315,7 @@ int main(void)
     tcase_add_test(tests, last_boot_is_the_first_message_of_a_link);
     tcase_add_test(tests, a_copy_with_the_logged_boot_number_stops);
     tcase_add_test(tests, many_restarts_do_no_harm);
+    tcase_add_test(tests, an_outdated_node_links_with_a_whole_new_membership);
     suite_add_tcase(suite, tests);
     tcase_add_checked_fixture(old, form_at_1, done);
     tcase_add_test(old, a_node_may_be_downgraded);
