@@ -62,11 +62,11 @@ bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new)
     return replica->creation.state == LQ_CREATION_FORBIDDEN && is_peer_new;
 }
 
-bool lq_creation_is_cofounder(const struct lq_replica *replica, uint32_t node, uint64_t boot)
+bool lq_creation_was_linked_empty(const struct lq_replica *replica, uint32_t node, uint64_t boot)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
         if (replica->peers[i].node == node) {
-            return boot != 0 && replica->peers[i].founding_boot == boot;
+            return boot != 0 && replica->peers[i].empty_boot == boot;
         }
     }
     return false;
@@ -77,7 +77,7 @@ bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello 
     struct lq_creation *creation = &replica->creation;
     if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh ||
         (hello->cluster == replica->options.cluster &&
-         lq_creation_is_cofounder(replica, hello->from, hello->boot))) {
+         lq_creation_was_linked_empty(replica, hello->from, hello->boot))) {
         return !lq_creation_blocks_writes(replica);
     }
     /* A probe comes from a restore of the cluster that used this address. Any other HELLO with a
@@ -107,16 +107,18 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
     lq_creation_try(replica);
 }
 
-/* Every first member must have told this process that it is new. Then no leader was elected before
- * this process started, so an earlier disk of this node has promised nothing.
+/* Returns whether the peer has confirmed to this process that it is new. If all initial members
+ * have, no leader was elected before this process started, so an earlier disk of this node cannot
+ * have acknowledged anything.
  *
- * A hello is not enough: a node that knows of the existing cluster also says that it is empty, and
- * refuses only after the answer. Its first message shows that it has accepted the link. So does the
- * creation of the cluster by a peer, which has waited for those messages itself. */
-static bool has_met(const struct lq_replica *replica, const struct lq_peer *peer)
+ * A HELLO is not enough. A peer that knows of an existing cluster also reports an empty disk, and
+ * refuses the link only after this node's reply. The peer's first message proves that it accepted
+ * the link. So does the creation of the cluster by any peer, because that peer has waited for the
+ * same messages. */
+static bool has_confirmed_new(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     return replica->creation.has_peer_created
-               ? peer->was_met_new
+               ? peer->was_linked_new
                : peer->is_linked && peer->is_new && peer->has_received;
 }
 
@@ -126,7 +128,7 @@ static bool are_all_connected(struct lq_replica *replica)
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_peer *peer = lq_peer_find(replica, members->items[i].node);
         if (members->items[i].node != replica->options.node &&
-            (peer == NULL || !has_met(replica, peer))) {
+            (peer == NULL || !has_confirmed_new(replica, peer))) {
             return false;
         }
     }
@@ -170,7 +172,8 @@ void lq_creation_try(struct lq_replica *replica)
     }
 }
 
-/* A first member that is forming gets state only by creating the cluster. */
+/* An initial member in state FORMING gets state only by creating the cluster. So if a process that
+ * linked with an empty disk now has state, it has created the cluster. */
 void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello)
 {
@@ -178,10 +181,10 @@ void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
         lq_members_find(&replica->options.bootstrap, peer->node) == NULL) {
         return;
     }
-    peer->was_met_new = peer->was_met_new || peer->is_new;
+    peer->was_linked_new = peer->was_linked_new || peer->is_new;
     if (hello->is_blank) {
-        peer->founding_boot = hello->boot;
-    } else if (lq_creation_is_cofounder(replica, peer->node, hello->boot)) {
+        peer->empty_boot = hello->boot;
+    } else if (lq_creation_was_linked_empty(replica, peer->node, hello->boot)) {
         replica->creation.has_peer_created = true;
     }
     lq_creation_try(replica);

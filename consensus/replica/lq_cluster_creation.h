@@ -1,22 +1,24 @@
-/* How an empty node becomes a first member of a new cluster.
+/* How an empty node becomes an initial member of a new cluster.
  *
- * An empty node cannot tell a first start from a lost disk. So it does not write to its disk or greet
- * any peer until it may create a cluster, and meanwhile listens for members of an existing one.
+ * An empty node cannot distinguish a first start from a lost disk. It therefore neither writes to
+ * its disk nor sends a HELLO until it is allowed to create a cluster. Meanwhile it listens for
+ * members of an existing cluster.
  *
  *   no cluster id:  AWAITS_INIT -- lq_replica_init --+
- *                                                    +--> FORMING -- all first members met --> NONE
+ *                                                    +--> FORMING -- all connected --> NONE
  *   `bootstrap`:    LISTENING --- create_delay_ms ---+       |
  *                       |                                    |
- *                       +-- its cluster has state already ---+--> FORBIDDEN, for good
+ *                       +-- the cluster already has state ---+--> FORBIDDEN (permanent)
  *
- * `loquet cluster init` gives every first member the same random cluster id, so no node of an earlier
- * cluster can be taken for a member of the new one. With `bootstrap` the id follows from the
- * configuration, and only a surviving member can reveal that the cluster existed before.
+ * `loquet cluster init` gives all initial members the same random cluster id, so a node of an
+ * earlier cluster cannot be mistaken for a member of the new one. With `bootstrap`, the id is
+ * derived from the configuration, and only a surviving member can reveal that the cluster existed
+ * before.
  *
- * First members do not create the cluster at the same instant, and a link may break in between. So
- * each remembers the processes that it met blank: their state is no sign of an earlier cluster, and
- * their empty disk is not a lost one. A restart in that instant loses this knowledge, and the member
- * that is still empty has to be replaced. */
+ * The initial members do not create the cluster at the same instant, and a link may break in
+ * between. Each member therefore remembers the processes that linked with an empty disk. It does
+ * not take their state for an earlier cluster, or their empty disk for a lost one. A restart in
+ * that interval loses this memory, and the member that is still empty must be replaced. */
 #ifndef LQ_CLUSTER_CREATION_H
 #define LQ_CLUSTER_CREATION_H
 

@@ -30,25 +30,26 @@
 #define NEXT_STEP_MS 50
 #define RTT_MAX_MS   1000 /* longer samples measure queuing, not the link */
 
-/* Only a trip that started during the current round begins the next one. So everything that one
- * fault has held back counts once, however slowly it arrives. */
-static void note_round(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
+/* Tracks the lowest sample of each round. A new round starts with the first sample whose request
+ * was sent during the current round. All messages delayed by one fault therefore count as one
+ * round, however slowly they arrive. */
+static void record_round(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
     if (now_ms < rtt->round_ms + sample_ms) {
-        rtt->least_ms[0] = lq_earlier(rtt->least_ms[0], sample_ms);
+        rtt->lowest_ms[0] = lq_earlier(rtt->lowest_ms[0], sample_ms);
         return;
     }
-    for (size_t i = LQ_TRIP_ROUNDS - 1; i > 0; i--) {
-        rtt->least_ms[i] = rtt->least_ms[i - 1];
+    for (size_t i = LQ_RTT_ROUNDS - 1; i > 0; i--) {
+        rtt->lowest_ms[i] = rtt->lowest_ms[i - 1];
     }
-    rtt->least_ms[0] = sample_ms;
+    rtt->lowest_ms[0] = sample_ms;
     rtt->round_ms = now_ms;
 }
 
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
     uint64_t max_ms = rtt->ms + STEP_MS < RTT_MAX_MS ? rtt->ms + STEP_MS : RTT_MAX_MS;
-    note_round(rtt, sample_ms, now_ms);
+    record_round(rtt, sample_ms, now_ms);
     if (sample_ms <= rtt->ms) {
         rtt->ms = sample_ms;
     } else if (now_ms >= rtt->risen_ms + NEXT_STEP_MS) {
@@ -57,13 +58,13 @@ void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
     }
 }
 
-uint64_t lq_trip_usual_ms(const struct lq_rtt *rtt)
+uint64_t lq_rtt_usual_ms(const struct lq_rtt *rtt)
 {
-    uint64_t regular_ms = rtt->least_ms[0];
-    for (size_t i = 1; i < LQ_TRIP_ROUNDS; i++) {
-        regular_ms = lq_earlier(regular_ms, rtt->least_ms[i]);
+    uint64_t usual_ms = rtt->lowest_ms[0];
+    for (size_t i = 1; i < LQ_RTT_ROUNDS; i++) {
+        usual_ms = lq_earlier(usual_ms, rtt->lowest_ms[i]);
     }
-    return regular_ms;
+    return usual_ms;
 }
 
 static uint64_t current_ms(const struct lq_rtt *rtt)
@@ -71,9 +72,9 @@ static uint64_t current_ms(const struct lq_rtt *rtt)
     return rtt->ms;
 }
 
-/* The trip to the leader, or to the farthest voter of the nearest majority. */
-static uint64_t deciders_trip_ms(struct lq_replica *replica,
-                                 uint64_t (*estimate_ms)(const struct lq_rtt *))
+/* Returns the RTT to the leader or, on the leader, to the slowest voter of the nearest quorum. */
+static uint64_t commit_rtt_ms(struct lq_replica *replica,
+                              uint64_t (*estimate_ms)(const struct lq_rtt *))
 {
     const struct lq_members *members = lq_replica_members(replica);
     uint64_t rtts[LQ_MEMBERS_MAX];
@@ -84,15 +85,15 @@ static uint64_t deciders_trip_ms(struct lq_replica *replica,
     }
     for (size_t i = 0; i < replica->n_peers; i++) {
         const struct lq_peer *peer = &replica->peers[i];
-        uint64_t trip_ms = estimate_ms(&peer->rtt);
+        uint64_t rtt_ms = estimate_ms(&peer->rtt);
         size_t at = n;
         if (!peer->is_linked || !lq_members_is_voter(members, peer->node) || n == LQ_MEMBERS_MAX) {
             continue;
         }
-        for (; at > 0 && rtts[at - 1] > trip_ms; at--) {
+        for (; at > 0 && rtts[at - 1] > rtt_ms; at--) {
             rtts[at] = rtts[at - 1];
         }
-        rtts[at] = trip_ms;
+        rtts[at] = rtt_ms;
         n++;
     }
     return n_needed > 0 && n >= n_needed ? rtts[n_needed - 1] : 0;
@@ -100,12 +101,12 @@ static uint64_t deciders_trip_ms(struct lq_replica *replica,
 
 uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica)
 {
-    return deciders_trip_ms(replica, current_ms);
+    return commit_rtt_ms(replica, current_ms);
 }
 
-uint64_t lq_peer_rtt_usual_trip_ms(struct lq_replica *replica)
+uint64_t lq_peer_rtt_usual_commit_ms(struct lq_replica *replica)
 {
-    return deciders_trip_ms(replica, lq_trip_usual_ms);
+    return commit_rtt_ms(replica, lq_rtt_usual_ms);
 }
 
 /* ---- Follower lag. */

@@ -20,7 +20,7 @@ static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 /* A grant is confirmed before delivery if it is older than this, or than a quarter of its lease. */
 #define FRESH_MS 500
 
-/* Round trips that take longer than this are due to faults, not to distances. */
+/* Round trips that take longer than this are attributed to faults rather than to distance. */
 #define SLOW_MS 500
 
 void lq_proposer_answer(struct lq_replica *replica, struct lq_request *request,
@@ -152,10 +152,11 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* ---- Outcomes. */
 
-/* Whether an answer about this lease may be told: it is younger than `limit_ms`. Where nodes are so far
- * apart that a new renewal would hardly be younger, the limit is three usual round trips. A decision
- * takes up to two of them, so one and a half times its usual duration is allowed as well: that covers
- * a near leader with a far majority, and slow disks. Some of the lease must be left in any case. */
+/* Returns whether the outcome is recent enough to report, which normally means younger than
+ * `limit_ms`. If latency is so high that another renewal would be no fresher, the limit is three
+ * usual RTTs instead, as long as a quarter of the lease remains. A commit takes up to two RTTs, so
+ * 1.5 times the usual commit time is allowed too. That covers slow disks, and a nearby leader with
+ * a distant quorum. */
 static bool is_young(struct lq_replica *replica, const struct lq_outcome *outcome,
                      uint64_t limit_ms)
 {
@@ -164,8 +165,8 @@ static bool is_young(struct lq_replica *replica, const struct lq_outcome *outcom
     if (age_ms < limit_ms || LQ_PLANTED(LQ_PLANT_STALE_GRANT)) {
         return true;
     }
-    slow_ms = lq_later(lq_peer_rtt_usual_trip_ms(replica),
-                       lq_trip_usual_ms(&replica->proposer.apply_rtt) / 2);
+    slow_ms = lq_later(lq_peer_rtt_usual_commit_ms(replica),
+                       lq_rtt_usual_ms(&replica->proposer.apply_rtt) / 2);
     return age_ms < 3 * lq_earlier(slow_ms, SLOW_MS) &&
            age_ms < (uint64_t)outcome->lease_ms * 3 / 4;
 }

@@ -112,16 +112,16 @@ bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer
 /* Adds a sample to a round-trip time (RTT) estimate. */
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms);
 
-/* The lowest sample of the last LQ_TRIP_ROUNDS rounds, 0 until there were that many. Unlike `ms`, it
- * is not raised by a pause, a blocked link or an election. */
-uint64_t lq_trip_usual_ms(const struct lq_rtt *rtt);
+/* Returns the lowest sample of the last LQ_RTT_ROUNDS rounds, or 0 until there were that many.
+ * Unlike `rtt->ms`, this value is not raised by a single pause, blocked link or election. */
+uint64_t lq_rtt_usual_ms(const struct lq_rtt *rtt);
 
 /* Returns the RTT to the nodes that commit this node's commands. On a follower, that is the RTT to
  * the leader. On the leader, it is the RTT to the slowest voter of the nearest quorum. */
 uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica);
 
-/* The same by lq_trip_usual_ms. */
-uint64_t lq_peer_rtt_usual_trip_ms(struct lq_replica *replica);
+/* Like lq_peer_rtt_commit_ms, but based on lq_rtt_usual_ms. */
+uint64_t lq_peer_rtt_usual_commit_ms(struct lq_replica *replica);
 
 /* Resets (begin) and updates (turn) the leader's record of follower lag, and the resulting pause
  * between entries. */
@@ -172,12 +172,13 @@ bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new);
 /* Creates the cluster if that is allowed and all initial members are connected. */
 void lq_creation_try(struct lq_replica *replica);
 
-/* The peer's hello was accepted. */
+/* Records the disk state that a peer reported in an accepted HELLO. */
 void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello);
 
-/* Whether this process of the peer linked with an empty disk while this node was forming. */
-bool lq_creation_is_cofounder(const struct lq_replica *replica, uint32_t node, uint64_t boot);
+/* Returns whether this boot of the peer linked with an empty disk while this node was FORMING. */
+bool lq_creation_was_linked_empty(const struct lq_replica *replica, uint32_t node, uint64_t boot);
+
 uint64_t lq_creation_deadline(const struct lq_replica *replica);
 
 /* ---- lq_quarantine.c */

@@ -36,8 +36,9 @@
  * cluster time. */
 #define LQ_PING_MS 100
 
-/* Linked nodes that are not members according to this node's log. That log may be so old that it lists
- * none of the present members, the leader included; and a few more nodes may be about to be added. */
+/* Limit on linked peers that are not members according to this node's log. That log may be so old
+ * that it lists none of the current members, not even the leader. A few more nodes may be about to
+ * be added. */
 #define LQ_NON_MEMBERS_MAX (LQ_MEMBERS_MAX + 3)
 
 /* Limit on the submissions that a leader queues for future entries. The leader drops any more, and

@@ -31,13 +31,13 @@ struct lq_sending {
     uint64_t moved_ms; /* when the peer last requested a new chunk */
 };
 
-/* A delay is usual once it has lasted for this many round trips in a row. */
-#define LQ_TRIP_ROUNDS 4
+/* An RTT counts as usual once it has lasted for this many consecutive round trips. */
+#define LQ_RTT_ROUNDS 4
 
 /* A round-trip time estimate, and when it last increased (lq_peer_rtt.c). */
 struct lq_rtt {
     uint64_t ms, risen_ms;
-    uint64_t least_ms[LQ_TRIP_ROUNDS]; /* the lowest sample of each recent round, newest first */
+    uint64_t lowest_ms[LQ_RTT_ROUNDS]; /* the lowest sample of each recent round, newest first */
     uint64_t round_ms;                 /* when the newest round began */
 };
 
@@ -64,8 +64,8 @@ struct lq_peer {
     uint64_t boot;             /* boot number in its latest accepted HELLO */
     struct lq_boot boot_info;  /* boot history from that HELLO */
     uint64_t rolled_back_boot; /* latest boot refused as a disk rollback; 0: none */
-    uint64_t founding_boot;    /* the life that linked blank while this node was forming; 0: none */
-    bool was_met_new;          /* it linked blank or fresh while this node was forming */
+    uint64_t empty_boot;       /* boot that linked with an empty disk during FORMING; 0: none */
+    bool was_linked_new;       /* the peer reported being new while this node was FORMING */
     uint64_t ping_ms;          /* the peer's latest ping, to be echoed */
     uint64_t echoed_ms;        /* our latest ping that the peer echoed */
     uint64_t sent_ms;          /* when a message was last queued for the peer */
@@ -100,7 +100,7 @@ struct lq_levels {
 struct lq_creation {
     enum lq_creation_state state;
     bool is_initialized;
-    bool has_peer_created; /* a process that linked blank has state now */
+    bool has_peer_created; /* a process that linked with an empty disk now has state */
     uint64_t listen_until_ms;
     /* The other cluster whose node sent a HELLO, and until when that cluster is assumed to be
      * alive. */

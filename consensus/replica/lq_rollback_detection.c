@@ -143,9 +143,10 @@ void lq_rollback_check_own(struct lq_replica *replica)
 
 /* ---- Lost disks. */
 
-/* Whether a peer may have had a blank disk when it linked: it was never here before, or it has
- * joined since and opened its origin in this life, or it is still creating the cluster with this node.
- * Any other voter, or known node, has lost its disk, and its votes with it. */
+/* Returns whether it is legitimate for a peer to have linked with an empty disk. That is so if the
+ * peer is a new non-voter, has since opened its origin in the same boot, or is still creating the
+ * cluster with this node. Any other voter or known node has lost its disk, and with it its votes.
+ */
 static bool is_joining(const struct lq_replica *replica, uint32_t node, uint64_t boot)
 {
     struct lq_origin_state origin;
@@ -153,7 +154,7 @@ static bool is_joining(const struct lq_replica *replica, uint32_t node, uint64_t
         return origin.id.incarnation >> 32 == boot;
     }
     return !lq_members_is_voter(lq_engine_members(replica->engine), node) ||
-           lq_creation_is_cofounder(replica, node, boot);
+           lq_creation_was_linked_empty(replica, node, boot);
 }
 
 bool lq_rollback_is_new_node(const struct lq_replica *replica)

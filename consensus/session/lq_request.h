@@ -53,7 +53,7 @@ struct lq_request {
     struct lq_session *session;     /* NULL if no response is to be sent */
     struct lq_caller *caller;       /* the client's name; NULL if unknown or at feature level 1 */
     struct lq_force_release *force; /* NULL unless this is a forced release */
-    struct lq_request *undoes;      /* a release: the acquire whose T waits for it; else NULL */
+    struct lq_request *undoes;      /* for a release, the acquire that waits for it; else NULL */
     uint64_t submitted_ms;          /* when the request was submitted to the backend */
     struct lq_list in_session; /* in the session's `requests` or `cancelling`, or in `orphans` */
     struct lq_list in_fresh;   /* linked while decoded but not yet submitted */

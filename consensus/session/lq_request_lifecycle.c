@@ -291,8 +291,9 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
     }
 }
 
-/* A grant crossed the cancel of a half-closed connection. T says that the request does not hold the
- * lock, so the acquire stays unanswered until the release of that grant has taken effect. */
+/* Releases a grant that raced with the cancel of a half-closed connection. A timeout (T) promises
+ * that the request does not hold the lock, so the acquire gets its response only after the release
+ * has taken effect. */
 static void begin_undo(struct lq_hub *hub, struct lq_request *acquire, uint64_t token)
 {
     struct lq_frame grant = {
@@ -317,7 +318,7 @@ static void finish_undo(struct lq_hub *hub, const struct lq_answer *release)
     lq_request_free(hub, acquire);
 }
 
-/* A grant for nobody is released; everything else ends here. */
+/* Sends the response and frees the request. An undeliverable grant is released instead. */
 static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
 {
     struct lq_request *request = answer->request;

@@ -8,8 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OLDER_LEADER                                                                               \
-    "the node that leads runs an earlier release: finish the upgrade, then try again"
+#define OLDER_LEADER "the leader runs an earlier release: finish the upgrade, then try again"
 
 /* A cluster-wide change that the leader performs. */
 struct action {

@@ -29,24 +29,24 @@ START_TEST(an_rtt_falls_at_once_and_rises_in_steps)
 }
 END_TEST
 
-START_TEST(the_usual_trip_rises_only_after_several_separate_delays)
+START_TEST(the_usual_rtt_rises_only_after_several_separate_delays)
 {
     struct lq_rtt rtt = {0};
     uint64_t now_ms = 5000;
     lq_rtt_record(&rtt, 2, 1000);
     for (; now_ms < 7000; now_ms += 100) { /* a backlog from one outage drains slowly */
         lq_rtt_record(&rtt, now_ms - 2000, now_ms);
-        ck_assert_uint_le(lq_trip_usual_ms(&rtt), 2);
+        ck_assert_uint_le(lq_rtt_usual_ms(&rtt), 2);
     }
     lq_rtt_record(&rtt, 2, now_ms);
-    for (int i = 0; i < LQ_TRIP_ROUNDS; i++) {
-        ck_assert_uint_le(lq_trip_usual_ms(&rtt), 2);
+    for (int i = 0; i < LQ_RTT_ROUNDS; i++) {
+        ck_assert_uint_le(lq_rtt_usual_ms(&rtt), 2);
         now_ms += 300;
         lq_rtt_record(&rtt, 300, now_ms);
     }
-    ck_assert_uint_eq(lq_trip_usual_ms(&rtt), 300);
+    ck_assert_uint_eq(lq_rtt_usual_ms(&rtt), 300);
     lq_rtt_record(&rtt, 2, now_ms + 1);
-    ck_assert_uint_eq(lq_trip_usual_ms(&rtt), 2);
+    ck_assert_uint_eq(lq_rtt_usual_ms(&rtt), 2);
 }
 END_TEST
 
@@ -194,7 +194,7 @@ int main(void)
     Suite *suite = suite_create("replica peer rtt");
     TCase *tcase = tcase_create("replica peer rtt");
     tcase_add_test(tcase, an_rtt_falls_at_once_and_rises_in_steps);
-    tcase_add_test(tcase, the_usual_trip_rises_only_after_several_separate_delays);
+    tcase_add_test(tcase, the_usual_rtt_rises_only_after_several_separate_delays);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("nodes");
     tcase_add_checked_fixture(tcase, NULL, tear_down);
