@@ -31,7 +31,7 @@ static void identify_client(struct lq_client_conn *conn)
     lq_stream_address(conn->stream.fd, address);
     lq_session_set_client(conn->session, address);
     if (conn->stream.tls == NULL && !lq_security_allows_plain(security)) {
-        lq_security_refused(security, LQ_PORT_CLIENT, address, "", "it does not speak TLS");
+        lq_security_refused(security, LQ_PORT_CLIENT, address, "", "the client did not use TLS");
         lq_session_end(conn->session, LQ_WIRE_NEEDS_TLS);
     }
 }

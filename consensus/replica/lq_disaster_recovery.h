@@ -46,8 +46,7 @@
 struct lq_disaster_recovery_options {
     uint64_t cluster; /* the new id: random, not 0, and not the old id */
     /* For recover, the id of the node that owns the disk. For restore, any id except 0. Other nodes
-     * of the old cluster must not reuse their ids in the new cluster, unless they never served
-     * clients. */
+     * may join the new cluster under their old ids, with empty disks. */
     uint32_t node;
     const char *address;    /* this node's "HOST:PORT" */
     uint64_t segment_bytes; /* size of a journal file, as in lq_replica_options */

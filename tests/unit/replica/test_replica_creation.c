@@ -181,9 +181,9 @@ START_TEST(hellos_alone_create_no_cluster)
 }
 END_TEST
 
-/* ---- A first member that falls behind while the cluster is created. */
+/* ---- An initial member that falls behind while the cluster is created. */
 
-/* Node 3 has heard every hello but no message, so only nodes 1 and 2 create the cluster. */
+/* Node 3 receives every HELLO but nothing else, so only nodes 1 and 2 create the cluster. */
 static void create_without_node_3(void)
 {
     nodes.is_cut[1][3] = nodes.is_cut[2][3] = true;
@@ -199,7 +199,7 @@ static enum lq_link_verdict link_again(uint32_t id, struct lq_hello hello)
     return lq_replica_link_up(replica_of(id), &hello);
 }
 
-START_TEST(a_first_member_that_was_cut_off_still_joins)
+START_TEST(a_partitioned_initial_member_still_joins)
 {
     create_without_node_3();
     for (uint32_t id = 1; id <= 2; id++) {
@@ -223,7 +223,7 @@ START_TEST(another_empty_disk_of_that_member_is_refused)
 END_TEST
 
 /* Node 1 was started on an empty directory by mistake, and is now back on its real one. */
-START_TEST(state_in_another_process_is_no_sign_of_creation)
+START_TEST(state_in_another_process_does_not_prove_creation)
 {
     struct lq_hello hello;
     lq_nodes_cut(&nodes, 3, true);
@@ -237,8 +237,8 @@ START_TEST(state_in_another_process_is_no_sign_of_creation)
 }
 END_TEST
 
-/* Node 1 may have met an earlier disk of node 3, which then voted for node 2. */
-START_TEST(one_creator_does_not_speak_for_members_that_were_not_met)
+/* Node 1 may have linked with an earlier disk of node 3, which then voted for node 2. */
+START_TEST(a_creator_does_not_vouch_for_members_that_never_linked)
 {
     struct lq_hello hello;
     lq_nodes_start(&nodes, 1);
@@ -268,10 +268,10 @@ static Suite *creation_suite(void)
     tcase_add_test(tcase, nodes_listen_before_they_create);
     tcase_add_loop_test(tcase, a_node_that_learns_of_its_cluster_never_creates_it, 0, 2);
     tcase_add_test(tcase, hellos_alone_create_no_cluster);
-    tcase_add_test(tcase, a_first_member_that_was_cut_off_still_joins);
+    tcase_add_test(tcase, a_partitioned_initial_member_still_joins);
     tcase_add_test(tcase, another_empty_disk_of_that_member_is_refused);
-    tcase_add_test(tcase, state_in_another_process_is_no_sign_of_creation);
-    tcase_add_loop_test(tcase, one_creator_does_not_speak_for_members_that_were_not_met, 0, 2);
+    tcase_add_test(tcase, state_in_another_process_does_not_prove_creation);
+    tcase_add_loop_test(tcase, a_creator_does_not_vouch_for_members_that_never_linked, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -230,7 +230,7 @@ START_TEST(the_two_newest_files_stay)
 }
 END_TEST
 
-/* The journal's mark stays at the lost snapshot, and a snapshot below it would move the mark back. */
+/* The journal still records the lost snapshot, and the recorded index must never decrease. */
 START_TEST(no_snapshot_is_taken_below_a_lost_one)
 {
     struct lq_nodes_node *node = &nodes.nodes[3];
