@@ -50,7 +50,7 @@ class Wrong(SecureCase):
         c = self.to(server, None)
         c.send(lqwire.acquire_frame(b"k", 1))
         self.assertErrorEnd(c, lqwire.ERROR_NEEDS_TLS)
-        self.assertLogged(server, REFUSED, "does not speak TLS", port="client")
+        self.assertLogged(server, REFUSED, "did not use TLS", port="client")
         self.assertFree(self.to(server, self.worker), b"k")
 
     def test_a_forged_record_ends_its_connection(self):
