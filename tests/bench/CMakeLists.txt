@@ -17,7 +17,7 @@ endif()
 
 # Three replicas in one thread.
 if(TARGET lq_replica)
-    add_executable(bench_replica bench_replica.c heart.c heart_load.c keys.c)
+    add_executable(bench_replica bench_replica.c cluster.c cluster_load.c keys.c)
     target_link_libraries(bench_replica PRIVATE lq_replica)
 endif()
 

@@ -15,7 +15,7 @@
  *   Times are of the CPU, of all three replicas and the clients; medians of --repeat (5) runs, each
  *   with a new cluster; one more goes ahead of them and is not counted.
  */
-#include "heart_load.h"
+#include "cluster_load.h"
 
 #include <inttypes.h>
 #include <malloc.h>
@@ -40,7 +40,7 @@ struct result {
     struct run median;
     double slowest, fastest; /* pairs/s */
     uint64_t n_snapshots;
-    double part_ns[2][HEART_PARTS]; /* of a pair; median run or not, the last one */
+    double part_ns[2][CLUSTER_PARTS]; /* of a pair; median run or not, the last one */
     double written_bytes, sent_bytes, writes, sends;
 };
 
@@ -53,75 +53,75 @@ static uint64_t cpu_ns(void)
 
 /* ---- One run. */
 
-static void sweep_until(struct heart *heart, const struct heart_load *load, uint64_t pairs)
+static void step_until(struct cluster *cluster, const struct cluster_load *load, uint64_t pairs)
 {
     while (load->pairs < pairs) {
         uint64_t before = load->pairs;
         for (int i = 0; i < 1000 && load->pairs < pairs; i++) {
-            heart_sweep(heart);
+            cluster_step(cluster);
         }
-        heart_must(load->pairs > before, "no pair within a second of the virtual clock");
+        cluster_check(load->pairs > before, "no pair within a second of the virtual clock");
     }
 }
 
-static uint64_t applied(struct heart *heart)
+static uint64_t applied(struct cluster *cluster)
 {
-    return lq_replica_status(heart_leader(heart)->replica).applied_index;
+    return lq_replica_status(cluster_leader(cluster)->replica).applied_index;
 }
 
-static void note_parts(const struct heart *heart, double pairs, struct result *result)
+static void record_parts(const struct cluster *cluster, double pairs, struct result *result)
 {
     for (int role = 0; role < 2; role++) {
-        for (int part = 0; part < HEART_PARTS; part++) {
-            result->part_ns[role][part] = (double)heart->part_ns[role][part] / pairs;
+        for (int part = 0; part < CLUSTER_PARTS; part++) {
+            result->part_ns[role][part] = (double)cluster->part_ns[role][part] / pairs;
         }
     }
-    result->n_snapshots = heart->n_snapshots;
-    result->written_bytes = (double)heart->written_bytes / pairs;
-    result->writes = (double)heart->n_written / pairs;
-    result->sent_bytes = (double)heart->sent_bytes / pairs;
-    result->sends = (double)heart->n_sent / pairs;
+    result->n_snapshots = cluster->n_snapshots;
+    result->written_bytes = (double)cluster->written_bytes / pairs;
+    result->writes = (double)cluster->n_written / pairs;
+    result->sent_bytes = (double)cluster->sent_bytes / pairs;
+    result->sends = (double)cluster->n_sent / pairs;
 }
 
-static void begin_counting(struct heart *heart, const struct options *options)
+static void begin_counting(struct cluster *cluster, const struct options *options)
 {
-    memset(heart->part_ns, 0, sizeof heart->part_ns);
-    heart->n_snapshots = heart->n_written = heart->written_bytes = 0;
-    heart->n_sent = heart->sent_bytes = 0;
-    heart->is_profiling = options->profile;
+    memset(cluster->part_ns, 0, sizeof cluster->part_ns);
+    cluster->n_snapshots = cluster->n_written = cluster->written_bytes = 0;
+    cluster->n_sent = cluster->sent_bytes = 0;
+    cluster->is_profiling = options->profile;
 }
 
 static struct run run(const struct options *options, uint64_t seed, struct result *result)
 {
-    struct heart heart;
-    struct heart_load load;
-    struct heart_options heart_options = {.snapshot_entries = options->snapshot_entries,
-                                          .seed = (uint32_t)seed,
-                                          .with_hubs = options->with_sessions,
-                                          .requests_max = options->batch};
-    struct heart_load_options load_options = {.n_workers = (uint32_t)options->batch,
-                                              .n_keys = (uint32_t)options->keys,
-                                              .from_all = options->from_all,
-                                              .with_sessions = options->with_sessions,
-                                              .held = options->held,
-                                              .seed = seed};
+    struct cluster cluster;
+    struct cluster_load load;
+    struct cluster_options cluster_options = {.snapshot_entries = options->snapshot_entries,
+                                              .seed = (uint32_t)seed,
+                                              .with_hubs = options->with_sessions,
+                                              .requests_max = options->batch};
+    struct cluster_load_options load_options = {.n_workers = (uint32_t)options->batch,
+                                                .n_keys = (uint32_t)options->keys,
+                                                .from_all = options->from_all,
+                                                .with_sessions = options->with_sessions,
+                                                .held = options->held,
+                                                .seed = seed};
     uint64_t begun_ns, begun_pairs, begun_entries;
     double seconds, pairs, entries;
-    heart_start(&heart, &heart_options);
-    heart_load_start(&load, &heart, &load_options);
-    sweep_until(&heart, &load, load.n_to_fill + options->pairs / 10);
-    begin_counting(&heart, options);
+    cluster_start(&cluster, &cluster_options);
+    cluster_load_start(&load, &cluster, &load_options);
+    step_until(&cluster, &load, load.n_to_fill + options->pairs / 10);
+    begin_counting(&cluster, options);
     begun_pairs = load.pairs;
-    begun_entries = applied(&heart);
+    begun_entries = applied(&cluster);
     begun_ns = cpu_ns();
-    sweep_until(&heart, &load, begun_pairs + options->pairs);
+    step_until(&cluster, &load, begun_pairs + options->pairs);
     seconds = (double)(cpu_ns() - begun_ns) / 1e9;
     pairs = (double)(load.pairs - begun_pairs);
-    entries = (double)(applied(&heart) - begun_entries);
-    note_parts(&heart, pairs, result);
-    heart_settle(&heart);
-    heart_end(&heart);
-    heart_load_end(&load);
+    entries = (double)(applied(&cluster) - begun_entries);
+    record_parts(&cluster, pairs, result);
+    cluster_settle(&cluster);
+    cluster_stop(&cluster);
+    cluster_load_stop(&load);
     return (struct run){.pair_ns = seconds / pairs * 1e9,
                         .pairs_per_s = pairs / seconds,
                         .entries_per_s = entries / seconds,
@@ -152,9 +152,9 @@ static struct result measure(const struct options *options)
 
 /* ---- Report. */
 
-static const char *const part_names[HEART_PARTS] = {
-    [HEART_BEGIN] = "begin", [HEART_RECEIVE] = "receive", [HEART_CLIENTS] = "clients",
-    [HEART_FLUSH] = "flush", [HEART_WRITTEN] = "written", [HEART_CARRY] = "effects"};
+static const char *const part_names[CLUSTER_PARTS] = {
+    [CLUSTER_BEGIN] = "begin", [CLUSTER_RECEIVE] = "receive", [CLUSTER_CLIENTS] = "clients",
+    [CLUSTER_FLUSH] = "flush", [CLUSTER_WRITTEN] = "written", [CLUSTER_EFFECTS] = "effects"};
 
 static void print_parts(const struct result *result)
 {
@@ -162,7 +162,7 @@ static void print_parts(const struct result *result)
     printf("ns of a pair in the last run:\n");
     for (int role = 1; role >= 0; role--) {
         printf("  %-15s", roles[role]);
-        for (int part = 0; part < HEART_PARTS; part++) {
+        for (int part = 0; part < CLUSTER_PARTS; part++) {
             printf(" %s %.0f", part_names[part], result->part_ns[role][part]);
         }
         printf("\n");
@@ -205,7 +205,7 @@ static void print_json(const struct options *options, const struct result *resul
 
 /* ---- Options. */
 
-__attribute__((noreturn)) static void misuse(const char *what)
+__attribute__((noreturn)) static void usage_error(const char *what)
 {
     (void)fprintf(stderr, "bench_replica: %s; see the head of bench_replica.c\n", what);
     exit(64);
@@ -216,16 +216,16 @@ static uint64_t number(const char *text)
     char *rest = NULL;
     unsigned long long value = text == NULL ? 0 : strtoull(text, &rest, 10);
     if (text == NULL || *text < '0' || *text > '9' || *rest != '\0') {
-        misuse("a decimal number is missing");
+        usage_error("a decimal number is missing");
     }
     return value;
 }
 
 /* Which of the two words it is: false for the first. */
-static bool second_of(const char *text, const char *first, const char *second)
+static bool parse_choice(const char *text, const char *first, const char *second)
 {
     if (text == NULL || (strcmp(text, first) != 0 && strcmp(text, second) != 0)) {
-        misuse("a choice is none");
+        usage_error("a choice is none");
     }
     return strcmp(text, second) == 0;
 }
@@ -258,9 +258,9 @@ static struct options parse(char **arguments)
             continue;
         }
         if (strcmp(*at, "--from") == 0) {
-            options.from_all = second_of(*++at, "leader", "all");
+            options.from_all = parse_choice(*++at, "leader", "all");
         } else if (strcmp(*at, "--through") == 0) {
-            options.with_sessions = second_of(*++at, "backend", "sessions");
+            options.with_sessions = parse_choice(*++at, "backend", "sessions");
         } else if (strcmp(*at, "--held") == 0) {
             options.held = true;
         } else if (strcmp(*at, "--profile") == 0) {
@@ -268,12 +268,12 @@ static struct options parse(char **arguments)
         } else if (strcmp(*at, "--json") == 0) {
             options.json = true;
         } else {
-            misuse("an unknown option");
+            usage_error("an unknown option");
         }
     }
     if (options.repeat < 1 || options.repeat > REPEAT_MAX || options.pairs < 10 ||
         options.batch < 1 || options.keys > UINT32_MAX || options.keys < 2 * options.batch) {
-        misuse("needs 1 to 1000 runs, at least 10 pairs, and twice as many keys as workers");
+        usage_error("needs 1 to 1000 runs, at least 10 pairs, and twice as many keys as workers");
     }
     return options;
 }

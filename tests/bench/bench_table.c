@@ -21,7 +21,7 @@
 
 #define KEY_LEN  32
 #define NAME_LEN 40
-#define SLICE    LQ_TURN_WORK
+#define BATCH    LQ_TURN_WORK
 #define BLOCKS   21 /* of pairs, each timed by itself */
 
 struct options {
@@ -50,14 +50,14 @@ struct bench {
 };
 
 /* How long slices of a turn's work took. */
-struct slices {
+struct batches {
     double longest_ms;
-    double usual_ms; /* 99 of 100 are shorter; so the few that a busy machine delays do not count */
+    double p99_ms; /* 99 of 100 are shorter; so the few that a busy machine delays do not count */
 };
 
 struct result {
     double few_ns, many_ns;
-    struct slices grow, release, expire;
+    struct batches grow, release, expire;
     double heap_bytes_many, rss_bytes_many;
     double heap_bytes_most, rss_bytes_most;
 };
@@ -216,27 +216,28 @@ static int by_value(const void *left, const void *right)
 }
 
 /* `n` times `step`, in slices as a turn makes them. Time passes a little with each. */
-static struct slices in_slices(struct bench *bench, uint64_t n, void (*step)(struct bench *bench))
+static struct batches run_in_batches(struct bench *bench, uint64_t n,
+                                     void (*step)(struct bench *bench))
 {
-    size_t n_slices = (size_t)(n / SLICE) + 1, at = 0;
-    double *slices_ms = calloc(n_slices, sizeof *slices_ms);
-    struct slices slices;
-    must(slices_ms != NULL, "out of memory");
+    size_t n_batches = (size_t)(n / BATCH) + 1, at = 0;
+    double *batches_ms = calloc(n_batches, sizeof *batches_ms);
+    struct batches batches;
+    must(batches_ms != NULL, "out of memory");
     for (uint64_t done = 0; done < n; at++) {
-        uint64_t begun_ns = cpu_ns(), slice = n - done < SLICE ? n - done : SLICE;
-        for (uint64_t i = 0; i < slice; i++) {
+        uint64_t begun_ns = cpu_ns(), batch = n - done < BATCH ? n - done : BATCH;
+        for (uint64_t i = 0; i < batch; i++) {
             step(bench);
         }
         lq_mem_consolidate(); /* as the server does in each turn */
-        slices_ms[at] = (double)(cpu_ns() - begun_ns) / 1e6;
-        done += slice;
+        batches_ms[at] = (double)(cpu_ns() - begun_ns) / 1e6;
+        done += batch;
         bench->stamp.time_ms++;
     }
-    qsort(slices_ms, at, sizeof *slices_ms, by_value);
-    slices = (struct slices){.longest_ms = at == 0 ? 0 : slices_ms[at - 1],
-                             .usual_ms = slices_ms[at * 99 / 100]};
-    free(slices_ms);
-    return slices;
+    qsort(batches_ms, at, sizeof *batches_ms, by_value);
+    batches = (struct batches){.longest_ms = at == 0 ? 0 : batches_ms[at - 1],
+                               .p99_ms = batches_ms[at * 99 / 100]};
+    free(batches_ms);
+    return batches;
 }
 
 static void grow_step(struct bench *bench)
@@ -286,30 +287,30 @@ static void measure(struct bench *bench, const struct options *options, struct r
 {
     double heap = (double)heap_bytes(), rss = (double)rss_bytes();
     double most = (double)options->most, many = (double)options->many;
-    (void)in_slices(bench, options->few, grow_step);
+    (void)run_in_batches(bench, options->few, grow_step);
     (void)time_pairs(bench, options->pairs / 10);
     result->few_ns = time_pairs(bench, options->pairs);
-    (void)in_slices(bench, options->many - options->few, grow_step);
+    (void)run_in_batches(bench, options->many - options->few, grow_step);
     result->heap_bytes_many = ((double)heap_bytes() - heap) / many;
     result->rss_bytes_many = ((double)rss_bytes() - rss) / many;
     (void)time_pairs(bench, options->pairs / 10);
     result->many_ns = time_pairs(bench, options->pairs);
-    (void)in_slices(bench, options->most - options->many, grow_step);
+    (void)run_in_batches(bench, options->most - options->many, grow_step);
     result->heap_bytes_most = ((double)heap_bytes() - heap) / most;
     result->rss_bytes_most = ((double)rss_bytes() - rss) / most;
-    result->release = in_slices(bench, options->most, shrink_step);
-    result->grow = in_slices(bench, options->most, grow_step);
+    result->release = run_in_batches(bench, options->most, shrink_step);
+    result->grow = run_in_batches(bench, options->most, grow_step);
     bench->stamp.time_ms += UINT64_C(1000) * (LQ_SECONDS_MAX + 1);
-    result->expire = in_slices(bench, options->most, expire_step);
+    result->expire = run_in_batches(bench, options->most, expire_step);
 }
 
 /* ---- Report. */
 
-static void print_slices(const char *what, struct slices slices)
+static void print_batches(const char *what, struct batches batches)
 {
     printf("slices of %d operations while %s, CPU: longest %.2f ms, 99 of 100 below %.2f ms (goal: "
            "at most 10)\n",
-           SLICE, what, slices.longest_ms, slices.usual_ms);
+           BATCH, what, batches.longest_ms, batches.p99_ms);
 }
 
 static void print_text(const struct options *options, const struct result *result)
@@ -318,9 +319,9 @@ static void print_text(const struct options *options, const struct result *resul
     printf("a pair of acquire and release, CPU: %.0f ns with %llu locks, %.0f ns with %llu; ratio "
            "%.2f (goal: at most 4)\n",
            result->few_ns, few, result->many_ns, many, result->many_ns / result->few_ns);
-    print_slices("growing", result->grow);
-    print_slices("releasing", result->release);
-    print_slices("expiring", result->expire);
+    print_batches("growing", result->grow);
+    print_batches("releasing", result->release);
+    print_batches("expiring", result->expire);
     printf("bytes of a lock with a key of %d: heap %.1f, resident %.1f with %llu; heap %.1f, "
            "resident %.1f with %llu (goals: 160, 200)\n",
            KEY_LEN, result->heap_bytes_many, result->rss_bytes_many, many, result->heap_bytes_most,
@@ -334,11 +335,11 @@ static void print_json(const struct options *options, const struct result *resul
     printf("\"few_ns\": %.1f, \"many_ns\": %.1f, \"ratio\": %.3f, ", result->few_ns,
            result->many_ns, result->many_ns / result->few_ns);
     printf("\"grow_ms\": %.3f, \"grow_p99_ms\": %.3f, ", result->grow.longest_ms,
-           result->grow.usual_ms);
+           result->grow.p99_ms);
     printf("\"release_ms\": %.3f, \"release_p99_ms\": %.3f, ", result->release.longest_ms,
-           result->release.usual_ms);
+           result->release.p99_ms);
     printf("\"expire_ms\": %.3f, \"expire_p99_ms\": %.3f, ", result->expire.longest_ms,
-           result->expire.usual_ms);
+           result->expire.p99_ms);
     printf("\"heap_bytes_many\": %.1f, \"rss_bytes_many\": %.1f, ", result->heap_bytes_many,
            result->rss_bytes_many);
     printf("\"heap_bytes_most\": %.1f, \"rss_bytes_most\": %.1f}\n", result->heap_bytes_most,

@@ -60,9 +60,9 @@ static uint64_t idle_ns(void)
     return ticks * (1000000000U / (uint64_t)sysconf(_SC_CLK_TCK));
 }
 
-struct lq_bench_cpu_stamp lq_bench_cpu_now(const struct lq_bench_pids *servers)
+struct lq_bench_cpu_sample lq_bench_cpu_now(const struct lq_bench_pids *servers)
 {
-    struct lq_bench_cpu_stamp s = {
+    struct lq_bench_cpu_sample s = {
         .wall_ns = lq_bench_net_now_ns(),
         .client_ns = read_clock(CLOCK_PROCESS_CPUTIME_ID),
         .server_ns = all_ns(servers),
@@ -71,8 +71,8 @@ struct lq_bench_cpu_stamp lq_bench_cpu_now(const struct lq_bench_pids *servers)
     return s;
 }
 
-struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_stamp begin,
-                                               struct lq_bench_cpu_stamp end)
+struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_sample begin,
+                                               struct lq_bench_cpu_sample end)
 {
     struct lq_bench_cpu_usage u = {
         .seconds = (double)(end.wall_ns - begin.wall_ns) / 1e9,

@@ -7,7 +7,7 @@
 
 #include "options.h"
 
-struct lq_bench_cpu_stamp {
+struct lq_bench_cpu_sample {
     uint64_t wall_ns, client_ns, server_ns;
     uint64_t idle_ns; /* of all processors */
 };
@@ -22,9 +22,9 @@ struct lq_bench_cpu_usage {
 
 /* Reads the clocks. `servers` are the server's processes: if there are none, or one of them can't
  * be read, server_ns is 0. */
-struct lq_bench_cpu_stamp lq_bench_cpu_now(const struct lq_bench_pids *servers);
+struct lq_bench_cpu_sample lq_bench_cpu_now(const struct lq_bench_pids *servers);
 
-struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_stamp begin,
-                                               struct lq_bench_cpu_stamp end);
+struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_sample begin,
+                                               struct lq_bench_cpu_sample end);
 
 #endif

@@ -31,7 +31,7 @@ struct lq_bench_driver {
 
     /* The longest request and the longest answer. */
     size_t (*request_bytes)(const struct lq_bench_load *load);
-    size_t (*answer_bytes)(const struct lq_bench_load *load);
+    size_t (*response_bytes)(const struct lq_bench_load *load);
 
     /* Writes the slot's request at `out` and returns its end. */
     uint8_t *(*put_acquire)(struct lq_bench_slot *slot, uint8_t *out);
@@ -39,7 +39,7 @@ struct lq_bench_driver {
 
     /* Takes every complete answer from the connection's input and calls lq_bench_load_answer() for
      * each. Returns 0, or -1 after lq_bench_conn_fail(). */
-    int (*take_answers)(struct lq_bench_conn *conn, uint64_t now_ns);
+    int (*read_responses)(struct lq_bench_conn *conn, uint64_t now_ns);
 };
 
 extern const struct lq_bench_driver lq_bench_driver_loquet;

@@ -49,7 +49,7 @@ static uint8_t *put_release(struct lq_bench_slot *slot, uint8_t *out)
     return put(slot, out, 'R', RELEASE_HEADER);
 }
 
-static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
+static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
 {
     size_t at = 0, bytes = conn->load->options->key_bytes;
     while (at < conn->in_len) {
@@ -61,9 +61,9 @@ static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
         slot = lq_bench_conn_pop(conn);
         if (slot == NULL || memcmp(in + header, slot->text, bytes) != 0)
             return lq_bench_conn_fail(conn, "an echo of something that was not sent");
-        lq_bench_load_answer(conn->load, slot,
-                             in[0] == 'A' ? LQ_BENCH_ANSWER_GRANTED : LQ_BENCH_ANSWER_RELEASED, 0,
-                             now_ns);
+        lq_bench_load_on_response(
+            conn->load, slot, in[0] == 'A' ? LQ_BENCH_RESPONSE_GRANTED : LQ_BENCH_RESPONSE_RELEASED,
+            0, now_ns);
         at += header + bytes + 1;
     }
     lq_bench_conn_consumed(conn, at);
@@ -76,8 +76,8 @@ const struct lq_bench_driver lq_bench_driver_echo = {
     .init = init,
     .done = done,
     .request_bytes = request_bytes,
-    .answer_bytes = request_bytes,
+    .response_bytes = request_bytes,
     .put_acquire = put_acquire,
     .put_release = put_release,
-    .take_answers = take_answers,
+    .read_responses = read_responses,
 };

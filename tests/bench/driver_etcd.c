@@ -30,7 +30,7 @@
 enum {
     NAME_MAX_BYTES =
         1024 + 1 + 16, /* a key of the load, a slash and the lease in hexadecimal digits */
-    GRANT_PATIENCE_MS = 10000,
+    GRANT_TIMEOUT_MS = 10000,
     LEASE_MARGIN_S = 60,
 };
 
@@ -42,7 +42,7 @@ static const char path_grant[] = "/etcdserverpb.Lease/LeaseGrant";
 
 enum step {
     CREATING,
-    LOOKING,
+    QUERYING,
     WATCHING,
     DELETING,
 };
@@ -94,7 +94,7 @@ static size_t request_bytes(const struct lq_bench_load *load)
     return 8 * (size_t)load->options->key_bytes + LQ_BENCH_GRPC_EXTRA_BYTES;
 }
 
-static size_t answer_bytes(const struct lq_bench_load *load)
+static size_t response_bytes(const struct lq_bench_load *load)
 {
     return 2 * (size_t)load->options->key_bytes + LQ_BENCH_GRPC_EXTRA_BYTES;
 }
@@ -106,13 +106,13 @@ static struct attempt *attempt_of(const struct lq_bench_slot *slot)
     return (struct attempt *)slot->conn->load->driver_state + slot->id;
 }
 
-static struct lq_bench_etcd_room room_of(struct lq_bench_grpc_call *call)
+static struct lq_bench_etcd_buffer buffer_of(struct lq_bench_grpc_call *call)
 {
-    struct lq_bench_etcd_room room = {
+    struct lq_bench_etcd_buffer buffer = {
         .bytes = lq_bench_grpc_message(call),
         .size = sizeof call->out - call->out_len - LQ_BENCH_GRPC_PREFIX_BYTES,
     };
-    return room;
+    return buffer;
 }
 
 static struct lq_bench_etcd_key name_of(const struct attempt *a)
@@ -161,42 +161,42 @@ static uint8_t *put_acquire(struct lq_bench_slot *slot, uint8_t *out)
     int64_t lease = ((const struct client *)slot->conn->reader)->lease;
     size_t len;
     write_name(slot, lease);
-    len = lq_bench_etcd_put_create(room_of(&a->call), name_of(a), prefix_of(a), lease);
+    len = lq_bench_etcd_put_create(buffer_of(&a->call), name_of(a), prefix_of(a), lease);
     return send_step(slot, CREATING, path_txn, len, out);
 }
 
 static uint8_t *put_release(struct lq_bench_slot *slot, uint8_t *out)
 {
     struct attempt *a = attempt_of(slot);
-    size_t len = lq_bench_etcd_put_delete(room_of(&a->call), name_of(a));
+    size_t len = lq_bench_etcd_put_delete(buffer_of(&a->call), name_of(a));
     return send_step(slot, DELETING, path_delete, len, out);
 }
 
 /* Sends the further requests of an acquire, which follow from its answers; the load does not see
  * them. */
-static void moved_out(struct lq_bench_conn *conn, const uint8_t *end)
+static void advance_output(struct lq_bench_conn *conn, const uint8_t *end)
 {
     conn->out_len = (size_t)(end - conn->out);
 }
 
-static void look(struct lq_bench_slot *slot)
+static void find_predecessor(struct lq_bench_slot *slot)
 {
     struct attempt *a = attempt_of(slot);
     struct lq_bench_conn *conn = slot->conn;
-    size_t len = lq_bench_etcd_put_before(room_of(&a->call), prefix_of(a), a->revision);
-    moved_out(conn, send_step(slot, LOOKING, path_range, len, conn->out + conn->out_len));
+    size_t len = lq_bench_etcd_put_before(buffer_of(&a->call), prefix_of(a), a->revision);
+    advance_output(conn, send_step(slot, QUERYING, path_range, len, conn->out + conn->out_len));
 }
 
 static void send_watching(struct lq_bench_conn *conn, size_t len)
 {
     struct client *client = conn->reader;
-    moved_out(conn,
-              lq_bench_grpc_send(&client->grpc, &client->watching, len, conn->out + conn->out_len));
+    advance_output(
+        conn, lq_bench_grpc_send(&client->grpc, &client->watching, len, conn->out + conn->out_len));
 }
 
 /* ---- Answers. */
 
-static int strange(struct lq_bench_conn *conn)
+static int fail_unexpected(struct lq_bench_conn *conn)
 {
     return lq_bench_conn_fail(conn, "an answer that fits no request");
 }
@@ -204,8 +204,8 @@ static int strange(struct lq_bench_conn *conn)
 /* The key is the oldest, or there is no queue. */
 static void grant(struct lq_bench_slot *slot, uint64_t now_ns)
 {
-    lq_bench_load_answer(slot->conn->load, slot, LQ_BENCH_ANSWER_GRANTED,
-                         (uint64_t)attempt_of(slot)->revision, now_ns);
+    lq_bench_load_on_response(slot->conn->load, slot, LQ_BENCH_RESPONSE_GRANTED,
+                              (uint64_t)attempt_of(slot)->revision, now_ns);
 }
 
 static int take_created(struct lq_bench_slot *slot, const uint8_t *in, size_t len, uint64_t now_ns)
@@ -213,18 +213,19 @@ static int take_created(struct lq_bench_slot *slot, const uint8_t *in, size_t le
     struct attempt *a = attempt_of(slot);
     struct lq_bench_etcd_created created;
     if (lq_bench_etcd_get_created(in, len, &created) != 0)
-        return strange(slot->conn);
+        return fail_unexpected(slot->conn);
     a->revision = created.revision;
     if (a->prefix_len == 0 && !created.succeeded) {
-        lq_bench_load_answer(slot->conn->load, slot, LQ_BENCH_ANSWER_TIMEOUT, 0, now_ns);
+        lq_bench_load_on_response(slot->conn->load, slot, LQ_BENCH_RESPONSE_TIMEOUT, 0, now_ns);
         return 0;
     }
     if (!created.succeeded || (a->prefix_len > 0 && created.oldest == 0))
-        return strange(slot->conn); /* a key with our own name exists, or not even ours does */
+        return fail_unexpected(
+            slot->conn); /* a key with our own name exists, or not even ours does */
     if (a->prefix_len == 0 || created.oldest == a->revision)
         grant(slot, now_ns);
     else
-        look(slot);
+        find_predecessor(slot);
     return 0;
 }
 
@@ -233,15 +234,15 @@ static int take_before(struct lq_bench_slot *slot, const uint8_t *in, size_t len
     struct client *client = slot->conn->reader;
     struct lq_bench_etcd_before before;
     if (lq_bench_etcd_get_before(in, len, &before) != 0)
-        return strange(slot->conn);
+        return fail_unexpected(slot->conn);
     if (!before.found) {
         grant(slot, now_ns);
         return 0;
     }
     attempt_of(slot)->step = WATCHING;
     client->watching.owner = slot;
-    send_watching(slot->conn,
-                  lq_bench_etcd_put_watch(room_of(&client->watching), before.key, before.revision));
+    send_watching(slot->conn, lq_bench_etcd_put_watch(buffer_of(&client->watching), before.key,
+                                                      before.revision));
     return 0;
 }
 
@@ -249,10 +250,10 @@ static int take_deleted(struct lq_bench_slot *slot, const uint8_t *in, size_t le
 {
     uint64_t count;
     if (lq_bench_etcd_get_deleted(in, len, &count) != 0)
-        return strange(slot->conn);
-    lq_bench_load_answer(slot->conn->load, slot,
-                         count > 0 ? LQ_BENCH_ANSWER_RELEASED : LQ_BENCH_ANSWER_NOT_HELD, 0,
-                         now_ns);
+        return fail_unexpected(slot->conn);
+    lq_bench_load_on_response(slot->conn->load, slot,
+                              count > 0 ? LQ_BENCH_RESPONSE_RELEASED : LQ_BENCH_RESPONSE_NOT_HELD,
+                              0, now_ns);
     return 0;
 }
 
@@ -262,10 +263,10 @@ static int take_watched(struct lq_bench_slot *slot, const uint8_t *in, size_t le
     struct client *client = slot->conn->reader;
     struct lq_bench_etcd_watched watched;
     if (lq_bench_etcd_get_watched(in, len, &watched) != 0)
-        return strange(slot->conn);
+        return fail_unexpected(slot->conn);
     if (watched.created) {
         if (watched.canceled || client->has_watch || attempt_of(slot)->step != WATCHING)
-            return strange(slot->conn);
+            return fail_unexpected(slot->conn);
         client->has_watch = true;
         client->watch = watched.watch;
     }
@@ -276,8 +277,8 @@ static int take_watched(struct lq_bench_slot *slot, const uint8_t *in, size_t le
     if (watched.deleted) {
         client->has_watch = false;
         send_watching(slot->conn,
-                      lq_bench_etcd_put_unwatch(room_of(&client->watching), client->watch));
-        look(slot);
+                      lq_bench_etcd_put_unwatch(buffer_of(&client->watching), client->watch));
+        find_predecessor(slot);
     }
     return 0;
 }
@@ -290,17 +291,17 @@ static int take(struct lq_bench_grpc_call *call, const uint8_t *in, size_t len, 
     switch (attempt_of(slot)->step) {
     case CREATING:
         return take_created(slot, in, len, now_ns);
-    case LOOKING:
+    case QUERYING:
         return take_before(slot, in, len, now_ns);
     case DELETING:
         return take_deleted(slot, in, len, now_ns);
     case WATCHING:
         break;
     }
-    return strange(slot->conn);
+    return fail_unexpected(slot->conn);
 }
 
-static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
+static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
 {
     struct client *client = conn->reader;
     struct lq_bench_grpc_call *call;
@@ -319,7 +320,7 @@ static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
 static int wait_readable(struct lq_bench_conn *conn)
 {
     struct pollfd p = {.fd = conn->fd, .events = POLLIN};
-    int n = poll(&p, 1, GRANT_PATIENCE_MS);
+    int n = poll(&p, 1, GRANT_TIMEOUT_MS);
     if (n > 0 || (n < 0 && errno == EINTR))
         return 0;
     return lq_bench_conn_fail(conn, n == 0 ? "no answer to the request of a lease" : "poll failed");
@@ -343,12 +344,12 @@ static int get_lease(struct client *client, struct lq_bench_conn *conn)
     const uint8_t *in;
     size_t len;
     call->path = path_grant;
-    len = lq_bench_etcd_put_grant(room_of(call), o->lease_s + (uint32_t)o->warmup_s +
-                                                     (uint32_t)o->duration_s + LEASE_MARGIN_S);
-    moved_out(conn, lq_bench_grpc_send(&client->grpc, call, len, conn->out + conn->out_len));
+    len = lq_bench_etcd_put_grant(buffer_of(call), o->lease_s + (uint32_t)o->warmup_s +
+                                                       (uint32_t)o->duration_s + LEASE_MARGIN_S);
+    advance_output(conn, lq_bench_grpc_send(&client->grpc, call, len, conn->out + conn->out_len));
     if (exchange(client, conn, &in, &len) != 0)
         return -1;
-    return lq_bench_etcd_get_granted(in, len, &client->lease) == 0 ? 0 : strange(conn);
+    return lq_bench_etcd_get_granted(in, len, &client->lease) == 0 ? 0 : fail_unexpected(conn);
 }
 
 static int attach(struct lq_bench_conn *conn)
@@ -382,8 +383,8 @@ const struct lq_bench_driver lq_bench_driver_etcd = {
     .attach = attach,
     .detach = detach,
     .request_bytes = request_bytes,
-    .answer_bytes = answer_bytes,
+    .response_bytes = response_bytes,
     .put_acquire = put_acquire,
     .put_release = put_release,
-    .take_answers = take_answers,
+    .read_responses = read_responses,
 };

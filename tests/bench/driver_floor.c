@@ -45,19 +45,19 @@ static uint8_t *put(struct lq_bench_slot *slot, uint8_t *out)
     return out + OP_BYTES;
 }
 
-static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
+static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
 {
     size_t at = 0;
     for (; conn->in_len - at >= OP_BYTES; at += OP_BYTES) {
         struct lq_bench_slot *slot = lq_bench_conn_pop(conn);
-        uint8_t due[OP_BYTES];
+        uint8_t expected[OP_BYTES];
         if (slot != NULL)
-            write_op(slot, due);
-        if (slot == NULL || memcmp(conn->in + at, due, OP_BYTES) != 0)
+            write_op(slot, expected);
+        if (slot == NULL || memcmp(conn->in + at, expected, OP_BYTES) != 0)
             return lq_bench_conn_fail(conn, "the answer of an operation that was not sent");
-        lq_bench_load_answer(conn->load, slot,
-                             due[0] == 'A' ? LQ_BENCH_ANSWER_GRANTED : LQ_BENCH_ANSWER_RELEASED, 0,
-                             now_ns);
+        lq_bench_load_on_response(
+            conn->load, slot,
+            expected[0] == 'A' ? LQ_BENCH_RESPONSE_GRANTED : LQ_BENCH_RESPONSE_RELEASED, 0, now_ns);
     }
     lq_bench_conn_consumed(conn, at);
     return 0;
@@ -69,8 +69,8 @@ const struct lq_bench_driver lq_bench_driver_floor = {
     .init = init,
     .done = done,
     .request_bytes = op_bytes,
-    .answer_bytes = op_bytes,
+    .response_bytes = op_bytes,
     .put_acquire = put,
     .put_release = put,
-    .take_answers = take_answers,
+    .read_responses = read_responses,
 };

@@ -40,7 +40,7 @@ static size_t request_bytes(const struct lq_bench_load *load)
     return ACQUIRE_HEADER + load->options->key_bytes + 1;
 }
 
-static size_t answer_bytes(const struct lq_bench_load *load)
+static size_t response_bytes(const struct lq_bench_load *load)
 {
     return GRANT_HEADER + load->options->key_bytes + 1;
 }
@@ -128,11 +128,12 @@ static int fail_frame(struct lq_bench_conn *conn, const uint8_t *in, size_t len)
 }
 
 /* One whole frame of the right length. Returns 0, or -1 if it is the answer to nothing. */
-static int take(struct lq_bench_conn *conn, const uint8_t *in, size_t header, uint64_t now_ns)
+static int handle_frame(struct lq_bench_conn *conn, const uint8_t *in, size_t header,
+                        uint64_t now_ns)
 {
     struct lq_bench_load *load = conn->load;
     size_t bytes = load->options->key_bytes;
-    enum lq_bench_answer answer = LQ_BENCH_ANSWER_GRANTED;
+    enum lq_bench_response response = LQ_BENCH_RESPONSE_GRANTED;
     struct lq_bench_slot *slot;
     uint64_t token = 0;
     switch (in[0]) {
@@ -142,17 +143,17 @@ static int take(struct lq_bench_conn *conn, const uint8_t *in, size_t header, ui
         break;
     case 'T':
     case 'B':
-        answer = in[0] == 'T' ? LQ_BENCH_ANSWER_TIMEOUT : LQ_BENCH_ANSWER_BUSY;
+        response = in[0] == 'T' ? LQ_BENCH_RESPONSE_TIMEOUT : LQ_BENCH_RESPONSE_BUSY;
         slot = find_owner(conn, get_u64(in + 1));
         break;
     default:
-        answer = in[0] == 'R' ? LQ_BENCH_ANSWER_RELEASED : LQ_BENCH_ANSWER_NOT_HELD;
+        response = in[0] == 'R' ? LQ_BENCH_RESPONSE_RELEASED : LQ_BENCH_RESPONSE_NOT_HELD;
         slot = find_token(conn, get_u64(in + 1));
         break;
     }
     if (slot == NULL || memcmp(in + header, slot->text, bytes) != 0 || in[header + bytes] != '\n')
         return -1;
-    lq_bench_load_answer(load, slot, answer, token, now_ns);
+    lq_bench_load_on_response(load, slot, response, token, now_ns);
     return 0;
 }
 
@@ -171,7 +172,7 @@ static size_t header_bytes(uint8_t op)
     }
 }
 
-static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
+static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
 {
     size_t at = 0, tail = conn->load->options->key_bytes + 1;
     while (at < conn->in_len) {
@@ -181,7 +182,7 @@ static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
             return fail_frame(conn, in, left);
         if (left < header + tail)
             break;
-        if (take(conn, in, header, now_ns) != 0)
+        if (handle_frame(conn, in, header, now_ns) != 0)
             return fail_frame(conn, in, left);
         at += header + tail;
     }
@@ -196,8 +197,8 @@ const struct lq_bench_driver lq_bench_driver_loquet = {
     .done = done,
     .attach = attach,
     .request_bytes = request_bytes,
-    .answer_bytes = answer_bytes,
+    .response_bytes = response_bytes,
     .put_acquire = put_acquire,
     .put_release = put_release,
-    .take_answers = take_answers,
+    .read_responses = read_responses,
 };

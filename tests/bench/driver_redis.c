@@ -167,7 +167,7 @@ static size_t request_bytes(const struct lq_bench_load *load)
     return state->acquire.len > state->release.len ? state->acquire.len : state->release.len;
 }
 
-static size_t answer_bytes(const struct lq_bench_load *load)
+static size_t response_bytes(const struct lq_bench_load *load)
 {
     (void)load;
     return 8; /* +OK, :1, :0, $-1; an error is longer, but ends the connection */
@@ -219,28 +219,28 @@ static void detach(struct lq_bench_conn *conn)
 
 /* Tells the slot what the reply says. Returns 0, or -1 if it is none of the replies to that
  * request. */
-static int understand(const struct lq_bench_slot *slot, const void *reply,
-                      enum lq_bench_answer *ret)
+static int classify_reply(const struct lq_bench_slot *slot, const void *reply,
+                          enum lq_bench_response *ret)
 {
     bool acquiring = slot->state == LQ_BENCH_SLOT_ACQUIRING;
     if (acquiring && reply == &reply_ok)
-        *ret = LQ_BENCH_ANSWER_GRANTED;
+        *ret = LQ_BENCH_RESPONSE_GRANTED;
     else if (acquiring && reply == &reply_nil)
-        *ret = LQ_BENCH_ANSWER_TIMEOUT;
+        *ret = LQ_BENCH_RESPONSE_TIMEOUT;
     else if (!acquiring && reply == &reply_one)
-        *ret = LQ_BENCH_ANSWER_RELEASED;
+        *ret = LQ_BENCH_RESPONSE_RELEASED;
     else if (!acquiring && reply == &reply_zero)
-        *ret = LQ_BENCH_ANSWER_NOT_HELD;
+        *ret = LQ_BENCH_RESPONSE_NOT_HELD;
     else
         return -1;
     return 0;
 }
 
-static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
+static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
 {
     const struct redis_state *state = conn->load->driver_state;
     redisReader *reader = conn->reader;
-    enum lq_bench_answer answer;
+    enum lq_bench_response response;
     void *reply;
     if (conn->in_len == 0)
         return 0;
@@ -256,9 +256,9 @@ static int take_answers(struct lq_bench_conn *conn, uint64_t now_ns)
         slot = lq_bench_conn_pop(conn);
         if (reply == &reply_error)
             return lq_bench_conn_fail(conn, "%s", state->error);
-        if (slot == NULL || understand(slot, reply, &answer) != 0)
+        if (slot == NULL || classify_reply(slot, reply, &response) != 0)
             return lq_bench_conn_fail(conn, "a reply that fits no command");
-        lq_bench_load_answer(conn->load, slot, answer, 0, now_ns);
+        lq_bench_load_on_response(conn->load, slot, response, 0, now_ns);
     }
 }
 
@@ -270,8 +270,8 @@ const struct lq_bench_driver lq_bench_driver_redis = {
     .attach = attach,
     .detach = detach,
     .request_bytes = request_bytes,
-    .answer_bytes = answer_bytes,
+    .response_bytes = response_bytes,
     .put_acquire = put_acquire,
     .put_release = put_release,
-    .take_answers = take_answers,
+    .read_responses = read_responses,
 };

@@ -48,7 +48,7 @@ static void accept_one(int epoll, int listener)
 }
 
 /* Writes what is left and waits for room, or for input, accordingly. Returns 0 or -1. */
-static int give_back(int epoll, struct peer *p, int was_waiting)
+static int echo_pending(int epoll, struct peer *p, int was_waiting)
 {
     struct epoll_event e = {.data.ptr = p};
     ssize_t n = send(p->fd, p->buffer + p->at, p->left, MSG_NOSIGNAL);
@@ -68,7 +68,7 @@ static int serve(int epoll, struct peer *p)
 {
     ssize_t n;
     if (p->left > 0)
-        return give_back(epoll, p, 1);
+        return echo_pending(epoll, p, 1);
     n = recv(p->fd, p->buffer, sizeof p->buffer, 0);
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return 0;
@@ -76,7 +76,7 @@ static int serve(int epoll, struct peer *p)
         return -1;
     p->at = 0;
     p->left = (size_t)n;
-    return give_back(epoll, p, 0);
+    return echo_pending(epoll, p, 0);
 }
 
 static void turn(int epoll, int listener)

@@ -12,7 +12,7 @@ enum {
     RANGE_ORDER = 5,
     RANGE_TARGET = 6,
     RANGE_MAX_CREATED = 11,
-    RANGE_ANSWER_KVS = 2,
+    RANGE_RESPONSE_KVS = 2,
 
     PUT_KEY = 1,
     PUT_VALUE = 2,
@@ -29,24 +29,24 @@ enum {
     TXN_COMPARE = 1,
     TXN_SUCCESS = 2,
     TXN_FAILURE = 3,
-    TXN_ANSWER_SUCCEEDED = 2,
-    TXN_ANSWER_RESPONSES = 3,
+    TXN_RESPONSE_SUCCEEDED = 2,
+    TXN_RESPONSE_RESPONSES = 3,
 
     DELETE_KEY = 1,
-    DELETE_ANSWER_COUNT = 2,
+    DELETE_RESPONSE_COUNT = 2,
 
     GRANT_TTL = 1,
-    GRANT_ANSWER_ID = 2,
+    GRANT_RESPONSE_ID = 2,
 
     WATCH_CREATE = 1,
     WATCH_CANCEL = 2,
     WATCH_CREATE_KEY = 1,
     WATCH_CREATE_START = 3,
     WATCH_CANCEL_ID = 1,
-    WATCH_ANSWER_ID = 2,
-    WATCH_ANSWER_CREATED = 3,
-    WATCH_ANSWER_CANCELED = 4,
-    WATCH_ANSWER_EVENTS = 11,
+    WATCH_RESPONSE_ID = 2,
+    WATCH_RESPONSE_CREATED = 3,
+    WATCH_RESPONSE_CANCELED = 4,
+    WATCH_RESPONSE_EVENTS = 11,
     EVENT_TYPE = 1,
 
     HEADER = 1, /* of every answer */
@@ -66,15 +66,15 @@ enum {
     EVENT_DELETE = 1,
 };
 
-static struct lq_bench_pb_out begin(struct lq_bench_etcd_room room)
+static struct lq_bench_pb_out begin(struct lq_bench_etcd_buffer buffer)
 {
-    struct lq_bench_pb_out out = {.at = room.bytes, .end = room.bytes + room.size};
+    struct lq_bench_pb_out out = {.at = buffer.bytes, .end = buffer.bytes + buffer.size};
     return out;
 }
 
-static size_t finish(const struct lq_bench_pb_out *out, struct lq_bench_etcd_room room)
+static size_t finish(const struct lq_bench_pb_out *out, struct lq_bench_etcd_buffer buffer)
 {
-    return out->bad ? 0 : (size_t)(out->at - room.bytes);
+    return out->bad ? 0 : (size_t)(out->at - buffer.bytes);
 }
 
 /* ---- Requests. */
@@ -139,10 +139,10 @@ static void put_get(struct lq_bench_pb_out *out, struct lq_bench_etcd_key key)
     lq_bench_pb_close(out, operation);
 }
 
-size_t lq_bench_etcd_put_create(struct lq_bench_etcd_room room, struct lq_bench_etcd_key key,
+size_t lq_bench_etcd_put_create(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key,
                                 struct lq_bench_etcd_key prefix, int64_t lease)
 {
-    struct lq_bench_pb_out out = begin(room);
+    struct lq_bench_pb_out out = begin(buffer);
     put_is_new(&out, key);
     put_put(&out, key, lease);
     if (prefix.len > 0)
@@ -150,50 +150,50 @@ size_t lq_bench_etcd_put_create(struct lq_bench_etcd_room room, struct lq_bench_
     put_get(&out, key);
     if (prefix.len > 0)
         put_oldest(&out, TXN_FAILURE, prefix);
-    return finish(&out, room);
+    return finish(&out, buffer);
 }
 
-size_t lq_bench_etcd_put_before(struct lq_bench_etcd_room room, struct lq_bench_etcd_key prefix,
+size_t lq_bench_etcd_put_before(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key prefix,
                                 int64_t revision)
 {
-    struct lq_bench_pb_out out = begin(room);
+    struct lq_bench_pb_out out = begin(buffer);
     put_first_of(&out, prefix, SORT_DESCENDING);
     lq_bench_pb_put_number(&out, RANGE_MAX_CREATED, (uint64_t)(revision - 1));
-    return finish(&out, room);
+    return finish(&out, buffer);
 }
 
-size_t lq_bench_etcd_put_delete(struct lq_bench_etcd_room room, struct lq_bench_etcd_key key)
+size_t lq_bench_etcd_put_delete(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key)
 {
-    struct lq_bench_pb_out out = begin(room);
+    struct lq_bench_pb_out out = begin(buffer);
     lq_bench_pb_put_bytes(&out, DELETE_KEY, key.bytes, key.len);
-    return finish(&out, room);
+    return finish(&out, buffer);
 }
 
-size_t lq_bench_etcd_put_grant(struct lq_bench_etcd_room room, uint32_t ttl_s)
+size_t lq_bench_etcd_put_grant(struct lq_bench_etcd_buffer buffer, uint32_t ttl_s)
 {
-    struct lq_bench_pb_out out = begin(room);
+    struct lq_bench_pb_out out = begin(buffer);
     lq_bench_pb_put_number(&out, GRANT_TTL, ttl_s);
-    return finish(&out, room);
+    return finish(&out, buffer);
 }
 
-size_t lq_bench_etcd_put_watch(struct lq_bench_etcd_room room, struct lq_bench_etcd_key key,
+size_t lq_bench_etcd_put_watch(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key,
                                int64_t revision)
 {
-    struct lq_bench_pb_out out = begin(room);
+    struct lq_bench_pb_out out = begin(buffer);
     uint8_t *create = lq_bench_pb_open(&out, WATCH_CREATE);
     lq_bench_pb_put_bytes(&out, WATCH_CREATE_KEY, key.bytes, key.len);
     lq_bench_pb_put_number(&out, WATCH_CREATE_START, (uint64_t)revision);
     lq_bench_pb_close(&out, create);
-    return finish(&out, room);
+    return finish(&out, buffer);
 }
 
-size_t lq_bench_etcd_put_unwatch(struct lq_bench_etcd_room room, int64_t watch)
+size_t lq_bench_etcd_put_unwatch(struct lq_bench_etcd_buffer buffer, int64_t watch)
 {
-    struct lq_bench_pb_out out = begin(room);
+    struct lq_bench_pb_out out = begin(buffer);
     uint8_t *cancel = lq_bench_pb_open(&out, WATCH_CANCEL);
     lq_bench_pb_put_number(&out, WATCH_CANCEL_ID, (uint64_t)watch);
     lq_bench_pb_close(&out, cancel);
-    return finish(&out, room);
+    return finish(&out, buffer);
 }
 
 /* ---- Answers. Fields that are not there have the value 0. */
@@ -233,7 +233,7 @@ static int64_t creation_of(const struct lq_bench_pb_field *response)
 {
     struct lq_bench_pb_field range, kv;
     if (!find_message(response->bytes, response->len, OPERATION_RANGE, &range) ||
-        !find_message(range.bytes, range.len, RANGE_ANSWER_KVS, &kv))
+        !find_message(range.bytes, range.len, RANGE_RESPONSE_KVS, &kv))
         return 0;
     return find_number(kv.bytes, kv.len, KV_CREATED);
 }
@@ -244,9 +244,9 @@ int lq_bench_etcd_get_created(const uint8_t *bytes, size_t len, struct lq_bench_
     struct lq_bench_pb_field f;
     struct lq_bench_etcd_created created = {.revision = find_revision(bytes, len)};
     while (lq_bench_pb_next(&in, &f)) {
-        if (f.number == TXN_ANSWER_SUCCEEDED)
+        if (f.number == TXN_RESPONSE_SUCCEEDED)
             created.succeeded = f.value != 0;
-        else if (f.number == TXN_ANSWER_RESPONSES && f.bytes != NULL)
+        else if (f.number == TXN_RESPONSE_RESPONSES && f.bytes != NULL)
             created.oldest = creation_of(&f); /* the last response counts */
     }
     if (in.bad || created.revision <= 0)
@@ -261,7 +261,7 @@ int lq_bench_etcd_get_before(const uint8_t *bytes, size_t len, struct lq_bench_e
     struct lq_bench_etcd_before before = {.revision = find_revision(bytes, len)};
     if (before.revision <= 0)
         return -1;
-    before.found = find_message(bytes, len, RANGE_ANSWER_KVS, &kv);
+    before.found = find_message(bytes, len, RANGE_RESPONSE_KVS, &kv);
     if (before.found) {
         if (!find_message(kv.bytes, kv.len, KV_KEY, &key))
             return -1;
@@ -276,13 +276,13 @@ int lq_bench_etcd_get_deleted(const uint8_t *bytes, size_t len, uint64_t *ret_co
 {
     if (find_revision(bytes, len) <= 0)
         return -1;
-    *ret_count = (uint64_t)find_number(bytes, len, DELETE_ANSWER_COUNT);
+    *ret_count = (uint64_t)find_number(bytes, len, DELETE_RESPONSE_COUNT);
     return 0;
 }
 
 int lq_bench_etcd_get_granted(const uint8_t *bytes, size_t len, int64_t *ret_lease)
 {
-    int64_t lease = find_number(bytes, len, GRANT_ANSWER_ID);
+    int64_t lease = find_number(bytes, len, GRANT_RESPONSE_ID);
     if (lease == 0)
         return -1;
     *ret_lease = lease;
@@ -295,13 +295,13 @@ int lq_bench_etcd_get_watched(const uint8_t *bytes, size_t len, struct lq_bench_
     struct lq_bench_pb_field f;
     struct lq_bench_etcd_watched watched = {0};
     while (lq_bench_pb_next(&in, &f)) {
-        if (f.number == WATCH_ANSWER_ID)
+        if (f.number == WATCH_RESPONSE_ID)
             watched.watch = (int64_t)f.value;
-        else if (f.number == WATCH_ANSWER_CREATED)
+        else if (f.number == WATCH_RESPONSE_CREATED)
             watched.created = f.value != 0;
-        else if (f.number == WATCH_ANSWER_CANCELED)
+        else if (f.number == WATCH_RESPONSE_CANCELED)
             watched.canceled = f.value != 0;
-        else if (f.number == WATCH_ANSWER_EVENTS && f.bytes != NULL)
+        else if (f.number == WATCH_RESPONSE_EVENTS && f.bytes != NULL)
             watched.deleted |= find_number(f.bytes, f.len, EVENT_TYPE) == EVENT_DELETE;
     }
     if (in.bad)

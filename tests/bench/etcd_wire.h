@@ -16,14 +16,14 @@ struct lq_bench_etcd_key {
     size_t len;
 };
 
-struct lq_bench_etcd_room {
+struct lq_bench_etcd_buffer {
     uint8_t *bytes;
     size_t size;
 };
 
 /* A transaction: creates `key` under the lease if it does not exist; then, with a prefix, also asks
  * for the oldest key under it. `prefix` is empty or the beginning of `key`. */
-size_t lq_bench_etcd_put_create(struct lq_bench_etcd_room room, struct lq_bench_etcd_key key,
+size_t lq_bench_etcd_put_create(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key,
                                 struct lq_bench_etcd_key prefix, int64_t lease);
 
 struct lq_bench_etcd_created {
@@ -34,7 +34,7 @@ struct lq_bench_etcd_created {
 int lq_bench_etcd_get_created(const uint8_t *bytes, size_t len, struct lq_bench_etcd_created *ret);
 
 /* Asks for the youngest key under the prefix that was created before a revision. */
-size_t lq_bench_etcd_put_before(struct lq_bench_etcd_room room, struct lq_bench_etcd_key prefix,
+size_t lq_bench_etcd_put_before(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key prefix,
                                 int64_t revision);
 
 struct lq_bench_etcd_before {
@@ -44,16 +44,16 @@ struct lq_bench_etcd_before {
 };
 int lq_bench_etcd_get_before(const uint8_t *bytes, size_t len, struct lq_bench_etcd_before *ret);
 
-size_t lq_bench_etcd_put_delete(struct lq_bench_etcd_room room, struct lq_bench_etcd_key key);
+size_t lq_bench_etcd_put_delete(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key);
 int lq_bench_etcd_get_deleted(const uint8_t *bytes, size_t len, uint64_t *ret_count);
 
-size_t lq_bench_etcd_put_grant(struct lq_bench_etcd_room room, uint32_t ttl_s);
+size_t lq_bench_etcd_put_grant(struct lq_bench_etcd_buffer buffer, uint32_t ttl_s);
 int lq_bench_etcd_get_granted(const uint8_t *bytes, size_t len, int64_t *ret_lease);
 
 /* Watches a key from a revision on, or ends that. */
-size_t lq_bench_etcd_put_watch(struct lq_bench_etcd_room room, struct lq_bench_etcd_key key,
+size_t lq_bench_etcd_put_watch(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key,
                                int64_t revision);
-size_t lq_bench_etcd_put_unwatch(struct lq_bench_etcd_room room, int64_t watch);
+size_t lq_bench_etcd_put_unwatch(struct lq_bench_etcd_buffer buffer, int64_t watch);
 
 struct lq_bench_etcd_watched {
     int64_t watch;

@@ -20,7 +20,7 @@
 #include "options.h"
 
 struct floor {
-    struct lq_bench_floor_seat seats[LQ_BENCH_FLOOR_NODES];
+    struct lq_bench_floor_fds fds[LQ_BENCH_FLOOR_NODES];
     pid_t pids[LQ_BENCH_FLOOR_NODES];
     char addresses[LQ_BENCH_FLOOR_NODES][LQ_BENCH_ADDRESS_SIZE];
 };
@@ -52,28 +52,28 @@ static int make_journal(const char *folder, unsigned number)
         errno = ENAMETOOLONG;
         return -1;
     }
-    return lq_bench_floor_journal_make(path);
+    return lq_bench_floor_journal_create(path);
 }
 
-static int furnish(struct floor *floor, const char *folder, const char *listen_address)
+static int open_all_fds(struct floor *floor, const char *folder, const char *listen_address)
 {
     char error[256];
     for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++) {
-        struct lq_bench_floor_seat *seat = &floor->seats[i];
-        seat->listener = lq_bench_net_listen(listen_address, error, sizeof error);
-        if (seat->listener < 0) {
+        struct lq_bench_floor_fds *fds = &floor->fds[i];
+        fds->listener = lq_bench_net_listen(listen_address, error, sizeof error);
+        if (fds->listener < 0) {
             (void)fprintf(stderr, "lq_bench: %s\n", error);
             return LQ_BENCH_UNAVAILABLE;
         }
-        seat->journal = make_journal(folder, i);
-        if (seat->journal < 0 ||
-            lq_bench_net_name(seat->listener, floor->addresses[i], LQ_BENCH_ADDRESS_SIZE) != 0) {
+        fds->journal = make_journal(folder, i);
+        if (fds->journal < 0 ||
+            lq_bench_net_name(fds->listener, floor->addresses[i], LQ_BENCH_ADDRESS_SIZE) != 0) {
             (void)fprintf(stderr, "lq_bench: the floor in %s: %s\n", folder, strerror(errno));
             return LQ_BENCH_FAILED;
         }
     }
     for (unsigned i = 0; i < LQ_BENCH_FLOOR_FOLLOWERS; i++) {
-        struct lq_bench_floor_seat *leader = &floor->seats[0], *follower = &floor->seats[i + 1];
+        struct lq_bench_floor_fds *leader = &floor->fds[0], *follower = &floor->fds[i + 1];
         if (connect_pair(&leader->logs[i], &follower->logs[0]) != 0 ||
             connect_pair(&leader->relays[i], &follower->relays[0]) != 0) {
             (void)fprintf(stderr, "lq_bench: the links of the floor: %s\n", strerror(errno));
@@ -83,26 +83,26 @@ static int furnish(struct floor *floor, const char *folder, const char *listen_a
     return 0;
 }
 
-static void close_seat(unsigned number, const struct lq_bench_floor_seat *seat)
+static void close_node_fds(unsigned number, const struct lq_bench_floor_fds *fds)
 {
     unsigned links = number == 0 ? LQ_BENCH_FLOOR_FOLLOWERS : 1;
-    close(seat->listener);
-    close(seat->journal);
+    close(fds->listener);
+    close(fds->journal);
     for (unsigned i = 0; i < links; i++) {
-        close(seat->logs[i]);
-        close(seat->relays[i]);
+        close(fds->logs[i]);
+        close(fds->relays[i]);
     }
 }
 
 /* The child's side of a fork: a node for as long as the parent lives. */
-static void be_node(const struct floor *floor, unsigned number, pid_t parent)
+static void run_child(const struct floor *floor, unsigned number, pid_t parent)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
         _exit(LQ_BENCH_FAILED);
     for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++)
         if (i != number)
-            close_seat(i, &floor->seats[i]);
-    lq_bench_floor_node_run(number, &floor->seats[number]);
+            close_node_fds(i, &floor->fds[i]);
+    lq_bench_floor_node_run(number, &floor->fds[number]);
     _exit(LQ_BENCH_FAILED);
 }
 
@@ -116,10 +116,10 @@ static int start(struct floor *floor)
             return LQ_BENCH_FAILED;
         }
         if (floor->pids[i] == 0)
-            be_node(floor, i, parent);
+            run_child(floor, i, parent);
     }
     for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++)
-        close_seat(i, &floor->seats[i]);
+        close_node_fds(i, &floor->fds[i]);
     (void)fprintf(stderr, "level=info msg=listening address=%s,%s,%s pids=%d,%d,%d\n",
                   floor->addresses[0], floor->addresses[1], floor->addresses[2], floor->pids[0],
                   floor->pids[1], floor->pids[2]);
@@ -156,7 +156,7 @@ int lq_bench_floor_run(const char *folder, const char *listen_address)
     (void)sigaddset(&ends, SIGINT);
     (void)sigaddset(&ends, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &ends, NULL); /* the nodes, too: SIGKILL ends them */
-    rv = furnish(&floor, folder, listen_address);
+    rv = open_all_fds(&floor, folder, listen_address);
     if (rv == 0)
         rv = start(&floor);
     if (rv == 0)

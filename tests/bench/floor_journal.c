@@ -24,7 +24,7 @@ static int write_all(int fd, const uint8_t *bytes, size_t len, off_t at)
     return 0;
 }
 
-int lq_bench_floor_journal_make(const char *path)
+int lq_bench_floor_journal_create(const char *path)
 {
     static const uint8_t zeros[FILL_BYTES];
     int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);

@@ -14,7 +14,7 @@ struct lq_bench_floor_journal {
 };
 
 /* Opens `path` anew and fills it, durably. Returns the descriptor, or -1 with errno. */
-int lq_bench_floor_journal_make(const char *path);
+int lq_bench_floor_journal_create(const char *path);
 
 /* Appends the bytes, durably. Returns 0, or -1 with errno. */
 int lq_bench_floor_journal_append(struct lq_bench_floor_journal *journal, const uint8_t *bytes,

@@ -35,7 +35,7 @@ struct node {
     struct lq_bench_floor_bytes batch; /* to be appended at the end of this turn */
     struct waiting *queue;             /* from `head` up to `tail`, oldest first */
     size_t head, tail, size;
-    uint64_t durable, answered; /* operations */
+    uint64_t durable, responded; /* operations */
 };
 
 static void die(const char *what)
@@ -67,7 +67,7 @@ static void push(struct node *node, struct lq_bench_floor_peer *from, const uint
 
 /* ---- Out. */
 
-static void mark(struct node *node, struct lq_bench_floor_peer *peer)
+static void mark_dirty(struct node *node, struct lq_bench_floor_peer *peer)
 {
     if (peer->is_dirty)
         return;
@@ -82,11 +82,11 @@ static void put(struct node *node, struct lq_bench_floor_peer *peer, const uint8
     if (peer->fd < 0)
         return;
     lq_bench_floor_bytes_add(&peer->out, bytes, len);
-    mark(node, peer);
+    mark_dirty(node, peer);
 }
 
 /* The oldest operation is answered. */
-static void answer(struct node *node)
+static void respond(struct node *node)
 {
     struct waiting *w = &node->queue[node->head++];
     put(node, w->from, w->op, OP_BYTES);
@@ -95,7 +95,7 @@ static void answer(struct node *node)
 }
 
 /* A client may leave, but the floor can't work without a link. */
-static void lose(struct lq_bench_floor_peer *peer)
+static void drop_peer(struct lq_bench_floor_peer *peer)
 {
     if (peer->kind != LQ_BENCH_FLOOR_CLIENT)
         die("a link has ended");
@@ -109,7 +109,7 @@ static void flush_all(struct node *node)
         node->first_dirty = peer->next_dirty;
         peer->is_dirty = false;
         if (peer->fd >= 0 && lq_bench_floor_peer_flush(peer) != 0)
-            lose(peer);
+            drop_peer(peer);
         lq_bench_floor_peer_release(peer);
     }
 }
@@ -128,7 +128,7 @@ static void take_op(struct node *node, struct lq_bench_floor_peer *peer, const u
         break;
     case LQ_BENCH_FLOOR_UPSTREAM:
         if (node->head < node->tail)
-            answer(node);
+            respond(node);
         break;
     case LQ_BENCH_FLOOR_LEADER:
         lq_bench_floor_bytes_add(&node->batch, op, OP_BYTES);
@@ -144,7 +144,7 @@ static void take(struct node *node, struct lq_bench_floor_peer *peer)
     bool counts = peer->kind == LQ_BENCH_FLOOR_FOLLOWER;
     size_t one = counts ? sizeof peer->durable : OP_BYTES, at = 0;
     if (lq_bench_floor_peer_receive(peer) != 0) {
-        lose(peer);
+        drop_peer(peer);
         lq_bench_floor_peer_release(peer);
         return;
     }
@@ -174,14 +174,14 @@ static void serve(struct node *node, struct lq_bench_floor_peer *peer, uint32_t 
         return;
     }
     if (events & EPOLLOUT)
-        mark(node, peer);
+        mark_dirty(node, peer);
     if (events & ~(uint32_t)EPOLLOUT)
         take(node, peer);
 }
 
 /* ---- A turn. */
 
-static void answer_durable(struct node *node)
+static void respond_to_durable(struct node *node)
 {
     uint64_t reached = 0;
     for (unsigned i = 0; i < LQ_BENCH_FLOOR_FOLLOWERS; i++)
@@ -189,8 +189,8 @@ static void answer_durable(struct node *node)
             reached = node->logs[i]->durable;
     if (reached > node->durable)
         reached = node->durable;
-    for (; node->answered < reached; node->answered++)
-        answer(node);
+    for (; node->responded < reached; node->responded++)
+        respond(node);
 }
 
 static void sync_batch(struct node *node)
@@ -215,14 +215,14 @@ static void turn(struct node *node)
     for (int i = 0; i < n; i++)
         serve(node, events[i].data.ptr, events[i].events);
     if (node->leads) {
-        answer_durable(node);
+        respond_to_durable(node);
         for (unsigned i = 0; node->batch.len > 0 && i < LQ_BENCH_FLOOR_FOLLOWERS; i++)
             put(node, node->logs[i], node->batch.bytes, node->batch.len);
     }
     flush_all(node);
     sync_batch(node);
     if (node->leads)
-        answer_durable(node);
+        respond_to_durable(node);
     flush_all(node);
 }
 
@@ -235,19 +235,19 @@ static struct lq_bench_floor_peer *peer_new(const struct node *node, enum lq_ben
     return peer;
 }
 
-void lq_bench_floor_node_run(unsigned number, const struct lq_bench_floor_seat *seat)
+void lq_bench_floor_node_run(unsigned number, const struct lq_bench_floor_fds *fds)
 {
-    struct node node = {.leads = number == 0, .journal.fd = seat->journal};
+    struct node node = {.leads = number == 0, .journal.fd = fds->journal};
     node.epoll = epoll_create1(EPOLL_CLOEXEC);
-    peer_new(&node, LQ_BENCH_FLOOR_LISTENER, seat->listener);
+    peer_new(&node, LQ_BENCH_FLOOR_LISTENER, fds->listener);
     if (node.leads) {
         for (unsigned i = 0; i < LQ_BENCH_FLOOR_FOLLOWERS; i++) {
-            node.logs[i] = peer_new(&node, LQ_BENCH_FLOOR_FOLLOWER, seat->logs[i]);
-            peer_new(&node, LQ_BENCH_FLOOR_CLIENT, seat->relays[i]);
+            node.logs[i] = peer_new(&node, LQ_BENCH_FLOOR_FOLLOWER, fds->logs[i]);
+            peer_new(&node, LQ_BENCH_FLOOR_CLIENT, fds->relays[i]);
         }
     } else {
-        node.logs[0] = peer_new(&node, LQ_BENCH_FLOOR_LEADER, seat->logs[0]);
-        node.upstream = peer_new(&node, LQ_BENCH_FLOOR_UPSTREAM, seat->relays[0]);
+        node.logs[0] = peer_new(&node, LQ_BENCH_FLOOR_LEADER, fds->logs[0]);
+        node.upstream = peer_new(&node, LQ_BENCH_FLOOR_UPSTREAM, fds->relays[0]);
     }
     for (;;)
         turn(&node);

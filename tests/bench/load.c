@@ -12,7 +12,7 @@
 #include "net.h"
 
 /* If the server is silent for this long after every wait is over, it lost a request. */
-#define PATIENCE_S 10
+#define RESPONSE_TIMEOUT_S 10
 
 void lq_bench_load_error(struct lq_bench_load *load, const char *format, ...)
 {
@@ -26,7 +26,7 @@ void lq_bench_load_error(struct lq_bench_load *load, const char *format, ...)
 
 /* ---- The loop. */
 
-static void lose(struct lq_bench_load *load, struct lq_bench_conn *conn)
+static void drop_connection(struct lq_bench_load *load, struct lq_bench_conn *conn)
 {
     lq_bench_load_error(load, "connection %u: %s", (unsigned)(conn - load->conns), conn->error);
     load->active -= conn->active;
@@ -40,14 +40,14 @@ static void serve(struct lq_bench_load *load, struct lq_bench_conn *conn, uint32
     if (events & ~(uint32_t)EPOLLOUT) {
         rv = lq_bench_conn_receive(conn);
         if (rv == 0) {
-            load->last_answer_ns = lq_bench_net_now_ns();
-            rv = load->driver->take_answers(conn, load->last_answer_ns);
+            load->last_response_ns = lq_bench_net_now_ns();
+            rv = load->driver->read_responses(conn, load->last_response_ns);
         }
     }
     if (rv == 0)
         rv = lq_bench_conn_flush(conn);
     if (rv != 0)
-        lose(load, conn);
+        drop_connection(load, conn);
 }
 
 /* One turn: waits for something to read, at most until the given time. Returns the time then. */
@@ -67,33 +67,33 @@ static uint64_t turn(struct lq_bench_load *load, uint64_t until_ns)
 static void start_all(struct lq_bench_load *load)
 {
     uint32_t depth = load->options->depth;
-    load->last_answer_ns = lq_bench_net_now_ns();
+    load->last_response_ns = lq_bench_net_now_ns();
     for (uint32_t i = 0; i < load->n_slots; i++) {
         struct lq_bench_conn *conn = load->slots[i].conn;
         if (conn->fd < 0)
             continue;
         if (load->phase != LQ_BENCH_PHASE_HOLD || load->next_held < load->options->hold)
-            lq_bench_load_start(load, &load->slots[i], load->last_answer_ns);
+            lq_bench_load_start(load, &load->slots[i], load->last_response_ns);
         if (i % depth == depth - 1 && lq_bench_conn_flush(conn) != 0)
-            lose(load, conn);
+            drop_connection(load, conn);
     }
 }
 
 /* One turn, which ends at the latest when the server has been silent for too long. Returns false in
  * that case. */
-static bool turn_patiently(struct lq_bench_load *load)
+static bool turn_with_timeout(struct lq_bench_load *load)
 {
-    uint64_t patience_ns = (PATIENCE_S + (uint64_t)load->options->wait_s) * 1000000000U;
-    return turn(load, load->last_answer_ns + patience_ns) < load->last_answer_ns + patience_ns;
+    uint64_t timeout_ns = (RESPONSE_TIMEOUT_S + (uint64_t)load->options->wait_s) * 1000000000U;
+    return turn(load, load->last_response_ns + timeout_ns) < load->last_response_ns + timeout_ns;
 }
 
 /* Turns until no request is in flight, or the server is silent for too long. */
 static void finish(struct lq_bench_load *load)
 {
     while (load->active > 0) {
-        if (!turn_patiently(load) && load->active > 0) {
+        if (!turn_with_timeout(load) && load->active > 0) {
             lq_bench_load_error(load, "%u requests have no answer %u s after the last answer came",
-                                load->active, PATIENCE_S + load->options->wait_s);
+                                load->active, RESPONSE_TIMEOUT_S + load->options->wait_s);
             return;
         }
     }
@@ -136,7 +136,7 @@ static bool has_results(const struct lq_bench_load *load)
 void lq_bench_load_measure(struct lq_bench_load *load)
 {
     const struct lq_bench_options *o = load->options;
-    struct lq_bench_cpu_stamp begin;
+    struct lq_bench_cpu_sample begin;
     uint64_t now_ns;
     load->phase = LQ_BENCH_PHASE_WARMUP;
     set_kind(load, LQ_BENCH_KEY_LOAD);
@@ -146,7 +146,7 @@ void lq_bench_load_measure(struct lq_bench_load *load)
     load->phase = LQ_BENCH_PHASE_MEASURE;
     lq_bench_timeline_start(&load->counts.timeline, begin.wall_ns, o->duration_s, o->slices);
     (void)turn_for(load, now_ns, o->duration_s);
-    while (load->live > 0 && !has_results(load) && turn_patiently(load)) {
+    while (load->live > 0 && !has_results(load) && turn_with_timeout(load)) {
     }
     load->usage = lq_bench_cpu_between(begin, lq_bench_cpu_now(&o->servers));
     lq_bench_timeline_stop(&load->counts.timeline);
@@ -193,7 +193,7 @@ static int allocate(struct lq_bench_load *load)
 /* Room for all answers that can come, up to a limit: the rest is read in the next turn. */
 static size_t input_bytes(const struct lq_bench_load *load)
 {
-    size_t one = load->driver->answer_bytes(load), all = one * load->options->depth;
+    size_t one = load->driver->response_bytes(load), all = one * load->options->depth;
     if (all < 4096)
         return 4096;
     return all < 65536 ? all : 65536;

@@ -45,12 +45,12 @@ struct lq_bench_slot {
     uint8_t *text; /* of the key, options->key_bytes long */
 };
 
-enum lq_bench_answer {
-    LQ_BENCH_ANSWER_GRANTED,
-    LQ_BENCH_ANSWER_TIMEOUT, /* T; from Redis: the key is held */
-    LQ_BENCH_ANSWER_BUSY,
-    LQ_BENCH_ANSWER_RELEASED,
-    LQ_BENCH_ANSWER_NOT_HELD,
+enum lq_bench_response {
+    LQ_BENCH_RESPONSE_GRANTED,
+    LQ_BENCH_RESPONSE_TIMEOUT, /* T; from Redis: the key is held */
+    LQ_BENCH_RESPONSE_BUSY,
+    LQ_BENCH_RESPONSE_RELEASED,
+    LQ_BENCH_RESPONSE_NOT_HELD,
 };
 
 enum lq_bench_phase {
@@ -87,7 +87,7 @@ struct lq_bench_load {
     enum lq_bench_phase phase;
     uint32_t live;   /* connections that have not failed */
     uint32_t active; /* slots with a request in flight, on live connections */
-    uint64_t last_answer_ns;
+    uint64_t last_response_ns;
 
     uint32_t next_held, held;
     double hold_seconds;
@@ -120,7 +120,7 @@ void lq_bench_load_start(struct lq_bench_load *load, struct lq_bench_slot *slot,
 
 /* For drivers (slot.c): one answer to the slot's request in flight. `token` counts with
  * LQ_BENCH_ANSWER_GRANTED only. */
-void lq_bench_load_answer(struct lq_bench_load *load, struct lq_bench_slot *slot,
-                          enum lq_bench_answer answer, uint64_t token, uint64_t now_ns);
+void lq_bench_load_on_response(struct lq_bench_load *load, struct lq_bench_slot *slot,
+                               enum lq_bench_response response, uint64_t token, uint64_t now_ns);
 
 #endif

@@ -47,7 +47,7 @@ void lq_bench_load_start(struct lq_bench_load *load, struct lq_bench_slot *slot,
 
 /* The slot's request was answered and it holds nothing: on with the next key, unless the phase has
  * no more. */
-static void go_on(struct lq_bench_load *load, struct lq_bench_slot *slot, uint64_t now_ns)
+static void next_request(struct lq_bench_load *load, struct lq_bench_slot *slot, uint64_t now_ns)
 {
     if (load->phase == LQ_BENCH_PHASE_DRAIN ||
         (load->phase == LQ_BENCH_PHASE_HOLD && load->next_held >= load->options->hold)) {
@@ -81,7 +81,7 @@ static void granted(struct lq_bench_load *load, struct lq_bench_slot *slot, uint
 {
     if (load->phase == LQ_BENCH_PHASE_HOLD) {
         load->held++;
-        go_on(load, slot, now_ns);
+        next_request(load, slot, now_ns);
         return;
     }
     if (load->keys != NULL)
@@ -101,31 +101,31 @@ static void refused(struct lq_bench_load *load, struct lq_bench_slot *slot, uint
         load->hold_refused++;
     else if (load->phase == LQ_BENCH_PHASE_MEASURE)
         ++*count;
-    go_on(load, slot, now_ns);
+    next_request(load, slot, now_ns);
 }
 
-void lq_bench_load_answer(struct lq_bench_load *load, struct lq_bench_slot *slot,
-                          enum lq_bench_answer answer, uint64_t token, uint64_t now_ns)
+void lq_bench_load_on_response(struct lq_bench_load *load, struct lq_bench_slot *slot,
+                               enum lq_bench_response response, uint64_t token, uint64_t now_ns)
 {
     struct lq_bench_load_counts *counts = &load->counts;
-    switch (answer) {
-    case LQ_BENCH_ANSWER_GRANTED:
+    switch (response) {
+    case LQ_BENCH_RESPONSE_GRANTED:
         granted(load, slot, token, now_ns);
         return;
-    case LQ_BENCH_ANSWER_TIMEOUT:
+    case LQ_BENCH_RESPONSE_TIMEOUT:
         refused(load, slot, &counts->timeouts, now_ns);
         return;
-    case LQ_BENCH_ANSWER_BUSY:
+    case LQ_BENCH_RESPONSE_BUSY:
         refused(load, slot, &counts->busy, now_ns);
         return;
-    case LQ_BENCH_ANSWER_RELEASED:
+    case LQ_BENCH_RESPONSE_RELEASED:
         if (load->phase == LQ_BENCH_PHASE_MEASURE) {
             counts->pairs++;
             lq_bench_histogram_record(&counts->release, now_ns - slot->sent_ns);
         }
-        go_on(load, slot, now_ns);
+        next_request(load, slot, now_ns);
         return;
-    case LQ_BENCH_ANSWER_NOT_HELD:
+    case LQ_BENCH_RESPONSE_NOT_HELD:
         refused(load, slot, &counts->not_held, now_ns);
         return;
     }

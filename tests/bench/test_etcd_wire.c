@@ -8,7 +8,7 @@
 
 static uint64_t seed;
 static uint8_t buffer[4096];
-static const struct lq_bench_etcd_room room = {buffer, sizeof buffer};
+static const struct lq_bench_etcd_buffer output = {buffer, sizeof buffer};
 
 static struct lq_bench_etcd_key key_of(const char *text)
 {
@@ -41,31 +41,31 @@ START_TEST(test_create)
                                  "\x1a\x91\x00\x0a\x8e\x00\x0a\x02"
                                  "a/\x12\x02"
                                  "a0\x18\x01\x28\x01\x30\x02";
-    CHECK_MESSAGE(lq_bench_etcd_put_create(room, key_of("a/1"), key_of("a/"), 300), wanted);
+    CHECK_MESSAGE(lq_bench_etcd_put_create(output, key_of("a/1"), key_of("a/"), 300), wanted);
 }
 END_TEST
 
 START_TEST(test_small_requests)
 {
-    CHECK_MESSAGE(lq_bench_etcd_put_before(room, key_of("a/"), 129),
+    CHECK_MESSAGE(lq_bench_etcd_put_before(output, key_of("a/"), 129),
                   "\x0a\x02"
                   "a/\x12\x02"
                   "a0\x18\x01\x28\x02\x30\x02\x58\x80\x01");
-    CHECK_MESSAGE(lq_bench_etcd_put_delete(room, key_of("a")), "\x0a\x01"
-                                                               "a");
-    CHECK_MESSAGE(lq_bench_etcd_put_grant(room, 150), "\x08\x96\x01");
-    CHECK_MESSAGE(lq_bench_etcd_put_watch(room, key_of("a"), 5), "\x0a\x85\x00\x0a\x01"
-                                                                 "a\x18\x05");
-    CHECK_MESSAGE(lq_bench_etcd_put_unwatch(room, 7), "\x12\x82\x00\x08\x07");
+    CHECK_MESSAGE(lq_bench_etcd_put_delete(output, key_of("a")), "\x0a\x01"
+                                                                 "a");
+    CHECK_MESSAGE(lq_bench_etcd_put_grant(output, 150), "\x08\x96\x01");
+    CHECK_MESSAGE(lq_bench_etcd_put_watch(output, key_of("a"), 5), "\x0a\x85\x00\x0a\x01"
+                                                                   "a\x18\x05");
+    CHECK_MESSAGE(lq_bench_etcd_put_unwatch(output, 7), "\x12\x82\x00\x08\x07");
 }
 END_TEST
 
-START_TEST(test_no_room)
+START_TEST(test_buffer_too_small)
 {
-    size_t whole = lq_bench_etcd_put_create(room, key_of("a/1"), key_of("a/"), 300);
+    size_t whole = lq_bench_etcd_put_create(output, key_of("a/1"), key_of("a/"), 300);
     ck_assert_uint_gt(whole, 0);
     for (size_t size = 0; size < whole; size++) {
-        struct lq_bench_etcd_room less = {buffer, size};
+        struct lq_bench_etcd_buffer less = {buffer, size};
         memset(buffer, 0x55, sizeof buffer);
         ck_assert_uint_eq(lq_bench_etcd_put_create(less, key_of("a/1"), key_of("a/"), 300), 0);
         ck_assert_uint_eq(buffer[size], 0x55);
@@ -96,7 +96,7 @@ START_TEST(test_created)
 }
 END_TEST
 
-START_TEST(test_small_answers)
+START_TEST(test_small_responses)
 {
     struct lq_bench_etcd_before before;
     uint64_t count;
@@ -164,16 +164,16 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("etcd_wire");
-    TCase *requests = tcase_create("requests"), *answers = tcase_create("answers");
+    TCase *requests = tcase_create("requests"), *responses = tcase_create("answers");
     seed = lq_test_seed();
     tcase_add_test(requests, test_create);
     tcase_add_test(requests, test_small_requests);
-    tcase_add_test(requests, test_no_room);
-    tcase_add_test(answers, test_created);
-    tcase_add_test(answers, test_small_answers);
-    tcase_add_test(answers, test_watched);
-    tcase_add_test(answers, test_any_bytes);
+    tcase_add_test(requests, test_buffer_too_small);
+    tcase_add_test(responses, test_created);
+    tcase_add_test(responses, test_small_responses);
+    tcase_add_test(responses, test_watched);
+    tcase_add_test(responses, test_any_bytes);
     suite_add_tcase(suite, requests);
-    suite_add_tcase(suite, answers);
+    suite_add_tcase(suite, responses);
     return lq_test_run(suite);
 }

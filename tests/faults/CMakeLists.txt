@@ -3,8 +3,8 @@
 if(LOQUET_SANITIZE)
     return()
 endif()
-add_library(lqfaults SHARED faults_book.c faults_control.c faults_data.c faults_hooks.c faults_names.c faults_paths.c
-                            faults_refused.c faults_ring.c)
+add_library(lqfaults SHARED faults_undo_log.c faults_control.c faults_data.c faults_hooks.c faults_names.c faults_paths.c
+                            faults_unsupported.c faults_uring.c)
 # Placed after lq_strict and in one piece, so that CMake does not drop any part as a repetition.
 add_library(lq_unfortified INTERFACE)
 target_compile_options(lq_unfortified INTERFACE "SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=0")

@@ -5,13 +5,13 @@
  * the directory into a state that a power loss could have left.
  *
  *   faults_paths.c     which directory, which file a path or a descriptor means
- *   faults_book.c      the book: records, forgetting, making room
+ *   faults_undo_log.c      the book: records, forgetting, making room
  *   faults_control.c   errors, stalls and refusal of syncs, on command of a test
  *   faults_data.c      writes, sizes, syncs
  *   faults_names.c     creating, renaming, removing
  *   faults_hooks.c     the functions of libc that are replaced
- *   faults_ring.c      writes through liburing
- *   faults_refused.c   those by which a file could be changed unseen: they end the process
+ *   faults_uring.c      writes through liburing
+ *   faults_unsupported.c   those by which a file could be changed unseen: they end the process
  *
  * Rules of the house: a record is in the book before its effect is on the file, so a kill between
  * the two leaves a record that undoes nothing. It leaves the book only after the sync that covers
@@ -35,7 +35,7 @@
 /* ---- Paths and files (faults_paths.c). */
 
 /* A file or name under the directory. The directory itself is ".". */
-struct lq_faults_place {
+struct lq_faults_file {
     uint64_t ino;              /* 0: not looked up, or there is none */
     int reader;                /* descriptor of the layer for reading the file; -1: none */
     char path[LQ_FAULTS_PATH]; /* relative to the directory */
@@ -49,7 +49,7 @@ long lq_faults_raw(long number, ...);
 int lq_faults_fstat(int fd, struct stat *ret_st);
 
 /* Ends the process with a message: printf's format and arguments. */
-void lq_faults_refuse(const char *format, ...) __attribute__((noreturn, format(printf, 1, 2)));
+void lq_faults_abort(const char *format, ...) __attribute__((noreturn, format(printf, 1, 2)));
 
 /* False when no directory was named (LQ_FAULTS_DIR, LQ_FAULTS_STATE): then nothing is done. */
 bool lq_faults_active(void);
@@ -60,19 +60,19 @@ int lq_faults_state_fd(void);
 int lq_faults_dir_fd(void);
 
 /* Whether a descriptor is of a file or directory inside; fills ret_place (`ino`, `path`). */
-bool lq_faults_is_inside(int fd, struct lq_faults_place *ret_place);
+bool lq_faults_is_inside(int fd, struct lq_faults_file *ret_file);
 
 /* The same for a path as the calls ending in -at take it. With `follow`, of what it leads to; else
  * of the name itself, whatever it names. The file need not exist. */
-bool lq_faults_resolve(int at, const char *path, bool follow, struct lq_faults_place *ret_place);
+bool lq_faults_resolve(int at, const char *path, bool follow, struct lq_faults_file *ret_file);
 
 /* Under the lock. Fills `reader`, which stays open until the file is gone: that also keeps the
  * number of the file from being used again. `fd` is any descriptor of it. */
-void lq_faults_know(int fd, struct lq_faults_place *place);
+void lq_faults_track(int fd, struct lq_faults_file *file);
 /* A file is gone for good: its reader is closed. */
-void lq_faults_gone(uint64_t ino);
+void lq_faults_untrack(uint64_t ino);
 
-/* ---- The book (faults_book.c). All but lock and unlock are called under the lock. */
+/* ---- The book (faults_undo_log.c). All but lock and unlock are called under the lock. */
 
 enum lq_faults_kind {
     LQ_FAULTS_DATA = 1,   /* sectors from `at` on, old contents behind the record */
@@ -94,8 +94,8 @@ struct lq_faults_record {
                       first name, 2: of the second; 0: nothing, the record is done with */
     uint64_t lost; /* of `live`: a sync failed, so it never reaches the disk by itself */
     uint64_t at;
-    uint64_t zero;  /* DATA: sectors that were zero, and so have no contents here */
-    uint64_t grave; /* name of a file in the state folder */
+    uint64_t zero;   /* DATA: sectors that were zero, and so have no contents here */
+    uint64_t backup; /* name of a file in the state folder */
 };
 
 void lq_faults_lock(void);
@@ -106,7 +106,7 @@ struct lq_faults_record *lq_faults_append(enum lq_faults_kind kind, uint64_t ino
 void lq_faults_publish(struct lq_faults_record *record);
 
 /* Records from now on have this number or a greater one. */
-uint64_t lq_faults_mark(void);
+uint64_t lq_faults_next_seq(void);
 
 /* What a sync covers: records below `mark` of one file, or of the names in one directory. */
 struct lq_faults_scope {
@@ -118,12 +118,12 @@ struct lq_faults_scope {
     bool everything; /* all files and names (sync, syncfs) */
 };
 
-enum lq_faults_fate {
+enum lq_faults_outcome {
     LQ_FAULTS_DURABLE, /* forget it */
     LQ_FAULTS_LOST,    /* the sync failed: it was dropped, and a later sync won't bring it back */
     LQ_FAULTS_DIRTY,   /* it was written again: what was lost there goes to disk with it */
 };
-void lq_faults_settle(const struct lq_faults_scope *scope, enum lq_faults_fate fate);
+void lq_faults_settle(const struct lq_faults_scope *scope, enum lq_faults_outcome outcome);
 
 /* Drops what is known of a file that no longer exists, as its inode number may be used again. */
 void lq_faults_drop_file(uint64_t ino);
@@ -142,14 +142,14 @@ enum lq_faults_op {
 
 /* Stalls as long as a rule says, and returns the error that a rule wants, or 0. `grows` says
  * whether the operation needs new room on the disk: ENOSPC strikes only then. */
-int lq_faults_strike(enum lq_faults_op op, const char *path, bool grows);
+int lq_faults_inject(enum lq_faults_op op, const char *path, bool grows);
 /* Whether syncs are to do nothing, as in a program without them. */
 bool lq_faults_skips_sync(void);
 
 /* ---- The operations, as their namesakes of libc return and set errno. */
 
 /* One write. `offset` -1: at the descriptor's own place. */
-struct lq_faults_store {
+struct lq_faults_write_args {
     int fd;
     const struct iovec *parts;
     int count;
@@ -157,17 +157,17 @@ struct lq_faults_store {
     int flags; /* RWF_* */
 };
 /* `place` is of the descriptor, which is inside. */
-ssize_t lq_faults_write(const struct lq_faults_store *store, struct lq_faults_place *place);
+ssize_t lq_faults_write(const struct lq_faults_write_args *args, struct lq_faults_file *file);
 int lq_faults_truncate(int fd, off_t length);
 int lq_faults_allocate(int fd, int mode, off_t offset, off_t length);
 int lq_faults_sync(int fd, bool only_data);
 void lq_faults_sync_all(void);
 /* Under the lock: writes into the book what a file loses when it is cut to `length`. */
-void lq_faults_record_cut(const struct lq_faults_place *place, off_t length);
+void lq_faults_record_truncate(const struct lq_faults_file *file, off_t length);
 
 int lq_faults_open(int at, const char *path, int flags, mode_t mode);
 /* Under the lock: lets go of the file in a grave, since nothing can bring it back any more. */
-void lq_faults_bury(uint64_t grave);
+void lq_faults_drop_backup(uint64_t backup);
 int lq_faults_unlink(int at, const char *path, int flags);
 int lq_faults_mkdir(int at, const char *path, mode_t mode);
 /* Where a name is, where it is to be, and the flags of renameat2 or linkat. */

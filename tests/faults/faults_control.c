@@ -38,24 +38,24 @@ _Static_assert(sizeof(struct control) <= CONTROL_SIZE, "it is one page");
 static struct control *control;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-static void begin(void)
+static void init(void)
 {
     int fd = (int)lq_faults_raw(SYS_openat, lq_faults_state_fd(), "control",
                                 O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0 || lq_faults_raw(SYS_ftruncate, fd, CONTROL_SIZE) != 0) {
-        lq_faults_refuse("STATE/control: %s", strerror(errno));
+        lq_faults_abort("STATE/control: %s", strerror(errno));
     }
     void *page = (void *)lq_faults_raw(SYS_mmap, NULL, CONTROL_SIZE, PROT_READ | PROT_WRITE,
                                        MAP_SHARED, fd, 0);
     if (page == MAP_FAILED) {
-        lq_faults_refuse("STATE/control: %s", strerror(errno));
+        lq_faults_abort("STATE/control: %s", strerror(errno));
     }
     (void)lq_faults_raw(SYS_close, fd);
     control = page;
 }
 
 /* Takes one off a counter unless it is 0; false when it was. A negative counter never ends. */
-static bool take(int32_t *counter)
+static bool try_decrement(int32_t *counter)
 {
     int32_t value = __atomic_load_n(counter, __ATOMIC_RELAXED);
     while (value > 0) {
@@ -90,20 +90,21 @@ static void stall(const struct rule *rule)
     }
 }
 
-static bool fits(const struct rule *rule, enum lq_faults_op op, const char *path, bool grows)
+static bool matches(const struct rule *rule, enum lq_faults_op op, const char *path, bool grows)
 {
     return is_armed(rule) && (rule->ops & op) != 0 && (grows || rule->error != ENOSPC) &&
            fnmatch(rule->pattern, path, 0) == 0;
 }
 
-int lq_faults_strike(enum lq_faults_op op, const char *path, bool grows)
+int lq_faults_inject(enum lq_faults_op op, const char *path, bool grows)
 {
     int saved = errno;
     int error = 0;
-    (void)pthread_once(&once, begin);
+    (void)pthread_once(&once, init);
     for (int i = 0; i < RULES && error == 0; i++) {
         struct rule *rule = &control->rules[i];
-        if (!fits(rule, op, path, grows) || take(&rule->skip) || !take(&rule->times)) {
+        if (!matches(rule, op, path, grows) || try_decrement(&rule->skip) ||
+            !try_decrement(&rule->times)) {
             continue;
         }
         int wanted = rule->error; /* the rule may be changed during a stall */
@@ -117,6 +118,6 @@ int lq_faults_strike(enum lq_faults_op op, const char *path, bool grows)
 
 bool lq_faults_skips_sync(void)
 {
-    (void)pthread_once(&once, begin);
+    (void)pthread_once(&once, init);
     return __atomic_load_n(&control->skips_sync, __ATOMIC_RELAXED) != 0;
 }

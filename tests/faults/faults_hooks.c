@@ -84,33 +84,33 @@ static struct iovec one_part(const void *data, size_t len)
 
 ssize_t write(int fd, const void *data, size_t len)
 {
-    struct lq_faults_place place;
-    if (!lq_faults_is_inside(fd, &place)) {
+    struct lq_faults_file file;
+    if (!lq_faults_is_inside(fd, &file)) {
         return lq_faults_raw(SYS_write, fd, data, len);
     }
     struct iovec part = one_part(data, len);
-    struct lq_faults_store store = {.fd = fd, .parts = &part, .count = 1, .offset = -1};
-    return lq_faults_write(&store, &place);
+    struct lq_faults_write_args args = {.fd = fd, .parts = &part, .count = 1, .offset = -1};
+    return lq_faults_write(&args, &file);
 }
 
 ssize_t writev(int fd, const struct iovec *parts, int count)
 {
-    struct lq_faults_place place;
-    if (!lq_faults_is_inside(fd, &place)) {
+    struct lq_faults_file file;
+    if (!lq_faults_is_inside(fd, &file)) {
         return lq_faults_raw(SYS_writev, fd, parts, count);
     }
-    struct lq_faults_store store = {.fd = fd, .parts = parts, .count = count, .offset = -1};
-    return lq_faults_write(&store, &place);
+    struct lq_faults_write_args args = {.fd = fd, .parts = parts, .count = count, .offset = -1};
+    return lq_faults_write(&args, &file);
 }
 
 ssize_t pwritev2(int fd, const struct iovec *parts, int count, off_t offset, int flags)
 {
-    struct lq_faults_place place;
-    if (!lq_faults_is_inside(fd, &place)) {
+    struct lq_faults_file file;
+    if (!lq_faults_is_inside(fd, &file)) {
         return lq_faults_raw(SYS_pwritev2, fd, parts, count, offset, 0L, flags);
     }
-    struct lq_faults_store store = {fd, parts, count, offset, flags};
-    return lq_faults_write(&store, &place);
+    struct lq_faults_write_args args = {fd, parts, count, offset, flags};
+    return lq_faults_write(&args, &file);
 }
 
 ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset)
@@ -124,13 +124,13 @@ ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset)
 
 ssize_t pwrite(int fd, const void *data, size_t len, off_t offset)
 {
-    struct lq_faults_place place;
-    if (offset < 0 || !lq_faults_is_inside(fd, &place)) {
+    struct lq_faults_file file;
+    if (offset < 0 || !lq_faults_is_inside(fd, &file)) {
         return lq_faults_raw(SYS_pwrite64, fd, data, len, offset);
     }
     struct iovec part = one_part(data, len);
-    struct lq_faults_store store = {.fd = fd, .parts = &part, .count = 1, .offset = offset};
-    return lq_faults_write(&store, &place);
+    struct lq_faults_write_args args = {.fd = fd, .parts = &part, .count = 1, .offset = offset};
+    return lq_faults_write(&args, &file);
 }
 
 __attribute__((alias("pwrite"))) ssize_t pwrite64(int fd, const void *data, size_t len,
@@ -149,8 +149,8 @@ int ftruncate(int fd, off_t length)
 
 int truncate(const char *path, off_t length)
 {
-    struct lq_faults_place place;
-    if (!lq_faults_resolve(AT_FDCWD, path, true, &place)) {
+    struct lq_faults_file file;
+    if (!lq_faults_resolve(AT_FDCWD, path, true, &file)) {
         return (int)lq_faults_raw(SYS_truncate, path, length);
     }
     int fd = lq_faults_open(AT_FDCWD, path, O_WRONLY | O_CLOEXEC, 0);
@@ -209,8 +209,8 @@ void sync(void)
 
 int syncfs(int fd)
 {
-    struct lq_faults_place place;
-    if (!lq_faults_is_inside(fd, &place)) {
+    struct lq_faults_file file;
+    if (!lq_faults_is_inside(fd, &file)) {
         return (int)lq_faults_raw(SYS_syncfs, fd);
     }
     lq_faults_sync_all();

@@ -14,7 +14,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define GRAVE_NAME 64
+#define BACKUP_NAME 64
 
 static int fail(int error)
 {
@@ -22,36 +22,36 @@ static int fail(int error)
     return -1;
 }
 
-static void grave_name(uint64_t grave, char ret_name[GRAVE_NAME])
+static void backup_name(uint64_t backup, char ret_name[BACKUP_NAME])
 {
-    (void)snprintf(ret_name, GRAVE_NAME, "graves/%" PRIu64, grave);
+    (void)snprintf(ret_name, BACKUP_NAME, "graves/%" PRIu64, backup);
 }
 
-void lq_faults_bury(uint64_t grave)
+void lq_faults_drop_backup(uint64_t backup)
 {
-    char name[GRAVE_NAME];
+    char name[BACKUP_NAME];
     struct stat st;
-    grave_name(grave, name);
+    backup_name(backup, name);
     bool is_there = fstatat(lq_faults_state_fd(), name, &st, 0) == 0;
     (void)lq_faults_raw(SYS_unlinkat, lq_faults_state_fd(), name, 0);
     if (is_there && st.st_nlink == 1) { /* no other name: nothing of it matters any more */
         lq_faults_drop_file(st.st_ino);
-        lq_faults_gone(st.st_ino);
+        lq_faults_untrack(st.st_ino);
     }
 }
 
 /* Gives a file its second name. The number of a record is used, which no other has. */
-static uint64_t dig(const char *path)
+static uint64_t create_backup(const char *path)
 {
-    char name[GRAVE_NAME];
-    uint64_t grave = lq_faults_mark();
-    grave_name(grave, name);
+    char name[BACKUP_NAME];
+    uint64_t backup = lq_faults_next_seq();
+    backup_name(backup, name);
     (void)lq_faults_raw(SYS_unlinkat, lq_faults_state_fd(), name,
                         0); /* of a kill just after the link */
     if (lq_faults_raw(SYS_linkat, lq_faults_dir_fd(), path, lq_faults_state_fd(), name, 0) != 0) {
-        lq_faults_refuse("%s: keeping it for a power loss: %s", path, strerror(errno));
+        lq_faults_abort("%s: keeping it for a power loss: %s", path, strerror(errno));
     }
-    return grave;
+    return backup;
 }
 
 /* Reports all of a directory that was lost as dirty again: a change in it writes it once more. */
@@ -61,7 +61,7 @@ static void dirty_parent(const char *path)
     const char *slash = strrchr(path, '/');
     (void)snprintf(dir, sizeof dir, "%.*s", slash == NULL ? 1 : (int)(slash - path),
                    slash == NULL ? "." : path);
-    struct lq_faults_scope scope = {.mark = lq_faults_mark(), .dir = dir};
+    struct lq_faults_scope scope = {.mark = lq_faults_next_seq(), .dir = dir};
     lq_faults_settle(&scope, LQ_FAULTS_DIRTY);
 }
 
@@ -84,33 +84,33 @@ static struct lq_faults_record *record_names(enum lq_faults_kind kind, uint64_t 
 }
 
 /* The operation did not happen. */
-static void take_back(struct lq_faults_record *record)
+static void cancel_record(struct lq_faults_record *record)
 {
     int saved = errno;
     record->live = 0;
-    if (record->grave != 0) {
-        lq_faults_bury(record->grave);
+    if (record->backup != 0) {
+        lq_faults_drop_backup(record->backup);
     }
     errno = saved;
 }
 
-static bool is_root(const struct lq_faults_place *place)
+static bool is_root(const struct lq_faults_file *file)
 {
-    return strcmp(place->path, ".") == 0;
+    return strcmp(file->path, ".") == 0;
 }
 
 /* ---- Opening. */
 
 static int open_new(int at, const char *path, int flags, mode_t mode)
 {
-    struct lq_faults_place place;
+    struct lq_faults_file file;
     struct stat st;
-    (void)lq_faults_resolve(at, path, true, &place);
-    struct lq_faults_record *record = record_names(LQ_FAULTS_CREATE, 0, place.path, NULL);
+    (void)lq_faults_resolve(at, path, true, &file);
+    struct lq_faults_record *record = record_names(LQ_FAULTS_CREATE, 0, file.path, NULL);
     lq_faults_publish(record);
     int fd = (int)lq_faults_raw(SYS_openat, at, path, flags, mode);
     if (fd < 0 || lq_faults_fstat(fd, &st) != 0) {
-        take_back(record);
+        cancel_record(record);
         return fd;
     }
     lq_faults_drop_file(st.st_ino); /* of an older file that had this number */
@@ -119,7 +119,7 @@ static int open_new(int at, const char *path, int flags, mode_t mode)
 }
 
 /* O_TRUNC on a file with contents. It is cut by us, so that what is lost is in the book first. */
-static int open_cut(int at, const char *path, int flags)
+static int open_truncated(int at, const char *path, int flags)
 {
     int fd = (int)lq_faults_raw(SYS_openat, at, path, flags & ~O_TRUNC, 0);
     if (fd >= 0 && (flags & O_ACCMODE) != O_RDONLY && lq_faults_truncate(fd, 0) != 0) {
@@ -132,69 +132,69 @@ static int open_cut(int at, const char *path, int flags)
 
 int lq_faults_open(int at, const char *path, int flags, mode_t mode)
 {
-    struct lq_faults_place place;
-    if ((flags & O_PATH) != 0 || !lq_faults_resolve(at, path, true, &place)) {
+    struct lq_faults_file file;
+    if ((flags & O_PATH) != 0 || !lq_faults_resolve(at, path, true, &file)) {
         return (int)lq_faults_raw(SYS_openat, at, path, flags, mode);
     }
     if ((flags & O_TMPFILE) == O_TMPFILE) {
-        lq_faults_refuse("%s: O_TMPFILE is not followed", path);
+        lq_faults_abort("%s: O_TMPFILE is not followed", path);
     }
-    bool is_new = place.ino == 0 && (flags & O_CREAT) != 0;
+    bool is_new = file.ino == 0 && (flags & O_CREAT) != 0;
     int error =
-        lq_faults_strike(is_new ? LQ_FAULTS_ON_CREATE : LQ_FAULTS_ON_OPEN, place.path, is_new);
+        lq_faults_inject(is_new ? LQ_FAULTS_ON_CREATE : LQ_FAULTS_ON_OPEN, file.path, is_new);
     if (error != 0) {
         return fail(error);
     }
-    if (place.ino != 0 && (flags & O_TRUNC) != 0 && (flags & O_EXCL) == 0) {
-        return open_cut(at, path, flags);
+    if (file.ino != 0 && (flags & O_TRUNC) != 0 && (flags & O_EXCL) == 0) {
+        return open_truncated(at, path, flags);
     }
     if ((flags & O_CREAT) == 0) {
         return (int)lq_faults_raw(SYS_openat, at, path, flags, mode);
     }
     lq_faults_lock();
-    (void)lq_faults_resolve(at, path, true, &place); /* another thread may have made it */
-    int fd = place.ino == 0 ? open_new(at, path, flags, mode)
-                            : (int)lq_faults_raw(SYS_openat, at, path, flags, mode);
+    (void)lq_faults_resolve(at, path, true, &file); /* another thread may have made it */
+    int fd = file.ino == 0 ? open_new(at, path, flags, mode)
+                           : (int)lq_faults_raw(SYS_openat, at, path, flags, mode);
     lq_faults_unlock();
     return fd;
 }
 
 /* ---- Removing. */
 
-static bool is_directory(const struct lq_faults_place *place)
+static bool is_directory(const struct lq_faults_file *file)
 {
     struct stat st;
-    return place->ino != 0 &&
-           fstatat(lq_faults_dir_fd(), place->path, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+    return file->ino != 0 &&
+           fstatat(lq_faults_dir_fd(), file->path, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
            S_ISDIR(st.st_mode);
 }
 
 int lq_faults_unlink(int at, const char *path, int flags)
 {
-    struct lq_faults_place place;
-    if (!lq_faults_resolve(at, path, false, &place)) {
+    struct lq_faults_file file;
+    if (!lq_faults_resolve(at, path, false, &file)) {
         return (int)lq_faults_raw(SYS_unlinkat, at, path, flags);
     }
     if ((flags & AT_REMOVEDIR) != 0) {
-        lq_faults_refuse("%s: removing directories is not followed", path);
+        lq_faults_abort("%s: removing directories is not followed", path);
     }
-    int error = lq_faults_strike(LQ_FAULTS_ON_UNLINK, place.path, false);
+    int error = lq_faults_inject(LQ_FAULTS_ON_UNLINK, file.path, false);
     if (error != 0) {
         return fail(error);
     }
     lq_faults_lock();
-    (void)lq_faults_resolve(at, path, false, &place);
-    if (place.ino == 0 || is_directory(&place)) {
+    (void)lq_faults_resolve(at, path, false, &file);
+    if (file.ino == 0 || is_directory(&file)) {
         lq_faults_unlock();
-        return fail(place.ino == 0 ? ENOENT : EISDIR);
+        return fail(file.ino == 0 ? ENOENT : EISDIR);
     }
-    uint64_t grave = dig(place.path);
-    struct lq_faults_record *record = record_names(LQ_FAULTS_UNLINK, place.ino, place.path, NULL);
-    record->grave = grave;
+    uint64_t backup = create_backup(file.path);
+    struct lq_faults_record *record = record_names(LQ_FAULTS_UNLINK, file.ino, file.path, NULL);
+    record->backup = backup;
     lq_faults_publish(record);
     int result = (int)lq_faults_raw(SYS_unlinkat, at, path, flags);
     if (result != 0) {
-        take_back(record);
+        cancel_record(record);
     }
     lq_faults_unlock();
     return result;
@@ -204,42 +204,42 @@ int lq_faults_unlink(int at, const char *path, int flags)
 
 int lq_faults_mkdir(int at, const char *path, mode_t mode)
 {
-    struct lq_faults_place place;
+    struct lq_faults_file file;
     /* The directory itself is not a name inside it. */
-    if (!lq_faults_resolve(at, path, false, &place) || is_root(&place)) {
+    if (!lq_faults_resolve(at, path, false, &file) || is_root(&file)) {
         return (int)lq_faults_raw(SYS_mkdirat, at, path, mode);
     }
-    int error = place.ino != 0 ? EEXIST : lq_faults_strike(LQ_FAULTS_ON_CREATE, place.path, true);
+    int error = file.ino != 0 ? EEXIST : lq_faults_inject(LQ_FAULTS_ON_CREATE, file.path, true);
     if (error != 0) {
         return fail(error);
     }
     lq_faults_lock();
-    struct lq_faults_record *record = record_names(LQ_FAULTS_MKDIR, 0, place.path, NULL);
+    struct lq_faults_record *record = record_names(LQ_FAULTS_MKDIR, 0, file.path, NULL);
     lq_faults_publish(record);
     int result = (int)lq_faults_raw(SYS_mkdirat, at, path, mode);
     if (result != 0) {
-        take_back(record);
+        cancel_record(record);
     }
     lq_faults_unlock();
     return result;
 }
 
 /* Finds both names; false when none is inside. One in and one out is not followed. */
-static bool resolve_both(const struct lq_faults_move *move, struct lq_faults_place *ret_from,
-                         struct lq_faults_place *ret_to)
+static bool resolve_both(const struct lq_faults_move *move, struct lq_faults_file *ret_from,
+                         struct lq_faults_file *ret_to)
 {
     bool is_from = lq_faults_resolve(move->from_at, move->from, false, ret_from);
     bool is_to = lq_faults_resolve(move->to_at, move->to, false, ret_to);
     if (is_from != is_to || (is_from && (is_root(ret_from) || is_root(ret_to)))) {
-        lq_faults_refuse("from %s to %s: across the border of the directory", move->from, move->to);
+        lq_faults_abort("from %s to %s: across the border of the directory", move->from, move->to);
     }
     return is_from;
 }
 
 static int rename_locked(const struct lq_faults_move *move)
 {
-    struct lq_faults_place from;
-    struct lq_faults_place to;
+    struct lq_faults_file from;
+    struct lq_faults_file to;
     (void)resolve_both(move, &from, &to);
     if (from.ino == 0) {
         return fail(ENOENT);
@@ -248,35 +248,35 @@ static int rename_locked(const struct lq_faults_move *move)
         return fail(EEXIST);
     }
     if (is_directory(&from) || is_directory(&to)) {
-        lq_faults_refuse("%s: renaming directories is not followed", move->from);
+        lq_faults_abort("%s: renaming directories is not followed", move->from);
     }
     if (to.ino == from.ino) { /* two names of one file: nothing happens */
         return 0;
     }
-    uint64_t grave = to.ino == 0 ? 0 : dig(to.path);
+    uint64_t backup = to.ino == 0 ? 0 : create_backup(to.path);
     struct lq_faults_record *record = record_names(LQ_FAULTS_RENAME, from.ino, from.path, to.path);
-    record->grave = grave;
+    record->backup = backup;
     lq_faults_publish(record);
     int result = (int)lq_faults_raw(SYS_renameat2, move->from_at, move->from, move->to_at, move->to,
                                     move->flags);
     if (result != 0) {
-        take_back(record);
+        cancel_record(record);
     }
     return result;
 }
 
 int lq_faults_rename(const struct lq_faults_move *move)
 {
-    struct lq_faults_place from;
-    struct lq_faults_place to;
+    struct lq_faults_file from;
+    struct lq_faults_file to;
     if (!lq_faults_active() || !resolve_both(move, &from, &to)) {
         return (int)lq_faults_raw(SYS_renameat2, move->from_at, move->from, move->to_at, move->to,
                                   move->flags);
     }
     if ((move->flags & ~(unsigned)RENAME_NOREPLACE) != 0) {
-        lq_faults_refuse("%s: renameat2 with flags %u is not followed", move->from, move->flags);
+        lq_faults_abort("%s: renameat2 with flags %u is not followed", move->from, move->flags);
     }
-    int error = lq_faults_strike(LQ_FAULTS_ON_RENAME, to.path, false);
+    int error = lq_faults_inject(LQ_FAULTS_ON_RENAME, to.path, false);
     if (error != 0) {
         return fail(error);
     }
@@ -288,16 +288,16 @@ int lq_faults_rename(const struct lq_faults_move *move)
 
 int lq_faults_link(const struct lq_faults_move *move)
 {
-    struct lq_faults_place from;
-    struct lq_faults_place to;
+    struct lq_faults_file from;
+    struct lq_faults_file to;
     if (!lq_faults_active() || !resolve_both(move, &from, &to)) {
         return (int)lq_faults_raw(SYS_linkat, move->from_at, move->from, move->to_at, move->to,
                                   move->flags);
     }
     if (move->flags != 0) {
-        lq_faults_refuse("%s: linkat with flags %u is not followed", move->from, move->flags);
+        lq_faults_abort("%s: linkat with flags %u is not followed", move->from, move->flags);
     }
-    int error = lq_faults_strike(LQ_FAULTS_ON_CREATE, to.path, true);
+    int error = lq_faults_inject(LQ_FAULTS_ON_CREATE, to.path, true);
     if (error != 0) {
         return fail(error);
     }
@@ -310,7 +310,7 @@ int lq_faults_link(const struct lq_faults_move *move)
         result =
             (int)lq_faults_raw(SYS_linkat, move->from_at, move->from, move->to_at, move->to, 0);
         if (result != 0) {
-            take_back(record);
+            cancel_record(record);
         }
     }
     lq_faults_unlock();

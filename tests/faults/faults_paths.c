@@ -24,13 +24,13 @@ static struct {
     char dir[PATH_MAX]; /* "": the layer does nothing */
     int dir_fd;
     int state_fd;
-} here = {.dir_fd = -1, .state_fd = -1};
+} layer = {.dir_fd = -1, .state_fd = -1};
 
-static struct lq_faults_place known[KNOWN_MAX];
+static struct lq_faults_file known[KNOWN_MAX];
 static size_t known_count;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-void lq_faults_refuse(const char *format, ...)
+void lq_faults_abort(const char *format, ...)
 {
     char text[1024] = "lqfaults: ";
     size_t at = strlen(text);
@@ -48,37 +48,38 @@ void lq_faults_refuse(const char *format, ...)
 static void find_dir(const char *name)
 {
     char parent[PATH_MAX];
-    if (realpath(name, here.dir) != NULL) {
+    if (realpath(name, layer.dir) != NULL) {
         return;
     }
-    here.dir[0] = '\0';
+    layer.dir[0] = '\0';
     const char *base = strrchr(name, '/');
     size_t len = base == NULL ? 0 : (size_t)(base - name);
     (void)snprintf(parent, sizeof parent, "%.*s", (int)len, name);
     char full[PATH_MAX];
     if (base == NULL || base[1] == '\0' || realpath(len == 0 ? "/" : parent, full) == NULL) {
-        lq_faults_refuse("LQ_FAULTS_DIR=%s: no such directory, nor its parent", name);
+        lq_faults_abort("LQ_FAULTS_DIR=%s: no such directory, nor its parent", name);
     }
-    if (snprintf(here.dir, sizeof here.dir, "%s%s", full, base) >= (int)sizeof here.dir) {
-        lq_faults_refuse("LQ_FAULTS_DIR=%s: too long", name);
+    if (snprintf(layer.dir, sizeof layer.dir, "%s%s", full, base) >= (int)sizeof layer.dir) {
+        lq_faults_abort("LQ_FAULTS_DIR=%s: too long", name);
     }
 }
 
-static void begin(void)
+static void init(void)
 {
     void *found = dlsym(RTLD_NEXT, "syscall");
-    memcpy(&here.raw, &found, sizeof found);
+    memcpy(&layer.raw, &found, sizeof found);
     const char *dir = getenv("LQ_FAULTS_DIR");
     const char *state = getenv("LQ_FAULTS_STATE");
     if (dir == NULL || dir[0] == '\0') {
         return;
     }
     if (state == NULL) {
-        lq_faults_refuse("LQ_FAULTS_DIR without LQ_FAULTS_STATE");
+        lq_faults_abort("LQ_FAULTS_DIR without LQ_FAULTS_STATE");
     }
-    here.state_fd = (int)here.raw(SYS_openat, AT_FDCWD, state, O_PATH | O_DIRECTORY | O_CLOEXEC, 0);
-    if (here.state_fd < 0) {
-        lq_faults_refuse("LQ_FAULTS_STATE=%s: %s", state, strerror(errno));
+    layer.state_fd =
+        (int)layer.raw(SYS_openat, AT_FDCWD, state, O_PATH | O_DIRECTORY | O_CLOEXEC, 0);
+    if (layer.state_fd < 0) {
+        lq_faults_abort("LQ_FAULTS_STATE=%s: %s", state, strerror(errno));
     }
     find_dir(dir);
 }
@@ -87,16 +88,16 @@ long lq_faults_raw(long number, ...)
 {
     long a[6];
     va_list list;
-    if (here.raw == NULL) { /* also while begin() runs and has something to say */
+    if (layer.raw == NULL) { /* also while begin() runs and has something to say */
         void *found = dlsym(RTLD_NEXT, "syscall");
-        memcpy(&here.raw, &found, sizeof found);
+        memcpy(&layer.raw, &found, sizeof found);
     }
     va_start(list, number);
     for (int i = 0; i < 6; i++) {
         a[i] = va_arg(list, long);
     }
     va_end(list);
-    return here.raw(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+    return layer.raw(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }
 
 int lq_faults_fstat(int fd, struct stat *ret_st)
@@ -106,33 +107,33 @@ int lq_faults_fstat(int fd, struct stat *ret_st)
 
 bool lq_faults_active(void)
 {
-    (void)pthread_once(&once, begin);
-    return here.dir[0] != '\0';
+    (void)pthread_once(&once, init);
+    return layer.dir[0] != '\0';
 }
 
 int lq_faults_state_fd(void)
 {
-    return here.state_fd;
+    return layer.state_fd;
 }
 
 int lq_faults_dir_fd(void)
 {
-    if (here.dir_fd < 0) {
-        here.dir_fd =
-            (int)lq_faults_raw(SYS_openat, AT_FDCWD, here.dir, O_PATH | O_DIRECTORY | O_CLOEXEC, 0);
-        if (here.dir_fd < 0) {
-            lq_faults_refuse("%s: %s", here.dir, strerror(errno));
+    if (layer.dir_fd < 0) {
+        layer.dir_fd = (int)lq_faults_raw(SYS_openat, AT_FDCWD, layer.dir,
+                                          O_PATH | O_DIRECTORY | O_CLOEXEC, 0);
+        if (layer.dir_fd < 0) {
+            lq_faults_abort("%s: %s", layer.dir, strerror(errno));
         }
     }
-    return here.dir_fd;
+    return layer.dir_fd;
 }
 
 /* Takes the directory off a full path; false when it is outside. */
-static bool relate(const char *full, char ret_path[LQ_FAULTS_PATH])
+static bool to_relative(const char *full, char ret_path[LQ_FAULTS_PATH])
 {
     static const char gone[] = " (deleted)";
-    size_t len = strlen(here.dir);
-    if (strncmp(full, here.dir, len) != 0 || (full[len] != '/' && full[len] != '\0')) {
+    size_t len = strlen(layer.dir);
+    if (strncmp(full, layer.dir, len) != 0 || (full[len] != '/' && full[len] != '\0')) {
         return false;
     }
     const char *rest = full[len] == '\0' ? "." : full + len + 1;
@@ -141,7 +142,7 @@ static bool relate(const char *full, char ret_path[LQ_FAULTS_PATH])
         rest_len -= strlen(gone);
     }
     if (rest_len >= LQ_FAULTS_PATH) {
-        lq_faults_refuse("%s: too long a name", full);
+        lq_faults_abort("%s: too long a name", full);
     }
     memcpy(ret_path, rest, rest_len);
     ret_path[rest_len] = '\0';
@@ -157,7 +158,7 @@ static bool path_of(int fd, char *ret_full, size_t size)
     return len > 0;
 }
 
-static struct lq_faults_place *find(uint64_t ino)
+static struct lq_faults_file *find(uint64_t ino)
 {
     for (size_t i = 0; i < known_count; i++) {
         if (known[i].ino == ino) {
@@ -167,17 +168,17 @@ static struct lq_faults_place *find(uint64_t ino)
     return NULL;
 }
 
-bool lq_faults_is_inside(int fd, struct lq_faults_place *ret_place)
+bool lq_faults_is_inside(int fd, struct lq_faults_file *ret_file)
 {
     struct stat st;
     char full[PATH_MAX];
     if (!lq_faults_active() || lq_faults_fstat(fd, &st) != 0 ||
         !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)) || !path_of(fd, full, sizeof full) ||
-        !relate(full, ret_place->path)) {
+        !to_relative(full, ret_file->path)) {
         return false;
     }
-    ret_place->ino = st.st_ino;
-    ret_place->reader = -1;
+    ret_file->ino = st.st_ino;
+    ret_file->reader = -1;
     return true;
 }
 
@@ -185,7 +186,7 @@ static int open_path(int at, const char *path, int flags)
 {
     int fd = (int)lq_faults_raw(SYS_openat, at, path, O_PATH | O_CLOEXEC | flags, 0);
     if (fd < 0 && (errno == EMFILE || errno == ENFILE)) {
-        lq_faults_refuse("%s: no descriptor left to see what it is", path);
+        lq_faults_abort("%s: no descriptor left to see what it is", path);
     }
     return fd;
 }
@@ -220,7 +221,7 @@ static bool resolve_parent(int at, const char *path, char *ret_full)
     return is_good;
 }
 
-bool lq_faults_resolve(int at, const char *path, bool follow, struct lq_faults_place *ret_place)
+bool lq_faults_resolve(int at, const char *path, bool follow, struct lq_faults_file *ret_file)
 {
     char full[PATH_MAX];
     if (!lq_faults_active() || path == NULL || path[0] == '\0') {
@@ -231,44 +232,44 @@ bool lq_faults_resolve(int at, const char *path, bool follow, struct lq_faults_p
     struct stat st = {0};
     bool is_inside;
     if (fd >= 0) {
-        is_inside = path_of(fd, full, sizeof full) && relate(full, ret_place->path);
+        is_inside = path_of(fd, full, sizeof full) && to_relative(full, ret_file->path);
         (void)lq_faults_fstat(fd, &st);
         (void)lq_faults_raw(SYS_close, fd);
     } else {
-        is_inside = resolve_parent(at, path, full) && relate(full, ret_place->path);
+        is_inside = resolve_parent(at, path, full) && to_relative(full, ret_file->path);
     }
     if (is_inside &&
         (S_ISLNK(st.st_mode) || (fd < 0 && fstatat(at, path, &st, AT_SYMLINK_NOFOLLOW) == 0))) {
-        lq_faults_refuse("%s: symbolic links are not followed by the fault layer", full);
+        lq_faults_abort("%s: symbolic links are not followed by the fault layer", full);
     }
-    ret_place->ino = fd >= 0 ? st.st_ino : 0;
-    ret_place->reader = -1;
+    ret_file->ino = fd >= 0 ? st.st_ino : 0;
+    ret_file->reader = -1;
     errno = saved;
     return is_inside;
 }
 
-void lq_faults_know(int fd, struct lq_faults_place *place)
+void lq_faults_track(int fd, struct lq_faults_file *file)
 {
-    struct lq_faults_place *entry = find(place->ino);
+    struct lq_faults_file *entry = find(file->ino);
     if (entry == NULL) {
         char link[64];
         if (known_count == KNOWN_MAX) {
-            lq_faults_refuse("more than %d files", KNOWN_MAX);
+            lq_faults_abort("more than %d files", KNOWN_MAX);
         }
         (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-        place->reader = (int)lq_faults_raw(SYS_openat, AT_FDCWD, link, O_RDONLY | O_CLOEXEC, 0);
-        if (place->reader < 0) {
-            lq_faults_refuse("%s can't be read: %s", place->path, strerror(errno));
+        file->reader = (int)lq_faults_raw(SYS_openat, AT_FDCWD, link, O_RDONLY | O_CLOEXEC, 0);
+        if (file->reader < 0) {
+            lq_faults_abort("%s can't be read: %s", file->path, strerror(errno));
         }
         entry = &known[known_count++];
-        *entry = *place;
+        *entry = *file;
     }
-    place->reader = entry->reader;
+    file->reader = entry->reader;
 }
 
-void lq_faults_gone(uint64_t ino)
+void lq_faults_untrack(uint64_t ino)
 {
-    struct lq_faults_place *entry = find(ino);
+    struct lq_faults_file *entry = find(ino);
     if (entry != NULL) {
         (void)lq_faults_raw(SYS_close, entry->reader);
         *entry = known[--known_count];

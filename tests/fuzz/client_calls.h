@@ -11,14 +11,14 @@
 #define CALLS_MAX 48
 
 struct call {
-    struct lq_request_params order;
+    struct lq_request_params params;
     struct lq_holder holder;
     struct lq_operation *request; /* NULL: its outcome was taken */
     uint64_t owner;               /* the last one, when its outcome was taken */
     uint64_t token;               /* of what was acquired */
     uint64_t sent_ms, ends_ms;
-    bool is_acquired, is_kept;
-    uint8_t said[256]; /* answers that the servers sent for it, by op */
+    bool is_acquired, is_auto_renewed;
+    uint8_t responses[256]; /* answers that the servers sent for it, by op */
 };
 
 static struct lq_core *core;
@@ -60,39 +60,40 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
 
 /* A certain outcome must come from a server's answer. TIMEOUT, BUSY and CLOSED may also mean: never
  * sent, or not done (F). */
-static inline void check_said(const struct call *call, const struct lq_operation_outcome *outcome)
+static inline void check_outcome(const struct call *call,
+                                 const struct lq_operation_outcome *outcome)
 {
     switch (outcome->result) {
     case LOQUET_ACQUIRED:
-        LQ_CHECK(call->said['A'] > 0);
+        LQ_CHECK(call->responses['A'] > 0);
         LQ_CHECK(now_ms < outcome->ends_ms && outcome->sent_ms <= now_ms);
-        LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->order.lease_ms);
+        LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
     case LOQUET_TIMEOUT:
-        LQ_CHECK(!outcome->maybe_sent || call->said['T'] > 0);
+        LQ_CHECK(!outcome->maybe_sent || call->responses['T'] > 0);
         break;
     case LOQUET_BUSY:
-        LQ_CHECK(!outcome->maybe_sent || call->said['B'] > 0);
+        LQ_CHECK(!outcome->maybe_sent || call->responses['B'] > 0);
         break;
     case LOQUET_RELEASED:
-        LQ_CHECK(call->said['R'] > 0);
+        LQ_CHECK(call->responses['R'] > 0);
         break;
     case LOQUET_RENEWED:
-        LQ_CHECK(call->said['K'] > 0);
-        LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->order.lease_ms);
+        LQ_CHECK(call->responses['K'] > 0);
+        LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
     case LOQUET_NOT_HELD:
-        LQ_CHECK(call->said['N'] > 0);
+        LQ_CHECK(call->responses['N'] > 0);
         break;
     case LOQUET_ALIVE:
-        LQ_CHECK(call->said[call->order.goal == LQ_GOAL_WHO ? 'W' : 'P'] > 0);
-        LQ_CHECK(call->order.goal != LQ_GOAL_WHO || call->holder.is_known);
+        LQ_CHECK(call->responses[call->params.goal == LQ_GOAL_WHO ? 'W' : 'P'] > 0);
+        LQ_CHECK(call->params.goal != LQ_GOAL_WHO || call->holder.is_known);
         break;
     case LOQUET_INDETERMINATE:
         LQ_CHECK(outcome->maybe_sent);
         break;
     case LOQUET_CLOSED:
-        LQ_CHECK(call->order.goal != LQ_GOAL_ACQUIRE || !outcome->maybe_sent);
+        LQ_CHECK(call->params.goal != LQ_GOAL_ACQUIRE || !outcome->maybe_sent);
         break;
     case LOQUET_DENIED:
     case LOQUET_INVALID:
@@ -109,9 +110,9 @@ static inline void take_outcomes(void)
         struct call *call = outcome.user;
         LQ_CHECK(call->request != NULL);
         call->request = NULL;
-        LQ_CHECK(is_result_of(call->order.goal, outcome.result));
+        LQ_CHECK(is_result_of(call->params.goal, outcome.result));
         LQ_CHECK(lq_error_text_is_success(outcome.result) == (outcome.why == LQ_WHY_NOTHING));
-        check_said(call, &outcome);
+        check_outcome(call, &outcome);
         call->owner = outcome.owner;
         call->is_acquired = outcome.result == LOQUET_ACQUIRED;
         call->token = outcome.token;
@@ -119,8 +120,8 @@ static inline void take_outcomes(void)
         call->ends_ms = outcome.ends_ms;
     }
     while ((lease = lq_core_take_lost(core, now_ms, &loss)) != NULL) {
-        LQ_CHECK(calls[lease - leases].is_kept);
-        calls[lease - leases].is_kept = false;
+        LQ_CHECK(calls[lease - leases].is_auto_renewed);
+        calls[lease - leases].is_auto_renewed = false;
     }
 }
 

@@ -17,7 +17,7 @@ static struct lq_members members;
 static struct lq_node_view view;
 static enum lq_change_result result;
 
-static const struct lq_node_view *tell(void *context)
+static const struct lq_node_view *get_view(void *context)
 {
     (void)context;
     return &view;
@@ -49,7 +49,7 @@ static enum lq_change_result raise_level(void *context)
 }
 
 static const struct lq_admin_user user = {
-    .view = tell, .change = change, .replace = replace, .raise = raise_level};
+    .view = get_view, .change = change, .replace = replace, .raise = raise_level};
 
 /* The next line as a text of exactly its size; to be freed. */
 static char *take_line(const uint8_t **bytes, size_t *len)
@@ -98,7 +98,7 @@ static void take_parameters(char *path, struct lq_admin_request *request)
     }
 }
 
-static int lack_snapshot(void *context, uint64_t index, struct lq_snapshot_reader *ret_file)
+static int fail_snapshot(void *context, uint64_t index, struct lq_snapshot_reader *ret_file)
 {
     (void)context;
     (void)index;
@@ -107,14 +107,14 @@ static int lack_snapshot(void *context, uint64_t index, struct lq_snapshot_reade
 }
 
 /* Answers in front of a table in which the key k is held with token 1, and waited for. */
-static struct lq_admin_response answer_with_locks(const struct lq_admin_request *request)
+static struct lq_admin_response respond_with_locks(const struct lq_admin_request *request)
 {
     static const uint8_t acquire[] = "A\x09\x09owner-idk\n";
     struct lq_monitor monitor;
     struct lq_local_options options = {
         .limits = {9, 9, 9, 9999, 0}, .sweep_ms = 1, .first_token = 1, .monitor = &monitor};
     struct lq_backend *backend;
-    struct lq_admin_response answer;
+    struct lq_admin_response response;
     struct lq_admin_job *job;
     lq_monitor_init(&monitor, LQ_HISTORY_BYTES_MIN);
     backend = lq_local_new(&options, 0);
@@ -128,35 +128,36 @@ static struct lq_admin_response answer_with_locks(const struct lq_admin_request 
     }
     lq_hub_turn(view.sessions, 1);
     LQ_CHECK(lq_table_counts(view.locks).waiters == 1);
-    answer = lq_admin_response(request);
-    job = answer.job;
+    response = lq_admin_response(request);
+    job = response.job;
     if (job != NULL) {
-        static struct lq_admin admin = {.user.snapshot = lack_snapshot};
+        static struct lq_admin admin = {.user.snapshot = fail_snapshot};
         job->admin = &admin;
         job->query.number = 1;
         lq_hub_turn(view.sessions, 2);
-        answer = job->step(job, &view);
+        response = job->step(job, &view);
         lq_admin_job_free(job);
     }
     lq_hub_free(view.sessions);
     lq_local_free(backend);
     lq_monitor_done(&monitor);
-    return answer;
+    return response;
 }
 
-static void check_answer(const struct lq_admin_response *answer)
+static void check_response(const struct lq_admin_response *response)
 {
     char *text;
-    LQ_CHECK(answer->status >= 200 && answer->status < 600);
-    LQ_CHECK((answer->json == NULL) != (answer->text == NULL));
-    LQ_CHECK(memchr(answer->allow, '\0', sizeof answer->allow) != NULL);
-    LQ_CHECK((answer->status == 405) == (answer->allow[0] != '\0'));
-    if (answer->json != NULL) {
-        text = json_dumps(answer->json, JSON_COMPACT);
+    LQ_CHECK(response->status >= 200 && response->status < 600);
+    LQ_CHECK((response->json == NULL) != (response->text == NULL));
+    LQ_CHECK(memchr(response->allow, '\0', sizeof response->allow) != NULL);
+    LQ_CHECK((response->status == 405) == (response->allow[0] != '\0'));
+    if (response->json != NULL) {
+        text = json_dumps(response->json, JSON_COMPACT);
         LQ_CHECK(text != NULL);
         lq_free(text);
-        LQ_CHECK(answer->status < 400 || json_is_string(json_object_get(answer->json, "error")));
-        json_decref(answer->json);
+        LQ_CHECK(response->status < 400 ||
+                 json_is_string(json_object_get(response->json, "error")));
+        json_decref(response->json);
     }
 }
 
@@ -164,7 +165,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     struct lq_admin_request request = {
         .user = &user, .view = &view, .address = "::1", .by = "", .has_room = true};
-    struct lq_admin_response answer;
+    struct lq_admin_response response;
     char *method, *path, *type, *host, *body;
 
     if (len < 2) {
@@ -188,9 +189,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     request.body = body;
     request.body_len = len;
     take_parameters(path, &request);
-    answer = answer_with_locks(&request);
-    check_answer(&answer);
-    lq_free(answer.memory);
+    response = respond_with_locks(&request);
+    check_response(&response);
+    lq_free(response.memory);
     lq_free(method);
     lq_free(path);
     lq_free(type);

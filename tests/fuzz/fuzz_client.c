@@ -27,18 +27,18 @@
 #define LATE_MS 100
 
 enum event {
-    EVENT_SUBMIT,  /* two bytes that choose the order */
-    EVENT_GIVE_UP, /* a request */
-    EVENT_ACCEPT,  /* the connection being dialled; with TLS, then its handshake */
-    EVENT_BREAK,   /* a connection; one byte: how */
-    EVENT_BYTES,   /* n, then n bytes from the server */
-    EVENT_ANSWER,  /* two bytes: op and which request; an answer as it should be, or nearly */
-    EVENT_NEARLY,  /* the same with one more byte that spoils it */
-    EVENT_SLOW,    /* bytes leave a connection only by EVENT_WRITE, or freely again */
-    EVENT_WRITE,   /* n: so many bytes leave */
-    EVENT_TIME,    /* n: 4 n ms pass */
-    EVENT_LONG,    /* n: 256 n ms pass without a tick */
-    EVENT_DUE,     /* to the moment that the core asked for */
+    EVENT_SUBMIT,   /* two bytes that choose the order */
+    EVENT_GIVE_UP,  /* a request */
+    EVENT_ACCEPT,   /* the connection being dialled; with TLS, then its handshake */
+    EVENT_BREAK,    /* a connection; one byte: how */
+    EVENT_BYTES,    /* n, then n bytes from the server */
+    EVENT_RESPONSE, /* two bytes: op and which request; an answer as it should be, or nearly */
+    EVENT_CORRUPT,  /* the same with one more byte that spoils it */
+    EVENT_SLOW,     /* bytes leave a connection only by EVENT_WRITE, or freely again */
+    EVENT_WRITE,    /* n: so many bytes leave */
+    EVENT_TIME,     /* n: 4 n ms pass */
+    EVENT_LONG,     /* n: 256 n ms pass without a tick */
+    EVENT_DUE,      /* to the moment that the core asked for */
     EVENT_ADDRESSES,
     EVENT_SHUT,
     EVENT_KEEP, /* a lock that was acquired is renewed */
@@ -47,7 +47,7 @@ enum event {
 
 struct wire {
     struct lq_channel *channel;
-    bool is_dialled; /* not connected yet */
+    bool is_connecting; /* not connected yet */
     bool is_slow;
     uint64_t nonce; /* of the last P that left */
     struct lq_buffer written;
@@ -140,7 +140,7 @@ static void drain(void)
         if (wire == NULL) {
             lq_core_lost(core, channel, now_ms, LQ_WHY_DIAL, 0);
         } else {
-            *wire = (struct wire){.channel = channel, .is_dialled = true};
+            *wire = (struct wire){.channel = channel, .is_connecting = true};
         }
         forget_closed();
     }
@@ -178,12 +178,12 @@ static void receive(struct wire *wire, const uint8_t *bytes, size_t len)
 }
 
 /* Every answer that the bytes could be read as counts as given. */
-static void note_said(const uint8_t *bytes, size_t len)
+static void count_possible_responses(const uint8_t *bytes, size_t len)
 {
     for (size_t i = 0; i < n_calls; i++) {
         for (size_t at = 0; at < len; at++) {
-            if (calls[i].said[bytes[at]] < UINT8_MAX) {
-                calls[i].said[bytes[at]]++;
+            if (calls[i].responses[bytes[at]] < UINT8_MAX) {
+                calls[i].responses[bytes[at]]++;
             }
         }
     }
@@ -191,18 +191,18 @@ static void note_said(const uint8_t *bytes, size_t len)
 
 static void receive_any(struct wire *wire, const uint8_t *bytes, size_t len)
 {
-    note_said(bytes, len);
+    count_possible_responses(bytes, len);
     receive(wire, bytes, len);
 }
 
 /* What F says of which request. */
-static void refuse(struct input *input, const struct call *call, struct lq_frame *frame)
+static void fill_failed_frame(struct input *input, const struct call *call, struct lq_frame *frame)
 {
     frame->failed_op = call->request != NULL ? call->request->op : (uint8_t)'A';
     frame->code = take(input);
-    if (call->order.goal == LQ_GOAL_WHO) {
-        frame->owner = call->order.index;
-    } else if (call->order.goal != LQ_GOAL_ACQUIRE || frame->failed_op == LQ_OP_EXTEND ||
+    if (call->params.goal == LQ_GOAL_WHO) {
+        frame->owner = call->params.index;
+    } else if (call->params.goal != LQ_GOAL_ACQUIRE || frame->failed_op == LQ_OP_EXTEND ||
                frame->failed_op == LQ_OP_RENEW) {
         frame->owner = frame->token;
     }
@@ -214,12 +214,12 @@ static uint64_t token_of(const struct call *call, uint8_t op)
     if (op == 'A') {
         return 1000 + (uint64_t)(call - calls);
     }
-    return call->order.goal == LQ_GOAL_ACQUIRE && call->request != NULL
+    return call->params.goal == LQ_GOAL_ACQUIRE && call->request != NULL
                ? call->request->outcome.token
-               : call->order.token;
+               : call->params.token;
 }
 
-static void answer(struct input *input, struct wire *wire, bool is_spoilt)
+static void respond(struct input *input, struct wire *wire, bool is_corrupted)
 {
     static const char ops[] = "ATBRKNPEIFW";
     uint8_t bytes[LQ_FRAME_MAX], op = (uint8_t)ops[take(input) % 11], which = take(input);
@@ -235,29 +235,29 @@ static void answer(struct input *input, struct wire *wire, bool is_spoilt)
                               .token = token_of(call, op),
                               .code = op == 'E' ? (uint8_t)(1 + which % 11) : 0,
                               .ready = op == 'I' && which % 2 > 0,
-                              .index = call->order.index,
+                              .index = call->params.index,
                               .holders = op == 'W' ? which : 0,
                               .name = (const uint8_t *)"127.0.0.1 x/1 y",
                               .name_len = op == 'W' ? which % 16 : 0,
-                              .key = call->order.key,
-                              .key_len = (uint16_t)call->order.key_len};
+                              .key = call->params.key,
+                              .key_len = (uint16_t)call->params.key_len};
     if (op == 'P') {
         frame.owner = wire->nonce;
         frame.key_len = 0;
     } else if (op == 'F') {
-        refuse(input, call, &frame);
+        fill_failed_frame(input, call, &frame);
     }
     len = lq_response_encode(&frame, bytes, sizeof bytes);
-    if (is_spoilt) {
+    if (is_corrupted) {
         uint8_t how = take(input);
         bytes[how % len] ^= (uint8_t)(1 + how / 16);
-        note_said(bytes, len);
-    } else if (call->said[op] < UINT8_MAX) {
-        call->said[op]++;
+        count_possible_responses(bytes, len);
+    } else if (call->responses[op] < UINT8_MAX) {
+        call->responses[op]++;
         for (size_t i = 0; i < n_calls; i++) { /* R, K and N are told apart by key and token */
-            if (calls[i].said[op] < UINT8_MAX && op != 'A' && op != 'T' && op != 'B' &&
-                (op == 'P' || op == 'W' || calls[i].order.token == call->order.token)) {
-                calls[i].said[op]++;
+            if (calls[i].responses[op] < UINT8_MAX && op != 'A' && op != 'T' && op != 'B' &&
+                (op == 'P' || op == 'W' || calls[i].params.token == call->params.token)) {
+                calls[i].responses[op]++;
             }
         }
     }
@@ -270,49 +270,49 @@ static void submit(struct input *input)
 {
     static const char *const keys[] = {"k", "key", "a longer key"};
     static const uint32_t leases_ms[] = {1000, 2000, 5000, 16000, 255000, 1500, 300000, 86400000};
-    uint8_t kind = take(input), spans = take(input);
+    uint8_t kind = take(input), durations = take(input);
     struct call *call;
     if (n_calls == CALLS_MAX) {
         return;
     }
     call = &calls[n_calls];
-    *call = (struct call){.order = {.goal = (enum lq_goal)(kind % 5),
-                                    .key = keys[kind / 5 % 3],
-                                    .key_len = strlen(keys[kind / 5 % 3]),
-                                    .token = 1000 + kind / 16U,
-                                    .lease_ms = leases_ms[spans % 8],
-                                    .wait_ms = spans / 16U * 700,
-                                    .limit = spans / 8 % 4,
-                                    .index = kind / 32,
-                                    .holder = kind % 2 > 0 || kind % 5 == 4 ? &call->holder : NULL,
-                                    .deadline_ms = now_ms + LQ_TRANSPORT_MS,
-                                    .user = call}};
-    if (call->order.goal == LQ_GOAL_PING) {
-        call->order.key_len = 0;
+    *call = (struct call){.params = {.goal = (enum lq_goal)(kind % 5),
+                                     .key = keys[kind / 5 % 3],
+                                     .key_len = strlen(keys[kind / 5 % 3]),
+                                     .token = 1000 + kind / 16U,
+                                     .lease_ms = leases_ms[durations % 8],
+                                     .wait_ms = durations / 16U * 700,
+                                     .limit = durations / 8 % 4,
+                                     .index = kind / 32,
+                                     .holder = kind % 2 > 0 || kind % 5 == 4 ? &call->holder : NULL,
+                                     .deadline_ms = now_ms + LQ_TRANSPORT_MS,
+                                     .user = call}};
+    if (call->params.goal == LQ_GOAL_PING) {
+        call->params.key_len = 0;
     }
     if (kind >= 128) {
-        call->order.redial_until_ms = now_ms + LQ_TRANSPORT_MS;
+        call->params.redial_until_ms = now_ms + LQ_TRANSPORT_MS;
     }
     n_calls++;
-    call->request = lq_core_submit(core, &call->order, now_ms);
+    call->request = lq_core_submit(core, &call->params, now_ms);
 }
 
 static void keep(struct call *call)
 {
-    struct lq_request_params lock = call->order;
+    struct lq_request_params lock = call->params;
     struct lq_lease_info known = {call->sent_ms, call->ends_ms, UINT32_MAX};
-    if (!call->is_acquired || call->is_kept || is_shut || now_ms >= call->ends_ms) {
+    if (!call->is_acquired || call->is_auto_renewed || is_shut || now_ms >= call->ends_ms) {
         return;
     }
     lock.token = call->token;
     leases[call - calls] = (struct lq_lease){0};
     lq_core_keep(core, &leases[call - calls], &lock, &known);
-    call->is_kept = true;
+    call->is_auto_renewed = true;
 }
 
 /* ---- Events. */
 
-static void pass(uint64_t ms)
+static void advance_clock(uint64_t ms)
 {
     now_ms += ms;
 }
@@ -332,20 +332,20 @@ static enum lq_why why_broken(const struct wire *wire, struct input *input)
     if (lq_channel_is_secure(wire->channel)) {
         return whys[take(input) % 4];
     }
-    return wire->is_dialled ? LQ_WHY_DIAL : whys[take(input) % 2];
+    return wire->is_connecting ? LQ_WHY_DIAL : whys[take(input) % 2];
 }
 
 static void play_on_wire(enum event event, struct wire *wire, struct input *input)
 {
     const uint8_t *bytes;
     size_t n;
-    bool is_open = !wire->is_dialled && lq_core_is_open(wire->channel);
+    bool is_open = !wire->is_connecting && lq_core_is_open(wire->channel);
     switch (event) {
     case EVENT_ACCEPT:
-        if (wire->is_dialled && is_secure && !lq_channel_is_secure(wire->channel)) {
+        if (wire->is_connecting && is_secure && !lq_channel_is_secure(wire->channel)) {
             lq_core_securing(core, wire->channel, now_ms);
-        } else if (wire->is_dialled) {
-            wire->is_dialled = false;
+        } else if (wire->is_connecting) {
+            wire->is_connecting = false;
             lq_core_connected(core, wire->channel, now_ms);
         }
         break;
@@ -358,10 +358,10 @@ static void play_on_wire(enum event event, struct wire *wire, struct input *inpu
             receive_any(wire, bytes, n);
         }
         break;
-    case EVENT_ANSWER:
-    case EVENT_NEARLY:
+    case EVENT_RESPONSE:
+    case EVENT_CORRUPT:
         if (is_open) {
-            answer(input, wire, event == EVENT_NEARLY);
+            respond(input, wire, event == EVENT_CORRUPT);
         }
         break;
     case EVENT_SLOW:
@@ -406,10 +406,10 @@ static void play_event(struct input *input)
         }
         break;
     case EVENT_TIME:
-        pass(UINT64_C(4) * take(input));
+        advance_clock(UINT64_C(4) * take(input));
         break;
     case EVENT_LONG:
-        pass(UINT64_C(256) * take(input));
+        advance_clock(UINT64_C(256) * take(input));
         break;
     case EVENT_DUE:
         to_due();
@@ -430,8 +430,8 @@ static void play_event(struct input *input)
     case EVENT_ACCEPT:
     case EVENT_BREAK:
     case EVENT_BYTES:
-    case EVENT_ANSWER:
-    case EVENT_NEARLY:
+    case EVENT_RESPONSE:
+    case EVENT_CORRUPT:
     case EVENT_WRITE:
     case EVENT_SLOW:
         if (wire->channel != NULL) {
@@ -449,9 +449,9 @@ static void finish(void)
 {
     uint64_t by_ms = now_ms + LQ_CLOSE_MS + LQ_RESPONSE_MARGIN_MS + LATE_MS;
     for (size_t i = 0; i < n_calls; i++) {
-        if (calls[i].is_kept) {
+        if (calls[i].is_auto_renewed) {
             lq_core_unkeep(core, &leases[i]);
-            calls[i].is_kept = false;
+            calls[i].is_auto_renewed = false;
         }
     }
     lq_core_shut(core, now_ms);

@@ -21,7 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 /* Fewer than the bytes of a checksum and one more, so that none can be made to fit. */
 #define CHANGES_MAX 6
 
-enum way { RAW, FORGED, DAMAGED, WAYS };
+enum mode { RAW, FORGED, DAMAGED, MODES };
 
 struct files {
     uint8_t *bytes[FILES_MAX];
@@ -31,12 +31,12 @@ struct files {
 };
 
 /* A record in 64 bits, and the batch it went into or came from. */
-struct print {
-    uint64_t print, seq, segment;
+struct fingerprint {
+    uint64_t fingerprint, seq, segment;
 };
 
-struct prints {
-    struct print items[RECORDS_MAX];
+struct fingerprints {
+    struct fingerprint items[RECORDS_MAX];
     size_t n;
 };
 
@@ -77,11 +77,12 @@ static void free_files(struct files *files)
 
 /* ---- Reading. */
 
-static void add_print(struct prints *prints, const struct lq_journal_record *record)
+static void add_fingerprint(struct fingerprints *fingerprints,
+                            const struct lq_journal_record *record)
 {
-    if (prints->n < RECORDS_MAX) {
-        prints->items[prints->n++] = (struct print){
-            .print = lq_journal_entry_check(
+    if (fingerprints->n < RECORDS_MAX) {
+        fingerprints->items[fingerprints->n++] = (struct fingerprint){
+            .fingerprint = lq_journal_entry_check(
                 record->index ^ record->vote << 20, record->term ^ record->boot << 20,
                 (uint8_t)(record->kind << 4 | record->type), record->bytes, record->len)};
     }
@@ -93,16 +94,16 @@ static void take_record(void *context, const struct lq_journal_record *record,
     LQ_CHECK(lq_journal_tail_is_valid(&state->tail));
     LQ_CHECK(state->first_index <= state->tail.last.index + 1);
     LQ_CHECK(record->kind != LQ_JOURNAL_ENTRY || record->index == state->tail.last.index);
-    add_print(context, record);
+    add_fingerprint(context, record);
 }
 
 static enum lq_journal_verdict scan_files(struct lq_journal_scan *scan, const struct files *files,
-                                          struct prints *prints)
+                                          struct fingerprints *fingerprints)
 {
     struct lq_journal_finding finding = {0};
     enum lq_journal_verdict verdict;
-    prints->n = 0;
-    lq_journal_scan_init(scan, 0, 0, take_record, prints);
+    fingerprints->n = 0;
+    lq_journal_scan_init(scan, 0, 0, take_record, fingerprints);
     for (size_t i = 0; i < files->n; i++) {
         if (!lq_journal_scan_segment(scan, files->names[i], files->bytes[i], files->lens[i])) {
             break;
@@ -154,10 +155,11 @@ static bool flush(struct lq_journal *journal, struct files *files)
 }
 
 /* Whatever the scan accepts can be gone on with. */
-static void go_on(struct lq_journal_scan *scan, struct files *files, struct prints *prints)
+static void resume_writing(struct lq_journal_scan *scan, struct files *files,
+                           struct fingerprints *fingerprints)
 {
     struct lq_journal_record term = {.kind = LQ_JOURNAL_TERM, .term = scan->state.tail.term + 1};
-    uint64_t records = prints->n;
+    uint64_t records = fingerprints->n;
     struct lq_journal journal;
     lq_journal_resume(&journal, scan, SEGMENT);
     lq_journal_scan_done(scan);
@@ -165,20 +167,20 @@ static void go_on(struct lq_journal_scan *scan, struct files *files, struct prin
         journal.segment.seq < LQ_JOURNAL_NUMBER_MAX && files->n < FILES_MAX) {
         LQ_CHECK(lq_journal_put(&journal, &term));
         LQ_CHECK(flush(&journal, files));
-        LQ_CHECK(scan_files(scan, files, prints) == LQ_JOURNAL_CLEAN);
-        LQ_CHECK(prints->n == RECORDS_MAX || prints->n == records + 1);
+        LQ_CHECK(scan_files(scan, files, fingerprints) == LQ_JOURNAL_CLEAN);
+        LQ_CHECK(fingerprints->n == RECORDS_MAX || fingerprints->n == records + 1);
         lq_journal_scan_done(scan);
     }
     lq_journal_done(&journal);
 }
 
-static void scan_and_go_on(struct files *files)
+static void scan_and_resume(struct files *files)
 {
-    static struct prints prints;
+    static struct fingerprints fingerprints;
     struct lq_journal_scan scan;
-    enum lq_journal_verdict verdict = scan_files(&scan, files, &prints);
+    enum lq_journal_verdict verdict = scan_files(&scan, files, &fingerprints);
     if (verdict == LQ_JOURNAL_CLEAN || verdict == LQ_JOURNAL_TORN) {
-        go_on(&scan, files, &prints);
+        resume_writing(&scan, files, &fingerprints);
     } else {
         lq_journal_scan_done(&scan);
     }
@@ -194,7 +196,7 @@ static void try_raw(struct lq_reader *input, struct files *files)
         uint8_t *bytes = add_file(files, i + 1, len);
         copy(bytes, lq_read_bytes(input, len), len);
     }
-    scan_and_go_on(files);
+    scan_and_resume(files);
 }
 
 /* ---- FORGED. */
@@ -264,7 +266,7 @@ static void try_forged(struct lq_reader *input, struct files *files)
         lq_batch_complete(at, used, header.salt, seq);
         at += LQ_SECTOR;
     }
-    scan_and_go_on(files);
+    scan_and_resume(files);
 }
 
 /* ---- DAMAGED. */
@@ -273,7 +275,7 @@ static struct lq_journal_record read_record(struct lq_reader *input, uint8_t op,
                                             const struct lq_journal_tail *tail)
 {
     struct lq_journal_record record = {.kind = LQ_JOURNAL_TERM, .term = tail->term + 1};
-    uint64_t behind_mark = tail->last.index - tail->mark.index;
+    uint64_t after_mark = tail->last.index - tail->mark.index;
     if (op % 8 == 1 && tail->term > 0) {
         return (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = tail->boot + 1};
     }
@@ -288,7 +290,7 @@ static struct lq_journal_record read_record(struct lq_reader *input, uint8_t op,
     if (op % 8 >= 4 && tail->term > 0) {
         uint8_t len = lq_read_u8(input);
         record.kind = LQ_JOURNAL_ENTRY;
-        record.index = tail->last.index + 1 - (op % 8 == 4 ? op / 8 % (behind_mark + 1) : 0);
+        record.index = tail->last.index + 1 - (op % 8 == 4 ? op / 8 % (after_mark + 1) : 0);
         record.term = tail->term;
         record.bytes = len <= input->left ? lq_read_bytes(input, len) : NULL;
         record.len = record.bytes == NULL ? 0 : len;
@@ -301,7 +303,7 @@ static struct lq_journal_record read_record(struct lq_reader *input, uint8_t op,
 }
 
 static void write_script(struct lq_reader *input, struct lq_journal *journal, struct files *files,
-                         struct prints *written)
+                         struct fingerprints *written)
 {
     size_t done = 0;
     bool has_room = true;
@@ -311,7 +313,7 @@ static void write_script(struct lq_reader *input, struct lq_journal *journal, st
         struct lq_journal_record record = read_record(input, op, &journal->state.tail);
         bool is_put = lq_journal_put(journal, &record);
         if (is_put) {
-            add_print(written, &record);
+            add_fingerprint(written, &record);
         }
         if (!is_put || op >= 0xC0) {
             has_room = flush(journal, files);
@@ -346,22 +348,22 @@ static void change_files(struct lq_reader *input, struct files *files)
 }
 
 /* What was read are the records of the batches from the oldest file up to where the scan ended. */
-static void check_read(const struct prints *read, const struct prints *written, uint64_t oldest,
-                       uint64_t seq)
+static void check_read(const struct fingerprints *read, const struct fingerprints *written,
+                       uint64_t oldest, uint64_t seq)
 {
     size_t at = 0, n = 0;
     while (at < written->n && written->items[at].segment < oldest) {
         at++;
     }
     for (; at < written->n && written->items[at].seq <= seq; at++, n++) {
-        LQ_CHECK(n < read->n && read->items[n].print == written->items[at].print);
+        LQ_CHECK(n < read->n && read->items[n].fingerprint == written->items[at].fingerprint);
     }
     LQ_CHECK(n == read->n);
 }
 
 static void try_damaged(struct lq_reader *input, struct files *files)
 {
-    static struct prints written, read;
+    static struct fingerprints written, read;
     struct lq_journal journal;
     struct lq_journal_scan scan;
     enum lq_journal_verdict verdict;
@@ -379,7 +381,7 @@ static void try_damaged(struct lq_reader *input, struct files *files)
     verdict = scan_files(&scan, files, &read);
     if (verdict == LQ_JOURNAL_CLEAN || verdict == LQ_JOURNAL_TORN) {
         check_read(&read, &written, files->names[0], scan.seq);
-        go_on(&scan, files, &read);
+        resume_writing(&scan, files, &read);
     } else {
         lq_journal_scan_done(&scan);
     }
@@ -389,7 +391,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     struct lq_reader input = lq_reader_of(bytes, len);
     struct files files = {0};
-    switch ((enum way)(lq_read_u8(&input) % WAYS)) {
+    switch ((enum mode)(lq_read_u8(&input) % MODES)) {
     case RAW:
         try_raw(&input, &files);
         break;
@@ -397,7 +399,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         try_forged(&input, &files);
         break;
     case DAMAGED:
-    case WAYS:
+    case MODES:
         try_damaged(&input, &files);
         break;
     }

@@ -101,7 +101,7 @@ static void start(void)
     check_status();
 }
 
-static void go_on(struct input *input)
+static void restart_if_stopped(struct input *input)
 {
     check_status();
     if (self->replica == NULL) {
@@ -113,10 +113,10 @@ static void go_on(struct input *input)
     }
 }
 
-static void let_pass(struct input *input, uint64_t ms)
+static void advance_time(struct input *input, uint64_t ms)
 {
     lq_nodes_advance(&nodes, ms);
-    go_on(input);
+    restart_if_stopped(input);
 }
 
 /* ---- Peers. */
@@ -124,18 +124,18 @@ static void let_pass(struct input *input, uint64_t ms)
 static void hello(struct input *input, uint32_t peer)
 {
     uint8_t flags = take(input), boot = take(input);
-    struct lq_hello said = {.is_blank = (flags & 1) != 0,
-                            .is_fresh = (flags & 2) != 0,
-                            .level = (uint8_t)(1 + (flags & 32) / 32),
-                            .cluster = flags & 4 ? 8 : 7,
-                            .from = flags & 8 ? SELF : peer,
-                            .to = flags & 16 ? peer : SELF,
-                            .boot = 1U + boot % 8};
+    struct lq_hello handshake = {.is_blank = (flags & 1) != 0,
+                                 .is_fresh = (flags & 2) != 0,
+                                 .level = (uint8_t)(1 + (flags & 32) / 32),
+                                 .cluster = flags & 4 ? 8 : 7,
+                                 .from = flags & 8 ? SELF : peer,
+                                 .to = flags & 16 ? peer : SELF,
+                                 .boot = 1U + boot % 8};
     if (before.boot == 0) {
         return; /* no links yet */
     }
-    if (lq_replica_link_up(self->replica, &said) == LQ_LINK_OK) {
-        LQ_CHECK(said.from == peer && said.to == SELF && said.cluster == 7);
+    if (lq_replica_link_up(self->replica, &handshake) == LQ_LINK_OK) {
+        LQ_CHECK(handshake.from == peer && handshake.to == SELF && handshake.cluster == 7);
         is_up[peer] = true;
     }
 }
@@ -323,7 +323,7 @@ static void acknowledge(uint32_t peer)
         NULL, NULL);
 }
 
-static void ask(struct input *input)
+static void send_client_request(struct input *input)
 {
     static const char *const texts[] = {"A 0 30 1 k", "A 5 1 2 k", "A 1 1 3 k", "R 1 k",
                                         "K 5 1 k",    "C 2 k",     "P 9",       "A 3 2 4 other"};
@@ -370,13 +370,13 @@ static void play_event(struct input *input)
         echo(peer);
         break;
     case EVENT_CLIENT:
-        ask(input);
+        send_client_request(input);
         break;
     case EVENT_TIME:
-        let_pass(input, take(input));
+        advance_time(input, take(input));
         break;
     case EVENT_LONG:
-        let_pass(input, UINT64_C(20) * (take(input) % 32));
+        advance_time(input, UINT64_C(20) * (take(input) % 32));
         break;
     case EVENT_DISK:
         self->holds_disk = !self->holds_disk;
@@ -392,7 +392,7 @@ static void play_event(struct input *input)
     case N_EVENTS:
         break;
     }
-    let_pass(input, 0);
+    advance_time(input, 0);
 }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)

@@ -77,16 +77,16 @@ static void send_request(struct input *input, struct lq_rig_client *client)
     static const char ops[] = "AAARKCP";
     static const uint8_t waits[] = {0, 1, 2, 255}, leases[] = {1, 2, 3, 255};
     static const char *const keys[] = {"k", "key of another length"};
-    uint8_t bytes[LQ_FRAME_MAX], kind = take(input), spans = take(input), number = take(input);
+    uint8_t bytes[LQ_FRAME_MAX], kind = take(input), durations = take(input), number = take(input);
     const char *key = keys[kind / 128];
     struct lq_frame frame = {.op = (uint8_t)ops[kind % (sizeof ops - 1)],
-                             .wait_s = waits[spans % 4],
-                             .lease_s = leases[spans / 4 % 4],
+                             .wait_s = waits[durations % 4],
+                             .lease_s = leases[durations / 4 % 4],
                              .owner = number,
                              .token = number,
                              .key = (const uint8_t *)key,
                              .key_len = (uint16_t)strlen(key)};
-    if (spans >= 128) { /* the token of the holder, which is harder to guess */
+    if (durations >= 128) { /* the token of the holder, which is harder to guess */
         frame.token = lq_rig_holder(client->rig, key, strlen(key));
     }
     if (frame.op == LQ_OP_PING) {
@@ -104,19 +104,19 @@ static void send_shared(struct input *input, struct lq_rig_client *client)
     static const char ops[] = "SSLWIX";
     static const uint32_t waits_ms[] = {0, 1, 1500, 86400001}, leases_ms[] = {0, 999, 1000, 2001};
     static const uint16_t limits[] = {1, 2, 65535, 0};
-    uint8_t bytes[LQ_FRAME_MAX], kind = take(input), spans = take(input), number = take(input);
+    uint8_t bytes[LQ_FRAME_MAX], kind = take(input), durations = take(input), number = take(input);
     uint8_t limit = take(input);
     const char *key = "k";
     struct lq_frame frame = {.op = (uint8_t)ops[kind % (sizeof ops - 1)],
-                             .wait_ms = waits_ms[spans % 4],
-                             .lease_ms = leases_ms[spans / 4 % 4],
+                             .wait_ms = waits_ms[durations % 4],
+                             .lease_ms = leases_ms[durations / 4 % 4],
                              .limit = limits[limit % 4],
                              .index = (uint16_t)(limit / 4 * 20),
                              .owner = number,
                              .token = number,
                              .key = (const uint8_t *)key,
                              .key_len = 1};
-    if (spans >= 128) {
+    if (durations >= 128) {
         frame.token = lq_rig_holder(client->rig, key, strlen(key));
     }
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));

@@ -17,7 +17,7 @@
 /* A buffer doubles, and grows by at most this before what it holds is looked at. */
 #define MEMORY_MAX (2 * (STATE_MAX + 256 * 1024))
 
-enum way { RAW = 0, SEALED = 1, FRAME = 2, WRITTEN = 3, WAYS = 4 };
+enum mode { RAW = 0, SEALED = 1, FRAME = 2, WRITTEN = 3, MODES = 4 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
@@ -136,7 +136,7 @@ static void try_written(struct lq_reader input)
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     struct lq_reader input = lq_reader_of(bytes, len);
-    switch ((enum way)(lq_read_u8(&input) % WAYS)) {
+    switch ((enum mode)(lq_read_u8(&input) % MODES)) {
     case RAW:
         try_file(input.at, input.left);
         break;
@@ -147,7 +147,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         try_frame(input);
         break;
     case WRITTEN:
-    case WAYS:
+    case MODES:
         try_written(input);
         break;
     }

@@ -12,7 +12,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
-static struct lq_trust_store *the_trust(void)
+static struct lq_trust_store *get_trust_store(void)
 {
     static const struct lq_config config = {.cert = LQ_FUZZ_FILES "/cert",
                                             .key = LQ_FUZZ_FILES "/key",
@@ -27,16 +27,17 @@ static struct lq_trust_store *the_trust(void)
     return trust;
 }
 
-static void say_and_end(const struct lq_stream *from, const gnutls_datum_t *input)
+static void send_and_shutdown(const struct lq_stream *from, const gnutls_datum_t *input)
 {
     LQ_CHECK(send(from->fd, input->data, input->size, 0) == (ssize_t)input->size);
     LQ_CHECK(shutdown(from->fd, SHUT_WR) == 0);
 }
 
-static void shake(struct lq_stream *own, const struct lq_stream *other, const gnutls_datum_t *input)
+static void try_handshake(struct lq_stream *own, const struct lq_stream *other,
+                          const gnutls_datum_t *input)
 {
     enum lq_handshake_result result;
-    say_and_end(other, input);
+    send_and_shutdown(other, input);
     do {
         result = lq_tls_handshake_step(own);
     } while (result == LQ_HANDSHAKE_WANT_READ);
@@ -57,7 +58,7 @@ static void inject(struct lq_stream *own, struct lq_stream *other, const gnutls_
         (void)lq_tls_handshake_step(own);
     }
     (void)other->ops->write(other, &(struct lq_view){input->data, input->size}, 1, &len);
-    say_and_end(other, input);
+    send_and_shutdown(other, input);
     do {
         uint8_t piece[100];
         result = own->ops->read(own, piece, sizeof piece, &len);
@@ -69,34 +70,35 @@ static void inject(struct lq_stream *own, struct lq_stream *other, const gnutls_
 
 static void connect_with(uint8_t kind, const gnutls_datum_t *input)
 {
-    struct lq_stream port, dialler;
+    struct lq_stream port, dialer;
     int pair[2];
     LQ_CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
     port = lq_stream_of(pair[0]);
-    dialler = lq_stream_of(pair[1]);
-    lq_tls_accept(&port, the_trust(),
+    dialer = lq_stream_of(pair[1]);
+    lq_tls_accept(&port, get_trust_store(),
                   kind < '3' ? (enum lq_port_kind)(kind % LQ_PORTS) : LQ_PORT_PEER);
-    lq_tls_dial(&dialler, the_trust(), "localhost");
+    lq_tls_dial(&dialer, get_trust_store(), "localhost");
     if (kind == 'i') {
-        inject(&port, &dialler, input);
+        inject(&port, &dialer, input);
     } else if (kind == 'd') {
-        shake(&dialler, &port, input);
+        try_handshake(&dialer, &port, input);
     } else {
-        shake(&port, &dialler, input);
+        try_handshake(&port, &dialer, input);
     }
     port.ops->close(&port);
-    dialler.ops->close(&dialler);
+    dialer.ops->close(&dialer);
 }
 
 /* The CA has made one good certificate. */
-static void judge(const gnutls_datum_t *input)
+static void verify_certificate(const gnutls_datum_t *input)
 {
     gnutls_x509_crt_t cert;
     struct lq_tls_fault fault = {0};
     LQ_CHECK(gnutls_x509_crt_init(&cert) == 0);
     if (gnutls_x509_crt_import(cert, input, GNUTLS_X509_FMT_DER) == 0) {
-        struct lq_identity *identity = lq_trust_store_verify(
-            the_trust(), LQ_PORT_CLIENT, &(struct lq_pem){.certs = &cert, .n_certs = 1}, &fault);
+        struct lq_identity *identity =
+            lq_trust_store_verify(get_trust_store(), LQ_PORT_CLIENT,
+                                  &(struct lq_pem){.certs = &cert, .n_certs = 1}, &fault);
         LQ_CHECK(identity == NULL ? fault.why[0] != '\0'
                                   : strcmp(identity->names, "localhost") == 0);
         LQ_CHECK(strpbrk(fault.names, "\n\r\t\x1b") == NULL);
@@ -114,7 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     }
     input = (gnutls_datum_t){memcpy(lq_malloc(len - 1), bytes + 1, len - 1), (unsigned)len - 1};
     if (bytes[0] == 'c') {
-        judge(&input);
+        verify_certificate(&input);
     } else if (bytes[0] == 'p') {
         (void)lq_pem_read(&pem, &input);
         lq_pem_done(&pem);

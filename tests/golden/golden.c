@@ -6,7 +6,7 @@
 
 static int passed, failed;
 
-void golden_give_up(const char *name, const char *what)
+void golden_die(const char *name, const char *what)
 {
     (void)fprintf(stderr, "%s: %s\n", name, what);
     exit(EXIT_FAILURE);
@@ -17,7 +17,7 @@ json_t *golden_load(const char *path)
     json_error_t problem;
     json_t *root = json_load_file(path, JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &problem);
     if (root == NULL) {
-        golden_give_up(path, problem.text);
+        golden_die(path, problem.text);
     }
     return root;
 }
@@ -28,13 +28,13 @@ void golden_append_hex(struct golden_bytes *bytes, const char *name, const json_
     size_t digits = text == NULL ? 1 : strlen(text);
 
     if (digits % 2 != 0 || digits / 2 > sizeof bytes->at - bytes->len) {
-        golden_give_up(name, "no hex, or too much of it");
+        golden_die(name, "no hex, or too much of it");
     }
     for (; digits > 0; digits -= 2, text += 2) {
         char pair[3] = {text[0], text[1], '\0'}, *end;
         bytes->at[bytes->len++] = (uint8_t)strtoul(pair, &end, 16);
         if (*end != '\0') {
-            golden_give_up(name, "hex with other digits");
+            golden_die(name, "hex with other digits");
         }
     }
 }

@@ -15,7 +15,7 @@ struct golden_bytes {
 };
 
 /* Ends the run: check_golden.py or check_messages.py would have refused such a file. */
-__attribute__((noreturn)) void golden_give_up(const char *name, const char *what);
+__attribute__((noreturn)) void golden_die(const char *name, const char *what);
 
 /* The content of a file, owned by the caller. */
 json_t *golden_load(const char *path);

@@ -139,7 +139,7 @@ static const json_t *vector_named(const json_t *vectors, const char *name)
             return vector;
         }
     }
-    golden_give_up(name, "a stream names no vector");
+    golden_die(name, "a stream names no vector");
 }
 
 /* Decodes frame by frame; a fault or an unfinished frame ends the stream. */

@@ -45,7 +45,7 @@ static uint8_t kind_of(const json_t *json)
             return (uint8_t)kind;
         }
     }
-    golden_give_up(name == NULL ? "a message" : name, "no such kind");
+    golden_die(name == NULL ? "a message" : name, "no such kind");
 }
 
 /* 0 when there is no such field. */
@@ -79,7 +79,7 @@ static void items_of(const json_t *json, struct expected *expected)
     size_t i;
     expected->message.count = (uint32_t)(json_array_size(entries) + json_array_size(outcomes));
     if (expected->message.count > ITEMS_MAX) {
-        golden_give_up("a message", "more items than this program has room for");
+        golden_die("a message", "more items than this program has room for");
     }
     json_array_foreach(entries, i, item)
     {
@@ -172,11 +172,11 @@ static size_t max_at(enum place place)
     case PLACE_MESSAGE:
         return LQ_MESSAGE_MAX;
     }
-    golden_give_up("a vector", "no such place");
+    golden_die("a vector", "no such place");
 }
 
 /* Whether a decoder of that place takes the body. */
-static bool is_taken(enum place place, const uint8_t *body, size_t len)
+static bool is_accepted(enum place place, const uint8_t *body, size_t len)
 {
     struct lq_hello hello;
     struct lq_refusal refusal;
@@ -190,7 +190,7 @@ static bool is_taken(enum place place, const uint8_t *body, size_t len)
     case PLACE_MESSAGE:
         return lq_message_decode(body, len, &message);
     }
-    golden_give_up("a vector", "no such place");
+    golden_die("a vector", "no such place");
 }
 
 static bool is_same(const struct lq_buffer *out, const struct golden_bytes *bytes)
@@ -315,7 +315,7 @@ static const char *check_refused(enum place place, const struct golden_bytes *by
     case LQ_FRAMED_ONE:
         break;
     }
-    return is_taken(place, body, len) ? "accepted" : NULL;
+    return is_accepted(place, body, len) ? "accepted" : NULL;
 }
 
 /* Of a frame, every part must need more. */

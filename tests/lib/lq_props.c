@@ -13,16 +13,16 @@ const struct lq_direction lq_answers = {"answer", "ARTBNKPEIFWXD", lq_response_d
 /* Numbers whose bytes are, or hold, a line feed, zero or the highest value. */
 static uint64_t draw_u64(struct lq_rand *rand)
 {
-    static const uint64_t liked[] = {0, 1, 10, UINT64_C(0x0A0A0A0A0A0A0A0A), UINT64_MAX};
-    uint64_t pick = lq_rand_below(rand, 2 * (sizeof liked / sizeof *liked));
-    return pick < sizeof liked / sizeof *liked ? liked[pick] : lq_rand_next(rand);
+    static const uint64_t favored[] = {0, 1, 10, UINT64_C(0x0A0A0A0A0A0A0A0A), UINT64_MAX};
+    uint64_t pick = lq_rand_below(rand, 2 * (sizeof favored / sizeof *favored));
+    return pick < sizeof favored / sizeof *favored ? favored[pick] : lq_rand_next(rand);
 }
 
 static uint8_t draw_u8(struct lq_rand *rand, uint8_t lowest)
 {
-    static const uint8_t liked[] = {0, 1, 10, 255};
-    uint64_t pick = lq_rand_below(rand, 2 * sizeof liked);
-    uint8_t value = pick < sizeof liked ? liked[pick] : (uint8_t)lq_rand_below(rand, 256);
+    static const uint8_t favored[] = {0, 1, 10, 255};
+    uint64_t pick = lq_rand_below(rand, 2 * sizeof favored);
+    uint8_t value = pick < sizeof favored ? favored[pick] : (uint8_t)lq_rand_below(rand, 256);
     return value < lowest ? lowest : value;
 }
 
@@ -36,9 +36,9 @@ static size_t draw_len(struct lq_rand *rand, size_t lowest)
 /* One character of 1 to 4 bytes into at most `room` bytes; returns its length. */
 static size_t draw_char(struct lq_rand *rand, uint8_t *ret_bytes, size_t room)
 {
-    static const char *const liked[] = {"a",        "\r",           "\x7F",
-                                        "\xC3\xA9", "\xE2\x82\xAC", "\xF0\x9F\x94\x92"};
-    const char *text = liked[lq_rand_below(rand, sizeof liked / sizeof *liked)];
+    static const char *const favored[] = {"a",        "\r",           "\x7F",
+                                          "\xC3\xA9", "\xE2\x82\xAC", "\xF0\x9F\x94\x92"};
+    const char *text = favored[lq_rand_below(rand, sizeof favored / sizeof *favored)];
     size_t len = strlen(text) <= room ? strlen(text) : 1;
 
     memcpy(ret_bytes, len == strlen(text) ? text : "z", len);
@@ -61,13 +61,13 @@ struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_ra
                               uint8_t ret_key[LQ_KEY_MAX])
 {
     uint8_t op = (uint8_t)direction->ops[lq_rand_below(rand, strlen(direction->ops))];
-    bool asks = direction == &lq_requests;
+    bool is_request = direction == &lq_requests;
     struct lq_frame frame = {.op = op, .key = ret_key};
 
-    if (asks && op == 'A') {
+    if (is_request && op == 'A') {
         frame.wait_s = draw_u8(rand, 0);
     }
-    if (asks && (op == 'A' || op == 'K')) {
+    if (is_request && (op == 'A' || op == 'K')) {
         frame.lease_s = draw_u8(rand, 1);
     }
     if (op == 'E' || op == 'F') {
@@ -76,21 +76,21 @@ struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_ra
     if (op == 'F') {
         frame.failed_op = draw_u8(rand, 0);
     }
-    if (op == 'I' && !asks) {
+    if (op == 'I' && !is_request) {
         frame.level = draw_u8(rand, 0);
         frame.ready = draw_u8(rand, 0);
     }
-    if (asks && op == 'S') {
+    if (is_request && op == 'S') {
         frame.limit = (uint16_t)draw_u64(rand);
         frame.wait_ms = (uint32_t)draw_u64(rand);
     }
-    if (op == 'S' || op == 'L' || (op == 'X' && asks)) {
+    if (op == 'S' || op == 'L' || (op == 'X' && is_request)) {
         frame.lease_ms = (uint32_t)draw_u64(rand);
     }
     if (op == 'W') {
         frame.index = (uint16_t)draw_u64(rand);
     }
-    if (op == 'W' && !asks) {
+    if (op == 'W' && !is_request) {
         frame.holders = (uint16_t)draw_u64(rand);
         frame.limit = (uint16_t)draw_u64(rand);
         frame.waiters = (uint32_t)draw_u64(rand);
@@ -102,7 +102,7 @@ struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_ra
     if (strchr("ACPTBFSD", op) != NULL) {
         frame.owner = draw_u64(rand);
     }
-    if (strchr("RKNLX", op) != NULL || (op == 'A' && !asks)) {
+    if (strchr("RKNLX", op) != NULL || (op == 'A' && !is_request)) {
         frame.token = draw_u64(rand);
     }
     if (op != 'P' && op != 'D') {

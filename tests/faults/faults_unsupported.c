@@ -23,26 +23,26 @@
 
 static void refuse_fd(int fd, const char *what)
 {
-    struct lq_faults_place place;
-    if (lq_faults_is_inside(fd, &place)) {
-        lq_faults_refuse("%s: %s is not followed", place.path, what);
+    struct lq_faults_file file;
+    if (lq_faults_is_inside(fd, &file)) {
+        lq_faults_abort("%s: %s is not followed", file.path, what);
     }
 }
 
 static void refuse_path(int at, const char *path, const char *what)
 {
-    struct lq_faults_place place;
-    if (lq_faults_resolve(at, path, false, &place)) {
-        lq_faults_refuse("%s: %s is not followed", path, what);
+    struct lq_faults_file file;
+    if (lq_faults_resolve(at, path, false, &file)) {
+        lq_faults_abort("%s: %s is not followed", path, what);
     }
 }
 
 /* The function that a hook hides. Its address is copied, since C knows no way from data to code. */
-static void hidden(const char *name, void *ret_function)
+static void find_original(const char *name, void *ret_function)
 {
     void *found = dlsym(RTLD_NEXT, name);
     if (found == NULL) {
-        lq_faults_refuse("libc has no %s", name);
+        lq_faults_abort("libc has no %s", name);
     }
     memcpy(ret_function, &found, sizeof found);
 }
@@ -74,7 +74,7 @@ FILE *fopen(const char *path, const char *mode)
 {
     FILE *(*function)(const char *, const char *);
     refuse_stream(path, mode);
-    hidden("fopen", (void *)&function);
+    find_original("fopen", (void *)&function);
     return function(path, mode);
 }
 
@@ -84,7 +84,7 @@ FILE *freopen(const char *path, const char *mode, FILE *stream)
     if (path != NULL) {
         refuse_stream(path, mode);
     }
-    hidden("freopen", (void *)&function);
+    find_original("freopen", (void *)&function);
     return function(path, mode, stream);
 }
 
@@ -94,7 +94,7 @@ FILE *fdopen(int fd, const char *mode)
     if (strpbrk(mode, "wa+") != NULL) {
         refuse_fd(fd, "a stream that writes");
     }
-    hidden("fdopen", (void *)&function);
+    find_original("fdopen", (void *)&function);
     return function(fd, mode);
 }
 
@@ -102,7 +102,7 @@ int vdprintf(int fd, const char *format, va_list list)
 {
     int (*function)(int, const char *, va_list);
     refuse_fd(fd, "dprintf");
-    hidden("vdprintf", (void *)&function);
+    find_original("vdprintf", (void *)&function);
     return function(fd, format, list);
 }
 
@@ -159,7 +159,7 @@ int mkostemps(char *template, int suffix_len, int flags)
 {
     int (*function)(char *, int, int);
     refuse_path(AT_FDCWD, template, "mkstemp");
-    hidden("mkostemps", (void *)&function);
+    find_original("mkostemps", (void *)&function);
     return function(template, suffix_len, flags);
 }
 
@@ -189,7 +189,7 @@ __attribute__((alias("mkstemp"))) int mkstemp64(char *template);
 #define PARTS(value) ((const struct iovec *)(value))
 
 /* Calls on descriptors; false: another call. */
-static bool sort_by_fd(long number, const long a[6], long *ret_result)
+static bool dispatch_fd_call(long number, const long a[6], long *ret_result)
 {
     int fd = (int)a[0];
     switch (number) {
@@ -226,7 +226,7 @@ static bool sort_by_fd(long number, const long a[6], long *ret_result)
 }
 
 /* Calls on names; false: another call. */
-static bool sort_by_name(long number, const long a[6], long *ret_result)
+static bool dispatch_path_call(long number, const long a[6], long *ret_result)
 {
     switch (number) {
     case SYS_openat:
@@ -254,7 +254,7 @@ static void refuse_call(long number)
 {
     bool is_queue = number == SYS_io_uring_setup || number == SYS_io_setup || number == SYS_openat2;
     if (is_queue && lq_faults_active()) {
-        lq_faults_refuse("system call %ld is not followed", number);
+        lq_faults_abort("system call %ld is not followed", number);
     }
 }
 
@@ -268,7 +268,7 @@ long syscall(long number, ...)
         a[i] = va_arg(list, long);
     }
     va_end(list);
-    if (sort_by_fd(number, a, &result) || sort_by_name(number, a, &result)) {
+    if (dispatch_fd_call(number, a, &result) || dispatch_path_call(number, a, &result)) {
         return result;
     }
     refuse_call(number);

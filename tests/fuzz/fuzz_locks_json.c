@@ -13,32 +13,32 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
-static void try_board(FILE *stream, const json_t *json, size_t size)
+static void try_top_view(FILE *stream, const json_t *json, size_t size)
 {
-    static struct lq_top_view board = {.address = "here"};
+    static struct lq_top_view view = {.address = "here"};
 
-    board.has_lists =
-        lq_locks_json_page(json, &board.queues) && lq_locks_json_page(json, &board.oldest);
-    if (board.has_lists) {
+    view.has_lists =
+        lq_locks_json_page(json, &view.queues) && lq_locks_json_page(json, &view.oldest);
+    if (view.has_lists) {
         struct lq_query query = lq_query_of(LQ_LOCKS_JSON_PAGE, NULL);
         size_t widths[LQ_COLUMNS_MAX] = {0};
-        lq_lock_tables_page(stream, &board.oldest, widths);
-        lq_query_text(&query, "after", board.oldest.next);
+        lq_lock_tables_page(stream, &view.oldest, widths);
+        lq_query_text(&query, "after", view.oldest.next);
         (void)fputs(query.path, stream);
     }
-    if (lq_locks_json_activity(json, &board.activity)) {
-        struct lq_locks_json_totals before = {.n_bounds = board.activity.totals.n_bounds,
+    if (lq_locks_json_activity(json, &view.activity)) {
+        struct lq_locks_json_totals before = {.n_bounds = view.activity.totals.n_bounds,
                                               .uptime_ms = 5};
-        board.growth = lq_top_view_growth(&before, &board.activity.totals);
-        lq_top_view_print(stream, &board, size % 251, size % 31);
+        view.growth = lq_top_view_growth(&before, &view.activity.totals);
+        lq_top_view_print(stream, &view, size % 251, size % 31);
     }
 }
 
-static void try_story(FILE *stream, const json_t *json)
+static void try_loss_reason(FILE *stream, const json_t *json)
 {
     static struct lq_locks_json_lock lock;
     static struct lq_locks_json_history history;
-    static struct lq_loss_reason story;
+    static struct lq_loss_reason reason;
     struct lq_loss_reason_facts facts = {.lock = &lock, .histories = &history};
 
     if (!lq_locks_json_lock(json, &lock) || !lq_locks_json_history(json, &history)) {
@@ -50,11 +50,11 @@ static void try_story(FILE *stream, const json_t *json)
     facts.key = lock.key.bytes;
     facts.n_histories = 1;
     for (facts.token = 0; facts.token < 5; facts.token++) {
-        lq_loss_reason_explain(&facts, &story);
-        LQ_CHECK(facts.token == 0 || story.token == facts.token);
-        LQ_CHECK((story.end == LQ_LOSS_REASON_UNKNOWN) ==
-                 (story.event == NULL && story.holder == NULL));
-        (void)fputs(story.sentence, stream);
+        lq_loss_reason_explain(&facts, &reason);
+        LQ_CHECK(facts.token == 0 || reason.token == facts.token);
+        LQ_CHECK((reason.end == LQ_LOSS_REASON_UNKNOWN) ==
+                 (reason.event == NULL && reason.holder == NULL));
+        (void)fputs(reason.sentence, stream);
     }
 }
 
@@ -75,8 +75,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     FILE *stream = open_memstream(&text, &text_len);
 
     LQ_CHECK(stream != NULL);
-    try_board(stream, json, len);
-    try_story(stream, json);
+    try_top_view(stream, json, len);
+    try_loss_reason(stream, json);
     LQ_CHECK(fclose(stream) == 0);
     check_text((const uint8_t *)text, text_len);
     free(text);

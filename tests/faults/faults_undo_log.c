@@ -21,10 +21,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define MAGIC         "lqfault1"
-#define HEAD_BYTES    4096u
-#define ARENA_BYTES   (UINT64_C(128) << 20)
-#define TIDY_AT_LEAST 4096u /* records that are done with but still slow down a walk */
+#define MAGIC             "lqfault1"
+#define HEAD_BYTES        4096u
+#define ARENA_BYTES       (UINT64_C(128) << 20)
+#define COMPACT_THRESHOLD 4096u /* records that are done with but still slow down a walk */
 
 struct head {
     char magic[8];
@@ -67,19 +67,19 @@ static void attach(void)
     int at = lq_faults_state_fd();
     int fd = (int)lq_faults_raw(SYS_openat, at, "book", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0 || lq_faults_fstat(fd, &st) != 0 || flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        lq_faults_refuse("the book of the state folder: %s", strerror(errno));
+        lq_faults_abort("the book of the state folder: %s", strerror(errno));
     }
     if (lq_faults_fstat(lq_faults_dir_fd(), &dir) != 0 || dir.st_dev != st.st_dev) {
-        lq_faults_refuse("the directory and the state folder must be on one file system");
+        lq_faults_abort("the directory and the state folder must be on one file system");
     }
     if (lq_faults_raw(SYS_ftruncate, fd, bytes) != 0 ||
         (lq_faults_raw(SYS_mkdirat, at, "graves", 0700) != 0 && errno != EEXIST)) {
-        lq_faults_refuse("the state folder: %s", strerror(errno));
+        lq_faults_abort("the state folder: %s", strerror(errno));
     }
     head = (struct head *)lq_faults_raw(SYS_mmap, NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED,
                                         fd, 0);
     if (head == MAP_FAILED) {
-        lq_faults_refuse("the book: %s", strerror(errno));
+        lq_faults_abort("the book: %s", strerror(errno));
     }
     if (st.st_size == 0) {
         head->arena_bytes = ARENA_BYTES;
@@ -87,7 +87,7 @@ static void attach(void)
         memcpy(head->magic, MAGIC, sizeof head->magic);
     } else if (memcmp(head->magic, MAGIC, sizeof head->magic) != 0 ||
                head->arena_bytes != ARENA_BYTES) {
-        lq_faults_refuse("the book is of another version");
+        lq_faults_abort("the book is of another version");
     }
     for (struct lq_faults_record *r = first(); r != end(); r = next(r)) {
         has_lost = has_lost || (r->live & r->lost) != 0;
@@ -116,7 +116,7 @@ static void store(uint64_t *where, uint64_t value)
 }
 
 /* Copies what is live to the other arena, which takes over. */
-static void tidy(void)
+static void compact(void)
 {
     uint64_t other = 1 - head->active;
     char *to = arena(other);
@@ -135,9 +135,9 @@ struct lq_faults_record *lq_faults_append(enum lq_faults_kind kind, uint64_t ino
 {
     size_t bytes = sizeof(struct lq_faults_record) + (extra + 7) / 8 * 8;
     if (head->used[head->active] + bytes > ARENA_BYTES) {
-        tidy();
+        compact();
         if (head->used[head->active] + bytes > ARENA_BYTES / 2) {
-            lq_faults_refuse("too much that was never synced");
+            lq_faults_abort("too much that was never synced");
         }
     }
     struct lq_faults_record *record = end();
@@ -155,7 +155,7 @@ void lq_faults_publish(struct lq_faults_record *record)
     store(&head->used[head->active], head->used[head->active] + record->bytes);
 }
 
-uint64_t lq_faults_mark(void)
+uint64_t lq_faults_next_seq(void)
 {
     return head->next_seq;
 }
@@ -179,7 +179,7 @@ static uint64_t bits_within(const struct lq_faults_record *record,
     return bits;
 }
 
-static bool lies_in(const char *path, const char *dir)
+static bool is_child_of(const char *path, const char *dir)
 {
     const char *slash = strrchr(path, '/');
     if (slash == NULL) {
@@ -191,8 +191,8 @@ static bool lies_in(const char *path, const char *dir)
 static uint64_t names_within(const struct lq_faults_record *record, const char *dir)
 {
     const char *name = (const char *)(record + 1);
-    uint64_t bits = lies_in(name, dir) ? 1 : 0;
-    if (record->kind == LQ_FAULTS_RENAME && lies_in(name + strlen(name) + 1, dir)) {
+    uint64_t bits = is_child_of(name, dir) ? 1 : 0;
+    if (record->kind == LQ_FAULTS_RENAME && is_child_of(name + strlen(name) + 1, dir)) {
         bits |= 2;
     }
     return bits;
@@ -219,16 +219,17 @@ static uint64_t covers(const struct lq_faults_scope *scope, const struct lq_faul
     case LQ_FAULTS_LINK:
         return scope->dir != NULL ? names_within(record, scope->dir) : 0;
     }
-    lq_faults_refuse("the book is damaged");
+    lq_faults_abort("the book is damaged");
 }
 
-static void settle_one(struct lq_faults_record *record, uint64_t bits, enum lq_faults_fate fate)
+static void settle_one(struct lq_faults_record *record, uint64_t bits,
+                       enum lq_faults_outcome outcome)
 {
-    switch (fate) {
+    switch (outcome) {
     case LQ_FAULTS_DURABLE:
         store(&record->live, record->live & ~(bits & ~record->lost));
-        if (record->live == 0 && record->grave != 0) {
-            lq_faults_bury(record->grave);
+        if (record->live == 0 && record->backup != 0) {
+            lq_faults_drop_backup(record->backup);
         }
         break;
     case LQ_FAULTS_LOST:
@@ -241,17 +242,17 @@ static void settle_one(struct lq_faults_record *record, uint64_t bits, enum lq_f
     }
 }
 
-void lq_faults_settle(const struct lq_faults_scope *scope, enum lq_faults_fate fate)
+void lq_faults_settle(const struct lq_faults_scope *scope, enum lq_faults_outcome outcome)
 {
     uint64_t dead = 0;
     bool is_empty = true;
-    if (fate == LQ_FAULTS_DIRTY && !has_lost) {
+    if (outcome == LQ_FAULTS_DIRTY && !has_lost) {
         return;
     }
     for (struct lq_faults_record *r = first(); r != end(); r = next(r)) {
         uint64_t bits = r->live == 0 ? 0 : covers(scope, r);
         if ((bits & r->live) != 0) {
-            settle_one(r, bits, fate);
+            settle_one(r, bits, outcome);
         }
         dead += r->live == 0;
         is_empty = is_empty && r->live == 0;
@@ -259,8 +260,8 @@ void lq_faults_settle(const struct lq_faults_scope *scope, enum lq_faults_fate f
     if (is_empty) {
         store(&head->used[head->active], 0);
         has_lost = false;
-    } else if (dead > TIDY_AT_LEAST) {
-        tidy();
+    } else if (dead > COMPACT_THRESHOLD) {
+        compact();
     }
 }
 
