@@ -1,4 +1,4 @@
-# ./tests/run.sh builds and runs all of this; docs/testing.md says how to read and extend it.
+# ./tests/run.sh builds and runs all tests. docs/testing.md explains how to read and extend them.
 loquet_require(CHECK check 0.15 check)
 
 add_subdirectory(lib)

@@ -1,4 +1,4 @@
-# lq_bench, the load generator, and the scripts that use it. Part of the project's tests, and also a project of its own:
+# The lq_bench load generator and the scripts that use it. This directory can also be built as a separate project:
 # cmake -S tests/bench -B /some/folder && cmake --build /some/folder
 cmake_minimum_required(VERSION 3.22)
 project(lq_bench LANGUAGES C)
@@ -9,19 +9,19 @@ if(NOT CMAKE_BUILD_TYPE)
     set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 
-# The lock table alone; needs the project around it.
+# Benchmark of the lock table alone. It is built only as part of the main project.
 if(TARGET lq_table)
     add_executable(bench_table bench_table.c)
     target_link_libraries(bench_table PRIVATE lq_table)
 endif()
 
-# Three replicas in one thread.
+# Benchmark of three replicas in one thread.
 if(TARGET lq_replica)
     add_executable(bench_replica bench_replica.c cluster.c cluster_load.c keys.c)
     target_link_libraries(bench_replica PRIVATE lq_replica)
 endif()
 
-# The blocking client.
+# Benchmark of the blocking client.
 if(TARGET loquet_client)
     add_executable(bench_client bench_client.c)
     target_link_libraries(bench_client PRIVATE loquet_client)
@@ -50,7 +50,8 @@ if(TARGET lq_strict)
     target_link_libraries(lq_bench PRIVATE lq_strict)
 endif()
 
-# Its own tests. Those that measure (compare_*, crowds.py, memory.py) are run by hand: they take minutes and a quiet machine.
+# Tests of lq_bench itself. The benchmarks (compare_*, crowds.py, memory.py) are run manually, because they take
+# minutes and need an idle machine.
 enable_testing()
 add_test(NAME bench_tool COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
 add_test(NAME bench_drivers COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_drivers.py)

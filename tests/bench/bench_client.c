@@ -1,5 +1,7 @@
-/* bench_client ENDPOINT SECONDS [THREADS]: pairs of acquire and release, wait 0, each thread on a
- * key of its own, through one blocking client. Prints pairs per second; compare_client.py compares. */
+/* usage: bench_client ENDPOINT SECONDS [THREADS]
+ *
+ * Runs acquire/release pairs with a wait of 0 through one blocking client. Each thread uses its own
+ * key. Prints pairs per second for compare_client.py. */
 #include "loquet.h"
 
 #include <pthread.h>

@@ -1,20 +1,27 @@
-/* What the replicated heart costs: pairs of acquire and release through the log of three replicas
- * in one thread, without sockets, files and waiting.
+/* Measures the CPU cost of the replication core. Acquire/release pairs go through the log of three
+ * replicas in one thread, without sockets, files or waiting.
  *
- * usage: bench_replica [--repeat N] [--pairs N] [--keys N] [--batch N] [--from leader|all]
- *                      [--through backend|sessions] [--held] [--snapshot-entries N] [--seed N]
- *                      [--profile] [--json]
- *   --batch (64) workers, each with one request at a time on an own one of --keys (100,000) keys of
- *   32 bytes, make --pairs (500,000) pairs; all of them at the leader, or spread over the nodes.
- *   Since a batch is answered as a whole, it is also what an entry of the log holds.
- *   --through sessions: with frames of the protocol through hub and sessions, one of each node,
- *   instead of bare requests to their backend. --held: all keys are held, and a pair is release and
- *   acquire; otherwise only those that workers have. --snapshot-entries: one is taken after so many
- *   entries, and as many are kept behind it (0: none, the whole log stays in memory). --profile:
- *   also tells which part of a turn took which share. The virtual clock goes on by 1 ms per entry.
- *   Times are of the CPU, of all three replicas and the clients; medians of --repeat (5) runs, each
- *   with a new cluster; one more goes ahead of them and is not counted.
- */
+ *   usage: bench_replica [--repeat N] [--pairs N] [--keys N] [--batch N] [--from leader|all]
+ *                        [--through backend|sessions] [--held] [--snapshot-entries N] [--seed N]
+ *                        [--profile] [--json]
+ *
+ * - --pairs: acquire/release pairs per run (default 500,000).
+ * - --keys: number of 32-byte keys (default 100,000).
+ * - --batch: number of workers (default 64). Each has one request in flight, on a key that no other
+ *   worker is using. A batch gets its responses together, so this is also the number of commands
+ *   per log entry.
+ * - --from: run all workers on the leader, or spread them over all nodes.
+ * - --through sessions: send protocol frames through one hub and one session per node, instead of
+ *   calling the backend directly.
+ * - --held: hold all keys, so that a pair is a release followed by an acquire. Otherwise only the
+ *   workers' current keys are held.
+ * - --snapshot-entries: take a snapshot every N entries and keep N trailing entries. With 0, there
+ *   are no snapshots and the whole log stays in memory.
+ * - --profile: also report the time spent in each phase of an event loop iteration.
+ *
+ * The virtual clock advances by 1 ms per entry. Results are the CPU time of all three replicas and
+ * the clients, as the median of --repeat runs (default 5) after one warm-up run. Each run uses a
+ * new cluster. */
 #include "cluster_load.h"
 
 #include <inttypes.h>
@@ -40,7 +47,7 @@ struct result {
     struct run median;
     double slowest, fastest; /* pairs/s */
     uint64_t n_snapshots;
-    double part_ns[2][CLUSTER_PARTS]; /* of a pair; median run or not, the last one */
+    double part_ns[2][CLUSTER_PARTS]; /* per pair, from the last run rather than the median run */
     double written_bytes, sent_bytes, writes, sends;
 };
 
@@ -139,7 +146,7 @@ static struct result measure(const struct options *options)
 {
     struct result result = {0};
     struct run runs[REPEAT_MAX];
-    (void)run(options, options->seed, &result); /* has the kernel give the memory of the others */
+    (void)run(options, options->seed, &result); /* warm-up, to fault in memory for the later runs */
     for (uint64_t i = 0; i < options->repeat; i++) {
         runs[i] = run(options, options->seed + i, &result);
     }
@@ -221,7 +228,7 @@ static uint64_t number(const char *text)
     return value;
 }
 
-/* Which of the two words it is: false for the first. */
+/* Returns false if `text` equals `first` and true if it equals `second`. Exits otherwise. */
 static bool parse_choice(const char *text, const char *first, const char *second)
 {
     if (text == NULL || (strcmp(text, first) != 0 && strcmp(text, second) != 0)) {
@@ -283,7 +290,7 @@ int main(int argc, char **argv)
     struct options options = parse(argv);
     struct result result;
     (void)argc;
-    /* As loquetd has it, see server/main.c. */
+    /* Use the same malloc settings as loquetd (see server/main.c). */
     (void)mallopt(M_MXFAST, 0);
     (void)mallopt(M_MMAP_THRESHOLD, 1 << 20);
     (void)mallopt(M_TRIM_THRESHOLD, -1);

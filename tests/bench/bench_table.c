@@ -1,12 +1,12 @@
-/* How the lock table alone does with few and with many locks: time of a pair of acquire and
- * release, the longest slice of a turn's work while it grows, shrinks and expires, and memory of a
- * lock.
+/* Benchmarks the lock table alone, with few and with many locks. Measures the time per
+ * acquire/release pair, the memory per lock, and the longest batch of work (one event loop
+ * iteration's worth) while the table grows, shrinks and expires locks.
  *
- * usage: bench_table [--few N] [--many N] [--most N] [--pairs N] [--seed N] [--names N] [--json]
- *   Pairs are timed with --few (10,000) and --many (1,000,000) locks held; the table then grows to
- *   --most (1,100,000) and is emptied, once by releases and once by expiry. Times are of the CPU.
- *   With --names (0) the acquires come from so many clients in turn, each of which says its name.
- */
+ *   usage: bench_table [--few N] [--many N] [--most N] [--pairs N] [--seed N] [--names N] [--json]
+ *
+ * Pairs are timed with --few (default 10,000) and --many (1,000,000) locks held. The table then
+ * grows to --most (1,100,000) locks and is emptied, once by releases and once by expiry. All times
+ * are CPU times. With --names N (default 0), the acquires rotate through N client names. */
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_table.h"
@@ -22,14 +22,14 @@
 #define KEY_LEN  32
 #define NAME_LEN 40
 #define BATCH    LQ_TURN_WORK
-#define BLOCKS   21 /* of pairs, each timed by itself */
+#define BLOCKS   21 /* pairs are timed in this many separate blocks */
 
 struct options {
     uint64_t few, many, most, pairs, seed, names;
     bool json;
 };
 
-/* A lock that is held: the number of its key, and its token. */
+/* A held lock: its key number and its token. */
 struct slot {
     uint64_t key;
     uint64_t token;
@@ -49,10 +49,11 @@ struct bench {
     uint64_t n_names;
 };
 
-/* How long slices of a turn's work took. */
+/* Durations of batches, each of which is one event loop iteration's worth of work. */
 struct batches {
     double longest_ms;
-    double p99_ms; /* 99 of 100 are shorter; so the few that a busy machine delays do not count */
+    /* The 99th percentile, which ignores the few batches that a busy machine delays. */
+    double p99_ms;
 };
 
 struct result {
@@ -79,7 +80,7 @@ static uint64_t heap_bytes(void)
 
 static uint64_t rss_bytes(void)
 {
-    char line[128], *second = NULL; /* the second number is the resident one, in pages */
+    char line[128], *second = NULL; /* the second field is the resident size in pages */
     FILE *file = fopen("/proc/self/statm", "r");
     if (file != NULL) {
         if (fgets(line, sizeof line, file) != NULL) {
@@ -90,7 +91,7 @@ static uint64_t rss_bytes(void)
     return second == NULL ? 0 : strtoul(second, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
-/* ---- Keys: made from a number when needed, so that the bench itself touches little memory. */
+/* ---- Keys. They are generated from a number on demand, so the benchmark touches little memory. */
 
 static uint64_t mix(uint64_t z)
 {
@@ -194,7 +195,8 @@ static void begin(struct bench *bench, const struct options *options)
     lq_outcomes_init(&bench->outcomes);
     bench->slots = malloc(options->most * sizeof *bench->slots);
     must(bench->slots != NULL, "out of memory");
-    memset(bench->slots, 1, options->most * sizeof *bench->slots); /* resident from the beginning */
+    /* Fault in the pages before measuring. */
+    memset(bench->slots, 1, options->most * sizeof *bench->slots);
     make_names(bench, options->names);
     lq_table_apply(bench->table,
                    &(struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = bench->origin},
@@ -215,7 +217,8 @@ static int by_value(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* `n` times `step`, in slices as a turn makes them. Time passes a little with each. */
+/* Calls `step` `n` times, in batches of the size that the event loop uses, and times each batch.
+ * The table's clock advances by 1 ms per batch. */
 static struct batches run_in_batches(struct bench *bench, uint64_t n,
                                      void (*step)(struct bench *bench))
 {
@@ -228,7 +231,7 @@ static struct batches run_in_batches(struct bench *bench, uint64_t n,
         for (uint64_t i = 0; i < batch; i++) {
             step(bench);
         }
-        lq_mem_consolidate(); /* as the server does in each turn */
+        lq_mem_consolidate(); /* as the server does in each iteration */
         batches_ms[at] = (double)(cpu_ns() - begun_ns) / 1e6;
         done += batch;
         bench->stamp.time_ms++;
@@ -262,9 +265,10 @@ static uint64_t draw_slot(const struct bench *bench, uint64_t i)
     return mix(i ^ bench->seed) % bench->n_held;
 }
 
-/* Nanoseconds of a pair while `n_held` locks are held: one of them, at random, makes room for a new
- * key. The median of some blocks, since others use the machine, too. The bench looks ahead to its
- * own next slot: that memory is not the table's. */
+/* Returns the nanoseconds per pair with `n_held` locks held. Each pair releases a random lock and
+ * acquires a new key. The result is the median of several blocks, to filter out noise from other
+ * processes. The benchmark prefetches its own slots so that their cache misses are not attributed
+ * to the table. */
 static double time_pairs(struct bench *bench, uint64_t n)
 {
     double blocks[BLOCKS];

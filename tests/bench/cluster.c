@@ -9,7 +9,7 @@
 
 #define CLUSTER_ID 4711
 
-/* Sweeps, of a millisecond each, within which the three must serve, and settle. */
+/* Limit on the 1 ms steps that the cluster may take to become ready, or to converge. */
 #define STEPS_MAX 20000
 
 void cluster_fail(const char *what)
@@ -18,7 +18,7 @@ void cluster_fail(const char *what)
     exit(EXIT_FAILURE);
 }
 
-/* ---- Shares: the time since the last lap goes to a part. */
+/* ---- Profiling. lap() attributes the time since its previous call to a phase. */
 
 static uint64_t clock_ns(void)
 {
@@ -140,7 +140,7 @@ static void run_effect(struct cluster_node *node, const struct lq_effect *effect
         lq_buffer_done(&unfinished(node, effect)->bytes);
         break;
     case LQ_EFFECT_SNAPSHOT_DELETE:
-        break; /* two are always kept here */
+        break; /* This benchmark always keeps the two latest snapshots. */
     case LQ_EFFECT_SNAPSHOT_LOAD:
     case LQ_EFFECT_SNAPSHOT_READ:
         read_snapshot(node, effect);
@@ -153,7 +153,7 @@ static void run_effect(struct cluster_node *node, const struct lq_effect *effect
     }
 }
 
-/* ---- Turns. */
+/* ---- The event loop. */
 
 static void receive_from(struct cluster_node *node, uint32_t from)
 {
@@ -173,7 +173,7 @@ static void receive_from(struct cluster_node *node, uint32_t from)
     inbox->len = 0;
 }
 
-/* A wall clock that stands in the year 2027: only tokens begin with it. */
+/* A fixed wall-clock time in 2027. It only determines the first fencing token. */
 #define CLUSTER_WALL_US UINT64_C(1800000000000000)
 
 static void turn(struct cluster_node *node)
@@ -200,7 +200,7 @@ static void turn(struct cluster_node *node)
     while (lq_replica_next_effect(node->replica, &effect)) {
         run_effect(node, &effect);
     }
-    lq_mem_consolidate(); /* as the server does in each turn */
+    lq_mem_consolidate(); /* as the server does in each iteration */
     lap(node, CLUSTER_EFFECTS);
 }
 
@@ -227,7 +227,7 @@ void cluster_step(struct cluster *cluster)
     }
 }
 
-/* ---- Beginning and end. */
+/* ---- Setup and teardown. */
 
 static void start_node(struct cluster *cluster, uint32_t id, const struct cluster_options *options)
 {

@@ -1,5 +1,6 @@
-/* Three replicas in one thread, for bench_replica. Links, disks and snapshots are memory, and what
- * a replica asks for is done at once: what is left is the cost of the heart itself. */
+/* A cluster of three replicas in one thread, for bench_replica. Links, disks and snapshots are in
+ * memory and every effect completes immediately, so only the CPU cost of the replication core is
+ * measured. */
 #ifndef LQ_BENCH_CLUSTER_H
 #define LQ_BENCH_CLUSTER_H
 
@@ -12,21 +13,22 @@
 
 enum { CLUSTER_NODES = 3 };
 
-/* The parts of a turn whose shares are told. */
+/* The phases of an event loop iteration that --profile times separately. */
 enum cluster_part {
     CLUSTER_BEGIN,   /* lq_replica_turn */
     CLUSTER_RECEIVE, /* lq_replica_receive: decoding, raft, applying */
-    CLUSTER_CLIENTS, /* sessions or bare requests, down to numbered commands and up to answers */
-    CLUSTER_FLUSH,   /* parcels, entries, messages and the journal's batch */
-    CLUSTER_WRITTEN, /* lq_replica_written: raft's answer, applying */
-    CLUSTER_EFFECTS, /* taking effects, copying messages to their receivers */
+    /* sessions or direct requests, from submitting commands to reading responses */
+    CLUSTER_CLIENTS,
+    CLUSTER_FLUSH,   /* building command batches, entries, messages and the journal batch */
+    CLUSTER_WRITTEN, /* lq_replica_written: raft's response, applying */
+    CLUSTER_EFFECTS, /* executing effects, copying messages to their receivers */
     CLUSTER_PARTS,
 };
 
 struct cluster;
 struct cluster_node;
 
-/* What the clients of a node do in its turn, between its events and its flush. */
+/* Runs a node's clients once per iteration, after the node's events and before its flush. */
 typedef void cluster_clients_turn(void *clients, struct cluster_node *node);
 
 struct cluster_file {
@@ -38,12 +40,12 @@ struct cluster_node {
     struct cluster *cluster;
     uint32_t id;
     struct lq_replica *replica;
-    struct lq_hub *hub;                    /* NULL: clients talk to the backend */
-    struct lq_buffer inbox[CLUSTER_NODES]; /* by sender: id - 1 */
+    struct lq_hub *hub;                    /* NULL if clients call the backend directly */
+    struct lq_buffer inbox[CLUSTER_NODES]; /* indexed by sender ID - 1 */
     struct cluster_file own, incoming;     /* snapshots being written */
-    struct cluster_file newest, second;    /* and finished */
-    bool is_leader;                        /* for the shares */
-    bool has_more;                         /* its clients have more to say at once */
+    struct cluster_file newest, second;    /* the two latest finished snapshots */
+    bool is_leader; /* selects the profile row that this node's time is added to */
+    bool has_more;  /* the node's clients have more requests ready to send */
 };
 
 struct cluster {
@@ -51,32 +53,34 @@ struct cluster {
     uint64_t now_ms, salt;
     bool is_profiling;
     uint64_t lap_ns;
-    uint64_t part_ns[2][CLUSTER_PARTS]; /* of followers; of the leader */
+    uint64_t part_ns[2][CLUSTER_PARTS]; /* [0] is the followers, [1] the leader */
     uint64_t n_snapshots, n_written, written_bytes, n_sent, sent_bytes;
     cluster_clients_turn *clients_turn;
     void *clients;
 };
 
 struct cluster_options {
-    uint64_t snapshot_entries; /* 0: none are taken */
+    uint64_t snapshot_entries; /* 0 disables snapshots */
     uint32_t seed;
     bool with_hubs;
-    uint64_t requests_max; /* of one session */
+    uint64_t requests_max; /* per session */
 };
 
-/* Starts the three, links them and waits until they serve. Clients come later, see `clients`. */
+/* Starts and connects the three replicas and waits until they are ready. The caller adds clients
+ * afterwards by setting `clients` and `clients_turn`. */
 void cluster_start(struct cluster *cluster, const struct cluster_options *options);
 void cluster_stop(struct cluster *cluster);
 
-/* The time goes on by a millisecond, and each node has a turn, the leader first. */
+/* Advances the clock by 1 ms and runs each node's event loop, starting with the leader. */
 void cluster_step(struct cluster *cluster);
 
-/* Sweeps without clients until all have applied the same, and checks that they hold the same. */
+/* Steps the cluster without clients until all replicas have applied the whole log, then checks that
+ * their lock tables are equal. */
 void cluster_settle(struct cluster *cluster);
 
 struct cluster_node *cluster_leader(struct cluster *cluster);
 
-/* Ends the program, with that text. */
+/* Prints `what` and exits with a failure status. */
 __attribute__((noreturn)) void cluster_fail(const char *what);
 
 static inline void cluster_check(bool condition, const char *what)

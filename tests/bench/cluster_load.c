@@ -32,7 +32,7 @@ static void choose_key(struct cluster_load *load, struct cluster_worker *worker)
     load->keys[worker->key].is_busy = true;
 }
 
-/* What the worker asks for next: a release if it holds a lock, else an acquire. */
+/* Returns the worker's next request: a release if its key is held, otherwise an acquire. */
 static struct lq_frame next_request(const struct cluster_load *load,
                                     const struct cluster_worker *worker,
                                     uint8_t key[CLUSTER_KEY_LEN])
@@ -51,7 +51,7 @@ static struct lq_frame next_request(const struct cluster_load *load,
     return frame;
 }
 
-/* The answer came: `token` of what was granted, 0 when released. */
+/* Handles a worker's response. `token` is the granted token, or 0 for a release. */
 static void on_response(struct cluster_load *load, struct cluster_clients *clients,
                         struct cluster_worker *worker, uint64_t token)
 {
@@ -105,7 +105,7 @@ static void turn_bare(struct cluster_load *load, struct cluster_clients *clients
     read_responses(load, clients, backend);
     while ((member = lq_list_take(&clients->ready)) != NULL) {
         submit(load, LQ_CONTAINER(member, struct cluster_worker, in_ready), backend);
-        read_responses(load, clients, backend); /* as the hub does after each */
+        read_responses(load, clients, backend); /* as the hub does after each request */
     }
     backend->ops->end(backend);
     read_responses(load, clients, backend);
@@ -192,10 +192,10 @@ static void on_turn(void *context, struct cluster_node *node)
     (node->hub == NULL ? turn_bare : turn_session)(load, clients, node);
 }
 
-/* ---- Beginning and end. */
+/* ---- Setup and teardown. */
 
-/* Half of the workers of a node begin a sweep late, so that about as many are acquiring as
- * releasing at any time. Otherwise all would hold a lock, then none, in turns. */
+/* Starts a worker. Half of a node's workers start one step late, so that acquires and releases are
+ * about evenly mixed. Otherwise all workers would acquire and release in lockstep. */
 static void start_worker(struct cluster_load *load, struct cluster_clients *clients,
                          struct cluster_worker *worker)
 {

@@ -1,5 +1,5 @@
-/* Clients of the three replicas of bench_replica: workers, each with one request at a time, that
- * acquire and release keys at random, never the same one at once. */
+/* The clients of bench_replica. Each worker has one request in flight and acquires and releases
+ * random keys. Two workers never use the same key at the same time. */
 #ifndef LQ_BENCH_CLUSTER_LOAD_H
 #define LQ_BENCH_CLUSTER_LOAD_H
 
@@ -14,25 +14,26 @@
 enum { CLUSTER_KEY_LEN = 32 };
 
 struct cluster_worker {
-    struct lq_list in_ready;    /* it has something to ask for */
-    struct lq_list in_releases; /* its release was sent through a session; answered in order */
+    struct lq_list in_ready; /* linked while the worker has a request to send */
+    /* Linked while the worker's release is in flight on a session. Responses arrive in order. */
+    struct lq_list in_releases;
     uint32_t number, key;
-    bool is_second; /* of the two requests of a pair */
+    bool is_second; /* the current request is the second of its pair */
     struct lq_request *request;
 };
 
 struct cluster_key {
-    uint64_t token; /* 0: not held */
+    uint64_t token; /* 0 if the key is not held */
     bool is_busy;
 };
 
 /* The workers of one node. */
 struct cluster_clients {
     struct lq_list ready, releases;
-    struct lq_list late;        /* half of the workers, which begin a sweep after the others */
-    struct lq_session *session; /* NULL: they talk to the backend */
-    struct lq_buffer input;     /* answers not decoded yet */
-    struct lq_buffer output;    /* requests not taken in yet */
+    struct lq_list late;        /* the half of the workers that starts one step later */
+    struct lq_session *session; /* NULL if the workers call the backend directly */
+    struct lq_buffer input;     /* responses not yet decoded */
+    struct lq_buffer output;    /* requests not yet passed to the session */
 };
 
 struct cluster_load {
@@ -40,26 +41,27 @@ struct cluster_load {
     uint32_t n_workers;
     struct cluster_key *keys;
     uint32_t n_keys;
-    uint32_t n_to_fill; /* keys still to be acquired before pairs begin */
+    uint32_t n_to_fill; /* keys left to acquire before the measured pairs start */
     uint64_t random;
     uint64_t pairs;
-    uint64_t late_from_ms; /* when the late ones begin */
+    uint64_t late_from_ms; /* time at which the `late` workers start */
     struct cluster_clients clients[CLUSTER_NODES];
 };
 
 struct cluster_load_options {
     uint32_t n_workers, n_keys;
-    bool from_all;      /* at all nodes instead of the leader */
-    bool with_sessions; /* frames through sessions instead of requests to the backend */
-    bool held;          /* all keys are held, and a pair is release and acquire */
+    bool from_all;      /* spread workers over all nodes instead of only the leader */
+    bool with_sessions; /* send frames through sessions instead of calling the backend */
+    bool held;          /* hold all keys, so that a pair is a release and then an acquire */
     uint64_t seed;
 };
 
-/* Makes the load and lets it have its part in the turns of `heart`. */
+/* Creates the workers and hooks them into the event loop of `cluster`. */
 void cluster_load_start(struct cluster_load *load, struct cluster *cluster,
                         const struct cluster_load_options *options);
 
-/* To be called after heart_end, since the backend owns its requests until then. */
+/* Frees the workers. Call this after cluster_stop(), because the backend owns the workers' requests
+ * until then. */
 void cluster_load_stop(struct cluster_load *load);
 
 #endif

@@ -1,12 +1,13 @@
-/* One client connection: a non-blocking socket, a buffer for each direction, and the requests in
+/* A client connection: a non-blocking socket, a buffer for each direction, and the requests in
  * flight.
  *
- * The buffers are allocated once. The output never overflows: a slot has at most one request in
- * flight, so `depth` requests are all that can ever be unsent. The input holds at least one whole
- * answer.
+ * The buffers are allocated once. The output buffer cannot overflow: each slot has at most one
+ * request in flight, so at most `depth` requests are unsent. The input buffer has space for at
+ * least one complete response.
  *
- * Life: open, then any number of receive, put bytes at out + out_len, flush; at the first failure
- * lq_bench_conn_fail() closes the socket for good and keeps the reason. */
+ * After opening a connection, the caller repeatedly receives, appends bytes at out + out_len, and
+ * flushes. On the first failure, lq_bench_conn_fail() closes the socket permanently and saves the
+ * reason. */
 #ifndef LQ_BENCH_CONN_H
 #define LQ_BENCH_CONN_H
 
@@ -18,43 +19,46 @@ struct lq_bench_slot;
 struct lq_bench_load;
 
 struct lq_bench_conn {
-    int fd; /* -1: failed or never opened */
+    int fd; /* -1 if the connection failed or was never opened */
     int epoll;
-    struct ssl_st *tls;  /* NULL: plain */
-    bool waits_to_write; /* EPOLLOUT is set: the kernel had no room */
+    struct ssl_st *tls;  /* NULL without TLS */
+    bool waits_to_write; /* EPOLLOUT is set because the socket buffer was full */
     uint8_t *in, *out;
     size_t in_len, in_size;
     size_t out_len, out_size;
-    struct lq_bench_slot *first, *last; /* in flight, oldest first; which ones the driver decides */
-    void *reader;                       /* the driver's own state, if it needs any */
+    /* Requests in flight, oldest first. The driver decides which requests to queue. */
+    struct lq_bench_slot *first, *last;
+    void *reader; /* per-connection driver state, if any */
     struct lq_bench_load *load;
-    uint32_t active; /* slots of this connection with a request in flight */
+    uint32_t active; /* number of this connection's slots with a request in flight */
     char error[160];
 };
 
-/* Connects and registers with `epoll` for input. Returns 0, or -1 with the reason in ->error. */
+/* Connects and registers the socket with `epoll` for input. Returns 0, or -1 with the reason in
+ * conn->error. */
 int lq_bench_conn_open(struct lq_bench_conn *conn, const char *target, int epoll, size_t in_size,
                        size_t out_size);
 
-/* Closes and frees; fine on one that failed or, zeroed with fd = -1, was never opened. */
+/* Closes the socket and frees the buffers. Safe to call on a failed connection, and on an unopened
+ * connection that is zeroed and has fd = -1. */
 void lq_bench_conn_close(struct lq_bench_conn *conn);
 
-/* Reads once, behind the input that is there. Returns 0 (perhaps nothing came), or -1 after
- * lq_bench_conn_fail(). */
+/* Reads from the socket once and appends to the input buffer. Returns 0 (even if no data arrived),
+ * or -1 after calling lq_bench_conn_fail(). */
 int lq_bench_conn_receive(struct lq_bench_conn *conn);
 
-/* Drops the first n bytes of the input. */
+/* Removes the first `n` bytes from the input buffer. */
 void lq_bench_conn_consumed(struct lq_bench_conn *conn, size_t n);
 
-/* Writes what is there, in one call. Returns 0 (the rest goes when the kernel has room), or -1
- * after lq_bench_conn_fail(). */
+/* Writes the output buffer with a single call. Any remainder is sent when the socket becomes
+ * writable. Returns 0, or -1 after calling lq_bench_conn_fail(). */
 int lq_bench_conn_flush(struct lq_bench_conn *conn);
 
-/* Closes the socket and notes why, the first time. Returns -1, for the caller to return. */
+/* Closes the socket and saves the reason, unless an earlier reason is saved. Always returns -1. */
 int lq_bench_conn_fail(struct lq_bench_conn *conn, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* The queue of requests in flight. */
+/* Push to and pop from the queue of requests in flight. */
 void lq_bench_conn_push(struct lq_bench_conn *conn, struct lq_bench_slot *slot);
 struct lq_bench_slot *lq_bench_conn_pop(struct lq_bench_conn *conn); /* NULL if empty */
 

@@ -16,8 +16,8 @@ static uint64_t read_clock(clockid_t clock)
     return (uint64_t)t.tv_sec * 1000000000U + (uint64_t)t.tv_nsec;
 }
 
-/* The CPU clock of another process: all its threads, those that ended too, in nanoseconds where
- * /proc/PID/stat counts hundredths of a second. */
+/* Returns the CPU time of another process, including its exited threads. The CPU clock has
+ * nanosecond resolution, whereas /proc/PID/stat counts hundredths of a second. */
 static uint64_t process_ns(pid_t pid)
 {
     clockid_t clock;
@@ -38,7 +38,9 @@ static uint64_t all_ns(const struct lq_bench_pids *servers)
     return sum;
 }
 
-/* The first line of /proc/stat begins with user, nice, system, idle and iowait. A tickless kernel measures idle time, while it may only sample the others: so busy is what is not idle. */
+/* Returns the idle time of all CPUs. The first line of /proc/stat starts with user, nice, system,
+ * idle and iowait. A tickless kernel measures idle time exactly but may only sample the other
+ * fields, so busy time is derived from idle time. */
 static uint64_t idle_ns(void)
 {
     enum { IDLE = 3, IOWAIT = 4, FIELDS = 5 };
@@ -87,7 +89,8 @@ struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_sample begin,
         double idle_s = ((double)end.idle_ns - (double)begin.idle_ns) / 1e9;
         double all_s = u.seconds * (double)sysconf(_SC_NPROCESSORS_ONLN) - idle_s;
         double ours_s = u.client_s + u.server_s;
-        u.machine_s = all_s > ours_s ? all_s : ours_s; /* ticks are coarse: it may come out below */
+        /* Ticks are coarse, so all_s can be less than ours_s. */
+        u.machine_s = all_s > ours_s ? all_s : ours_s;
         u.others_s = u.machine_s - ours_s;
     }
     return u;

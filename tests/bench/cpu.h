@@ -1,5 +1,5 @@
-/* CPU time of this process, of a server (which may be several processes) and of the rest of the
- * machine, over an interval. */
+/* Measures the CPU time used during an interval by this process, by the server (one or more
+ * processes) and by the rest of the machine. */
 #ifndef LQ_BENCH_CPU_H
 #define LQ_BENCH_CPU_H
 
@@ -9,19 +9,19 @@
 
 struct lq_bench_cpu_sample {
     uint64_t wall_ns, client_ns, server_ns;
-    uint64_t idle_ns; /* of all processors */
+    uint64_t idle_ns; /* summed over all CPUs */
 };
 
 struct lq_bench_cpu_usage {
-    double seconds; /* wall */
+    double seconds; /* wall-clock time */
     double client_s;
-    double server_s;  /* negative: not known */
-    double machine_s; /* all processors while not idle; negative: not known */
-    double others_s;  /* other processes and threads of the kernel; negative: not known */
+    double server_s;  /* negative if unknown */
+    double machine_s; /* non-idle time of all CPUs; negative if unknown */
+    double others_s;  /* other processes and kernel threads; negative if unknown */
 };
 
-/* Reads the clocks. `servers` are the server's processes: if there are none, or one of them can't
- * be read, server_ns is 0. */
+/* Samples the clocks. `servers` lists the server's processes. If the list is empty or the clock of
+ * any process cannot be read, server_ns is 0. */
 struct lq_bench_cpu_sample lq_bench_cpu_now(const struct lq_bench_pids *servers);
 
 struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_sample begin,

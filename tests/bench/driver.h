@@ -1,6 +1,6 @@
-/* What the load needs from a protocol: how a request is written and how answers are found in the
- * input. The drivers do nothing else, so that the loop, the buffers and the clock readings are the
- * same for every server. */
+/* The interface between the load generator and a wire protocol. A driver only encodes requests and
+ * parses responses, so every server is measured with the same event loop, buffers and clock
+ * readings. */
 #ifndef LQ_BENCH_DRIVER_H
 #define LQ_BENCH_DRIVER_H
 
@@ -15,30 +15,30 @@ struct lq_bench_slot;
 struct lq_bench_driver {
     const char *name;
 
-    /* Whether the server queues waiters and hands a key on with a growing token. */
+    /* True if the server queues waiters and passes a released key to the next waiter with a higher
+     * token. */
     bool hands_over;
 
-    /* Once, before any connection: may talk to the server with calls that block. Returns 0, or -1
-     * with the reason in load->error. Whatever it allocates is load->driver_state, which `done`
-     * frees (also after a failure). */
+    /* `init` is called once, before any connection is opened, and may make blocking calls to the
+     * server. It returns 0, or -1 with the reason in load->error. It stores its allocations in
+     * load->driver_state, which `done` frees even if `init` failed. */
     int (*init)(struct lq_bench_load *load);
     void (*done)(struct lq_bench_load *load);
 
-    /* Per connection, after it is open and after it was closed; may be NULL. `attach` returns 0 or
-     * -1. */
+    /* Optional hooks for the setup and teardown of each connection. `attach` returns 0 or -1. */
     int (*attach)(struct lq_bench_conn *conn);
     void (*detach)(struct lq_bench_conn *conn);
 
-    /* The longest request and the longest answer. */
+    /* Return the maximum size of a request and of a response. */
     size_t (*request_bytes)(const struct lq_bench_load *load);
     size_t (*response_bytes)(const struct lq_bench_load *load);
 
-    /* Writes the slot's request at `out` and returns its end. */
+    /* Encode the slot's request at `out` and return a pointer past its last byte. */
     uint8_t *(*put_acquire)(struct lq_bench_slot *slot, uint8_t *out);
     uint8_t *(*put_release)(struct lq_bench_slot *slot, uint8_t *out);
 
-    /* Takes every complete answer from the connection's input and calls lq_bench_load_answer() for
-     * each. Returns 0, or -1 after lq_bench_conn_fail(). */
+    /* Consumes every complete response in the connection's input and calls
+     * lq_bench_load_on_response() for each. Returns 0, or -1 after calling lq_bench_conn_fail(). */
     int (*read_responses)(struct lq_bench_conn *conn, uint64_t now_ns);
 };
 

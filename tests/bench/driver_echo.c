@@ -1,6 +1,6 @@
-/* The floor: requests of the same size as Loquet's, sent back by a server that does nothing else.
- * What a lock server needs beyond this is its own doing; the rest is the kernel's and the load
- * generator's. */
+/* The driver for the echo baseline. Requests have the same size as Loquet's, and the server only
+ * sends them back. This measures the cost of the kernel and the load generator, so any cost above
+ * it is the lock server's own overhead. */
 #include <string.h>
 
 #include "driver.h"
@@ -8,7 +8,9 @@
 
 enum {
     ACQUIRE_HEADER =
-        11, /* as in docs/protocol.md, with zeros for all that only a lock server reads */
+        /* Header sizes are as in docs/protocol.md. Fields that only a lock server reads are zero.
+         */
+    11,
     RELEASE_HEADER = 9,
 };
 

@@ -1,21 +1,21 @@
-/* etcd v3 as a lock server, over gRPC. A connection is one client with one lease, under which its
- * keys live.
+/* The driver that uses etcd v3 as a lock server, over gRPC. Each connection is one client with one
+ * lease, to which its keys are attached.
  *
- * Own keys: a key is created if it does not exist, and deleted.
+ * With --keys own, an acquire creates the key if it does not exist, and a release deletes it.
  *
- * Shared keys, the recipe of etcd's own Mutex: a waiter makes a key of its own below the lock's
- * (its name ends with the client's lease), and owns the lock when no key there is older. Else it
- * watches the youngest of those before it, and looks again when that is deleted.
+ * With --keys shared, the driver follows the recipe of etcd's own Mutex. A waiter creates a key
+ * named LOCK/LEASE and owns the lock when no key with the same prefix is older. Otherwise it
+ * watches its predecessor (the newest older key) and queries again when that key is deleted.
  *
- *     CREATING --oldest--> granted <--nobody before it--+
- *         |                                             |
- *         +--somebody is older--> LOOKING --somebody--> WATCHING
- *                                   ^                     |
- *                                   +-------deleted-------+
- *     DELETING --> released, or not held
+ *   CREATING --oldest key--> granted <--no predecessor--+
+ *      |                                                |
+ *      +--an older key exists--> QUERYING --------------+--predecessor--> WATCHING
+ *                                   ^                                        |
+ *                                   +---------predecessor deleted------------+
+ *   DELETING --> released, or not held
  *
- * A wait ends only with a grant: the recipe knows no bound. Leases are not renewed but outlast the
- * run. */
+ * The recipe has no timeout, so a wait ends only with a grant. Leases are not renewed, but are long
+ * enough to outlast the run. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -28,8 +28,7 @@
 #include "load.h"
 
 enum {
-    NAME_MAX_BYTES =
-        1024 + 1 + 16, /* a key of the load, a slash and the lease in hexadecimal digits */
+    NAME_MAX_BYTES = 1024 + 1 + 16, /* the lock's key, a slash and the lease ID in hex */
     GRANT_TIMEOUT_MS = 10000,
     LEASE_MARGIN_S = 60,
 };
@@ -47,22 +46,22 @@ enum step {
     DELETING,
 };
 
-/* A slot's request. Only the path of its call changes from step to step. */
+/* A slot's request. All steps reuse the same call with a different path. */
 struct attempt {
     struct lq_bench_grpc_call call;
     enum step step;
-    int64_t revision; /* of the creation of its key */
+    int64_t revision; /* creation revision of the waiter's key */
     uint8_t name[NAME_MAX_BYTES];
-    size_t name_len, prefix_len; /* no prefix: the key is the slot's own */
+    size_t name_len, prefix_len; /* prefix_len is 0 with --keys own */
 };
 
-/* A connection's part. With shared keys it has one slot, so one watch is enough. */
+/* Per-connection state. With shared keys a connection has one slot, so one watch is enough. */
 struct client {
     struct lq_bench_grpc grpc;
     struct lq_bench_grpc_call granting;
     int64_t lease;
     struct lq_bench_grpc_call watching;
-    bool has_watch; /* it has begun, and its key is not deleted yet */
+    bool has_watch; /* a watch exists and its key has not been deleted yet */
     int64_t watch;
 };
 
@@ -172,8 +171,8 @@ static uint8_t *put_release(struct lq_bench_slot *slot, uint8_t *out)
     return send_step(slot, DELETING, path_delete, len, out);
 }
 
-/* Sends the further requests of an acquire, which follow from its answers; the load does not see
- * them. */
+/* Extends the connection's output to `end`. This is needed for requests that the driver sends
+ * without the load generator's involvement, such as the later steps of an acquire. */
 static void advance_output(struct lq_bench_conn *conn, const uint8_t *end)
 {
     conn->out_len = (size_t)(end - conn->out);
@@ -194,14 +193,14 @@ static void send_watching(struct lq_bench_conn *conn, size_t len)
         conn, lq_bench_grpc_send(&client->grpc, &client->watching, len, conn->out + conn->out_len));
 }
 
-/* ---- Answers. */
+/* ---- Responses. */
 
 static int fail_unexpected(struct lq_bench_conn *conn)
 {
     return lq_bench_conn_fail(conn, "an answer that fits no request");
 }
 
-/* The key is the oldest, or there is no queue. */
+/* Reports a grant: the waiter's key is the oldest, or the key is not shared. */
 static void grant(struct lq_bench_slot *slot, uint64_t now_ns)
 {
     lq_bench_load_on_response(slot->conn->load, slot, LQ_BENCH_RESPONSE_GRANTED,
@@ -221,7 +220,8 @@ static int take_created(struct lq_bench_slot *slot, const uint8_t *in, size_t le
     }
     if (!created.succeeded || (a->prefix_len > 0 && created.oldest == 0))
         return fail_unexpected(
-            slot->conn); /* a key with our own name exists, or not even ours does */
+            /* Either our key already existed, or the prefix has no keys, not even ours. */
+            slot->conn);
     if (a->prefix_len == 0 || created.oldest == a->revision)
         grant(slot, now_ns);
     else
@@ -257,7 +257,7 @@ static int take_deleted(struct lq_bench_slot *slot, const uint8_t *in, size_t le
     return 0;
 }
 
-/* Ignores notices that earlier watches were cancelled. */
+/* Handles a watch response. Cancellation notices for earlier watches are ignored. */
 static int take_watched(struct lq_bench_slot *slot, const uint8_t *in, size_t len)
 {
     struct client *client = slot->conn->reader;
@@ -315,7 +315,7 @@ static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
     return conn->fd >= 0 ? 0 : -1;
 }
 
-/* ---- The lease: asked for with calls that block, before the load begins. */
+/* ---- The lease, which is requested with blocking calls before the workload starts. */
 
 static int wait_readable(struct lq_bench_conn *conn)
 {

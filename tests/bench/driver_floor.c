@@ -1,5 +1,5 @@
-/* The durable floor (floor.h): operations of 64 bytes, each returned once it is durable, in the
- * order sent. */
+/* The driver for the durable baseline (see floor.h). The server echoes each 64-byte operation once
+ * it is durable, in the order sent. */
 #include <string.h>
 
 #include "driver.h"
@@ -27,7 +27,7 @@ static size_t op_bytes(const struct lq_bench_load *load)
     return OP_BYTES;
 }
 
-/* The kind, the owner, and as much of the key as fits. */
+/* Encodes an operation: the opcode, the owner ID, and as much of the key as fits. */
 static void write_op(const struct lq_bench_slot *slot, uint8_t *out)
 {
     size_t header = 1 + sizeof slot->owner, room = OP_BYTES - header;

@@ -1,6 +1,7 @@
-/* Loquet's own protocol, written out by hand: I, A and R out; A, T, B, R, N and E in
- * (docs/protocol.md). All keys of a run have the same length, so an answer's length follows from
- * its first byte, and every answer is compared with the whole frame that is due. */
+/* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A)
+ * and release (R) requests, and parses grant (A), timeout (T), busy (B), released (R), not held (N)
+ * and error (E) responses. All keys of a run have the same length, so the first byte of a response
+ * determines its length. Every response is checked in full against the expected frame. */
 #include <endian.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +13,7 @@ enum {
     ACQUIRE_HEADER = 1 + 1 + 1 + 8,
     RELEASE_HEADER = 1 + 8,
     GRANT_HEADER = 1 + 8 + 8,
-    SHORT_HEADER = 1 + 8, /* T, B, R, N */
+    SHORT_HEADER = 1 + 8, /* timeout, busy, released and not held */
 };
 
 static int init(struct lq_bench_load *load)
@@ -26,7 +27,7 @@ static void done(struct lq_bench_load *load)
     (void)load;
 }
 
-/* Tells the connection's name. A new socket has room for it. */
+/* Sends the connection's client name. The write cannot block, because the socket is new. */
 static int attach(struct lq_bench_conn *conn)
 {
     const char *name = conn->load->options->name;
@@ -76,7 +77,8 @@ static uint8_t *put_acquire(struct lq_bench_slot *slot, uint8_t *out)
     return put_key(slot, out + ACQUIRE_HEADER);
 }
 
-/* Only releases queue: their answers carry the token and not the owner. */
+/* Encodes a release. Only releases are queued, because their responses carry the token instead of
+ * the owner ID that identifies the slot. */
 static uint8_t *put_release(struct lq_bench_slot *slot, uint8_t *out)
 {
     lq_bench_conn_push(slot->conn, slot);
@@ -95,8 +97,8 @@ static struct lq_bench_slot *find_owner(struct lq_bench_conn *conn, uint64_t own
     return slot;
 }
 
-/* Takes the release with this token out of the queue. Answers may come in any order, but as a rule
- * it is the first. */
+/* Removes the release with this token from the queue and returns its slot, or NULL. Responses may
+ * arrive in any order, but the match is usually the first entry. */
 static struct lq_bench_slot *find_token(struct lq_bench_conn *conn, uint64_t token)
 {
     struct lq_bench_slot *before = NULL, *slot = conn->first;
@@ -106,7 +108,7 @@ static struct lq_bench_slot *find_token(struct lq_bench_conn *conn, uint64_t tok
         before = slot;
         slot = slot->next;
     }
-    if (slot != NULL) { /* then it is not the first, and `before` is set */
+    if (slot != NULL) { /* The match is not the first entry, so `before` is set. */
         before->next = slot->next;
         if (conn->last == slot)
             conn->last = before;
@@ -127,7 +129,7 @@ static int fail_frame(struct lq_bench_conn *conn, const uint8_t *in, size_t len)
     return lq_bench_conn_fail(conn, "an answer that fits no request: first byte 0x%02x", in[0]);
 }
 
-/* One whole frame of the right length. Returns 0, or -1 if it is the answer to nothing. */
+/* Handles one complete frame. Returns 0, or -1 if the frame matches no request. */
 static int handle_frame(struct lq_bench_conn *conn, const uint8_t *in, size_t header,
                         uint64_t now_ns)
 {

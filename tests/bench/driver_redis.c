@@ -1,11 +1,10 @@
-/* Redis as a lock server, the way its documentation describes it: SET key owner NX PX lease, and a
- * script that deletes the key if it still holds that owner. Redis knows no waiting: a key that is
- * held is refused at once, whatever --wait.
+/* The driver that uses Redis as a lock server, as the Redis documentation describes. An acquire is
+ * SET key owner NX PX lease. A release is a script that deletes the key if it still has that owner.
+ * Redis cannot wait for a key, so an acquire of a held key fails immediately, regardless of --wait.
  *
- * hiredis formats the two commands and parses the replies. So that the comparison does not pay for
- * the client, each command is formatted once and only key and owner, whose lengths never change,
- * are written into copies of it; and replies become pointers to constants instead of allocated
- * objects. */
+ * hiredis formats the commands and parses the replies. To keep client overhead out of the
+ * comparison, each command is formatted once, and the fixed-length key and owner are patched into
+ * copies. Replies are represented by pointers to constants instead of allocated objects. */
 #include <hiredis.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +22,7 @@ enum {
 };
 
 struct command {
-    char *bytes; /* hiredis' memory */
+    char *bytes; /* allocated by hiredis */
     size_t len, key_at, owner_at;
 };
 
@@ -33,10 +32,10 @@ struct redis_state {
     struct command acquire, release;
 };
 
-/* What a reply is, told by the address of one of these; the values are never read. */
+/* Sentinels whose addresses identify the type of a reply. Their values are never read. */
 static int reply_ok, reply_one, reply_zero, reply_nil, reply_error, reply_other;
 
-/* ---- Replies without allocation, for hiredis' reader. Its private data is the state. */
+/* ---- Allocation-free reply callbacks for hiredis. The private data is a struct redis_state. */
 
 static void *make_string(const redisReadTask *task, char *text, size_t len)
 {
@@ -78,7 +77,7 @@ static redisReplyObjectFunctions functions = {make_string, make_array, make_inte
 
 /* ---- Commands. */
 
-/* Formats a command around a key of K's and an owner of V's, and finds where they lie. */
+/* Formats a command with a placeholder key (all K) and owner (all V), and records their offsets. */
 static int format_command(struct command *c, int argc, const char **argv, const char *key,
                           const char *owner)
 {
@@ -106,7 +105,7 @@ static int format_both(struct redis_state *state, const struct lq_bench_options 
     return format_command(&state->release, 5, release, key, owner);
 }
 
-/* Loads the script over a connection of its own. */
+/* Loads the release script over a separate connection and stores its hash in `sha`. */
 static int load_script(struct lq_bench_load *load, char sha[41])
 {
     char host[256], port[6];
@@ -170,7 +169,8 @@ static size_t request_bytes(const struct lq_bench_load *load)
 static size_t response_bytes(const struct lq_bench_load *load)
 {
     (void)load;
-    return 8; /* +OK, :1, :0, $-1; an error is longer, but ends the connection */
+    /* Enough for +OK, :1, :0 and $-1. An error is longer, but fails the connection anyway. */
+    return 8;
 }
 
 static uint8_t *put(struct lq_bench_slot *slot, const struct command *c, uint8_t *out)
@@ -196,15 +196,14 @@ static uint8_t *put_release(struct lq_bench_slot *slot, uint8_t *out)
     return put(slot, &state->release, out);
 }
 
-/* ---- Answers: in the order of the requests. */
+/* ---- Responses, which arrive in request order. */
 
 static int attach(struct lq_bench_conn *conn)
 {
     redisReader *reader = redisReaderCreateWithFunctions(&functions);
     if (reader == NULL)
         return lq_bench_conn_fail(conn, "out of memory");
-    reader->maxbuf =
-        0; /* keep the buffer: without it hiredis frees a large one each time it is empty */
+    reader->maxbuf = 0; /* Otherwise hiredis frees a large buffer every time it becomes empty. */
     reader->privdata = conn->load->driver_state;
     conn->reader = reader;
     return 0;
@@ -217,7 +216,7 @@ static void detach(struct lq_bench_conn *conn)
     conn->reader = NULL;
 }
 
-/* Tells the slot what the reply says. Returns 0, or -1 if it is none of the replies to that
+/* Translates a Redis reply into `*ret`. Returns 0, or -1 if the reply is not valid for the slot's
  * request. */
 static int classify_reply(const struct lq_bench_slot *slot, const void *reply,
                           enum lq_bench_response *ret)

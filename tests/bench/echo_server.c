@@ -12,8 +12,7 @@
 #include "net.h"
 #include "options.h"
 
-/* A client, with what the kernel did not take. While anything is left, nothing more is read from
- * it. */
+/* A client and its unsent bytes. The server does not read from a client that has unsent bytes. */
 struct peer {
     int fd;
     size_t left, at;
@@ -47,7 +46,8 @@ static void accept_one(int epoll, int listener)
     p->left = p->at = 0;
 }
 
-/* Writes what is left and waits for room, or for input, accordingly. Returns 0 or -1. */
+/* Writes the unsent bytes, then polls for output if some remain and for input otherwise. Returns 0
+ * or -1. */
 static int echo_pending(int epoll, struct peer *p, int was_waiting)
 {
     struct epoll_event e = {.data.ptr = p};

@@ -49,7 +49,7 @@ enum {
     WATCH_RESPONSE_EVENTS = 11,
     EVENT_TYPE = 1,
 
-    HEADER = 1, /* of every answer */
+    HEADER = 1, /* present in every response */
     HEADER_REVISION = 3,
 
     KV_KEY = 1,
@@ -59,10 +59,10 @@ enum {
 /* Values of etcd's enumerations. */
 enum {
     COMPARE_EQUAL = 0,
-    BY_CREATION = 1, /* the target of a comparison */
+    BY_CREATION = 1, /* a value of Compare.CompareTarget */
     SORT_ASCENDING = 1,
     SORT_DESCENDING = 2,
-    SORT_BY_CREATION = 2, /* the target of a sort, which counts otherwise */
+    SORT_BY_CREATION = 2, /* a value of RangeRequest.SortTarget, which is numbered differently */
     EVENT_DELETE = 1,
 };
 
@@ -79,8 +79,8 @@ static size_t finish(const struct lq_bench_pb_out *out, struct lq_bench_etcd_buf
 
 /* ---- Requests. */
 
-/* All keys that begin with the prefix: up to, and without, the prefix with its last byte one
- * higher. One of them is wanted, the first in order of creation. */
+/* Encodes a range query for the first key with `prefix`, sorted by creation revision in `order`.
+ * The exclusive end of the range is the prefix with its last byte incremented. */
 static void put_first_of(struct lq_bench_pb_out *out, struct lq_bench_etcd_key prefix,
                          uint64_t order)
 {
@@ -98,7 +98,7 @@ static void put_first_of(struct lq_bench_pb_out *out, struct lq_bench_etcd_key p
     lq_bench_pb_put_number(out, RANGE_TARGET, SORT_BY_CREATION);
 }
 
-/* One branch's wish for the oldest key under the prefix. */
+/* Adds a query for the oldest key with `prefix` to one branch of a transaction. */
 static void put_oldest(struct lq_bench_pb_out *out, uint32_t branch,
                        struct lq_bench_etcd_key prefix)
 {
@@ -196,7 +196,7 @@ size_t lq_bench_etcd_put_unwatch(struct lq_bench_etcd_buffer buffer, int64_t wat
     return finish(&out, buffer);
 }
 
-/* ---- Answers. Fields that are not there have the value 0. */
+/* ---- Responses. Absent fields have the value 0. */
 
 static bool find(const uint8_t *bytes, size_t len, uint32_t number, struct lq_bench_pb_field *ret)
 {
@@ -219,7 +219,8 @@ static bool find_message(const uint8_t *bytes, size_t len, uint32_t number,
     return find(bytes, len, number, ret) && ret->bytes != NULL;
 }
 
-/* Every answer has a header, and no answer here comes from a revision below 1. */
+/* Returns the revision in the response header, or 0 if it is missing. Valid revisions start at 1.
+ */
 static int64_t find_revision(const uint8_t *bytes, size_t len)
 {
     struct lq_bench_pb_field header;
@@ -228,7 +229,8 @@ static int64_t find_revision(const uint8_t *bytes, size_t len)
                : 0;
 }
 
-/* The creation of the one key in a transaction's response, 0 if that is no range. */
+/* Returns the creation revision of the key in one response of a transaction, or 0 if that response
+ * is not a range result. */
 static int64_t creation_of(const struct lq_bench_pb_field *response)
 {
     struct lq_bench_pb_field range, kv;
@@ -247,7 +249,7 @@ int lq_bench_etcd_get_created(const uint8_t *bytes, size_t len, struct lq_bench_
         if (f.number == TXN_RESPONSE_SUCCEEDED)
             created.succeeded = f.value != 0;
         else if (f.number == TXN_RESPONSE_RESPONSES && f.bytes != NULL)
-            created.oldest = creation_of(&f); /* the last response counts */
+            created.oldest = creation_of(&f); /* the last response wins */
     }
     if (in.bad || created.revision <= 0)
         return -1;

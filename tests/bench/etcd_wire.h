@@ -1,9 +1,9 @@
-/* The messages of etcd v3 that its lock recipe needs, written and read by hand: etcd's rpc.proto
- * and kv.proto have the field numbers.
+/* Hand-written encoders and decoders for the etcd v3 messages that etcd's lock recipe needs. The
+ * field numbers come from etcd's rpc.proto and kv.proto.
  *
- * Keys are texts of given length. A prefix stands for all keys that begin with it; its last byte is
- * below 255. Writers return the length of the message, 0 if it does not fit. Readers return 0, or
- * -1 with *ret unspecified for bytes that are no such message. */
+ * A key is a byte string with a length. A prefix selects all keys that start with it, and its last
+ * byte must be less than 255. Encoders return the message length, or 0 if the buffer is too small.
+ * Decoders return 0, or -1 for a malformed message, in which case *ret is unspecified. */
 #ifndef LQ_BENCH_ETCD_WIRE_H
 #define LQ_BENCH_ETCD_WIRE_H
 
@@ -21,24 +21,26 @@ struct lq_bench_etcd_buffer {
     size_t size;
 };
 
-/* A transaction: creates `key` under the lease if it does not exist; then, with a prefix, also asks
- * for the oldest key under it. `prefix` is empty or the beginning of `key`. */
+/* Encodes a transaction that creates `key` under `lease` if the key does not exist. If `prefix` is
+ * not empty, it must be a prefix of `key`, and the transaction also fetches the oldest key with
+ * that prefix. */
 size_t lq_bench_etcd_put_create(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key,
                                 struct lq_bench_etcd_key prefix, int64_t lease);
 
 struct lq_bench_etcd_created {
-    bool succeeded;   /* the key is new */
-    int64_t revision; /* of the transaction; of the key's creation if it succeeded */
-    int64_t oldest;   /* the creation of the oldest key under the prefix; 0: not asked for */
+    bool succeeded; /* the key did not exist before */
+    /* The transaction's revision. On success, this is also the key's creation revision. */
+    int64_t revision;
+    int64_t oldest; /* creation revision of the oldest key with the prefix; 0 if not requested */
 };
 int lq_bench_etcd_get_created(const uint8_t *bytes, size_t len, struct lq_bench_etcd_created *ret);
 
-/* Asks for the youngest key under the prefix that was created before a revision. */
+/* Encodes a query for the newest key with `prefix` that was created before `revision`. */
 size_t lq_bench_etcd_put_before(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key prefix,
                                 int64_t revision);
 
 struct lq_bench_etcd_before {
-    int64_t revision; /* when this was true */
+    int64_t revision; /* revision at which the query was evaluated */
     bool found;
     struct lq_bench_etcd_key key; /* points into the message */
 };
@@ -50,16 +52,16 @@ int lq_bench_etcd_get_deleted(const uint8_t *bytes, size_t len, uint64_t *ret_co
 size_t lq_bench_etcd_put_grant(struct lq_bench_etcd_buffer buffer, uint32_t ttl_s);
 int lq_bench_etcd_get_granted(const uint8_t *bytes, size_t len, int64_t *ret_lease);
 
-/* Watches a key from a revision on, or ends that. */
+/* Encode requests to watch a key starting at `revision`, and to cancel a watch. */
 size_t lq_bench_etcd_put_watch(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key,
                                int64_t revision);
 size_t lq_bench_etcd_put_unwatch(struct lq_bench_etcd_buffer buffer, int64_t watch);
 
 struct lq_bench_etcd_watched {
     int64_t watch;
-    bool created;  /* the watch has begun, `watch` is its number from now on */
-    bool canceled; /* it has ended */
-    bool deleted;  /* its key was deleted */
+    bool created;  /* the watch was created, and `watch` is its ID */
+    bool canceled; /* the watch was canceled */
+    bool deleted;  /* the watched key was deleted */
 };
 int lq_bench_etcd_get_watched(const uint8_t *bytes, size_t len, struct lq_bench_etcd_watched *ret);
 

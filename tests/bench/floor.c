@@ -1,6 +1,6 @@
-/* All sockets and files are made before the nodes are: so nodes need not agree on ports or wait for
- * connections. Each node then keeps its own and closes those of the others, so that all notice when
- * one ends. */
+/* All sockets and files are created before the nodes are forked, so the nodes need not agree on
+ * ports or wait for connections. Each node closes the descriptors of the other nodes, so that every
+ * node sees EOF when its peer exits. */
 #include "floor.h"
 
 #include <errno.h>
@@ -25,7 +25,7 @@ struct floor {
     char addresses[LQ_BENCH_FLOOR_NODES][LQ_BENCH_ADDRESS_SIZE];
 };
 
-/* Two connected sockets over TCP, as between machines. */
+/* Creates a pair of connected sockets. They use TCP, as nodes on separate machines would. */
 static int connect_pair(int *ret_one, int *ret_other)
 {
     char error[256], address[LQ_BENCH_ADDRESS_SIZE];
@@ -94,7 +94,7 @@ static void close_node_fds(unsigned number, const struct lq_bench_floor_fds *fds
     }
 }
 
-/* The child's side of a fork: a node for as long as the parent lives. */
+/* Runs a node in the forked child. The child is killed when the parent exits. */
 static void run_child(const struct floor *floor, unsigned number, pid_t parent)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
@@ -126,8 +126,8 @@ static int start(struct floor *floor)
     return 0;
 }
 
-/* Waits for a signal that ends us, or for the end of a node, which only comes when something is
- * wrong. */
+/* Waits for SIGINT or SIGTERM, or for a node to exit, which is always a failure. Returns the exit
+ * status. */
 static int wait_for_end(const sigset_t *ends)
 {
     int signal_number;
@@ -155,7 +155,8 @@ int lq_bench_floor_run(const char *folder, const char *listen_address)
     (void)sigaddset(&ends, SIGCHLD);
     (void)sigaddset(&ends, SIGINT);
     (void)sigaddset(&ends, SIGTERM);
-    (void)sigprocmask(SIG_BLOCK, &ends, NULL); /* the nodes, too: SIGKILL ends them */
+    /* The nodes inherit this mask and are stopped with SIGKILL. */
+    (void)sigprocmask(SIG_BLOCK, &ends, NULL);
     rv = open_all_fds(&floor, folder, listen_address);
     if (rv == 0)
         rv = start(&floor);

@@ -1,13 +1,14 @@
-/* The durable floor: three processes that do nothing but what a replicated, durable server can't do
- * without. What a lock service needs beyond this is its own doing.
+/* The durable floor is a benchmark baseline: three processes that do only the work that no
+ * replicated, durable server can avoid. Any cost above this baseline is the lock service's own
+ * overhead.
  *
- * A request is an operation of 64 bytes, its answer the same bytes again. Node 0 leads. A batch is
- * what one epoll_wait() returned; it is appended to a file that was written in full before, and
- * synced, on all three nodes. The leader answers when the batch is durable with it and with one
- * follower. There is no consensus, no checksum, no table. A client of a follower is served through
- * it: it passes operations on to the leader and answers back.
+ * A request is a 64-byte operation, and the response echoes those bytes. Node 0 is the leader. The
+ * operations returned by one epoll_wait() form a batch, which all three nodes append to a prefilled
+ * file and sync. The leader responds once the batch is durable on the leader and on one follower.
+ * There is no consensus, checksum or lock table. A follower forwards its clients' operations to the
+ * leader and relays the responses.
  *
- * Nothing fails here: a node that can't go on ends, and the others with it. */
+ * There is no fault tolerance: if one node fails, all nodes exit. */
 #ifndef LQ_BENCH_FLOOR_H
 #define LQ_BENCH_FLOOR_H
 
@@ -17,10 +18,11 @@ enum {
     LQ_BENCH_FLOOR_OP_BYTES = 64,
 };
 
-/* Starts the three nodes with their files in the folder, each listening at `listen_address` (with
- * port 0, so that each gets its own). Says on stderr where they listen and which processes they are
- * (msg=listening address=A,B,C pids=..., the leader first), and serves until SIGINT or SIGTERM, or
- * until a node ends, which is a failure. Returns an exit status, with no node left. */
+/* Starts the three nodes with their files in `folder`. Each node listens on `listen_address`, which
+ * must use port 0 so that the nodes get different ports. Logs the addresses and process IDs to
+ * stderr, leader first (msg=listening address=A,B,C pids=...). Serves until SIGINT or SIGTERM, or
+ * until a node exits, which counts as a failure. Returns an exit status after all nodes have
+ * stopped. */
 int lq_bench_floor_run(const char *folder, const char *listen_address);
 
 #endif

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 enum {
-    FILE_BYTES = 16 << 20, /* as much as 1024 connections can send in one turn */
+    FILE_BYTES = 16 << 20, /* the most that 1024 connections can send in one iteration */
     FILL_BYTES = 1 << 16,
 };
 

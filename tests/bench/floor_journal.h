@@ -1,6 +1,6 @@
-/* The file of a node of the floor. It is written in full once, so that a sync later has no blocks
- * to allocate and no size to change, and then from the beginning again whenever it is full: nobody
- * reads it. */
+/* The write-ahead log of a baseline node (see floor.h). The file is prefilled, so later syncs never
+ * allocate blocks or change its size. The file is never read, so writes wrap around to the start
+ * when it is full. */
 #ifndef LQ_BENCH_FLOOR_JOURNAL_H
 #define LQ_BENCH_FLOOR_JOURNAL_H
 
@@ -13,10 +13,11 @@ struct lq_bench_floor_journal {
     off_t at;
 };
 
-/* Opens `path` anew and fills it, durably. Returns the descriptor, or -1 with errno. */
+/* Creates or truncates `path`, fills it with zeros and syncs it. Returns the file descriptor, or -1
+ * with errno set. */
 int lq_bench_floor_journal_create(const char *path);
 
-/* Appends the bytes, durably. Returns 0, or -1 with errno. */
+/* Appends the bytes and syncs them. Returns 0, or -1 with errno set. */
 int lq_bench_floor_journal_append(struct lq_bench_floor_journal *journal, const uint8_t *bytes,
                                   size_t len);
 

@@ -1,5 +1,6 @@
-/* One thread. A turn is: everything that came is taken in; what follows for the others goes out, so
- * that they sync while we do; then our own sync, and what follows from that. */
+/* A node is single-threaded. Each event loop iteration reads all input and sends the resulting
+ * messages first, so that the other nodes sync in parallel with this node. It then syncs the local
+ * journal and sends the resulting responses. */
 #include "floor_node.h"
 
 #include <errno.h>
@@ -19,7 +20,8 @@ enum {
     EVENTS = 1024,
 };
 
-/* An operation without an answer: with the leader any, with a follower one of its own clients. */
+/* An operation that awaits its response. The leader tracks all operations, and a follower tracks
+ * those of its own clients. */
 struct waiting {
     struct lq_bench_floor_peer *from;
     uint8_t op[OP_BYTES];
@@ -29,13 +31,13 @@ struct node {
     int epoll;
     bool leads;
     struct lq_bench_floor_journal journal;
-    struct lq_bench_floor_peer *logs[LQ_BENCH_FLOOR_FOLLOWERS]; /* a follower has [0] */
-    struct lq_bench_floor_peer *upstream;                       /* a follower's */
+    struct lq_bench_floor_peer *logs[LQ_BENCH_FLOOR_FOLLOWERS]; /* a follower uses only [0] */
+    struct lq_bench_floor_peer *upstream; /* a follower's relay link to the leader */
     struct lq_bench_floor_peer *first_dirty;
-    struct lq_bench_floor_bytes batch; /* to be appended at the end of this turn */
-    struct waiting *queue;             /* from `head` up to `tail`, oldest first */
+    struct lq_bench_floor_bytes batch; /* operations to append at the end of this iteration */
+    struct waiting *queue;             /* entries from `head` to `tail`, oldest first */
     size_t head, tail, size;
-    uint64_t durable, responded; /* operations */
+    uint64_t durable, responded; /* counts of operations */
 };
 
 static void die(const char *what)
@@ -65,7 +67,7 @@ static void push(struct node *node, struct lq_bench_floor_peer *from, const uint
     from->waiting++;
 }
 
-/* ---- Out. */
+/* ---- Output. */
 
 static void mark_dirty(struct node *node, struct lq_bench_floor_peer *peer)
 {
@@ -85,7 +87,7 @@ static void put(struct node *node, struct lq_bench_floor_peer *peer, const uint8
     mark_dirty(node, peer);
 }
 
-/* The oldest operation is answered. */
+/* Responds to the oldest queued operation. */
 static void respond(struct node *node)
 {
     struct waiting *w = &node->queue[node->head++];
@@ -94,7 +96,7 @@ static void respond(struct node *node)
     lq_bench_floor_peer_release(w->from);
 }
 
-/* A client may leave, but the floor can't work without a link. */
+/* Closes a failed connection. Losing a client is harmless, but losing a link is fatal. */
 static void drop_peer(struct lq_bench_floor_peer *peer)
 {
     if (peer->kind != LQ_BENCH_FLOOR_CLIENT)
@@ -114,7 +116,7 @@ static void flush_all(struct node *node)
     }
 }
 
-/* ---- In. */
+/* ---- Input. */
 
 static void take_op(struct node *node, struct lq_bench_floor_peer *peer, const uint8_t *op)
 {
@@ -179,7 +181,7 @@ static void serve(struct node *node, struct lq_bench_floor_peer *peer, uint32_t 
         take(node, peer);
 }
 
-/* ---- A turn. */
+/* ---- The event loop. */
 
 static void respond_to_durable(struct node *node)
 {

@@ -1,21 +1,23 @@
-/* One node of the durable floor (floor.h). */
+/* One node of the durable baseline server (see floor.h). */
 #ifndef LQ_BENCH_FLOOR_NODE_H
 #define LQ_BENCH_FLOOR_NODE_H
 
 #include "floor.h"
 
-/* What a node is given: open descriptors, which it never closes. The links are connected stream
- * sockets, one to each follower, or to the leader at [0]. */
+/* The open file descriptors of a node, which the node never closes. Links are connected stream
+ * sockets. The leader has one link of each kind per follower, and a follower uses index 0 for its
+ * links to the leader. */
 struct lq_bench_floor_fds {
     int listener;
     int journal;
-    int logs[LQ_BENCH_FLOOR_FOLLOWERS]; /* operations to append one way, counts of durable ones the
-                                           other */
-    int relays[LQ_BENCH_FLOOR_FOLLOWERS]; /* operations of a follower's clients one way, answers the
-                                             other */
+    /* Carry operations to the follower, and the count of durable operations back to the leader. */
+    int logs[LQ_BENCH_FLOOR_FOLLOWERS];
+    /* Carry the operations of a follower's clients to the leader, and the responses back. */
+    int relays[LQ_BENCH_FLOOR_FOLLOWERS];
 };
 
-/* Serves until a link or the journal fails, and returns. `number` 0 leads. */
+/* Serves until a link or the journal fails, and then exits the process. The node with `number` 0 is
+ * the leader. */
 void lq_bench_floor_node_run(unsigned number, const struct lq_bench_floor_fds *fds);
 
 #endif

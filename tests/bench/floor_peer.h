@@ -1,7 +1,7 @@
-/* One peer of a node of the floor: a socket with a buffer for each direction.
+/* A connection of a baseline node (see floor.h): a socket with a buffer for each direction.
  *
- * Life: new, then any number of receive, put and flush. A peer whose socket failed is closed, but
- * stays until no operation of it is waiting for an answer and it is on no list; then it is freed. */
+ * When the socket fails, it is closed at once. The peer is freed later, when none of its operations
+ * awaits a response and it is no longer on the flush list. */
 #ifndef LQ_BENCH_FLOOR_PEER_H
 #define LQ_BENCH_FLOOR_PEER_H
 
@@ -15,11 +15,12 @@ enum {
 
 enum lq_bench_floor_kind {
     LQ_BENCH_FLOOR_LISTENER,
-    LQ_BENCH_FLOOR_CLIENT,   /* sends operations: a client, or with the leader a follower for its
-                                clients */
-    LQ_BENCH_FLOOR_UPSTREAM, /* answers operations: a follower's relay link */
-    LQ_BENCH_FLOOR_FOLLOWER, /* says how much is durable: the leader's log link */
-    LQ_BENCH_FLOOR_LEADER,   /* sends what to append: a follower's log link */
+    /* The peer sends operations. It is a client, or a follower that relays for its clients. */
+    LQ_BENCH_FLOOR_CLIENT,
+    LQ_BENCH_FLOOR_UPSTREAM, /* A follower's relay link, on which responses arrive. */
+    /* The leader's log link, on which a follower reports its count of durable operations. */
+    LQ_BENCH_FLOOR_FOLLOWER,
+    LQ_BENCH_FLOOR_LEADER, /* A follower's log link, on which the operations to append arrive. */
 };
 
 struct lq_bench_floor_bytes {
@@ -29,39 +30,39 @@ struct lq_bench_floor_bytes {
 
 struct lq_bench_floor_peer {
     enum lq_bench_floor_kind kind;
-    int fd; /* -1: closed */
+    int fd; /* -1 if closed */
     int epoll;
     bool waits_to_write;
-    bool is_dirty; /* on the node's list of those to flush */
+    bool is_dirty; /* the peer is on the node's flush list */
     struct lq_bench_floor_peer *next_dirty;
-    uint32_t waiting; /* its operations without an answer */
-    uint64_t durable; /* a follower: operations that are durable there */
+    uint32_t waiting; /* number of this peer's operations that await a response */
+    uint64_t durable; /* for a follower, the number of operations it has synced */
     struct lq_bench_floor_bytes out;
     size_t in_len;
     uint8_t in[LQ_BENCH_FLOOR_IN_BYTES];
 };
 
-/* Appends; ends the process if there is no memory. */
+/* Appends bytes to the buffer. Exits the process if out of memory. */
 void lq_bench_floor_bytes_add(struct lq_bench_floor_bytes *to, const uint8_t *bytes, size_t len);
 
-/* Makes a peer of a socket and has epoll watch it. Returns NULL with errno; the socket then stays
- * the caller's. */
+/* Creates a peer for a socket and registers it with `epoll`. On failure, returns NULL with errno
+ * set, and the caller still owns the socket. */
 struct lq_bench_floor_peer *lq_bench_floor_peer_new(enum lq_bench_floor_kind kind, int fd,
                                                     int epoll);
 
-/* Frees the peer if it is closed and nothing knows it any more. */
+/* Frees the peer if it is closed and no longer referenced. */
 void lq_bench_floor_peer_release(struct lq_bench_floor_peer *peer);
 
 void lq_bench_floor_peer_close(struct lq_bench_floor_peer *peer);
 
-/* Reads once, behind what is there. Returns 0, or -1 if the socket has ended or failed. */
+/* Reads once and appends to the input buffer. Returns 0, or -1 on EOF or error. */
 int lq_bench_floor_peer_receive(struct lq_bench_floor_peer *peer);
 
-/* Drops the first n bytes of the input. */
+/* Removes the first `n` bytes from the input buffer. */
 void lq_bench_floor_peer_consumed(struct lq_bench_floor_peer *peer, size_t n);
 
-/* Writes once what there is to write. Returns 0 (the rest goes when there is room), or -1 if the
- * socket failed. */
+/* Writes the output buffer with a single call. Any remainder is sent when the socket becomes
+ * writable. Returns 0, or -1 if the socket failed. */
 int lq_bench_floor_peer_flush(struct lq_bench_floor_peer *peer);
 
 #endif

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A header whose bytes stay where they are: libnghttp2 only reads them, though its type does not
- * say so. */
+/* Builds a header without copying the strings. The casts are safe because libnghttp2 only reads the
+ * strings, although its fields are not const. */
 static nghttp2_nv header(const char *name, const char *value)
 {
     nghttp2_nv nv = {
@@ -41,12 +41,11 @@ static void unlist_first(struct lq_bench_grpc *grpc)
         grpc->last = NULL;
 }
 
-/* ---- What libnghttp2 calls: it decides how many parameters there are. */
+/* ---- libnghttp2 callbacks. The library dictates their long parameter lists. */
 
 /* NOLINTBEGIN(readability-function-size) */
 
-/* The room that is left in the output is enough for all requests of the connection's slots and
- * more. */
+/* Appends to the connection's output, which is sized to hold a request from every slot. */
 static ssize_t write_bytes(nghttp2_session *session, const uint8_t *bytes, size_t len, int flags,
                            void *user)
 {
@@ -125,7 +124,7 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t error, void *
 
 /* NOLINTEND(readability-function-size) */
 
-/* ---- Life. */
+/* ---- Setup and teardown. */
 
 static int open_session(struct lq_bench_grpc *grpc)
 {
@@ -142,7 +141,7 @@ static int open_session(struct lq_bench_grpc *grpc)
     return rv;
 }
 
-/* Lets libnghttp2 write what it has, behind what the output holds already. */
+/* Appends libnghttp2's pending data to the connection's output. */
 static int pump(struct lq_bench_grpc *grpc)
 {
     struct lq_bench_conn *conn = grpc->conn;
@@ -174,7 +173,7 @@ void lq_bench_grpc_done(struct lq_bench_grpc *grpc)
     grpc->session = NULL;
 }
 
-/* ---- Out. */
+/* ---- Sending. */
 
 uint8_t *lq_bench_grpc_message(struct lq_bench_grpc_call *call)
 {
@@ -221,7 +220,7 @@ uint8_t *lq_bench_grpc_send(struct lq_bench_grpc *grpc, struct lq_bench_grpc_cal
     return out;
 }
 
-/* ---- In. */
+/* ---- Receiving. */
 
 int lq_bench_grpc_receive(struct lq_bench_grpc *grpc)
 {
@@ -232,12 +231,14 @@ int lq_bench_grpc_receive(struct lq_bench_grpc *grpc)
     conn->in_len = 0;
     if (pump(grpc) != 0)
         return -1;
-    if (!nghttp2_session_want_read(grpc->session)) /* faulty bytes end it without an error */
+    /* Invalid input ends the session without an error code. */
+    if (!nghttp2_session_want_read(grpc->session))
         return lq_bench_conn_fail(conn, "HTTP/2: the session has ended");
     return 0;
 }
 
-/* The first message of the call's input that was not handed out; false if it is not all there. */
+/* Extracts the next undelivered message from the call's input. Returns false if the message is
+ * incomplete. */
 static bool take_message(struct lq_bench_grpc_call *call, const uint8_t **ret, size_t *ret_len)
 {
     const uint8_t *at = call->in + call->in_at;
@@ -255,7 +256,8 @@ static bool take_message(struct lq_bench_grpc_call *call, const uint8_t **ret, s
     return true;
 }
 
-/* A stream's messages count as they come; what was handed out makes room for those after it. */
+/* Extracts the next message of a streaming call. If no complete message is left, discards the
+ * delivered messages to free buffer space and returns false. */
 static bool next_of_stream(struct lq_bench_grpc_call *call, const uint8_t **ret, size_t *ret_len)
 {
     if (call->is_over) {
@@ -271,7 +273,7 @@ static bool next_of_stream(struct lq_bench_grpc_call *call, const uint8_t **ret,
     return false;
 }
 
-/* A unary call's message counts once the call is over and went well. */
+/* Extracts the response of a unary call, but only after the call has finished with status OK. */
 static bool next_of_unary(struct lq_bench_grpc_call *call, const uint8_t **ret, size_t *ret_len)
 {
     if (!call->is_over)
@@ -290,7 +292,7 @@ struct lq_bench_grpc_call *lq_bench_grpc_next(struct lq_bench_grpc *grpc, const 
     while (grpc->first != NULL && grpc->conn->fd >= 0) {
         struct lq_bench_grpc_call *call = grpc->first;
         if (call->is_stream && next_of_stream(call, ret, ret_len))
-            return call; /* and it may have more */
+            return call; /* The call stays listed because it may have more messages. */
         unlist_first(grpc);
         if (!call->is_stream && next_of_unary(call, ret, ret_len))
             return call;

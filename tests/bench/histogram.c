@@ -3,9 +3,9 @@
 #include <math.h>
 #include <string.h>
 
-/* A value of b bits beyond STEP_BITS + 1 loses its lowest `shift` bits. The cell is the remaining
- * number, between 2^STEP_BITS and 2^(STEP_BITS + 1), plus the 2^STEP_BITS cells of each smaller
- * shift: cells are contiguous. */
+/* Returns the bucket of `value`. A value with more than STEP_BITS + 1 bits loses its lowest `shift`
+ * bits, which leaves a number between 2^STEP_BITS and 2^(STEP_BITS + 1). Adding 2^STEP_BITS buckets
+ * for each smaller shift makes the bucket indexes contiguous. */
 static uint32_t cell_of(uint64_t value)
 {
     uint32_t bits, shift;
@@ -18,7 +18,7 @@ static uint32_t cell_of(uint64_t value)
     return (shift << LQ_BENCH_HISTOGRAM_STEP_BITS) + (uint32_t)(value >> shift);
 }
 
-/* The largest value of a cell: the inverse of cell_of(). */
+/* Returns the largest value that cell_of() maps to `cell`. */
 static uint64_t end_of(uint32_t cell)
 {
     uint32_t shift;

@@ -18,8 +18,8 @@ void lq_bench_key_renumber(uint8_t *text, size_t bytes, uint32_t number)
     }
 }
 
-/* splitmix64: one multiplication-mixed counter; plenty for choosing keys, and the same everywhere
- * for a seed. */
+/* The splitmix64 generator. It is good enough for choosing keys, and a seed gives the same sequence
+ * on every platform. */
 static uint64_t random_next(uint64_t *state)
 {
     uint64_t z = (*state += 0x9e3779b97f4a7c15U);

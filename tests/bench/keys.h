@@ -1,8 +1,9 @@
-/* Which keys a run uses. All keys of a run have the same length: a kind letter, filler, and the
- * key's number in eight hexadecimal digits, so that the keys of the load never meet the held ones.
+/* Key generation. All keys of a run have the same length and consist of a kind letter, padding, and
+ * the key's number as eight hex digits. The letter keeps the workload's keys distinct from those of
+ * --hold.
  *
- * Own keys: slot s of n takes the numbers s, s + n, s + 2n, ... below the size of the set, so that
- * no two slots ever want the same key. Shared keys: any slot takes any number of the set. */
+ * With --keys own, slot s of n uses the numbers s, s + n, s + 2n, ... up to the size of the key
+ * set, so slots never contend. With --keys shared, any slot may use any number in the set. */
 #ifndef LQ_BENCH_KEYS_H
 #define LQ_BENCH_KEYS_H
 
@@ -20,13 +21,13 @@ enum lq_bench_key_kind {
     LQ_BENCH_KEY_HELD = 'h',
 };
 
-/* Writes the whole text of a key, `bytes` long and not terminated. */
+/* Writes a key of length `bytes` to `text`, without a terminating NUL. */
 void lq_bench_key_write(uint8_t *text, size_t bytes, enum lq_bench_key_kind kind, uint32_t number);
 
-/* Changes only the number in a text that lq_bench_key_write() made. */
+/* Replaces the number in a key that lq_bench_key_write() wrote. */
 void lq_bench_key_renumber(uint8_t *text, size_t bytes, uint32_t number);
 
-/* The next number in [0, n), n > 0, of the generator whose state is *state. */
+/* Returns a pseudorandom number in [0, n) and advances `*state`. `n` must be positive. */
 uint32_t lq_bench_random_below(uint64_t *state, uint32_t n);
 
 #endif

@@ -11,7 +11,7 @@
 #include "keys.h"
 #include "net.h"
 
-/* If the server is silent for this long after every wait is over, it lost a request. */
+/* If the server is silent for this long beyond the --wait time, a request is considered lost. */
 #define RESPONSE_TIMEOUT_S 10
 
 void lq_bench_load_error(struct lq_bench_load *load, const char *format, ...)
@@ -24,7 +24,7 @@ void lq_bench_load_error(struct lq_bench_load *load, const char *format, ...)
     }
 }
 
-/* ---- The loop. */
+/* ---- The event loop. */
 
 static void drop_connection(struct lq_bench_load *load, struct lq_bench_conn *conn)
 {
@@ -50,7 +50,7 @@ static void serve(struct lq_bench_load *load, struct lq_bench_conn *conn, uint32
         drop_connection(load, conn);
 }
 
-/* One turn: waits for something to read, at most until the given time. Returns the time then. */
+/* Runs one event loop iteration, waiting until `until_ns` at most. Returns the current time. */
 static uint64_t turn(struct lq_bench_load *load, uint64_t until_ns)
 {
     struct epoll_event events[256];
@@ -79,15 +79,14 @@ static void start_all(struct lq_bench_load *load)
     }
 }
 
-/* One turn, which ends at the latest when the server has been silent for too long. Returns false in
- * that case. */
+/* Runs one event loop iteration. Returns false if the server has been silent for too long. */
 static bool turn_with_timeout(struct lq_bench_load *load)
 {
     uint64_t timeout_ns = (RESPONSE_TIMEOUT_S + (uint64_t)load->options->wait_s) * 1000000000U;
     return turn(load, load->last_response_ns + timeout_ns) < load->last_response_ns + timeout_ns;
 }
 
-/* Turns until no request is in flight, or the server is silent for too long. */
+/* Runs the event loop until no request is in flight or the server has been silent for too long. */
 static void finish(struct lq_bench_load *load)
 {
     while (load->active > 0) {
@@ -123,8 +122,9 @@ static uint64_t turn_for(struct lq_bench_load *load, uint64_t now_ns, double sec
     return now_ns;
 }
 
-/* Whether there are as many results as slots: where a disk stalls, a short run may have none. A pair
- * may have begun before the run, and then its acquire does not count. */
+/* Returns true if there are at least as many results as slots. A short run may have no results if
+ * the disk stalls. Also requires an acquire sample, because a counted pair may have been acquired
+ * before the measurement started. */
 static bool has_results(const struct lq_bench_load *load)
 {
     const struct lq_bench_load_counts *counts = &load->counts;
@@ -154,7 +154,7 @@ void lq_bench_load_measure(struct lq_bench_load *load)
     finish(load);
 }
 
-/* ---- Life. */
+/* ---- Setup and teardown. */
 
 static int fail(struct lq_bench_load *load, const char *why)
 {
@@ -190,7 +190,8 @@ static int allocate(struct lq_bench_load *load)
     return 0;
 }
 
-/* Room for all answers that can come, up to a limit: the rest is read in the next turn. */
+/* Returns an input buffer size that holds the responses of all slots, up to a limit. Any excess is
+ * read in the next iteration. */
 static size_t input_bytes(const struct lq_bench_load *load)
 {
     size_t one = load->driver->response_bytes(load), all = one * load->options->depth;

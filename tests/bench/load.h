@@ -1,19 +1,21 @@
-/* The load: connections times depth slots, each a closed loop of acquire and release.
+/* The load generator. Each connection has `depth` slots, and each slot runs a closed loop of
+ * acquire and release.
  *
- *     IDLE --acquire--> ACQUIRING --granted--> RELEASING --released, not held--+
- *      ^                    |  ^                                               |
- *      |                    |  +-----------------next key----------------------+
- *      +---the run ends-----+--refused: next key, again ACQUIRING
+ *   IDLE --acquire--> ACQUIRING --granted--> RELEASING --released, not held--+
+ *    ^                    |  ^                                               |
+ *    |                    |  +-----------------next key----------------------+
+ *    +---the run ends-----+--refused: next key, again ACQUIRING
  *
- * While keys are being held, a granted slot goes straight to its next key instead of RELEASING.
+ * During the --hold phase, a slot skips RELEASING and moves on to its next key after a grant.
  *
- * Every answer makes its own connection's next request, so one loop turn is: for each readable
- * connection read once, take all answers, write once. An answer's time of receipt is the clock
- * reading after that read; the requests which follow from it count as sent at the same reading (a
- * little early: the time to build them belongs to the latency).
+ * Every response triggers the next request on the same connection. In each event loop iteration,
+ * every readable connection is read once, its responses are processed, and it is written once. One
+ * clock reading, taken after the read, serves as both the receive time of the responses and the
+ * send time of the new requests. The measured latency therefore includes the time to encode a
+ * request.
  *
- * Failure: a connection that fails takes its slots out of the run, the others go on, and the run is
- * marked failed. */
+ * If a connection fails, its slots stop, the other connections continue, and the run is marked as
+ * failed. */
 #ifndef LQ_BENCH_LOAD_H
 #define LQ_BENCH_LOAD_H
 
@@ -35,34 +37,35 @@ enum lq_bench_slot_state {
 
 struct lq_bench_slot {
     struct lq_bench_conn *conn;
-    struct lq_bench_slot *next; /* in the connection's queue of requests in flight */
-    uint64_t owner; /* of the attempt: its number in the upper half, the slot's in the lower */
+    struct lq_bench_slot *next; /* next in the connection's queue of requests in flight */
+    /* Owner ID of the acquire: attempt number in the upper 32 bits, slot ID in the lower. */
+    uint64_t owner;
     uint64_t token;
-    uint64_t sent_ns; /* of the request in flight */
+    uint64_t sent_ns; /* send time of the request in flight */
     uint32_t id;
     uint32_t key;
     enum lq_bench_slot_state state;
-    uint8_t *text; /* of the key, options->key_bytes long */
+    uint8_t *text; /* the key, options->key_bytes long */
 };
 
 enum lq_bench_response {
     LQ_BENCH_RESPONSE_GRANTED,
-    LQ_BENCH_RESPONSE_TIMEOUT, /* T; from Redis: the key is held */
+    LQ_BENCH_RESPONSE_TIMEOUT, /* a timeout frame (T); for Redis, the key is already held */
     LQ_BENCH_RESPONSE_BUSY,
     LQ_BENCH_RESPONSE_RELEASED,
     LQ_BENCH_RESPONSE_NOT_HELD,
 };
 
 enum lq_bench_phase {
-    LQ_BENCH_PHASE_HOLD,    /* each grant stays */
-    LQ_BENCH_PHASE_WARMUP,  /* nothing is recorded */
-    LQ_BENCH_PHASE_MEASURE, /* everything is */
-    LQ_BENCH_PHASE_DRAIN,   /* nothing new begins */
+    LQ_BENCH_PHASE_HOLD,    /* keys are acquired and not released */
+    LQ_BENCH_PHASE_WARMUP,  /* results are not recorded */
+    LQ_BENCH_PHASE_MEASURE, /* results are recorded */
+    LQ_BENCH_PHASE_DRAIN,   /* no new acquires are started */
 };
 
-/* Of a shared key, to see hand-overs. */
+/* Per-key state for measuring handovers of a shared key. */
 struct lq_bench_key_state {
-    uint64_t released_ns; /* when its last holder sent R; 0 once the next A came */
+    uint64_t released_ns; /* when the last holder sent its release; reset to 0 by the next grant */
     uint64_t last_token;
 };
 
@@ -70,7 +73,7 @@ struct lq_bench_load_counts {
     uint64_t pairs;
     uint64_t timeouts, busy, not_held;
     struct lq_bench_histogram acquire, release, hand_over;
-    struct lq_bench_timeline timeline; /* of acquires */
+    struct lq_bench_timeline timeline; /* acquire latency over time */
 };
 
 struct lq_bench_load {
@@ -82,7 +85,7 @@ struct lq_bench_load {
     struct lq_bench_slot *slots;
     uint32_t n_slots;
     uint8_t *texts;
-    struct lq_bench_key_state *keys; /* one for each key; NULL: hand-overs are not watched */
+    struct lq_bench_key_state *keys; /* one per key; NULL if handovers are not measured */
     uint64_t random;
     enum lq_bench_phase phase;
     uint32_t live;   /* connections that have not failed */
@@ -91,35 +94,35 @@ struct lq_bench_load {
 
     uint32_t next_held, held;
     double hold_seconds;
-    struct lq_bench_load_counts counts; /* of the measured time; refusals of held keys are apart */
+    struct lq_bench_load_counts counts; /* results of the measurement phase only */
     uint64_t hold_refused;
-    uint64_t errors; /* of the whole run */
+    uint64_t errors; /* counted over the whole run */
     struct lq_bench_cpu_usage usage;
-    char error[200]; /* the first one */
+    char error[200]; /* text of the first error */
 };
 
-/* Opens all connections. On failure returns -1 with the reason in load->error. lq_bench_load_done()
- * either way. */
+/* Opens all connections. Returns 0, or -1 with the reason in load->error. Call lq_bench_load_done()
+ * in both cases. */
 int lq_bench_load_init(struct lq_bench_load *load, const struct lq_bench_options *options);
 void lq_bench_load_done(struct lq_bench_load *load);
 
-/* Acquires options->hold keys and returns when each was answered. Look at load->held and
- * load->errors. */
+/* Acquires options->hold keys and returns once every request has a response. The results are in
+ * load->held and load->errors. */
 void lq_bench_load_hold(struct lq_bench_load *load);
 
-/* Warms up, measures, and ends when nothing is held or in flight any more. Look at counts, usage
- * and errors. */
+/* Warms up, measures, and returns once the workload holds no locks and has no requests in flight.
+ * The results are in load->counts, load->usage and load->errors. */
 void lq_bench_load_measure(struct lq_bench_load *load);
 
-/* Counts an error and keeps the first one's text. */
+/* Counts an error, and saves its text if it is the first. */
 void lq_bench_load_error(struct lq_bench_load *load, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Puts the first request of an idle slot into its connection's output (slot.c). */
+/* Writes an idle slot's first request to its connection's output. Defined in slot.c. */
 void lq_bench_load_start(struct lq_bench_load *load, struct lq_bench_slot *slot, uint64_t now_ns);
 
-/* For drivers (slot.c): one answer to the slot's request in flight. `token` counts with
- * LQ_BENCH_ANSWER_GRANTED only. */
+/* Handles the response to the slot's request in flight. Drivers call this function, which is
+ * defined in slot.c. `token` is used only with LQ_BENCH_RESPONSE_GRANTED. */
 void lq_bench_load_on_response(struct lq_bench_load *load, struct lq_bench_slot *slot,
                                enum lq_bench_response response, uint64_t token, uint64_t now_ns);
 

@@ -1,7 +1,8 @@
-/* lq_bench: a load generator for lock servers. One thread, no allocation once it runs.
+/* lq_bench is a single-threaded load generator for lock servers. It does not allocate memory while
+ * the workload runs.
  *
- *     options -> [hold keys] -> [warm up, measure, drain] -> report
- *     options -> the echo server, or the durable floor */
+ *   options -> [hold keys] -> [warm up, measure, drain] -> report
+ *   options -> run a baseline server (echo, or the durable floor) */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -18,7 +19,8 @@ static int run(struct lq_bench_load *load)
     if (o->hold > 0)
         lq_bench_load_hold(load);
     if ((o->hold == 0 || o->then_load) && load->errors == 0) {
-        if (o->then_load && !o->json) { /* someone may be waiting for this moment */
+        /* Flush this line, because a script may be waiting for it. */
+        if (o->then_load && !o->json) {
             printf("held %u keys, now the load\n", load->held);
             (void)fflush(stdout);
         }

@@ -62,7 +62,7 @@ int lq_bench_net_tune(int fd)
     return setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
-/* Fills *ret with the addresses of HOST:PORT; the caller frees them. */
+/* Resolves HOST:PORT into `*ret`, which the caller must free with freeaddrinfo(). */
 static int resolve(const char *address, int flags, struct addrinfo **ret, char *error, size_t size)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags};
@@ -137,6 +137,7 @@ void lq_bench_net_raise_limit(void)
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {
         limit.rlim_cur = limit.rlim_max;
-        (void)setrlimit(RLIMIT_NOFILE, &limit); /* a connection that fails for it says so */
+        /* If this fails, the connections that exceed the limit report the error. */
+        (void)setrlimit(RLIMIT_NOFILE, &limit);
     }
 }

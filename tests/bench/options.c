@@ -1,4 +1,4 @@
-/* One table describes every option: parsing, range checks and the help text all read it. */
+/* A single table of options drives parsing, range checks and the help text. */
 #include "options.h"
 
 #include <errno.h>
@@ -17,8 +17,8 @@ enum kind {
     NUMBER,  /* uint32_t in [min, max] */
     SECONDS, /* double in [min, max] */
     TEXT,    /* const char * */
-    PIDS,    /* struct lq_bench_pids: numbers in [min, max] with commas between them */
-    CHOICE,  /* uint32_t: the place of the word in `value`, which lists the words as a|b|c */
+    PIDS,    /* struct lq_bench_pids: comma-separated numbers in [min, max] */
+    CHOICE,  /* uint32_t: index of the choice in `value`, which has the form a|b|c */
 };
 
 struct spec {
@@ -26,7 +26,7 @@ struct spec {
     enum kind kind;
     size_t offset;
     uint32_t min, max;
-    const char *value; /* how the help text calls the value */
+    const char *value; /* placeholder for the value in the help text */
     const char *help;
 };
 
@@ -173,7 +173,7 @@ static int set(const struct spec *spec, const char *text, struct lq_bench_option
     return LQ_BENCH_USAGE;
 }
 
-/* What no single option can know. */
+/* Validates combinations of options, and computes the default for --key-set. */
 static int check_together(struct lq_bench_options *o)
 {
     uint64_t slots = (uint64_t)o->connections * o->depth;
@@ -213,7 +213,7 @@ int lq_bench_options_parse(int argc, char **argv, struct lq_bench_options *ret)
         int c = getopt_long(argc, argv, "", longs, &i);
         if (c == -1)
             break;
-        if (c != 0) { /* getopt has said what is wrong */
+        if (c != 0) { /* getopt has already printed the error. */
             (void)fprintf(stderr, "lq_bench: --help lists the options\n");
             return LQ_BENCH_USAGE;
         }

@@ -7,9 +7,9 @@ enum {
     WIRE_BYTES = 2,
 
     VARINT_MAX_BYTES = 10,
-    /* The length of a message within a message is written when the message is there, over a varint
-     * of fixed size: its first byte says that another follows even where one would do. Every reader
-     * takes that. */
+    /* The length of a nested message is filled in after its body, so it uses a fixed-size varint.
+     * The continuation bit is set even when one byte would be enough. All protobuf decoders accept
+     * this padding. */
     LENGTH_BYTES = 2,
     LENGTH_MAX = (1 << (7 * LENGTH_BYTES)) - 1,
 };
@@ -110,7 +110,7 @@ bool lq_bench_pb_next(struct lq_bench_pb_in *in, struct lq_bench_pb_field *ret)
         f.bytes = in->at;
         f.len = n;
         in->at += n;
-    } else { /* fixed sizes and groups: none of the messages has them */
+    } else { /* Fixed-size fields and groups do not occur in these messages. */
         in->bad = true;
     }
     if (!in->bad)

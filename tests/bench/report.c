@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-/* A process that leaves less than this share of a processor idle is what limits the run. */
+/* A process that uses more than this fraction of a CPU is considered the bottleneck. */
 #define SATURATED 0.95
 
 static const struct {
@@ -23,7 +23,7 @@ static double per_second(const struct lq_bench_load *load)
     return measured(load) ? (double)load->counts.pairs / load->usage.seconds : 0;
 }
 
-/* CPU in microseconds per pair; negative if unknown. */
+/* Returns the CPU microseconds per pair, or a negative value if unknown. */
 static double per_pair_us(const struct lq_bench_load *load, double cpu_s)
 {
     return load->counts.pairs > 0 && cpu_s >= 0 ? cpu_s * 1e6 / (double)load->counts.pairs : -1;
@@ -34,7 +34,7 @@ static double busy(const struct lq_bench_load *load, double cpu_s)
     return measured(load) && cpu_s >= 0 ? cpu_s / load->usage.seconds : -1;
 }
 
-/* ---- For people. */
+/* ---- Table output. */
 
 static void print_latency(const char *name, const struct lq_bench_histogram *h)
 {
@@ -96,7 +96,7 @@ void lq_bench_report_table(const struct lq_bench_load *load)
         printf("errors: %llu, the first: %s\n", (unsigned long long)load->errors, load->error);
 }
 
-/* ---- For machines. */
+/* ---- JSON output. */
 
 static json_t *number_or_null(double n)
 {
@@ -117,7 +117,7 @@ static json_t *latency_json(const struct lq_bench_histogram *h)
     return o;
 }
 
-/* A slice without an answer is null. */
+/* Returns the timeline as a JSON array, with null for each slice that had no response. */
 static json_t *slices_json(const struct lq_bench_timeline *t)
 {
     json_t *all = json_array();
@@ -163,7 +163,7 @@ static void add_measured(json_t *root, const struct lq_bench_load *load)
                   "busy", (json_int_t)c->busy, "not_held", (json_int_t)c->not_held));
     json_object_set_new(root, "machine_cpu_us_per_pair",
                         number_or_null(per_pair_us(load, u->machine_s)));
-    /* By CLOCK_MONOTONIC, so that other programs can tell what fell into the measured time. */
+    /* This is CLOCK_MONOTONIC, so other programs can correlate events with the measurement. */
     json_object_set_new(root, "began_s", json_real((double)c->timeline.begin_ns / 1e9));
     if (c->timeline.n_slices > 0)
         json_object_set_new(root, "slices_us", slices_json(&c->timeline));

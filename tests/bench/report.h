@@ -1,4 +1,4 @@
-/* What a run found, for people and for machines. */
+/* Prints the results of a run as a table or as JSON. */
 #ifndef LQ_BENCH_REPORT_H
 #define LQ_BENCH_REPORT_H
 
@@ -6,7 +6,7 @@
 
 void lq_bench_report_table(const struct lq_bench_load *load);
 
-/* One JSON object on one line. Returns 0, or -1 if it could not be made or written. */
+/* Prints one JSON object on a single line. Returns 0, or -1 if encoding or writing fails. */
 int lq_bench_report_json(const struct lq_bench_load *load);
 
 #endif

@@ -1,4 +1,4 @@
-/* What one slot does with its answers: the closed loop drawn in load.h. */
+/* The state machine of a slot. See the diagram in load.h. */
 #include "keys.h"
 #include "load.h"
 
@@ -45,8 +45,8 @@ void lq_bench_load_start(struct lq_bench_load *load, struct lq_bench_slot *slot,
     send_acquire(load, slot, now_ns);
 }
 
-/* The slot's request was answered and it holds nothing: on with the next key, unless the phase has
- * no more. */
+/* Sends the next acquire for a slot that holds no lock, or makes the slot idle if the current phase
+ * has no more work. */
 static void next_request(struct lq_bench_load *load, struct lq_bench_slot *slot, uint64_t now_ns)
 {
     if (load->phase == LQ_BENCH_PHASE_DRAIN ||
@@ -59,8 +59,9 @@ static void next_request(struct lq_bench_load *load, struct lq_bench_slot *slot,
     }
 }
 
-/* A grant on a shared key. It is a hand-over if this slot was already waiting when the last holder
- * sent R: only then was nothing but the server between the two. */
+/* Checks the token order for a grant on a shared key and records the handover latency. A grant
+ * counts as a handover only if this slot was already waiting when the previous holder sent its
+ * release, because only then is the delay entirely the server's. */
 static void watch_grant(struct lq_bench_load *load, const struct lq_bench_slot *slot,
                         uint64_t token, uint64_t now_ns)
 {

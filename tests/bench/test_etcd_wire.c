@@ -1,5 +1,4 @@
-/* The messages of etcd against bytes that were written by hand from the definitions in its .proto
- * files. */
+/* Tests the etcd codec against bytes derived by hand from etcd's .proto files. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,7 +24,7 @@ static struct lq_bench_etcd_key key_of(const char *text)
         ck_assert_uint_eq(len_, sizeof(wanted) - 1);                                               \
     } while (0)
 
-/* ---- Requests. Lengths of inner messages take two bytes, the first with its highest bit set. */
+/* ---- Requests. The length of a nested message is always a two-byte varint. */
 
 START_TEST(test_create)
 {
@@ -73,7 +72,7 @@ START_TEST(test_buffer_too_small)
 }
 END_TEST
 
-/* ---- Answers. */
+/* ---- Responses. */
 
 #define HEADER_5  "\x0a\x04\x08\x01\x18\x05"
 #define KV_A_AT_3 "\x0a\x01\x61\x10\x03"
@@ -134,7 +133,7 @@ START_TEST(test_watched)
 }
 END_TEST
 
-/* Bytes at random, in a buffer of their own so that a read beyond them is seen. */
+/* Decodes random bytes from a heap buffer, so that a sanitizer detects reads past its end. */
 START_TEST(test_any_bytes)
 {
     struct lq_rand rand = lq_rand_of(seed, 0);
@@ -147,7 +146,8 @@ START_TEST(test_any_bytes)
         struct lq_bench_etcd_before before;
         struct lq_bench_etcd_watched watched;
         ck_assert_ptr_nonnull(bytes);
-        for (size_t k = 0; k < len; k++) /* tags and short lengths more often than not */
+        /* Favor small values, which are valid tags and short lengths. */
+        for (size_t k = 0; k < len; k++)
             bytes[k] = (uint8_t)(lq_rand_below(&rand, 3) > 0 ? lq_rand_below(&rand, 32)
                                                              : lq_rand_below(&rand, 256));
         (void)lq_bench_etcd_get_created(bytes, len, &created);

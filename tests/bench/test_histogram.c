@@ -1,4 +1,4 @@
-/* The histogram against sorted values. */
+/* Tests the histogram's percentiles against exact values from a sorted array. */
 #include <stdlib.h>
 
 #include "histogram.h"
@@ -15,7 +15,7 @@ static int compare(const void *a, const void *b)
     return (*x > *y) - (*x < *y);
 }
 
-/* Values of all magnitudes that a histogram keeps: a random number of random bits. */
+/* Returns a random value with a random bit width, to cover the histogram's whole range. */
 static uint64_t draw(struct lq_rand *rand)
 {
     return lq_rand_next(rand) >> (64 - 1 - lq_rand_below(rand, LQ_BENCH_HISTOGRAM_MAX_BITS));

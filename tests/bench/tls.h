@@ -1,5 +1,5 @@
-/* TLS for the connections of the load, where the variables LOQUET_TLS_CERT, LOQUET_TLS_KEY and
- * LOQUET_TLS_CA name its files. */
+/* TLS for benchmark connections, configured by the environment variables LOQUET_TLS_CERT,
+ * LOQUET_TLS_KEY and LOQUET_TLS_CA. */
 #ifndef LQ_BENCH_TLS_H
 #define LQ_BENCH_TLS_H
 
@@ -7,11 +7,13 @@
 
 #include <sys/types.h>
 
-/* The handshake, if one is asked for. Returns 0, or -1 after lq_bench_conn_fail(). */
+/* Performs the handshake if TLS is configured. Returns 0, or -1 after calling lq_bench_conn_fail().
+ */
 int lq_bench_tls_start(struct lq_bench_conn *conn);
 void lq_bench_tls_done(struct lq_bench_conn *conn);
 
-/* As recv and send, on the connection's buffers. All that came is taken: the input grows for it. */
+/* Like recv() and send(), using the connection's buffers. Receiving drains all data that OpenSSL
+ * has buffered, and grows the input buffer if necessary. */
 ssize_t lq_bench_tls_receive(struct lq_bench_conn *conn);
 ssize_t lq_bench_tls_send(struct lq_bench_conn *conn);
 

@@ -1,5 +1,6 @@
-/* Commands of a test, in STATE/control: a page of rules that the test writes (lqfaults.py) while
- * the process runs. A test fills a rule and arms it last; every operation looks at all of them. */
+/* Fault rules. STATE/control is a shared page of rules that a test writes (through lqfaults.py)
+ * while the process runs. The test fills in a rule and sets `armed` last. Every operation checks
+ * all rules. */
 #include "faults.h"
 
 #include <errno.h>
@@ -15,16 +16,16 @@
 #define RULES        16
 #define CONTROL_SIZE 4096
 
-/* In the byte order of the machine. */
+/* A rule as stored in the control page, in native byte order. */
 struct rule {
-    uint32_t armed;    /* 0: not in use; a stall ends when it falls to 0 */
-    uint32_t ops;      /* bits of lq_faults_op */
-    int32_t error;     /* errno; 0: only stall */
-    uint32_t stall_ms; /* UINT32_MAX: until the rule is disarmed */
-    int32_t skip;      /* lets so many operations pass first */
-    int32_t times;     /* strikes so often; -1: without end */
-    uint64_t hits;     /* how often it struck */
-    char pattern[96];  /* of paths, as fnmatch knows them */
+    uint32_t armed;    /* 0 if unused; clearing it ends an indefinite stall */
+    uint32_t ops;      /* mask of enum lq_faults_op */
+    int32_t error;     /* errno to inject; 0 to stall only */
+    uint32_t stall_ms; /* UINT32_MAX stalls until the rule is disarmed */
+    int32_t skip;      /* number of matching operations to let through first */
+    int32_t times;     /* number of times to trigger; -1 for unlimited */
+    uint64_t hits;     /* number of times the rule has triggered */
+    char pattern[96];  /* fnmatch() pattern for the path */
 };
 
 struct control {
@@ -54,7 +55,8 @@ static void init(void)
     control = page;
 }
 
-/* Takes one off a counter unless it is 0; false when it was. A negative counter never ends. */
+/* Decrements a positive counter and returns true. Returns false if the counter is 0. A negative
+ * counter means unlimited and always gives true. */
 static bool try_decrement(int32_t *counter)
 {
     int32_t value = __atomic_load_n(counter, __ATOMIC_RELAXED);
@@ -107,7 +109,8 @@ int lq_faults_inject(enum lq_faults_op op, const char *path, bool grows)
             !try_decrement(&rule->times)) {
             continue;
         }
-        int wanted = rule->error; /* the rule may be changed during a stall */
+        /* Read this first, because the test may change the rule during the stall. */
+        int wanted = rule->error;
         (void)__atomic_add_fetch(&rule->hits, 1, __ATOMIC_RELAXED);
         stall(rule);
         error = wanted;

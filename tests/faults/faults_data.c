@@ -1,5 +1,6 @@
-/* Contents and sizes of files. Before a write the old contents of the sectors that it touches go
- * into the book, 64 sectors a record, and the old size when the file grows. */
+/* Tracks file contents and sizes. Before each write, the old contents of the affected sectors are
+ * saved in the undo log, up to 64 sectors per record. The old size is saved too if the file grows.
+ */
 #include "faults.h"
 
 #include <errno.h>
@@ -33,7 +34,7 @@ static bool is_zero(const uint8_t *sector)
     return memcmp(sector, zeros, sizeof zeros) == 0;
 }
 
-/* Sectors from `first` on, at most a record of them. */
+/* Saves `count` sectors, starting at sector `first`, in a single record. */
 static void capture_some(const struct lq_faults_file *file, uint64_t first, uint64_t count)
 {
     uint8_t old[CHUNK];
@@ -79,7 +80,7 @@ static struct lq_faults_scope scope_of(uint64_t ino, uint64_t offset, uint64_t l
                                 : (offset + len + LQ_FAULTS_SECTOR - 1) / LQ_FAULTS_SECTOR};
 }
 
-/* Writes into the book what a change of these bytes destroys. */
+/* Saves the sectors that a write to this byte range would overwrite. */
 static void capture(const struct lq_faults_file *file, uint64_t offset, uint64_t len)
 {
     struct lq_faults_scope scope = scope_of(file->ino, offset, len);
@@ -111,8 +112,8 @@ void lq_faults_record_truncate(const struct lq_faults_file *file, off_t length)
     }
 }
 
-/* Whether some of these bytes have no room on the disk yet: 1 or 0, or -1 where the file system
- * can't tell. */
+/* Returns 1 if part of the range has no disk blocks allocated, 0 if all of it has, or -1 if the
+ * file system cannot report this. */
 static int has_hole(int fd, uint64_t offset, uint64_t len)
 {
     union {
@@ -154,7 +155,7 @@ static bool needs_space(const struct lq_faults_file *file, uint64_t offset, uint
     return st.st_blocks * 512 < st.st_size && has_hole(file->reader, offset, len) == 1;
 }
 
-/* Applies the rules without holding the lock, since they may stall. */
+/* Applies the fault rules to an allocation. The lock is not held then, because a rule may stall. */
 static int inject_allocation(int fd, enum lq_faults_op op, off_t offset, size_t len)
 {
     struct lq_faults_file file;
@@ -176,8 +177,8 @@ static int fail(int error)
     return -1;
 }
 
-/* Makes a scope of the book durable by a real sync, or pretends that it failed. The mark was taken
- * before: what is written meanwhile is not covered. */
+/* Syncs the file, or injects a sync failure, and updates the records in `scope`. The scope was
+ * determined before the sync, so it does not cover concurrent writes. */
 static int sync_scope(int fd, bool only_data, const char *path, const struct lq_faults_scope *scope)
 {
     if (lq_faults_skips_sync()) {
@@ -236,15 +237,15 @@ static size_t total_of(const struct lq_faults_write_args *args)
 static off_t offset_of(const struct lq_faults_write_args *args, const struct lq_faults_file *file)
 {
     if ((fcntl(args->fd, F_GETFL) & O_APPEND) != 0 || (args->flags & RWF_APPEND) != 0) {
-        return size_of(file); /* also for pwrite, as on Linux */
+        return size_of(file); /* On Linux, O_APPEND also applies to pwrite(). */
     }
     return args->offset >= 0 ? args->offset : lseek(args->fd, 0, SEEK_CUR);
 }
 
-/* Gives the first `len` bytes to the kernel, without making them durable. */
+/* Passes the first `len` bytes of the write to the kernel, without the sync flags. */
 static ssize_t pass_on(const struct lq_faults_write_args *args, size_t len)
 {
-    static struct iovec cut[IOV_MAX]; /* under the lock */
+    static struct iovec cut[IOV_MAX]; /* protected by the lock */
     int count = 0;
     for (size_t left = len; left > 0 && count < args->count; count++) {
         cut[count] = args->parts[count];
@@ -261,8 +262,8 @@ static ssize_t pass_on(const struct lq_faults_write_args *args, size_t len)
     return lq_faults_raw(SYS_writev, args->fd, cut, count);
 }
 
-/* The part of a write for which no new room is needed, when there is none: what lies before the end
- * of the file. Holes inside count as all or nothing. */
+/* Returns how many bytes of a write succeed on a full disk: the part before the end of the file, or
+ * 0 if that part contains a hole. */
 static size_t len_without_growth(const struct lq_faults_file *file, off_t at, size_t len)
 {
     off_t size = size_of(file);
@@ -271,8 +272,8 @@ static size_t len_without_growth(const struct lq_faults_file *file, off_t at, si
     return needs_space(file, (uint64_t)at, within) ? 0 : within;
 }
 
-/* Under the lock. What a sync of this write covers goes to ret_scope. `is_full`: there is no room
- * for growth. */
+/* Logs and performs a write, and stores the range that a sync of it covers in `ret_scope`.
+ * `is_full` simulates a full disk. The caller must hold the lock. */
 static ssize_t write_locked(const struct lq_faults_write_args *args,
                             const struct lq_faults_file *file, bool is_full,
                             struct lq_faults_scope *ret_scope)
@@ -350,7 +351,8 @@ int lq_faults_truncate(int fd, off_t length)
     return result;
 }
 
-/* Zeroing and punching change contents; the plain mode and KEEP_SIZE do not. */
+/* Saves what an fallocate() would change. Only zeroing a range and punching a hole change the
+ * contents. */
 static void capture_allocation(const struct lq_faults_file *file, int mode, off_t offset,
                                off_t length)
 {

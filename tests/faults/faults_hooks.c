@@ -1,5 +1,5 @@
-/* The functions of libc that are replaced and followed. Each finds out whether its file is inside
- * the directory, and else does what it always did. */
+/* Replacements for the libc functions that the layer tracks. For files outside the watched
+ * directory, each replacement behaves like the original. */
 #include "faults.h"
 
 #include <errno.h>
@@ -10,10 +10,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* The names of parameters are ours, not those of the system's headers. */
+/* Parameter names differ from those in the system headers. */
 /* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 
-/* What the compiler's checked variants of open call. */
+/* With _FORTIFY_SOURCE, the compiler calls these variants instead of open() and openat(). */
 int __open_2(const char *path, int flags);
 int __open64_2(const char *path, int flags);
 int __openat_2(int at, const char *path, int flags);
@@ -78,7 +78,8 @@ static struct iovec one_part(const void *data, size_t len)
     union {
         const void *from;
         void *to;
-    } cast = {.from = data}; /* an iovec serves both ways */
+        /* Drops const, because struct iovec is used for both reads and writes. */
+    } cast = {.from = data};
     return (struct iovec){.iov_base = cast.to, .iov_len = len};
 }
 
@@ -116,7 +117,7 @@ ssize_t pwritev2(int fd, const struct iovec *parts, int count, off_t offset, int
 ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset)
 {
     if (offset < 0) {
-        errno = EINVAL; /* only pwritev2 takes -1 as the descriptor's own place */
+        errno = EINVAL; /* Only pwritev2() accepts -1 for the current file position. */
         return -1;
     }
     return pwritev2(fd, parts, count, offset, 0);
@@ -169,8 +170,8 @@ int fallocate(int fd, int mode, off_t offset, off_t length)
     return lq_faults_allocate(fd, mode, offset, length);
 }
 
-/* Where the file system can't do it, the caller is told so: the detour of libc, many small writes,
- * would go unseen. */
+/* Returns an error if the file system does not support fallocate(). The fallback in libc makes many
+ * small writes that the layer would not see. */
 int posix_fallocate(int fd, off_t offset, off_t length)
 {
     int saved = errno;
@@ -186,7 +187,7 @@ __attribute__((alias("fallocate"))) int fallocate64(int fd, int mode, off64_t of
 __attribute__((alias("posix_fallocate"))) int posix_fallocate64(int fd, off64_t offset,
                                                                 off64_t length);
 
-/* ---- Syncs. sync_file_range is none: it promises nothing, so it makes nothing durable here. */
+/* ---- Syncs. sync_file_range() is not hooked, because it does not guarantee durability. */
 
 int fsync(int fd)
 {

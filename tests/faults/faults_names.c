@@ -1,7 +1,9 @@
-/* Names in the directory: files made, renamed, removed. A name is durable when its directory was
- * synced after it changed, and not before. What an unlink or a rename takes away gets a second name
- * in the state folder first (a grave), so that its contents can come back. Directories can be made,
- * but not moved or removed: nobody needs that, and so the paths in the book stay correct. */
+/* Tracks directory entries: creating, renaming and removing files. A changed entry becomes durable
+ * only when its directory is synced. Before an unlink or rename removes a file, the file is
+ * hard-linked into STATE/graves as a backup, so that the removal can be undone.
+ *
+ * Directories can be created but not renamed or removed. The server never does either, and the
+ * restriction keeps the paths in the undo log valid. */
 #include "faults.h"
 
 #include <errno.h>
@@ -34,27 +36,31 @@ void lq_faults_drop_backup(uint64_t backup)
     backup_name(backup, name);
     bool is_there = fstatat(lq_faults_state_fd(), name, &st, 0) == 0;
     (void)lq_faults_raw(SYS_unlinkat, lq_faults_state_fd(), name, 0);
-    if (is_there && st.st_nlink == 1) { /* no other name: nothing of it matters any more */
+    if (is_there && st.st_nlink == 1) { /* The backup was the last link, so the file is gone. */
         lq_faults_drop_file(st.st_ino);
         lq_faults_untrack(st.st_ino);
     }
 }
 
-/* Gives a file its second name. The number of a record is used, which no other has. */
+/* Hard-links a file into the state directory and returns the backup's number. The next record's
+ * sequence number is used because it is unique. */
 static uint64_t create_backup(const char *path)
 {
     char name[BACKUP_NAME];
     uint64_t backup = lq_faults_next_seq();
     backup_name(backup, name);
     (void)lq_faults_raw(SYS_unlinkat, lq_faults_state_fd(), name,
-                        0); /* of a kill just after the link */
+                        /* Remove a stale backup, left if a process was killed right after linking.
+                         */
+                        0);
     if (lq_faults_raw(SYS_linkat, lq_faults_dir_fd(), path, lq_faults_state_fd(), name, 0) != 0) {
         lq_faults_abort("%s: keeping it for a power loss: %s", path, strerror(errno));
     }
     return backup;
 }
 
-/* Reports all of a directory that was lost as dirty again: a change in it writes it once more. */
+/* Marks the lost entries in the parent directory of `path` as dirty, because any change to a
+ * directory causes it to be written again. */
 static void dirty_parent(const char *path)
 {
     char dir[LQ_FAULTS_PATH];
@@ -83,7 +89,7 @@ static struct lq_faults_record *record_names(enum lq_faults_kind kind, uint64_t 
     return record;
 }
 
-/* The operation did not happen. */
+/* Retires the record of an operation that failed. */
 static void cancel_record(struct lq_faults_record *record)
 {
     int saved = errno;
@@ -113,12 +119,14 @@ static int open_new(int at, const char *path, int flags, mode_t mode)
         cancel_record(record);
         return fd;
     }
-    lq_faults_drop_file(st.st_ino); /* of an older file that had this number */
+    /* Discard the records of an earlier file with the same inode number. */
+    lq_faults_drop_file(st.st_ino);
     record->ino = st.st_ino;
     return fd;
 }
 
-/* O_TRUNC on a file with contents. It is cut by us, so that what is lost is in the book first. */
+/* Opens an existing file with O_TRUNC. The layer truncates the file itself, so that the old
+ * contents are logged first. */
 static int open_truncated(int at, const char *path, int flags)
 {
     int fd = (int)lq_faults_raw(SYS_openat, at, path, flags & ~O_TRUNC, 0);
@@ -152,7 +160,7 @@ int lq_faults_open(int at, const char *path, int flags, mode_t mode)
         return (int)lq_faults_raw(SYS_openat, at, path, flags, mode);
     }
     lq_faults_lock();
-    (void)lq_faults_resolve(at, path, true, &file); /* another thread may have made it */
+    (void)lq_faults_resolve(at, path, true, &file); /* Another thread may have created the file. */
     int fd = file.ino == 0 ? open_new(at, path, flags, mode)
                            : (int)lq_faults_raw(SYS_openat, at, path, flags, mode);
     lq_faults_unlock();
@@ -200,12 +208,12 @@ int lq_faults_unlink(int at, const char *path, int flags)
     return result;
 }
 
-/* ---- Making directories, moving, linking. */
+/* ---- Creating directories, renaming and linking. */
 
 int lq_faults_mkdir(int at, const char *path, mode_t mode)
 {
     struct lq_faults_file file;
-    /* The directory itself is not a name inside it. */
+    /* Creation of the watched directory itself is not tracked. */
     if (!lq_faults_resolve(at, path, false, &file) || is_root(&file)) {
         return (int)lq_faults_raw(SYS_mkdirat, at, path, mode);
     }
@@ -224,7 +232,8 @@ int lq_faults_mkdir(int at, const char *path, mode_t mode)
     return result;
 }
 
-/* Finds both names; false when none is inside. One in and one out is not followed. */
+/* Resolves both paths. Returns false if both are outside the watched directory, and aborts if only
+ * one is inside. */
 static bool resolve_both(const struct lq_faults_move *move, struct lq_faults_file *ret_from,
                          struct lq_faults_file *ret_to)
 {
@@ -250,7 +259,7 @@ static int rename_locked(const struct lq_faults_move *move)
     if (is_directory(&from) || is_directory(&to)) {
         lq_faults_abort("%s: renaming directories is not followed", move->from);
     }
-    if (to.ino == from.ino) { /* two names of one file: nothing happens */
+    if (to.ino == from.ino) { /* Renaming between two links to the same file has no effect. */
         return 0;
     }
     uint64_t backup = to.ino == 0 ? 0 : create_backup(to.path);

@@ -1,5 +1,5 @@
-/* Which directory the layer watches, and what a path or descriptor means. The kernel itself is
- * asked (/proc/self/fd), so links and ".." on the way can't lead around the layer. */
+/* Determines whether a path or descriptor refers to a file in the watched directory. Paths are
+ * resolved by the kernel (/proc/self/fd), so symbolic links and ".." cannot bypass the layer. */
 #include "faults.h"
 
 #include <dlfcn.h>
@@ -15,13 +15,13 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define KNOWN_MAX 512 /* files under the directory that were open in this process */
+#define KNOWN_MAX 512 /* maximum number of tracked files in one process */
 
 typedef long raw_function(long number, ...);
 
 static struct {
     raw_function *raw;
-    char dir[PATH_MAX]; /* "": the layer does nothing */
+    char dir[PATH_MAX]; /* empty if the layer is disabled */
     int dir_fd;
     int state_fd;
 } layer = {.dir_fd = -1, .state_fd = -1};
@@ -44,7 +44,7 @@ void lq_faults_abort(const char *format, ...)
     abort();
 }
 
-/* A directory that does not exist yet is found by its parent. */
+/* Resolves the watched directory's absolute path, using its parent if it does not exist yet. */
 static void find_dir(const char *name)
 {
     char parent[PATH_MAX];
@@ -88,7 +88,7 @@ long lq_faults_raw(long number, ...)
 {
     long a[6];
     va_list list;
-    if (layer.raw == NULL) { /* also while begin() runs and has something to say */
+    if (layer.raw == NULL) { /* This can happen before or during init(). */
         void *found = dlsym(RTLD_NEXT, "syscall");
         memcpy(&layer.raw, &found, sizeof found);
     }
@@ -128,7 +128,8 @@ int lq_faults_dir_fd(void)
     return layer.dir_fd;
 }
 
-/* Takes the directory off a full path; false when it is outside. */
+/* Converts an absolute path to a path relative to the watched directory. Returns false if the path
+ * is outside that directory. */
 static bool to_relative(const char *full, char ret_path[LQ_FAULTS_PATH])
 {
     static const char gone[] = " (deleted)";
@@ -191,7 +192,8 @@ static int open_path(int at, const char *path, int flags)
     return fd;
 }
 
-/* Of a path that does not exist: its parent, if that exists, and the last part behind it. */
+/* Builds the absolute path of a nonexistent file from its resolved parent and its last component.
+ * Returns false if the parent does not exist. */
 static bool resolve_parent(int at, const char *path, char *ret_full)
 {
     char parent[PATH_MAX];

@@ -1,13 +1,15 @@
-/* The book of what is not durable yet, in STATE/book, mapped and shared: what is stored there is
- * safe from a kill at once, since the pages belong to the kernel.
+/* The undo log of changes that are not yet durable. It is a shared mapping of the file STATE/book,
+ * so the kernel owns the pages and every store survives a kill.
  *
- *   head (a page) | arena 0 | arena 1
+ *   header (one page) | arena 0 | arena 1
  *
- * Records lie one behind the other in the arena that is in use; `used` is moved over a new one when
- * it is complete. Records that are done with are skipped; when all are, the arena is begun anew,
- * and when many are, or when it is full, the others are copied to the other arena, which then takes
- * over by a single store. A process that starts on the book of an earlier one takes it up as it is:
- * what was not durable then still is not. Two processes at a time are refused. */
+ * Records are stored consecutively in the active arena. `used` advances past a new record only when
+ * the record is complete. Retired records are skipped. When all records are retired, the arena is
+ * reset. When many are retired or the arena is full, the live records are copied to the other
+ * arena, which then becomes active with a single store.
+ *
+ * A restarted process continues the existing log, because changes that were not durable before the
+ * restart are still not durable. Only one process may use the log at a time. */
 #include "faults.h"
 
 #include <errno.h>
@@ -24,7 +26,7 @@
 #define MAGIC             "lqfault1"
 #define HEAD_BYTES        4096u
 #define ARENA_BYTES       (UINT64_C(128) << 20)
-#define COMPACT_THRESHOLD 4096u /* records that are done with but still slow down a walk */
+#define COMPACT_THRESHOLD 4096u /* number of retired records above which the log is compacted */
 
 struct head {
     char magic[8];
@@ -35,8 +37,8 @@ struct head {
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static struct head *head; /* NULL: not attached */
-static bool has_lost;     /* some record may be lost */
+static struct head *head; /* NULL until the log is mapped */
+static bool has_lost;     /* some record may have `lost` bits set */
 
 static void *arena(uint64_t which)
 {
@@ -109,13 +111,13 @@ void lq_faults_unlock(void)
     (void)pthread_mutex_unlock(&mutex);
 }
 
-/* Stores that a reader after a kill must see in this order. */
+/* Stores with release ordering, so that a reader sees the stores in order after a kill. */
 static void store(uint64_t *where, uint64_t value)
 {
     __atomic_store_n(where, value, __ATOMIC_RELEASE);
 }
 
-/* Copies what is live to the other arena, which takes over. */
+/* Copies the live records to the other arena and makes that arena active. */
 static void compact(void)
 {
     uint64_t other = 1 - head->active;
@@ -160,9 +162,9 @@ uint64_t lq_faults_next_seq(void)
     return head->next_seq;
 }
 
-/* ---- What a sync does to the book. */
+/* ---- Applying a sync to the log. */
 
-/* The bits of a DATA record that lie within the scope. */
+/* Returns the mask of a DATA record's sectors that are within `scope`. */
 static uint64_t bits_within(const struct lq_faults_record *record,
                             const struct lq_faults_scope *scope)
 {
@@ -198,7 +200,7 @@ static uint64_t names_within(const struct lq_faults_record *record, const char *
     return bits;
 }
 
-/* Which bits of a record are within the scope. */
+/* Returns the mask of the record's bits that `scope` covers. */
 static uint64_t covers(const struct lq_faults_scope *scope, const struct lq_faults_record *record)
 {
     if (record->seq >= scope->mark) {

@@ -1,7 +1,7 @@
-/* Ways to change a file that the layer does not follow. Where one of them meets a file inside the
- * directory, the process ends with a message, so that nothing is ever changed unseen. What reads
- * only, or concerns other files, passes. syscall() is sorted by number: what is followed goes to
- * its hook. */
+/* Hooks for calls that modify files in ways the layer cannot track. If such a call targets the
+ * watched directory, the process aborts with a message, so no change goes undetected. Read-only
+ * calls and calls on other files pass through. syscall() dispatches tracked calls to their hooks.
+ */
 #include "faults.h"
 
 #include <dlfcn.h>
@@ -18,7 +18,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-/* The names of parameters are ours, not those of the system's headers. */
+/* Parameter names differ from those in the system headers. */
 /* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 
 static void refuse_fd(int fd, const char *what)
@@ -37,7 +37,8 @@ static void refuse_path(int at, const char *path, const char *what)
     }
 }
 
-/* The function that a hook hides. Its address is copied, since C knows no way from data to code. */
+/* Looks up the libc function that a hook overrides. The address is copied with memcpy() because ISO
+ * C has no conversion from a data pointer to a function pointer. */
 static void find_original(const char *name, void *ret_function)
 {
     void *found = dlsym(RTLD_NEXT, name);
@@ -47,7 +48,7 @@ static void find_original(const char *name, void *ret_function)
     memcpy(ret_function, &found, sizeof found);
 }
 
-/* ---- Mapped memory: stores into it are seen by nobody. */
+/* ---- Shared mappings, whose stores cannot be intercepted. */
 
 void *mmap(void *at, size_t len, int protection, int flags, int fd, off_t offset)
 {
@@ -61,7 +62,7 @@ void *mmap(void *at, size_t len, int protection, int flags, int fd, off_t offset
 __attribute__((alias("mmap"))) void *mmap64(void *at, size_t len, int protection, int flags, int fd,
                                             off64_t offset);
 
-/* ---- Streams: they write from within libc. Reading is welcome. */
+/* ---- stdio streams, whose writes happen inside libc. Read-only streams are allowed. */
 
 static void refuse_stream(const char *path, const char *mode)
 {
@@ -118,7 +119,7 @@ int dprintf(int fd, const char *format, ...)
 __attribute__((alias("fopen"))) FILE *fopen64(const char *path, const char *mode);
 __attribute__((alias("freopen"))) FILE *freopen64(const char *path, const char *mode, FILE *stream);
 
-/* ---- Copies inside the kernel. */
+/* ---- In-kernel copies. */
 
 ssize_t sendfile(int to, int from, off_t *offset, size_t count)
 {
@@ -142,7 +143,7 @@ ssize_t splice(int from, off64_t *from_at, int to, off64_t *to_at, size_t len, u
 __attribute__((alias("sendfile"))) ssize_t sendfile64(int to, int from, off64_t *offset,
                                                       size_t count);
 
-/* ---- Names that are no files, and files with invented names. */
+/* ---- Symbolic links and temporary files. */
 
 int symlinkat(const char *target, int at, const char *path)
 {
@@ -188,7 +189,7 @@ __attribute__((alias("mkstemp"))) int mkstemp64(char *template);
 #define PATH(value)  ((const char *)(value))
 #define PARTS(value) ((const struct iovec *)(value))
 
-/* Calls on descriptors; false: another call. */
+/* Dispatches system calls that take a descriptor. Returns false for any other call. */
 static bool dispatch_fd_call(long number, const long a[6], long *ret_result)
 {
     int fd = (int)a[0];
@@ -225,7 +226,7 @@ static bool dispatch_fd_call(long number, const long a[6], long *ret_result)
     }
 }
 
-/* Calls on names; false: another call. */
+/* Dispatches system calls that take a path. Returns false for any other call. */
 static bool dispatch_path_call(long number, const long a[6], long *ret_result)
 {
     switch (number) {
@@ -249,7 +250,8 @@ static bool dispatch_path_call(long number, const long a[6], long *ret_result)
     }
 }
 
-/* Queues of work for the kernel can hide any write. (liburing does not come by here.) */
+/* Aborts on openat2 and on asynchronous I/O setup, which could hide writes. (liburing does not go
+ * through syscall().) */
 static void refuse_call(long number)
 {
     bool is_queue = number == SYS_io_uring_setup || number == SYS_io_setup || number == SYS_openat2;

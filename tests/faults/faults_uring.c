@@ -1,6 +1,7 @@
-/* Writes that a program hands to io_uring through liburing. The kernel never gets them: a thread of the
- * layer makes each as it makes any other, with the book, errors and stalls, and posts the result to the
- * program's ring. So the program goes on while its write stalls, as it would. */
+/* Intercepts writes submitted to io_uring through liburing. The submissions never reach the kernel.
+ * A helper thread performs each one as an ordinary tracked write, subject to injected errors and
+ * stalls, and posts the completion to the program's ring. As with real io_uring, the program keeps
+ * running while its write is stalled. */
 #include "faults.h"
 
 #include <dlfcn.h>

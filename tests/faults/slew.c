@@ -1,6 +1,6 @@
-/* CLOCK_MONOTONIC and CLOCK_BOOTTIME as a time service lets them run while it corrects the clock,
- * only more so: faster by LQ_SLEW_PERCENT, which may be negative. Loaded with LD_PRELOAD. The
- * hardware's clock stays as it is, and so do the kernel's timers. */
+/* An LD_PRELOAD library that simulates exaggerated NTP slewing. CLOCK_MONOTONIC and CLOCK_BOOTTIME
+ * run faster by LQ_SLEW_PERCENT, which may be negative. The hardware clock and kernel timers are
+ * not affected. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -31,7 +31,7 @@ int clock_gettime(clockid_t clock, struct timespec *ret_at)
 {
     int code = (int)syscall(SYS_clock_gettime, clock, ret_at);
     if (code == 0 && (clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME)) {
-        /* Both by the same clock: their difference is the time asleep. */
+        /* Both clocks get the same offset, because their difference is the time spent suspended. */
         int64_t ahead_ns = (read_ns(CLOCK_MONOTONIC) - began_ns) / 100 * percent;
         int64_t ns = (int64_t)ret_at->tv_sec * NS_PER_S + ret_at->tv_nsec + ahead_ns;
         ret_at->tv_sec = ns / NS_PER_S;

@@ -1,5 +1,5 @@
-# libFuzzer targets, one line each: loquet_fuzz(NAME LIBRARY [libFuzzer options...]) builds fuzz_NAME.c,
-# whose kept inputs lie in corpus/NAME/. ./run.sh (part `fuzz` of tests/run.sh) runs every one of them.
+# libFuzzer targets. loquet_fuzz(NAME LIBRARY [libFuzzer options...]) builds fuzz_NAME.c, whose checked-in inputs
+# are in corpus/NAME/. ./run.sh (the `fuzz` part of tests/run.sh) runs all targets.
 add_custom_target(lq_fuzz)
 
 function(loquet_fuzz name library)

@@ -1,5 +1,5 @@
-/* For fuzz_client.c: the requests that it makes of a client's core, and what must hold for their
- * outcomes whatever the servers say. */
+/* Part of fuzz_client.c: the requests submitted to the client core, and the invariants that their
+ * outcomes must satisfy regardless of what the servers send. */
 #ifndef LQ_FUZZ_CLIENT_CALLS_H
 #define LQ_FUZZ_CLIENT_CALLS_H
 
@@ -13,12 +13,12 @@
 struct call {
     struct lq_request_params params;
     struct lq_holder holder;
-    struct lq_operation *request; /* NULL: its outcome was taken */
-    uint64_t owner;               /* the last one, when its outcome was taken */
-    uint64_t token;               /* of what was acquired */
+    struct lq_operation *request; /* NULL once the outcome has been collected */
+    uint64_t owner;               /* final owner ID, saved with the outcome */
+    uint64_t token;               /* token of the acquired lock */
     uint64_t sent_ms, ends_ms;
     bool is_acquired, is_auto_renewed;
-    uint8_t responses[256]; /* answers that the servers sent for it, by op */
+    uint8_t responses[256]; /* number of responses sent for this call, indexed by opcode */
 };
 
 static struct lq_core *core;
@@ -27,7 +27,7 @@ static struct lq_lease leases[CALLS_MAX];
 static size_t n_calls;
 static uint64_t now_ms;
 
-/* An acquire has another one after F. */
+/* Returns the call's current owner ID. An acquire gets a new ID after a FAILED response. */
 static inline uint64_t owner_of(const struct call *call)
 {
     return call->request != NULL ? call->request->outcome.owner : call->owner;
@@ -52,14 +52,14 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
     case LOQUET_INDETERMINATE:
     case LOQUET_CLOSED:
         return true;
-    case LOQUET_DENIED: /* not from the core */
+    case LOQUET_DENIED: /* the core never returns this result */
         break;
     }
     return false;
 }
 
-/* A certain outcome must come from a server's answer. TIMEOUT, BUSY and CLOSED may also mean: never
- * sent, or not done (F). */
+/* Checks that a definite outcome is backed by a server response. TIMEOUT, BUSY and CLOSED may also
+ * mean that the request was never sent or was rejected with FAILED. */
 static inline void check_outcome(const struct call *call,
                                  const struct lq_operation_outcome *outcome)
 {

@@ -1,5 +1,6 @@
-/* A file of rights that is any bytes: it is refused with a line, or each right includes those below it
- * and each prefix its keys. */
+/* Fuzzes the ACL file parser. A rejected file must come with a line number. In an accepted file,
+ * any permission must imply the read permission, and access to a prefix must imply access to its
+ * keys. */
 #include "lq_acl.h"
 #include "lq_check.h"
 

@@ -1,8 +1,10 @@
-/* Requests to the admin interface: any method, path, type and body gets one answer that can be
- * sent, and only a change that makes sense reaches the node. (Their HTTP is libmicrohttpd's work.)
+/* Fuzzes the admin API. Any method, path, content type and body must produce one valid response,
+ * and only valid membership changes may reach the node. HTTP parsing is left to libmicrohttpd and
+ * is not covered.
  *
- * The input: a byte that chooses what the node says to changes, one that chooses how it stands,
- * then lines: method, path with parameters, content type, host; the rest is the body. */
+ * Input format: one byte selects the node's result for membership changes, and one byte selects the
+ * node's state. Four lines follow: method, path with query parameters, content type and host. The
+ * rest is the body. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_local_backend.h"
@@ -51,7 +53,7 @@ static enum lq_change_result raise_level(void *context)
 static const struct lq_admin_user user = {
     .view = get_view, .change = change, .replace = replace, .raise = raise_level};
 
-/* The next line as a text of exactly its size; to be freed. */
+/* Returns the next line as an exactly sized string, which the caller must free. */
 static char *take_line(const uint8_t **bytes, size_t *len)
 {
     const uint8_t *end = memchr(*bytes, '\n', *len);
@@ -86,7 +88,7 @@ static void set_view(uint8_t how)
                                  .not_ready = how & 128 ? NULL : "it \"starts\""};
 }
 
-/* Cuts them off the path. */
+/* Moves the query parameters from `path` into `request`. */
 static void take_parameters(char *path, struct lq_admin_request *request)
 {
     (void)strsep(&path, "?");
@@ -106,7 +108,8 @@ static int fail_snapshot(void *context, uint64_t index, struct lq_snapshot_reade
     return EIO;
 }
 
-/* Answers in front of a table in which the key k is held with token 1, and waited for. */
+/* Handles the request against a lock table in which key "k" is held with token 1 and has one
+ * waiter. */
 static struct lq_admin_response respond_with_locks(const struct lq_admin_request *request)
 {
     static const uint8_t acquire[] = "A\x09\x09owner-idk\n";
@@ -181,7 +184,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     host = take_line(&bytes, &len);
     body = lq_malloc(len + 1);
     memcpy(body, bytes, len);
-    body[len] = '\0'; /* as lq_admin_http.c has it */
+    body[len] = '\0'; /* NUL-terminated, as in lq_admin_http.c */
     (void)lq_admin_host_is_known(host, "loquet.example", &members);
     request.method = method;
     request.path = path;

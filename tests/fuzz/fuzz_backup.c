@@ -1,5 +1,6 @@
-/* The command line's reader of snapshot files, beside the server's. The input is tried as a file, as
- * the state in a good file, and as changes to a good file whose checksums are then made right. */
+/* Compares the CLI's snapshot file parser with the server's. The input is used three ways: as a
+ * whole file, as the state inside a valid file, and as edits to a valid file whose checksums are
+ * then recomputed. */
 #include "lq_backup_verify.h"
 #include "lq_check.h"
 #include "lq_cursor.h"
@@ -15,7 +16,7 @@ static void seal(uint8_t *bytes, size_t len)
     lq_write_u64(&writer, XXH3_64bits(bytes, len));
 }
 
-/* Returns whether both take it; then they have to read the same. */
+/* Returns true if both parsers accept the file, and in that case checks that they agree. */
 static bool compare(const uint8_t *bytes, size_t len)
 {
     struct lq_backup backup;
@@ -55,7 +56,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     lq_snapfile_free(writer);
     LQ_CHECK(compare(file.bytes, file.len));
 
-    head_len = 44U + file.bytes[43]; /* with the members */
+    head_len = 44U + file.bytes[43]; /* includes the member list */
     for (size_t i = 0; i + 1 < len; i += 2) {
         file.bytes[bytes[i] % file.len] ^= bytes[i + 1];
     }

@@ -1,5 +1,5 @@
-/* What people type and what servers write, as the command line reads and shows it: a number is
- * within its limits, and no control sequence reaches a terminal. */
+/* Fuzzes the CLI's parsing of user input and its escaping of server text. Parsed numbers must be
+ * within their limits, and no control sequence may reach the terminal. */
 #include "lq_check.h"
 #include "lq_duration.h"
 #include "lq_mem.h"
@@ -37,7 +37,7 @@ static void check_numbers(const char *text)
     (void)lq_number_token(text, &token);
 }
 
-/* A time is within its limits, and what is written of it means the same. */
+/* Checks that a parsed duration is within its limit and survives a round trip through text. */
 static void check_times(const char *text)
 {
     char again[LQ_DURATION_TEXT_MAX];

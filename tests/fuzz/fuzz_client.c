@@ -1,11 +1,12 @@
-/* The client's core before servers that say anything at all, over connections that do as they like,
- * with a clock that jumps. Whatever comes, every request has exactly one outcome, which an answer
- * to this very request must have given unless it is INDETERMINATE or says that nothing was sent;
- * what the client writes are valid requests; it never spins; and it comes to an end when it is
- * closed.
+/* Fuzzes the client core with arbitrary server responses, unreliable connections and clock jumps.
+ * The invariants are:
+ * - Every request has exactly one outcome. The outcome must come from a response to that request,
+ *   unless it is INDETERMINATE or reports that nothing was sent.
+ * - The client writes only valid requests.
+ * - The client never busy-loops, and it finishes after it is closed.
  *
- * The input: events. Each begins with a byte whose low half says what happens (enum event) and
- * whose high half to which connection or request; further bytes say the rest. */
+ * The input is a sequence of events. The first byte of each selects the event type (enum event) and
+ * the connection or request. Further bytes are the event's arguments. */
 #include "client_calls.h"
 #include "fuzz_input.h"
 #include "lq_buffer.h"
@@ -23,25 +24,25 @@
 #define ADDRESSES    3
 #define DRAINS_MAX   10000
 
-/* The clock may be late by a step of the driver. */
+/* Allowance for the I/O driver running one step late. */
 #define LATE_MS 100
 
 enum event {
-    EVENT_SUBMIT,   /* two bytes that choose the order */
-    EVENT_GIVE_UP,  /* a request */
-    EVENT_ACCEPT,   /* the connection being dialled; with TLS, then its handshake */
-    EVENT_BREAK,    /* a connection; one byte: how */
+    EVENT_SUBMIT,   /* two bytes select the request parameters */
+    EVENT_GIVE_UP,  /* abandons a request */
+    EVENT_ACCEPT,   /* completes a pending connect, or its TLS handshake */
+    EVENT_BREAK,    /* breaks a connection; one byte selects the error */
     EVENT_BYTES,    /* n, then n bytes from the server */
-    EVENT_RESPONSE, /* two bytes: op and which request; an answer as it should be, or nearly */
-    EVENT_CORRUPT,  /* the same with one more byte that spoils it */
-    EVENT_SLOW,     /* bytes leave a connection only by EVENT_WRITE, or freely again */
-    EVENT_WRITE,    /* n: so many bytes leave */
-    EVENT_TIME,     /* n: 4 n ms pass */
-    EVENT_LONG,     /* n: 256 n ms pass without a tick */
-    EVENT_DUE,      /* to the moment that the core asked for */
+    EVENT_RESPONSE, /* a well-formed response; two bytes select the opcode and the request */
+    EVENT_CORRUPT,  /* like EVENT_RESPONSE, with one more byte that corrupts the frame */
+    EVENT_SLOW,     /* toggles whether output is sent only on EVENT_WRITE */
+    EVENT_WRITE,    /* n: sends n bytes of output */
+    EVENT_TIME,     /* n: advances the clock by 4n ms */
+    EVENT_LONG,     /* n: advances the clock by 256n ms without a tick */
+    EVENT_DUE,      /* advances the clock to the core's next deadline */
     EVENT_ADDRESSES,
     EVENT_SHUT,
-    EVENT_KEEP, /* a lock that was acquired is renewed */
+    EVENT_KEEP, /* enables auto-renewal for an acquired lock */
     N_EVENTS,
 };
 
@@ -49,7 +50,7 @@ struct wire {
     struct lq_channel *channel;
     bool is_connecting; /* not connected yet */
     bool is_slow;
-    uint64_t nonce; /* of the last P that left */
+    uint64_t nonce; /* nonce of the last ping sent */
     struct lq_buffer written;
 };
 
@@ -58,7 +59,7 @@ static bool is_shut, is_secure;
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
-/* ---- The driver. */
+/* ---- The I/O driver. */
 
 static struct wire *wire_of(const struct lq_channel *channel)
 {
@@ -70,7 +71,7 @@ static struct wire *wire_of(const struct lq_channel *channel)
     return NULL;
 }
 
-/* Bytes that left must be requests, one after the other. */
+/* Checks that the bytes sent so far form a sequence of valid requests. */
 static void check_written(struct wire *wire)
 {
     struct lq_buffer *bytes = &wire->written;
@@ -100,7 +101,7 @@ static void write_some(struct wire *wire, size_t at_most)
     }
 }
 
-/* What a connection does not take now waits until it is writable. */
+/* Writes all pending output. Output for a slow connection waits until it becomes writable. */
 static void write_all(void)
 {
     struct lq_channel *channel;
@@ -177,7 +178,8 @@ static void receive(struct wire *wire, const uint8_t *bytes, size_t len)
     }
 }
 
-/* Every answer that the bytes could be read as counts as given. */
+/* Counts every byte as a possible response opcode for every call, because the client could parse
+ * arbitrary bytes as any response. */
 static void count_possible_responses(const uint8_t *bytes, size_t len)
 {
     for (size_t i = 0; i < n_calls; i++) {
@@ -195,7 +197,7 @@ static void receive_any(struct wire *wire, const uint8_t *bytes, size_t len)
     receive(wire, bytes, len);
 }
 
-/* What F says of which request. */
+/* Fills in a FAILED response: its reason and the request it refers to. */
 static void fill_failed_frame(struct input *input, const struct call *call, struct lq_frame *frame)
 {
     frame->failed_op = call->request != NULL ? call->request->op : (uint8_t)'A';
@@ -208,7 +210,8 @@ static void fill_failed_frame(struct input *input, const struct call *call, stru
     }
 }
 
-/* The token that the servers know: an acquire asks with 0 whether its lease may be so long. */
+/* Returns the token for a response to `call`. A pending acquire uses token 0 to check whether its
+ * lease duration is allowed. */
 static uint64_t token_of(const struct call *call, uint8_t op)
 {
     if (op == 'A') {
@@ -254,7 +257,8 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
         count_possible_responses(bytes, len);
     } else if (call->responses[op] < UINT8_MAX) {
         call->responses[op]++;
-        for (size_t i = 0; i < n_calls; i++) { /* R, K and N are told apart by key and token */
+        /* Released, renewed and not-held responses are matched by key and token. */
+        for (size_t i = 0; i < n_calls; i++) {
             if (calls[i].responses[op] < UINT8_MAX && op != 'A' && op != 'T' && op != 'B' &&
                 (op == 'P' || op == 'W' || calls[i].params.token == call->params.token)) {
                 calls[i].responses[op]++;
@@ -444,7 +448,8 @@ static void play_event(struct input *input)
     settle();
 }
 
-/* The servers say nothing more: everything still ends within a known time. */
+/* Closes the client while the servers stay silent, and checks that every request completes within a
+ * bounded time. */
 static void finish(void)
 {
     uint64_t by_ms = now_ms + LQ_CLOSE_MS + LQ_RESPONSE_MARGIN_MS + LATE_MS;

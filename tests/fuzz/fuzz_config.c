@@ -1,9 +1,9 @@
-/* Options of loquetd from a command line, an environment and a file that are any bytes: they are
- * read, or refused with a reason that names what is wrong; what is accepted keeps to its limits.
+/* Fuzzes loquetd's configuration from the command line, the environment and a file. The
+ * configuration must either be rejected with an error message, or be accepted with all values
+ * within their limits.
  *
- * The input: three parts with a NUL between the first and the second, and between that and the
- * third: flags, one per line; variables, one per line, without LOQUETD_; the file, in which a NUL
- * may stand. */
+ * The input has three NUL-separated parts: flags, one per line; environment variables, one per line
+ * and without the LOQUETD_ prefix; and the file contents, which may contain NULs. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_option.h"
@@ -18,14 +18,14 @@ const char *__lsan_default_suppressions(void);
 
 #define LINES_MAX 24
 
-/* libconfig leaks quoted texts when a file can't be parsed; loquetd ends after such a file
- * anyway. */
+/* libconfig leaks quoted strings on a parse error. The leak is harmless because loquetd then exits.
+ */
 const char *__lsan_default_suppressions(void)
 {
     return "leak:libconfig\n";
 }
 
-/* The part up to the next NUL; the last one has all the rest. */
+/* Consumes the input up to the next NUL, or to the end, and returns the part's length. */
 static size_t take_part(const uint8_t **bytes, size_t *len, const uint8_t **ret_part)
 {
     const uint8_t *end = memchr(*bytes, '\0', *len);
@@ -36,7 +36,8 @@ static size_t take_part(const uint8_t **bytes, size_t *len, const uint8_t **ret_
     return part;
 }
 
-/* Lines as words for main, each with `prefix`, in memory of exactly their size. */
+/* Splits `part` into lines, each stored with `prefix` in an exactly sized allocation. Returns the
+ * number of lines. */
 static size_t split(const uint8_t *part, size_t len, const char *prefix, char *words[LINES_MAX])
 {
     size_t n = 0;

@@ -1,9 +1,9 @@
-/* A data directory whose files hold anything: opening it, recovering from it and looking at it
- * either work or are refused with a text; nothing in it is changed by looking. (What is inside of
- * segments and snapshots has targets of its own, journal and snapfile.)
+/* Fuzzes a data directory with arbitrary file contents. Opening, recovering and inspecting the
+ * directory must either succeed or fail with an error message, and inspection must not modify it.
+ * The journal and snapfile targets cover the contents of segments and snapshots.
  *
- * The input: files. Each is a byte that chooses its name, a byte with its length in eights, and so
- * many bytes. */
+ * The input is a sequence of files. Each has one byte that selects its name, one byte with its
+ * length in units of 8 bytes, and its contents. */
 #include "lq_check.h"
 #include "lq_datadir.h"
 

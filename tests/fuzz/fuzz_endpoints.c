@@ -1,6 +1,6 @@
-/* Lists of servers, as people write them: whatever is accepted can be written again and means the
- * same; whatever is refused has a reason that fits into its place. The first byte chooses whether a
- * port may be missing. */
+/* Fuzzes the endpoint list parser. An accepted list must survive a round trip through formatting
+ * and parsing. A rejected list must produce an error message that fits its buffer. The first byte
+ * selects whether the port is optional. */
 #include "lq_check.h"
 #include "lq_endpoints.h"
 #include "lq_mem.h"
@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
 #define LIST_MAX (LQ_ENDPOINTS_MAX * (LQ_ENDPOINT_TEXT_MAX + 1))
 
-/* Room for a reason that is shorter than many of them are. */
+/* Deliberately smaller than many error messages, to exercise truncation. */
 #define REASON_MAX 48
 
 static void check_written(const struct lq_endpoints *endpoints)

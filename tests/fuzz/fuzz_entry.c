@@ -1,5 +1,5 @@
-/* Log entries from arbitrary bytes: nothing is read beyond the end, whatever is accepted is well
- * formed, and writing it again gives the same commands. */
+/* Fuzzes the log entry decoder. It must not read out of bounds, and every accepted command must be
+ * well formed and survive a round trip through the encoder. */
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_key.h"

@@ -1,5 +1,5 @@
-/* Any bytes through both decoders of the client protocol. The input is the stream itself, taken
- * once as requests and once as answers; lq_props.h lists what must hold for it. */
+/* Fuzzes both decoders of the client protocol. The input is decoded once as a request stream and
+ * once as a response stream. lq_props.h lists the properties that are checked. */
 #include "lq_props.h"
 
 #include <stdio.h>

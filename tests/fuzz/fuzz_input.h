@@ -1,4 +1,4 @@
-/* An input as a script: bytes taken from it one after the other. */
+/* A cursor for consuming a fuzzer input as a script. */
 #ifndef LQ_FUZZ_INPUT_H
 #define LQ_FUZZ_INPUT_H
 
@@ -10,7 +10,7 @@ struct input {
     size_t left;
 };
 
-/* The next byte, 0 behind the end. */
+/* Consumes and returns the next byte, or returns 0 at the end of the input. */
 static inline uint8_t take(struct input *input)
 {
     if (input->left == 0) {
@@ -20,7 +20,7 @@ static inline uint8_t take(struct input *input)
     return *input->at++;
 }
 
-/* The next `n` bytes, or what is left: sets `ret_len`. They are where the input is. */
+/* Consumes up to `n` bytes and stores the count in `ret_len`. Returns a pointer into the input. */
 static inline const uint8_t *take_bytes(struct input *input, size_t n, size_t *ret_len)
 {
     const uint8_t *bytes = input->at;

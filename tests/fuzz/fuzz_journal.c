@@ -1,11 +1,11 @@
-/* Hostile bytes through the scan of the journal, in three ways that the first byte chooses:
- *
- *   RAW     the rest is taken for segment files as it is.
- *   FORGED  fields of a header and records of batches, around which everything else is made right,
- *           so that the bytes behind the checksums are reached. What the scan accepts can be
- *           used: the journal resumes, writes, and is clean again.
- *   DAMAGED a script of records that a journal writes, then a few changes to its files. Unless the
- *           scan refuses, it gives exactly the records of the batches up to where it ends. */
+/* Fuzzes the startup scan of the journal (the write-ahead log). The first byte selects a mode:
+ * - RAW: the rest of the input is used unchanged as segment files.
+ * - FORGED: the input supplies header fields and records, which get valid framing and checksums so
+ *   that the code after the checksum tests is reached. If the scan accepts the files, the journal
+ *   must be able to resume, write, and scan clean again.
+ * - DAMAGED: the input is a script of records for a journal to write, followed by a few edits to
+ *   its files. Unless the scan rejects the files, it must return exactly the records of the batches
+ *   up to the point where it stopped. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 #include "lq_mem.h"
@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 #define FILES_MAX   6
 #define RECORDS_MAX 512
 
-/* Fewer than the bytes of a checksum and one more, so that none can be made to fit. */
+/* Fewer edits than a checksum has bytes, so that the fuzzer cannot forge a checksum. */
 #define CHANGES_MAX 6
 
 enum mode { RAW, FORGED, DAMAGED, MODES };
@@ -30,7 +30,7 @@ struct files {
     size_t n;
 };
 
-/* A record in 64 bits, and the batch it went into or came from. */
+/* A record's 64-bit hash, and the batch and segment that contain the record. */
 struct fingerprint {
     uint64_t fingerprint, seq, segment;
 };
@@ -42,7 +42,7 @@ struct fingerprints {
 
 static void copy(uint8_t *to, const uint8_t *from, size_t len)
 {
-    if (len > 0) { /* else `from` may be NULL */
+    if (len > 0) { /* `from` may be NULL when `len` is 0 */
         memcpy(to, from, len);
     }
 }
@@ -134,7 +134,8 @@ static void begin_segment(struct lq_journal *journal, struct files *files)
            header.len);
 }
 
-/* Writes the batch, if there is one, to the newest file or one more; false when all are full. */
+/* Writes the pending batch, if any, starting a new segment if necessary. Returns false if all files
+ * are full. */
 static bool flush(struct lq_journal *journal, struct files *files)
 {
     struct lq_journal_write write;
@@ -154,7 +155,7 @@ static bool flush(struct lq_journal *journal, struct files *files)
     return true;
 }
 
-/* Whatever the scan accepts can be gone on with. */
+/* Checks that a journal accepted by the scan can be appended to and then scans clean. */
 static void resume_writing(struct lq_journal_scan *scan, struct files *files,
                            struct fingerprints *fingerprints)
 {
@@ -220,7 +221,8 @@ static void forge_header(struct lq_reader *input, uint8_t *file)
     lq_journal_header_write(&header, file);
 }
 
-/* A record whose check is right, if it is an entry; else the bytes as they are. */
+/* Builds a record from the input, with a valid checksum if it is an entry. For an unknown record
+ * kind, copies raw input bytes instead. Returns the number of bytes written. */
 static size_t forge_record(struct lq_reader *input, uint8_t *ret_bytes, size_t room)
 {
     struct lq_journal_record record = {.kind = lq_read_u8(input) % 7};
@@ -347,7 +349,8 @@ static void change_files(struct lq_reader *input, struct files *files)
     }
 }
 
-/* What was read are the records of the batches from the oldest file up to where the scan ended. */
+/* Checks that the scan returned exactly the written records, from segment `oldest` up to and
+ * including batch `seq`. */
 static void check_read(const struct fingerprints *read, const struct fingerprints *written,
                        uint64_t oldest, uint64_t seq)
 {

@@ -1,6 +1,6 @@
-/* What the command line makes of answers about locks. The input is one JSON object, which is read as
- * the answer of every route. Whatever is accepted becomes tables, a picture and sentences, and none
- * of them has a character that a terminal obeys. */
+/* Fuzzes the CLI's handling of admin API responses about locks. The input is one JSON object, which
+ * is parsed as the response of every route. Accepted data is rendered as tables, the `top` screen
+ * and loss explanations. The output must not contain terminal control characters. */
 #include "lq_check.h"
 #include "lq_key.h"
 #include "lq_lock_tables.h"

@@ -1,5 +1,5 @@
-/* Lists of members from arbitrary bytes, as a log and a snapshot hold them: whatever is accepted is
- * written the same again, is a list that could have come about, and stays one when it is changed. */
+/* Fuzzes the decoder for member lists as stored in the log and in snapshots. An accepted list must
+ * encode to the same bytes, must be valid, and must stay valid after membership changes. */
 #include "lq_check.h"
 #include "lq_members.h"
 
@@ -13,7 +13,7 @@ static void check_list(const struct lq_members *members)
     LQ_CHECK(members->n > 0 && members->n <= LQ_MEMBERS_MAX);
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_member *member = &members->items[i];
-        LQ_CHECK(lq_members_find(members, member->node) == member); /* no id twice */
+        LQ_CHECK(lq_members_find(members, member->node) == member); /* IDs are unique */
         LQ_CHECK(member->address[0] != '\0' &&
                  memchr(member->address, '\0', sizeof member->address) != NULL);
         LQ_CHECK(member->role <= LQ_ROLE_SPARE);

@@ -1,6 +1,5 @@
-/* Bodies of messages between nodes from arbitrary bytes, taken as a message, as a hello, as a
- * refusal and as a frame: nothing is read beyond the end, and whatever is accepted is written the
- * same again. */
+/* Fuzzes the peer protocol decoders. The input is decoded as a message, a HELLO, a refusal and a
+ * frame. No decoder may read out of bounds, and anything accepted must encode to the same bytes. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_message.h"
@@ -9,7 +8,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
-/* The frame in `out` must have this body. */
+/* Checks that `out` holds exactly one frame with the given body, then frees `out`. */
 static void check_written(struct lq_buffer *out, const uint8_t *body, size_t len)
 {
     const uint8_t *again;

@@ -1,12 +1,14 @@
-/* A node whose peers are hostile: hellos, messages and ends of links in any order, between requests
- * of clients and restarts. (A peer that lies cleverly can do what it likes in a protocol that
- * trusts its members; what it can't do is bring down the process, make what is committed or durable
- * disappear, or make the node write what it refuses itself when it starts.) The node may stop with
- * a reason, and is started again.
+/* Fuzzes a node with misbehaving peers: handshakes, messages and disconnects in any order, mixed
+ * with client requests and restarts.
  *
- * The input: events. Each begins with a byte: its low half says what happens (enum event), its high
- * half from which of three peers; further bytes say the rest. Numbers in messages are small and
- * count from what the node has, so that they often make sense. */
+ * Raft trusts its members, so a malicious peer can corrupt the cluster's state. However, a peer
+ * must not be able to crash the process, remove committed or durable entries, or make the node
+ * write data that it rejects at startup. The node may stop with an error, and is then restarted.
+ *
+ * The input is a sequence of events. In the first byte of each, the low four bits select the event
+ * type (enum event) and the high four bits select one of three peers. Further bytes are the event's
+ * arguments. Numbers in messages are small offsets from the node's current state, so that messages
+ * are often plausible. */
 #include "fuzz_input.h"
 #include "lq_check.h"
 #include "lq_engine.h"
@@ -25,30 +27,30 @@
 #define PEERS       3
 #define ENTRIES_MAX 4
 
-/* Kinds of outcomes that a message can carry (lq_message.c). */
+/* The highest outcome kind that a message can carry (see lq_message.c). */
 #define OUTCOME_KIND_LAST 15
 #define RESTARTS_MAX      20
 
 enum event {
-    EVENT_HELLO,   /* two bytes */
+    EVENT_HELLO,   /* two bytes select the fields of a HELLO */
     EVENT_DOWN,    /* a link breaks */
     EVENT_RAW,     /* n, then n bytes as a message */
-    EVENT_MESSAGE, /* a message of any kind, see take_message */
-    EVENT_VOTE,    /* the answer to its request for a vote, as it should be */
-    EVENT_ACK,     /* the peer has all of its log */
-    EVENT_ECHO,    /* the peer answers its pings at once */
-    EVENT_CLIENT,  /* two bytes: a request of a client */
-    EVENT_TIME,    /* n ms pass */
-    EVENT_LONG,    /* 20 n ms pass */
-    EVENT_DISK,    /* the disk is held, or no more */
-    EVENT_KILL,    /* and a new start */
-    EVENT_FULL,    /* the queue to a peer is full, or no more */
+    EVENT_MESSAGE, /* a message of any kind; see send_message() */
+    EVENT_VOTE,    /* the peer grants its vote */
+    EVENT_ACK,     /* the peer acknowledges the node's whole log */
+    EVENT_ECHO,    /* the peer echoes the node's ping with no delay */
+    EVENT_CLIENT,  /* one byte selects a client request */
+    EVENT_TIME,    /* n: advances the clock by n ms */
+    EVENT_LONG,    /* n: advances the clock by 20n ms */
+    EVENT_DISK,    /* stalls or resumes the disk */
+    EVENT_KILL,    /* kills and restarts the node */
+    EVENT_FULL,    /* marks the send queue to a peer as full or not full */
     N_EVENTS,
 };
 
 static struct lq_nodes nodes;
 static struct lq_nodes_node *const self = &nodes.nodes[SELF];
-static bool is_up[PEERS + 2]; /* links, by id */
+static bool is_up[PEERS + 2]; /* link state, indexed by node ID */
 static struct lq_replica_status before;
 static struct lq_rig_client *client;
 static unsigned n_starts;
@@ -56,7 +58,7 @@ static unsigned n_starts;
 int LLVMFuzzerInitialize(int *argc, char ***argv);
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
-/* A number near `base`: -4 to 3, or something far away. */
+/* Returns `base` plus an offset from -4 to 3, or occasionally an extreme value. */
 static uint64_t take_near(struct input *input, uint64_t base)
 {
     uint8_t byte = take(input);
@@ -67,7 +69,7 @@ static uint64_t take_near(struct input *input, uint64_t base)
     return base + byte % 8 - 4;
 }
 
-/* ---- What must hold. */
+/* ---- Invariants. */
 
 static void check_status(void)
 {
@@ -82,7 +84,7 @@ static void check_status(void)
     before = now;
 }
 
-/* ---- Life. */
+/* ---- Startup and restart. */
 
 static void start(void)
 {
@@ -91,13 +93,14 @@ static void start(void)
     client = NULL;
     lq_nodes_start(&nodes, SELF);
     now = lq_replica_status(self->replica);
-    /* What was committed and durable is still there. (More may have been committed: by others. The
-     * first entry is in every node's configuration.) */
+    /* Entries that were both committed and durable must survive the restart. The commit index may
+     * exceed the durable index, because other nodes can form a quorum. Index 1 is exempt because it
+     * comes from every node's configuration. */
     if (before.durable_index > 1 && before.commit_index > 1) {
         LQ_CHECK(now.last_index >= before.durable_index || now.last_index >= before.commit_index);
     }
     before = (struct lq_replica_status){.term = now.term, .boot = now.boot};
-    lq_nodes_advance(&nodes, 2); /* the boot counter becomes durable */
+    lq_nodes_advance(&nodes, 2); /* Let the boot counter become durable. */
     check_status();
 }
 
@@ -132,7 +135,7 @@ static void hello(struct input *input, uint32_t peer)
                                  .to = flags & 16 ? peer : SELF,
                                  .boot = 1U + boot % 8};
     if (before.boot == 0) {
-        return; /* no links yet */
+        return; /* The node does not accept links yet. */
     }
     if (lq_replica_link_up(self->replica, &handshake) == LQ_LINK_OK) {
         LQ_CHECK(handshake.from == peer && handshake.to == SELF && handshake.cluster == 7);
@@ -154,7 +157,7 @@ static void receive(uint32_t peer, const uint8_t *body, size_t len)
     if (!is_up[peer]) {
         return;
     }
-    exact = lq_malloc(len > 0 ? len : 1); /* so that a sanitizer sees a read beyond */
+    exact = lq_malloc(len > 0 ? len : 1); /* exact size, so that a sanitizer detects overreads */
     memcpy(exact, body, len);
     if (!lq_replica_receive(self->replica, peer, exact, len, lq_nodes_own_ms(&nodes, SELF))) {
         down(peer, false);
@@ -172,7 +175,7 @@ static void put(uint32_t peer, const struct lq_message *message,
     lq_buffer_done(&out);
 }
 
-/* Bytes for an entry, a segment or a chunk. */
+/* Appends length-prefixed input bytes to `bytes`, as the payload of an entry, segment or chunk. */
 static void take_into(struct input *input, struct lq_buffer *bytes)
 {
     size_t len;
@@ -186,7 +189,7 @@ static void take_entry(struct input *input, uint64_t index, struct lq_message_en
     uint8_t how = take(input);
     *entry = (struct lq_message_entry){.term = take_near(input, before.term),
                                        .type = (uint8_t)(how % 4)};
-    if (how & 16) { /* another list of members */
+    if (how & 16) { /* a membership change */
         struct lq_members members = nodes.options.bootstrap;
         entry->type = LQ_ENTRY_MEMBERS;
         if (how & 32) {
@@ -400,7 +403,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     (void)argc;
     (void)argv;
     return setenv("LQ_SEED", "1",
-                  1); /* the input decides everything: the rig draws no random numbers of its own */
+                  1); /* Fix the fixture's seed, so that the input alone determines the run. */
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)

@@ -1,9 +1,10 @@
-/* Any script of events over a few sessions: what must hold is in
+/* Fuzzes a few client sessions with an arbitrary script of events. The invariants are in
  * tests/unit/support/session_checker.h.
  *
- * The input: six bytes choose the server's options, then events follow. Each begins with a byte
- * whose low half says what happens (enum event) and whose high half to which of four clients;
- * further bytes say the rest. A client that ended is replaced by a new one. */
+ * The first six bytes select the server's options, and a sequence of events follows. In the first
+ * byte of each event, the low four bits select the event type (enum event) and the high four bits
+ * select one of four clients. Further bytes are the event's arguments. A disconnected client is
+ * replaced by a new client. */
 #include "fuzz_input.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
@@ -16,18 +17,18 @@
 #define N_CLIENTS 4
 
 enum event {
-    EVENT_BYTES,   /* n, then n bytes: sent as they are */
-    EVENT_REQUEST, /* three bytes that choose a valid request; of pings, half are probes */
-    EVENT_WINDOW,  /* n: so many bytes of answers leave; 255: all */
+    EVENT_BYTES,   /* n, then n bytes to send unchanged */
+    EVENT_REQUEST, /* three bytes select a valid request; half of the pings are probes */
+    EVENT_WINDOW,  /* n: the client accepts n bytes of responses; 255 means unlimited */
     EVENT_EOF,
     EVENT_BREAK,
     EVENT_TURN,
     EVENT_GO,
-    EVENT_TIME,     /* n: 20 n ms pass with turns */
-    EVENT_LATE,     /* n: 20 n ms pass without a turn */
-    EVENT_DEADLINE, /* to the moment that the hub asked for */
+    EVENT_TIME,     /* n: advances the clock by 20n ms while the event loop runs */
+    EVENT_LATE,     /* n: advances the clock by 20n ms without running the event loop */
+    EVENT_DEADLINE, /* advances the clock to the hub's next deadline */
     EVENT_STOP,
-    EVENT_SHARED, /* four bytes that choose an S, L, W or I */
+    EVENT_SHARED, /* four bytes select a request for send_shared() */
     N_EVENTS,
 };
 
@@ -86,7 +87,7 @@ static void send_request(struct input *input, struct lq_rig_client *client)
                              .token = number,
                              .key = (const uint8_t *)key,
                              .key_len = (uint16_t)strlen(key)};
-    if (durations >= 128) { /* the token of the holder, which is harder to guess */
+    if (durations >= 128) { /* Use the holder's token, which the fuzzer is unlikely to guess. */
         frame.token = lq_rig_holder(client->rig, key, strlen(key));
     }
     if (frame.op == LQ_OP_PING) {
@@ -98,7 +99,8 @@ static void send_request(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
-/* Those of several holders, and the name that comes with them; a few of their numbers are out of range. */
+/* Sends one of the requests for shared locks (opcodes S, L, W and X) or a client name (I). Some
+ * field values are deliberately out of range. */
 static void send_shared(struct input *input, struct lq_rig_client *client)
 {
     static const char ops[] = "SSLWIX";
@@ -190,7 +192,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     while (play.input.left > 0) {
         play_event(&play);
     }
-    if (len % 8 != 0) { /* else it is freed as it stands */
+    if (len % 8 != 0) { /* Otherwise, test freeing the hub with work still pending. */
         check(lq_watch_finish(play.watch));
     }
     lq_watch_free(play.watch);

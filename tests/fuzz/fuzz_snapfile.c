@@ -1,10 +1,12 @@
-/* Snapshot files from arbitrary bytes. The first byte says what the rest is:
+/* Fuzzes the snapshot file reader. The first byte selects how the rest is interpreted:
+ *
  *   RAW      a file
- *   SEALED   a file whose checks are made to fit
- *   FRAME    a length of the state, and the packed state in an otherwise good file
- *   WRITTEN  pieces of a state to be written, each behind its length, and read back
- * Nothing is read beyond the end, memory stays below the limit, and what is accepted can be written
- * and read again. */
+ *   SEALED   a file whose checksums are recomputed
+ *   FRAME    a state length and a compressed state, placed in an otherwise valid file
+ *   WRITTEN  length-prefixed pieces of state, which are written and read back
+ *
+ * The reader must not read out of bounds or exceed the memory limit, and an accepted file must
+ * survive a round trip. */
 #include "lq_check.h"
 #include "lq_cursor.h"
 #include "lq_mem.h"
@@ -14,7 +16,7 @@
 #include <xxhash.h>
 
 #define STATE_MAX ((uint64_t)1 << 20)
-/* A buffer doubles, and grows by at most this before what it holds is looked at. */
+/* The buffer doubles in size, and can pass the limit by 256 KiB before its length is checked. */
 #define MEMORY_MAX (2 * (STATE_MAX + 256 * 1024))
 
 enum mode { RAW = 0, SEALED = 1, FRAME = 2, WRITTEN = 3, MODES = 4 };
@@ -34,7 +36,7 @@ static void put_check(uint8_t *bytes, size_t len)
     lq_write_u64(&cursor, XXH3_64bits(bytes, len));
 }
 
-/* Ends the file that holds `state` in one piece, and checks that it reads back. */
+/* Writes a file with `state` in a single piece, and checks that it reads back unchanged. */
 static void check_again(const struct lq_snapfile_head *head, const struct lq_buffer *state)
 {
     struct lq_buffer out = {0}, back = {0};
@@ -98,7 +100,7 @@ static void try_frame(struct lq_reader input)
     struct lq_writer cursor;
     struct lq_snapfile_writer *writer = lq_snapfile_begin(&head, &out);
     lq_snapfile_free(writer);
-    out.len -= 7; /* the head of the writer's own frame */
+    out.len -= 7; /* Remove the LZ4 frame header that the writer added. */
     lq_buffer_add(&out, input.at, input.left);
     at = lq_buffer_extend(&out, 16);
     cursor = lq_writer_of(at, 8);
@@ -116,7 +118,7 @@ static void try_written(struct lq_reader input)
     uint64_t total, check;
     while (input.left > 2) {
         size_t len = lq_read_u16(&input);
-        size_t times = len >> 12; /* long runs of equal bytes, so that blocks fill */
+        size_t times = len >> 12; /* Repeat the piece, so that compression blocks fill up. */
         len = len % 4096 < input.left ? len % 4096 : input.left;
         for (size_t i = 0; i < 1 + 4 * times; i++) {
             lq_snapfile_add(writer, input.at, len, &out);

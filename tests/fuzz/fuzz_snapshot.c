@@ -1,6 +1,6 @@
-/* Snapshots from arbitrary bytes: nothing is read beyond the end or believed without a check, and
- * whatever is accepted gives the same bytes again. The digest at the end refuses nearly all inputs,
- * but only after they were read. */
+/* Fuzzes restoring the lock table from a snapshot. The decoder must not read out of bounds or trust
+ * unchecked values, and an accepted snapshot must serialize to the same bytes. The trailing digest
+ * rejects nearly all inputs, but only after they have been parsed. */
 #include "lq_check.h"
 #include "lq_snapshot.h"
 

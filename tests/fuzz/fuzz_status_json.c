@@ -1,6 +1,6 @@
-/* What the command line takes for the answer of an admin interface: whatever listens there may
- * answer anything. What is accepted is complete and keeps to its limits. The first byte chooses the
- * status of HTTP, the rest is the body. */
+/* Fuzzes the CLI's parser for admin API responses, which may come from any server. An accepted
+ * response must be complete and within limits. The first byte selects the HTTP status, and the rest
+ * is the body. */
 #include "lq_check.h"
 #include "lq_status_json.h"
 

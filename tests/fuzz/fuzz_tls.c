@@ -1,8 +1,7 @@
-/* What is read before the other side is trusted. The first byte says what the rest is: sent to a port,
- * sent to a node that dials, a certificate, a PEM file, or what somebody on the wire puts into an
- * encrypted stream. Nobody gets in by it, and every refusal has a reason.
- *
- * make_tls_seeds.py puts the server's files into LQ_FUZZ_FILES. */
+/* Fuzzes the data that is parsed before a peer is authenticated. The first byte selects how the
+ * rest is used: sent to a listening port, sent to a dialing node, parsed as a certificate or a PEM
+ * file, or injected into an encrypted stream. No input may authenticate, and every rejection must
+ * have a reason. make_tls_seeds.py creates the server's files in LQ_FUZZ_FILES. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_tls.h"
@@ -48,7 +47,8 @@ static void try_handshake(struct lq_stream *own, const struct lq_stream *other,
     }
 }
 
-/* The input goes first as it should, then past the encryption: only the first arrives. */
+/* Sends the input through TLS and then again as raw bytes on the socket. Only the first copy may be
+ * delivered. */
 static void inject(struct lq_stream *own, struct lq_stream *other, const gnutls_datum_t *input)
 {
     enum lq_stream_result result;
@@ -89,7 +89,8 @@ static void connect_with(uint8_t kind, const gnutls_datum_t *input)
     dialer.ops->close(&dialer);
 }
 
-/* The CA has made one good certificate. */
+/* Verifies the input as a certificate. The only valid certificate that the CA has issued is for
+ * "localhost". */
 static void verify_certificate(const gnutls_datum_t *input)
 {
     gnutls_x509_crt_t cert;

@@ -1,4 +1,4 @@
-# The golden vectors against protocol/, and against encoders of a few lines in Python.
+# Checks the golden vectors against protocol/ and against small independent encoders in Python.
 add_library(lq_golden STATIC golden.c)
 target_link_libraries(lq_golden PUBLIC lq_strict PkgConfig::JANSSON)
 add_executable(golden_frames golden_frames.c)

@@ -1,4 +1,4 @@
-/* What the programs that run golden vectors share: files, bytes, and counting. */
+/* Helpers for the golden vector runners: loading files, decoding hex and counting results. */
 #ifndef GOLDEN_H
 #define GOLDEN_H
 
@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The longest bytes in the files: a stream of a few frames with long keys. */
+/* Large enough for the longest test input, a stream of a few frames with long keys. */
 #define GOLDEN_BYTES_MAX 10000
 
 struct golden_bytes {
@@ -14,16 +14,17 @@ struct golden_bytes {
     size_t len;
 };
 
-/* Ends the run: check_golden.py or check_messages.py would have refused such a file. */
+/* Reports a malformed vector file and exits. check_golden.py or check_messages.py would also reject
+ * such a file. */
 __attribute__((noreturn)) void golden_die(const char *name, const char *what);
 
-/* The content of a file, owned by the caller. */
+/* Parses a JSON file, or exits on error. The caller owns the result. */
 json_t *golden_load(const char *path);
 
-/* Appends the bytes of a string of hexadecimal digits. */
+/* Decodes a hex string and appends the result to `bytes`. */
 void golden_append_hex(struct golden_bytes *bytes, const char *name, const json_t *hex);
 
-/* Counts one vector, and prints `fault` unless it is NULL: the vector passed. */
+/* Counts one vector's result. `fault` is NULL if the vector passed, and is printed otherwise. */
 void golden_count(const char *kind, const char *name, const char *fault);
 
 /* Prints "N passed, N failed" and returns the exit status of the program. */

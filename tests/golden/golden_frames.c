@@ -1,12 +1,16 @@
-/* Runs the golden vectors (README.md beside this file) against protocol/: golden_frames FILE...
- * Prints what fails, then "N passed, N failed". */
+/* Checks the client protocol codec in protocol/ against the golden vectors (see README.md in this
+ * directory).
+ *
+ *   usage: golden_frames FILE...
+ *
+ * Prints each failure, then "N passed, N failed". */
 #include "golden.h"
 #include "lq_props.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- From JSON. Strings have been checked by check_golden.py; what is wrong here ends the run. */
+/* ---- Reading JSON. check_golden.py validates the files, so any error here is fatal. */
 
 static uint64_t number_of(const json_t *frame, const char *field)
 {
@@ -47,7 +51,7 @@ static struct lq_frame frame_of(const json_t *json)
         .name = (const uint8_t *)json_string_value(name),
         .name_len = (uint8_t)json_string_length(name),
         .token = number_of(json, "token"),
-        /* a frame has one of these, if any */
+        /* A frame has at most one of these fields. */
         .owner = number_of(json, "owner") | number_of(json, "nonce") | number_of(json, "number") |
                  number_of(json, "instance"),
     };
@@ -126,7 +130,7 @@ static const char *check_vector(const struct lq_direction *direction,
                                                          : "expects nothing";
 }
 
-/* ---- Streams: the named vectors one behind the other. */
+/* ---- Streams, which are concatenations of named vectors. */
 
 static const json_t *vector_named(const json_t *vectors, const char *name)
 {
@@ -142,7 +146,8 @@ static const json_t *vector_named(const json_t *vectors, const char *name)
     golden_die(name, "a stream names no vector");
 }
 
-/* Decodes frame by frame; a fault or an unfinished frame ends the stream. */
+/* Decodes a stream frame by frame, stopping at an invalid or incomplete frame. Returns NULL if the
+ * result is as expected, or a description of the failure. */
 static const char *check_stream(const struct lq_direction *direction, const json_t *vectors,
                                 const json_t *stream)
 {

@@ -1,5 +1,9 @@
-/* Runs the golden vectors of messages between nodes (README.md beside this file) against protocol/:
- * golden_messages FILE... Prints what fails, then "N passed, N failed". */
+/* Checks the peer protocol codec in protocol/ against the golden vectors (see README.md in this
+ * directory).
+ *
+ *   usage: golden_messages FILE...
+ *
+ * Prints each failure, then "N passed, N failed". */
 #include "golden.h"
 #include "lq_message.h"
 
@@ -8,7 +12,7 @@
 
 #define ITEMS_MAX 8
 
-/* A message from JSON, and what it points to. */
+/* A message built from JSON, with storage for the data it points to. */
 struct expected {
     struct lq_message message;
     struct lq_message_entry entries[ITEMS_MAX];
@@ -16,7 +20,7 @@ struct expected {
     struct golden_bytes bytes[ITEMS_MAX];
 };
 
-/* ---- From JSON. Fields have been checked by check_messages.py. */
+/* ---- Reading JSON. check_messages.py validates the fields. */
 
 static const char *const kinds[] = {
     [LQ_MESSAGE_VOTE] = "VOTE",
@@ -48,7 +52,7 @@ static uint8_t kind_of(const json_t *json)
     golden_die(name == NULL ? "a message" : name, "no such kind");
 }
 
-/* 0 when there is no such field. */
+/* Returns the value of a hex field, or 0 if the field is absent. */
 static uint64_t number_of(const json_t *json, const char *field)
 {
     const json_t *value = json_object_get(json, field);
@@ -141,7 +145,7 @@ static void message_of(const json_t *json, struct expected *ret_expected)
 
 /* ---- One vector. */
 
-/* What is expected where the bytes come in. */
+/* The kind of frame that the receiver expects at this point in the connection. */
 enum place {
     PLACE_HELLO,
     PLACE_HELLO_2,
@@ -175,7 +179,7 @@ static size_t max_at(enum place place)
     golden_die("a vector", "no such place");
 }
 
-/* Whether a decoder of that place takes the body. */
+/* Returns true if the decoder for `place` accepts the body. */
 static bool is_accepted(enum place place, const uint8_t *body, size_t len)
 {
     struct lq_hello hello;
@@ -198,7 +202,7 @@ static bool is_same(const struct lq_buffer *out, const struct golden_bytes *byte
     return out->len == bytes->len && memcmp(out->bytes, bytes->at, bytes->len) == 0;
 }
 
-/* In either form: the first one has no level, and nothing behind `boot`. */
+/* Checks a HELLO in either format. The first format has no feature level and ends after `boot`. */
 static const char *check_hello(const struct golden_bytes *bytes, const json_t *json)
 {
     bool is_first = json_object_get(json, "level") == NULL;
@@ -260,7 +264,7 @@ static const char *check_refusal(const struct golden_bytes *bytes, const json_t 
                : "decoded to other fields";
 }
 
-/* Encoded, these fields must give these bytes. */
+/* Returns true if `expected` encodes to exactly `bytes`. */
 static bool encodes(const struct expected *expected, const struct golden_bytes *bytes)
 {
     uint8_t kind = expected->message.kind;
@@ -318,7 +322,7 @@ static const char *check_refused(enum place place, const struct golden_bytes *by
     return is_accepted(place, body, len) ? "accepted" : NULL;
 }
 
-/* Of a frame, every part must need more. */
+/* Checks that every prefix of up to `longest` bytes is reported as incomplete. */
 static const char *check_parts(const struct golden_bytes *bytes, size_t longest)
 {
     for (size_t len = 0; len <= longest; len++) {

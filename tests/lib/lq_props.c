@@ -8,9 +8,9 @@ const struct lq_direction lq_requests = {"request", "ARKCPISLWX", lq_request_dec
 const struct lq_direction lq_answers = {"answer", "ARTBNKPEIFWXD", lq_response_decode,
                                         lq_response_encode};
 
-/* ---- Drawing frames. */
+/* ---- Generating random frames. */
 
-/* Numbers whose bytes are, or hold, a line feed, zero or the highest value. */
+/* Returns a random number, biased toward boundary values and values with line feed bytes. */
 static uint64_t draw_u64(struct lq_rand *rand)
 {
     static const uint64_t favored[] = {0, 1, 10, UINT64_C(0x0A0A0A0A0A0A0A0A), UINT64_MAX};
@@ -33,7 +33,7 @@ static size_t draw_len(struct lq_rand *rand, size_t lowest)
     return pick == 4 ? LQ_KEY_MAX : lowest + lq_rand_below(rand, highest[pick] - lowest + 1);
 }
 
-/* One character of 1 to 4 bytes into at most `room` bytes; returns its length. */
+/* Writes one random UTF-8 character of at most `room` bytes and returns its length. */
 static size_t draw_char(struct lq_rand *rand, uint8_t *ret_bytes, size_t room)
 {
     static const char *const favored[] = {"a",        "\r",           "\x7F",
@@ -54,7 +54,7 @@ static uint16_t draw_key(struct lq_rand *rand, size_t lowest, uint8_t ret_key[LQ
     return (uint16_t)len;
 }
 
-/* Who holds a lock, in the answer W. */
+/* The holder's name in a WHO (W) response. */
 static const char client_name[] = "10.0.0.1 h\xC3\xB4te/4711 deploy";
 
 struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_rand *rand,
@@ -127,10 +127,10 @@ bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b)
 
 /* ---- Properties of any stream. */
 
-/* The request I with an empty text: the smallest frame there is. */
+/* The size of the smallest frame, a name request (I) with an empty name. */
 #define SMALLEST 2
 
-/* What one call of the decoder gave. */
+/* The result of one decoder call. */
 struct result {
     enum lq_decoded decoded;
     struct lq_frame frame;
@@ -138,12 +138,12 @@ struct result {
     bool touched_frame, touched_used;
 };
 
-/* Decodes a copy of exactly `len` bytes that ends where its memory ends. `frame.key` points into
- * the original afterwards. */
+/* Decodes a copy of the bytes placed at the very end of a buffer, so that a sanitizer detects
+ * overreads. In the result, `frame.key` points into the original bytes. */
 static struct result decode_copy(const struct lq_direction *direction, const uint8_t *bytes,
                                  size_t len)
 {
-    static uint8_t block[LQ_FRAME_MAX + 2]; /* spares most calls an allocation */
+    static uint8_t block[LQ_FRAME_MAX + 2]; /* avoids an allocation in most calls */
     const struct lq_frame untouched = {.op = 0xA5, .owner = 0xA5A5, .key = bytes};
     struct result result = {.frame = untouched, .used = SIZE_MAX};
     uint8_t *copy = len <= sizeof block ? block + sizeof block - len : malloc(len);
@@ -168,7 +168,7 @@ static struct result decode_copy(const struct lq_direction *direction, const uin
     return result;
 }
 
-/* Every prefix of fewer than `len` bytes must be the beginning of something. */
+/* Checks that every prefix shorter than `len` bytes is reported as incomplete. */
 static const char *prefixes_fault(const struct lq_direction *direction, const uint8_t *bytes,
                                   size_t len)
 {

@@ -1,6 +1,6 @@
-/* Tests of frames, for whoever has bytes to try: unit tests, golden vectors, fuzz target. Both
- * directions of the protocol behind one pair of functions, a generator of valid frames, and the
- * properties that every stream of bytes must have. */
+/* Property checks for client protocol frames, shared by the unit tests, the golden vectors and the
+ * fuzzer. Provides one interface for both directions of the protocol, a generator of valid frames,
+ * and a check of the properties that must hold for any byte stream. */
 #ifndef LQ_PROPS_H
 #define LQ_PROPS_H
 
@@ -12,8 +12,8 @@
 
 /* One direction of the protocol. */
 struct lq_direction {
-    const char *name; /* "request" or "answer" */
-    const char *ops;  /* every op byte of this direction */
+    const char *name; /* label for test output */
+    const char *ops;  /* all opcodes of this direction */
     enum lq_decoded (*decode)(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
                               size_t *ret_used);
     size_t (*encode)(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap);
@@ -22,18 +22,21 @@ struct lq_direction {
 extern const struct lq_direction lq_requests;
 extern const struct lq_direction lq_answers;
 
-/* Draws a valid frame of this direction, every field that its op has at random, with a liking for
- * limits and for bytes 0A. The key goes to `ret_key`. */
+/* Returns a valid frame for `direction` with random field values, biased toward boundary values and
+ * line feed bytes (0x0A). The key is stored in `ret_key`. */
 struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_rand *rand,
                               uint8_t ret_key[LQ_KEY_MAX]);
 
 bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b);
 
-/* Decodes a whole stream of `len` bytes and checks what must hold for any bytes at all: every
- * proper prefix of a frame needs more; a fault, once seen, stays the same whatever follows; outputs
- * stay untouched where the contract says so; a decoded frame encodes to the bytes it came from.
- * Every prefix is given to the decoder in memory of exactly its size, so that a sanitizer sees a
- * read beyond. Returns NULL when all holds, else what does not. */
+/* Decodes a stream of `len` bytes and checks the properties that hold for any input:
+ * - Every proper prefix of a frame is reported as incomplete.
+ * - A decoding error stays the same regardless of the bytes that follow.
+ * - The decoder leaves its outputs unmodified where its contract says so.
+ * - A decoded frame encodes to the original bytes.
+ *
+ * Each prefix is placed at the end of a buffer, so that a sanitizer detects overreads. Returns NULL
+ * if all properties hold, or a description of the violation. */
 const char *lq_props_fault(const struct lq_direction *direction, const uint8_t *bytes, size_t len);
 
 #endif

@@ -1,4 +1,4 @@
-/* For tests that take the place of the system's resolver: whoever includes this defines look_up. */
+/* Lets a test replace getaddrinfo(). The file that includes this header must define look_up(). */
 #ifndef LQ_TEST_RESOLVER_H
 #define LQ_TEST_RESOLVER_H
 
@@ -9,7 +9,7 @@
 int look_up(const char *host, const char *port, const struct addrinfo *hints,
             struct addrinfo **ret_found) __asm__("getaddrinfo");
 
-/* What the system's own says. */
+/* Calls the system's real getaddrinfo(). */
 static inline int look_up_really(const char *host, const char *port, const struct addrinfo *hints,
                                  struct addrinfo **ret_found)
 {
