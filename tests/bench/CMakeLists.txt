@@ -32,8 +32,8 @@ pkg_check_modules(LQ_BENCH_HIREDIS IMPORTED_TARGET hiredis>=0.14)
 pkg_check_modules(LQ_BENCH_JANSSON IMPORTED_TARGET jansson>=2.13)
 pkg_check_modules(LQ_BENCH_NGHTTP2 IMPORTED_TARGET libnghttp2>=1.43)
 if(NOT LQ_BENCH_HIREDIS_FOUND OR NOT LQ_BENCH_JANSSON_FOUND OR NOT LQ_BENCH_NGHTTP2_FOUND)
-    message(STATUS "lq_bench is left out: it needs hiredis 0.14, jansson 2.13 and nghttp2 1.43 or later. "
-                   "To have it: apt-get install libhiredis-dev libjansson-dev libnghttp2-dev")
+    message(STATUS "Skipping lq_bench: it requires hiredis 0.14, jansson 2.13 and nghttp2 1.43 or later. "
+                   "To install them: apt-get install libhiredis-dev libjansson-dev libnghttp2-dev")
     return()
 endif()
 

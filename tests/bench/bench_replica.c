@@ -67,7 +67,7 @@ static void step_until(struct cluster *cluster, const struct cluster_load *load,
         for (int i = 0; i < 1000 && load->pairs < pairs; i++) {
             cluster_step(cluster);
         }
-        cluster_check(load->pairs > before, "no pair within a second of the virtual clock");
+        cluster_check(load->pairs > before, "no pair completed within one second of virtual time");
     }
 }
 
@@ -166,7 +166,7 @@ static const char *const part_names[CLUSTER_PARTS] = {
 static void print_parts(const struct result *result)
 {
     static const char *const roles[] = {"both followers", "leader"};
-    printf("ns of a pair in the last run:\n");
+    printf("ns per pair in the last run:\n");
     for (int role = 1; role >= 0; role--) {
         printf("  %-15s", roles[role]);
         for (int part = 0; part < CLUSTER_PARTS; part++) {
@@ -174,9 +174,10 @@ static void print_parts(const struct result *result)
         }
         printf("\n");
     }
-    printf("a pair in the last run: %.3f writes of %.0f bytes in all, %.3f sends of %.0f bytes in "
-           "all\n",
-           result->writes, result->written_bytes, result->sends, result->sent_bytes);
+    printf(
+        "per pair in the last run: %.3f writes of %.0f bytes in all, %.3f sends of %.0f bytes in "
+        "all\n",
+        result->writes, result->written_bytes, result->sends, result->sent_bytes);
 }
 
 static void print_text(const struct options *options, const struct result *result)
@@ -185,10 +186,10 @@ static void print_text(const struct options *options, const struct result *resul
     printf("from %s, %s, %" PRIu64 " keys%s, %" PRIu64 " workers, %" PRIu64 " runs of %" PRIu64
            " pairs\n",
            options->from_all ? "all nodes" : "the leader",
-           options->with_sessions ? "through sessions" : "bare requests", options->keys,
+           options->with_sessions ? "through sessions" : "direct requests", options->keys,
            options->held ? " held" : "", options->batch, options->repeat, options->pairs);
-    printf("pairs/s of CPU: %.0f (%.0f to %.0f; goal: at least %d), %.0f ns a pair, %.0f "
-           "entries/s, %.1f commands an entry, %" PRIu64 " snapshots in the last run\n",
+    printf("pairs/s of CPU: %.0f (%.0f to %.0f; goal: at least %d), %.0f ns per pair, %.0f "
+           "entries/s, %.1f commands per entry, %" PRIu64 " snapshots in the last run\n",
            median->pairs_per_s, result->slowest, result->fastest, GOAL_PAIRS, median->pair_ns,
            median->entries_per_s, median->commands_per_entry, result->n_snapshots);
     if (options->profile) {
@@ -214,7 +215,7 @@ static void print_json(const struct options *options, const struct result *resul
 
 __attribute__((noreturn)) static void usage_error(const char *what)
 {
-    (void)fprintf(stderr, "bench_replica: %s; see the head of bench_replica.c\n", what);
+    (void)fprintf(stderr, "bench_replica: %s; see the usage comment in bench_replica.c\n", what);
     exit(64);
 }
 
@@ -223,7 +224,7 @@ static uint64_t number(const char *text)
     char *rest = NULL;
     unsigned long long value = text == NULL ? 0 : strtoull(text, &rest, 10);
     if (text == NULL || *text < '0' || *text > '9' || *rest != '\0') {
-        usage_error("a decimal number is missing");
+        usage_error("expected a decimal number");
     }
     return value;
 }
@@ -232,7 +233,7 @@ static uint64_t number(const char *text)
 static bool parse_choice(const char *text, const char *first, const char *second)
 {
     if (text == NULL || (strcmp(text, first) != 0 && strcmp(text, second) != 0)) {
-        usage_error("a choice is none");
+        usage_error("invalid value for --from or --through");
     }
     return strcmp(text, second) == 0;
 }
@@ -275,7 +276,7 @@ static struct options parse(char **arguments)
         } else if (strcmp(*at, "--json") == 0) {
             options.json = true;
         } else {
-            usage_error("an unknown option");
+            usage_error("unknown option");
         }
     }
     if (options.repeat < 1 || options.repeat > REPEAT_MAX || options.pairs < 10 ||

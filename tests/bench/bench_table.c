@@ -164,7 +164,7 @@ static void expire(struct bench *bench)
 {
     struct lq_command command;
     must(lq_table_due(bench->table, LQ_WHICH_ALL, bench->stamp.time_ms, &command),
-         "nothing is due");
+         "no lock is due to expire");
     bench->outcomes.count = 0;
     lq_table_apply(bench->table, &command, &bench->stamp, &bench->outcomes);
 }
@@ -312,7 +312,7 @@ static void measure(struct bench *bench, const struct options *options, struct r
 
 static void print_batches(const char *what, struct batches batches)
 {
-    printf("slices of %d operations while %s, CPU: longest %.2f ms, 99 of 100 below %.2f ms (goal: "
+    printf("batches of %d operations while %s, CPU: longest %.2f ms, p99 %.2f ms (goal: "
            "at most 10)\n",
            BATCH, what, batches.longest_ms, batches.p99_ms);
 }
@@ -320,13 +320,13 @@ static void print_batches(const char *what, struct batches batches)
 static void print_text(const struct options *options, const struct result *result)
 {
     unsigned long long few = options->few, many = options->many, most = options->most;
-    printf("a pair of acquire and release, CPU: %.0f ns with %llu locks, %.0f ns with %llu; ratio "
+    printf("CPU per acquire/release pair: %.0f ns with %llu locks, %.0f ns with %llu; ratio "
            "%.2f (goal: at most 4)\n",
            result->few_ns, few, result->many_ns, many, result->many_ns / result->few_ns);
     print_batches("growing", result->grow);
     print_batches("releasing", result->release);
     print_batches("expiring", result->expire);
-    printf("bytes of a lock with a key of %d: heap %.1f, resident %.1f with %llu; heap %.1f, "
+    printf("bytes per lock with a %d-byte key: heap %.1f, resident %.1f with %llu; heap %.1f, "
            "resident %.1f with %llu (goals: 160, 200)\n",
            KEY_LEN, result->heap_bytes_many, result->rss_bytes_many, many, result->heap_bytes_most,
            result->rss_bytes_most, most);
@@ -355,7 +355,7 @@ static uint64_t number(const char *text)
     char *rest = NULL;
     unsigned long long value = text == NULL ? 0 : strtoull(text, &rest, 10);
     if (text == NULL || *text < '0' || *text > '9' || *rest != '\0') {
-        (void)fprintf(stderr, "bench_table: a decimal number is missing\n");
+        (void)fprintf(stderr, "bench_table: expected a decimal number\n");
         exit(64);
     }
     return value;
@@ -382,8 +382,9 @@ static struct options parse(char **arguments)
         } else if (strcmp(*at, "--json") == 0) {
             options.json = true;
         } else {
-            (void)fprintf(stderr, "bench_table: unknown option %s; see the head of bench_table.c\n",
-                          *at);
+            (void)fprintf(
+                stderr, "bench_table: unknown option %s; see the usage comment in bench_table.c\n",
+                *at);
             exit(64);
         }
     }

@@ -51,7 +51,7 @@ static void write_snapshot(struct cluster_node *node, const struct lq_effect *ef
         file->name = effect->snapshot;
         file->bytes.len = 0;
     }
-    cluster_check(effect->offset == file->bytes.len, "a snapshot is written with a gap");
+    cluster_check(effect->offset == file->bytes.len, "snapshot write is not contiguous");
     lq_buffer_add(&file->bytes, effect->bytes, effect->len);
 }
 
@@ -85,7 +85,7 @@ static void read_snapshot(struct cluster_node *node, const struct lq_effect *eff
                                           : finished(node, &effect->snapshot);
     if (effect->kind == LQ_EFFECT_SNAPSHOT_LOAD) {
         if (file == NULL) {
-            cluster_fail("a snapshot is not there");
+            cluster_fail("snapshot not found");
         }
         lq_replica_snapshot_loaded(node->replica, file->bytes.bytes, file->bytes.len);
     } else if (file == NULL || effect->offset >= file->bytes.len) {
@@ -164,10 +164,10 @@ static void receive_from(struct cluster_node *node, uint32_t from)
         size_t body_len, used;
         cluster_check(lq_message_unframe(inbox->bytes + at, inbox->len - at, LQ_MESSAGE_MAX, &body,
                                          &body_len, &used) == LQ_FRAMED_ONE,
-                      "a message is cut off");
+                      "truncated message");
         cluster_check(
             lq_replica_receive(node->replica, from, body, body_len, node->cluster->now_ms),
-            "a message is none");
+            "invalid message");
         at += used;
     }
     inbox->len = 0;
@@ -252,7 +252,8 @@ static void start_node(struct cluster *cluster, uint32_t id, const struct cluste
         (void)lq_members_add(&replica.bootstrap, i, address, LQ_ROLE_VOTER);
     }
     recovery = lq_recovery_new(CLUSTER_ID, id, replica.secret);
-    cluster_check(lq_recovery_end(recovery) == LQ_RECOVERY_BLANK, "an empty disk is not blank");
+    cluster_check(lq_recovery_end(recovery) == LQ_RECOVERY_BLANK,
+                  "recovery did not report an empty disk as blank");
     *node = (struct cluster_node){.cluster = cluster, .id = id};
     node->replica = lq_replica_new(&replica, recovery, cluster->now_ms);
     lq_recovery_free(recovery);
@@ -267,7 +268,7 @@ static void link_all(struct cluster *cluster)
             if (from != to) {
                 cluster_check(lq_replica_link_up(cluster->nodes[to - 1].replica, &hello) ==
                                   LQ_LINK_OK,
-                              "a link is refused");
+                              "handshake rejected");
             }
         }
     }
@@ -295,7 +296,7 @@ void cluster_start(struct cluster *cluster, const struct cluster_options *option
     for (int i = 0; i < STEPS_MAX && !is_serving(cluster); i++) {
         cluster_step(cluster);
     }
-    cluster_check(is_serving(cluster), "the three do not serve");
+    cluster_check(is_serving(cluster), "the cluster did not become ready");
 }
 
 static bool is_settled(const struct cluster *cluster)
@@ -315,11 +316,11 @@ void cluster_settle(struct cluster *cluster)
     for (int i = 0; i < STEPS_MAX && !is_settled(cluster); i++) {
         cluster_step(cluster);
     }
-    cluster_check(is_settled(cluster), "the three do not come to rest");
+    cluster_check(is_settled(cluster), "the replicas did not converge");
     for (int i = 1; i < CLUSTER_NODES; i++) {
         cluster_check(lq_table_digest(lq_replica_table(cluster->nodes[i].replica)) ==
                           lq_table_digest(lq_replica_table(cluster->nodes[0].replica)),
-                      "the three hold different locks");
+                      "the replicas' lock tables differ");
     }
 }
 

@@ -56,7 +56,7 @@ static void on_response(struct cluster_load *load, struct cluster_clients *clien
                         struct cluster_worker *worker, uint64_t token)
 {
     struct cluster_key *key = &load->keys[worker->key];
-    cluster_check((key->token == 0) == (token != 0), "an answer of the wrong kind");
+    cluster_check((key->token == 0) == (token != 0), "unexpected response type");
     key->token = token;
     if (worker->is_second) {
         key->is_busy = false;
@@ -132,7 +132,7 @@ static void send_requests(struct cluster_load *load, struct cluster_clients *cli
         lq_session_input(clients->session, clients->output.bytes + at, len);
         at += len;
     }
-    cluster_check(at == clients->output.len, "a session takes no input");
+    cluster_check(at == clients->output.len, "session did not accept all input");
     clients->output.len = 0;
 }
 
@@ -146,7 +146,7 @@ static void on_response_frame(struct cluster_load *load, struct cluster_clients 
     }
     cluster_check(frame->op == LQ_OP_RELEASE, "a request failed");
     member = lq_list_take(&clients->releases);
-    cluster_check(member != NULL, "an answer that nobody waits for");
+    cluster_check(member != NULL, "response matches no request");
     on_response(load, clients, LQ_CONTAINER(member, struct cluster_worker, in_releases), 0);
 }
 
@@ -165,7 +165,7 @@ static void receive_responses(struct cluster_load *load, struct cluster_clients 
         on_response_frame(load, clients, &frame);
         at += used;
     }
-    cluster_check(at == input->len, "an answer is cut off");
+    cluster_check(at == input->len, "truncated response");
     input->len = 0;
 }
 

@@ -62,7 +62,7 @@ static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
             break;
         slot = lq_bench_conn_pop(conn);
         if (slot == NULL || memcmp(in + header, slot->text, bytes) != 0)
-            return lq_bench_conn_fail(conn, "an echo of something that was not sent");
+            return lq_bench_conn_fail(conn, "echo does not match any request");
         lq_bench_load_on_response(
             conn->load, slot, in[0] == 'A' ? LQ_BENCH_RESPONSE_GRANTED : LQ_BENCH_RESPONSE_RELEASED,
             0, now_ns);

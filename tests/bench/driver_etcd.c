@@ -69,9 +69,8 @@ static int init(struct lq_bench_load *load)
 {
     const struct lq_bench_options *o = load->options;
     if (o->keys == LQ_BENCH_SHARED && o->depth > 1) {
-        (void)snprintf(
-            load->error, sizeof load->error,
-            "etcd with shared keys: the recipe takes one waiter per client, so --depth 1");
+        (void)snprintf(load->error, sizeof load->error,
+                       "etcd allows one waiter per client, so --keys shared requires --depth 1");
         return -1;
     }
     load->driver_state = calloc(load->n_slots, sizeof(struct attempt));
@@ -197,7 +196,7 @@ static void send_watching(struct lq_bench_conn *conn, size_t len)
 
 static int fail_unexpected(struct lq_bench_conn *conn)
 {
-    return lq_bench_conn_fail(conn, "an answer that fits no request");
+    return lq_bench_conn_fail(conn, "response matches no request");
 }
 
 /* Reports a grant: the waiter's key is the oldest, or the key is not shared. */
@@ -273,7 +272,7 @@ static int take_watched(struct lq_bench_slot *slot, const uint8_t *in, size_t le
     if (!client->has_watch || watched.watch != client->watch)
         return 0;
     if (watched.canceled)
-        return lq_bench_conn_fail(slot->conn, "a watch was cancelled");
+        return lq_bench_conn_fail(slot->conn, "the server canceled a watch");
     if (watched.deleted) {
         client->has_watch = false;
         send_watching(slot->conn,
@@ -323,7 +322,7 @@ static int wait_readable(struct lq_bench_conn *conn)
     int n = poll(&p, 1, GRANT_TIMEOUT_MS);
     if (n > 0 || (n < 0 && errno == EINTR))
         return 0;
-    return lq_bench_conn_fail(conn, n == 0 ? "no answer to the request of a lease" : "poll failed");
+    return lq_bench_conn_fail(conn, n == 0 ? "lease request timed out" : "poll failed");
 }
 
 static int exchange(struct client *client, struct lq_bench_conn *conn, const uint8_t **ret,

@@ -54,7 +54,7 @@ static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
         if (slot != NULL)
             write_op(slot, expected);
         if (slot == NULL || memcmp(conn->in + at, expected, OP_BYTES) != 0)
-            return lq_bench_conn_fail(conn, "the answer of an operation that was not sent");
+            return lq_bench_conn_fail(conn, "response matches no request");
         lq_bench_load_on_response(
             conn->load, slot,
             expected[0] == 'A' ? LQ_BENCH_RESPONSE_GRANTED : LQ_BENCH_RESPONSE_RELEASED, 0, now_ns);

@@ -32,7 +32,7 @@ static int attach(struct lq_bench_conn *conn)
 {
     const char *name = conn->load->options->name;
     if (name != NULL && dprintf(conn->fd, "I%.200s %td\n", name, conn - conn->load->conns) < 0)
-        return lq_bench_conn_fail(conn, "cannot tell its name");
+        return lq_bench_conn_fail(conn, "cannot send the client name");
     return 0;
 }
 
@@ -126,7 +126,7 @@ static int fail_frame(struct lq_bench_conn *conn, const uint8_t *in, size_t len)
         return lq_bench_conn_fail(conn, "error frame %u: %.*s", in[1],
                                   (int)(text < 120 ? text : 120), (const char *)in + 2);
     }
-    return lq_bench_conn_fail(conn, "an answer that fits no request: first byte 0x%02x", in[0]);
+    return lq_bench_conn_fail(conn, "response matches no request: first byte 0x%02x", in[0]);
 }
 
 /* Handles one complete frame. Returns 0, or -1 if the frame matches no request. */

@@ -256,7 +256,7 @@ static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
         if (reply == &reply_error)
             return lq_bench_conn_fail(conn, "%s", state->error);
         if (slot == NULL || classify_reply(slot, reply, &response) != 0)
-            return lq_bench_conn_fail(conn, "a reply that fits no command");
+            return lq_bench_conn_fail(conn, "reply matches no command");
         lq_bench_load_on_response(conn->load, slot, response, 0, now_ns);
     }
 }

@@ -68,7 +68,8 @@ static int open_all_fds(struct floor *floor, const char *folder, const char *lis
         fds->journal = make_journal(folder, i);
         if (fds->journal < 0 ||
             lq_bench_net_name(fds->listener, floor->addresses[i], LQ_BENCH_ADDRESS_SIZE) != 0) {
-            (void)fprintf(stderr, "lq_bench: the floor in %s: %s\n", folder, strerror(errno));
+            (void)fprintf(stderr, "lq_bench: cannot set up a floor node in %s: %s\n", folder,
+                          strerror(errno));
             return LQ_BENCH_FAILED;
         }
     }
@@ -76,7 +77,8 @@ static int open_all_fds(struct floor *floor, const char *folder, const char *lis
         struct lq_bench_floor_fds *leader = &floor->fds[0], *follower = &floor->fds[i + 1];
         if (connect_pair(&leader->logs[i], &follower->logs[0]) != 0 ||
             connect_pair(&leader->relays[i], &follower->relays[0]) != 0) {
-            (void)fprintf(stderr, "lq_bench: the links of the floor: %s\n", strerror(errno));
+            (void)fprintf(stderr, "lq_bench: cannot connect the floor nodes: %s\n",
+                          strerror(errno));
             return LQ_BENCH_FAILED;
         }
     }
@@ -112,7 +114,7 @@ static int start(struct floor *floor)
     for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++) {
         floor->pids[i] = fork();
         if (floor->pids[i] < 0) {
-            (void)fprintf(stderr, "lq_bench: the nodes of the floor: %s\n", strerror(errno));
+            (void)fprintf(stderr, "lq_bench: cannot start a floor node: %s\n", strerror(errno));
             return LQ_BENCH_FAILED;
         }
         if (floor->pids[i] == 0)

@@ -42,7 +42,7 @@ struct node {
 
 static void die(const char *what)
 {
-    (void)fprintf(stderr, "lq_bench: a node of the floor: %s: %s\n", what, strerror(errno));
+    (void)fprintf(stderr, "lq_bench: floor node: %s: %s\n", what, strerror(errno));
     _exit(1);
 }
 
@@ -100,7 +100,7 @@ static void respond(struct node *node)
 static void drop_peer(struct lq_bench_floor_peer *peer)
 {
     if (peer->kind != LQ_BENCH_FLOOR_CLIENT)
-        die("a link has ended");
+        die("link closed");
     lq_bench_floor_peer_close(peer);
 }
 
@@ -233,7 +233,7 @@ static struct lq_bench_floor_peer *peer_new(const struct node *node, enum lq_ben
 {
     struct lq_bench_floor_peer *peer = lq_bench_floor_peer_new(kind, fd, node->epoll);
     if (peer == NULL)
-        die("a link");
+        die("cannot register socket");
     return peer;
 }
 

@@ -91,7 +91,7 @@ static void finish(struct lq_bench_load *load)
 {
     while (load->active > 0) {
         if (!turn_with_timeout(load) && load->active > 0) {
-            lq_bench_load_error(load, "%u requests have no answer %u s after the last answer came",
+            lq_bench_load_error(load, "%u requests still pending after %u s without a response",
                                 load->active, RESPONSE_TIMEOUT_S + load->options->wait_s);
             return;
         }

@@ -21,7 +21,7 @@ static int run(struct lq_bench_load *load)
     if ((o->hold == 0 || o->then_load) && load->errors == 0) {
         /* Flush this line, because a script may be waiting for it. */
         if (o->then_load && !o->json) {
-            printf("held %u keys, now the load\n", load->held);
+            printf("held %u keys, starting the workload\n", load->held);
             (void)fflush(stdout);
         }
         lq_bench_load_measure(load);

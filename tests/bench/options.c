@@ -34,37 +34,38 @@ struct spec {
 
 static const struct spec specs[] = {
     {"target", TEXT, AT(target), 0, 0, "HOST:PORT,...",
-     "server to load, or servers in turn (127.0.0.1:7311)"},
+     "servers to connect to, round-robin (127.0.0.1:7311)"},
     {"protocol", CHOICE, AT(protocol), 0, 0, "loquet|redis|echo|etcd|floor",
-     "what it speaks (loquet)"},
+     "the server's protocol (loquet)"},
     {"connections", NUMBER, AT(connections), 1, 100000, "N", "connections (64)"},
     {"depth", NUMBER, AT(depth), 1, 65536, "N", "requests in flight on each connection (1)"},
     {"keys", CHOICE, AT(keys), 0, 0, "own|shared",
-     "each slot its own keys, or all from one set (own)"},
+     "separate keys per slot, or one shared set (own)"},
     {"key-set", NUMBER, AT(key_set), 1, 100000000, "N",
      "distinct keys (own: one per slot; shared: 1)"},
     {"key-bytes", NUMBER, AT(key_bytes), LQ_BENCH_KEY_MIN_BYTES, 1024, "N",
      "length of each key (32)"},
-    {"wait", NUMBER, AT(wait_s), 0, 255, "S", "wait of each acquire (10)"},
+    {"wait", NUMBER, AT(wait_s), 0, 255, "S", "wait time of each acquire (10)"},
     {"lease", NUMBER, AT(lease_s), 1, 255, "S", "lease of each acquire (60)"},
-    {"name", TEXT, AT(name), 0, 0, "TEXT", "loquet: each connection tells this and its number"},
+    {"name", TEXT, AT(name), 0, 0, "TEXT", "client name, plus the connection number (loquet only)"},
     {"duration", SECONDS, AT(duration_s), 0, 86400, "S",
-     "measured time; longer while there are fewer results than slots (10)"},
-    {"warmup", SECONDS, AT(warmup_s), 0, 3600, "S", "time before it that is not measured (1)"},
+     "time to measure; extended until there are as many results as slots (10)"},
+    {"warmup", SECONDS, AT(warmup_s), 0, 3600, "S", "warm-up time before measuring (1)"},
     {"server-pid", PIDS, AT(servers), 1, 0x7fffffff, "PID,...",
-     "report the CPU of these processes too"},
-    {"hold", NUMBER, AT(hold), 1, 100000000, "N",
-     "acquire N keys and leave them held; then end, or"},
-    {"then-load", FLAG, AT(then_load), 0, 0, NULL, "  run the load over that table"},
-    {"seed", NUMBER, AT(seed), 0, UINT32_MAX, "N", "of the generator that chooses keys (1)"},
-    {"json", FLAG, AT(json), 0, 0, NULL, "one JSON object on stdout instead of the table"},
+     "also report the CPU usage of these processes"},
+    {"hold", NUMBER, AT(hold), 1, 100000000, "N", "acquire N keys, leave them held, and exit"},
+    {"then-load", FLAG, AT(then_load), 0, 0, NULL,
+     "with --hold, run the workload instead of exiting"},
+    {"seed", NUMBER, AT(seed), 0, UINT32_MAX, "N", "random seed for choosing keys (1)"},
+    {"json", FLAG, AT(json), 0, 0, NULL, "print one JSON object instead of a table"},
     {"slices", NUMBER, AT(slices), 1, LQ_BENCH_TIMELINE_MAX_SLICES, "N",
-     "  with the latency of acquires in N slices of the measured time"},
-    {"floor", TEXT, AT(floor), 0, 0, "FOLDER", "be the durable floor instead, its files there, or"},
-    {"echo-server", FLAG, AT(echo_server), 0, 0, NULL, "be the echo server instead;"},
+     "with --json, report acquire latency for N equal intervals"},
+    {"floor", TEXT, AT(floor), 0, 0, "FOLDER",
+     "run the durable baseline server with its files in FOLDER"},
+    {"echo-server", FLAG, AT(echo_server), 0, 0, NULL, "run the echo baseline server"},
     {"listen", TEXT, AT(listen), 0, 0, "HOST:PORT",
-     "  where it listens (127.0.0.1:0, a free port)"},
-    {"help", FLAG, AT(help), 0, 0, NULL, "this text"},
+     "address of the baseline server (127.0.0.1:0, a free port)"},
+    {"help", FLAG, AT(help), 0, 0, NULL, "show this help"},
 };
 
 #define N_SPECS (sizeof specs / sizeof specs[0])
@@ -178,8 +179,7 @@ static int check_together(struct lq_bench_options *o)
 {
     uint64_t slots = (uint64_t)o->connections * o->depth;
     if (slots > LQ_BENCH_KEY_MAX_COUNT) {
-        (void)fprintf(stderr,
-                      "lq_bench: --connections times --depth is above %u: lower one of them\n",
+        (void)fprintf(stderr, "lq_bench: --connections times --depth must not exceed %u\n",
                       LQ_BENCH_KEY_MAX_COUNT);
         return LQ_BENCH_USAGE;
     }
@@ -188,13 +188,13 @@ static int check_together(struct lq_bench_options *o)
     if (o->keys == LQ_BENCH_OWN && o->key_set < slots) {
         (void)fprintf(
             stderr,
-            "lq_bench: --key-set %u: %llu slots with keys of their own need at least as many;"
-            " raise it or take --keys shared\n",
+            "lq_bench: --key-set %u: %llu slots with --keys own need at least one key each;"
+            " raise it or use --keys shared\n",
             o->key_set, (unsigned long long)slots);
         return LQ_BENCH_USAGE;
     }
     if (o->then_load && o->hold == 0) {
-        (void)fprintf(stderr, "lq_bench: --then-load: give --hold N with it, or leave it out\n");
+        (void)fprintf(stderr, "lq_bench: --then-load requires --hold N\n");
         return LQ_BENCH_USAGE;
     }
     return 0;
@@ -214,7 +214,7 @@ int lq_bench_options_parse(int argc, char **argv, struct lq_bench_options *ret)
         if (c == -1)
             break;
         if (c != 0) { /* getopt has already printed the error. */
-            (void)fprintf(stderr, "lq_bench: --help lists the options\n");
+            (void)fprintf(stderr, "lq_bench: try --help\n");
             return LQ_BENCH_USAGE;
         }
         rv = set(&specs[i], optarg, &o);
@@ -222,7 +222,7 @@ int lq_bench_options_parse(int argc, char **argv, struct lq_bench_options *ret)
             return rv;
     }
     if (optind < argc) {
-        (void)fprintf(stderr, "lq_bench: '%s' is not an option: --help lists them\n", argv[optind]);
+        (void)fprintf(stderr, "lq_bench: unexpected argument '%s'; try --help\n", argv[optind]);
         return LQ_BENCH_USAGE;
     }
     rv = check_together(&o);

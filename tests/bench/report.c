@@ -57,10 +57,10 @@ static void print_cpu(const struct lq_bench_load *load)
         printf(", server %.2f (%.0f %% busy)", per_pair_us(load, u->server_s),
                busy(load, u->server_s) * 100);
     if (u->others_s >= 0)
-        printf(", everyone else took %.0f %% of a processor", busy(load, u->others_s) * 100);
+        printf(", other processes used %.0f %% of a CPU", busy(load, u->others_s) * 100);
     printf("\n");
     if (busy(load, u->client_s) > SATURATED && busy(load, u->server_s) < SATURATED)
-        printf("the client has no CPU to spare: this is its speed more than the server's\n");
+        printf("the client is CPU-bound, so this result may understate the server's speed\n");
 }
 
 static void print_measured(const struct lq_bench_load *load)
@@ -80,7 +80,7 @@ static void print_measured(const struct lq_bench_load *load)
     print_latency("release", &c->release);
     print_latency("hand-over", &c->hand_over);
     print_cpu(load);
-    printf("refused: T %llu, B %llu, N %llu\n", (unsigned long long)c->timeouts,
+    printf("refused: timeout %llu, busy %llu, not held %llu\n", (unsigned long long)c->timeouts,
            (unsigned long long)c->busy, (unsigned long long)c->not_held);
 }
 

@@ -175,11 +175,11 @@ class Load(unittest.TestCase):
 
     def test_wrong_owner(self):
         with Peer(lambda requests: b"".join(b"A" + bytes(16) + r[11:] for r in requests)) as peer:
-            self.run_bad(load(peer), "fits no request")
+            self.run_bad(load(peer), "matches no request")
 
     def test_wrong_key(self):
         with Peer(lambda requests: b"".join(b"T" + r[3:11] + r[11:-2] + b"?\n" for r in requests)) as peer:
-            self.run_bad(load(peer), "fits no request")
+            self.run_bad(load(peer), "matches no request")
 
     def test_token_that_does_not_grow(self):
         with Peer(Granter(token=77).in_order) as peer:

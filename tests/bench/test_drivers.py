@@ -156,7 +156,7 @@ class NoEtcd(unittest.TestCase):
 
     def test_a_message_without_a_lease(self):
         for message in (b"", b"\x08\x01", b"\x10", b"\x12\x7f", b"\xff" * 20):
-            self.assertIn("fits no request", self.attempt(self.grpc(message, b"0")))
+            self.assertIn("matches no request", self.attempt(self.grpc(message, b"0")))
 
     def test_a_message_that_is_cut_off(self):
         answer = self.grpc(b"\x10\x05", b"0").replace(b"\0\0\0\0\x02\x10", b"\0\0\0\0\x09\x10")

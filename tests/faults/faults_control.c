@@ -33,8 +33,8 @@ struct control {
     uint32_t reserved[31];
     struct rule rules[RULES];
 };
-_Static_assert(sizeof(struct rule) == 128, "lqfaults.py knows the layout");
-_Static_assert(sizeof(struct control) <= CONTROL_SIZE, "it is one page");
+_Static_assert(sizeof(struct rule) == 128, "lqfaults.py depends on this layout");
+_Static_assert(sizeof(struct control) <= CONTROL_SIZE, "the rules must fit in one page");
 
 static struct control *control;
 static pthread_once_t once = PTHREAD_ONCE_INIT;

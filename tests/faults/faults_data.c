@@ -44,7 +44,7 @@ static void capture_some(const struct lq_faults_file *file, uint64_t first, uint
         ssize_t n = pread(file->reader, old + len, count * LQ_FAULTS_SECTOR - len,
                           (off_t)(first * LQ_FAULTS_SECTOR + len));
         if (n < 0) {
-            lq_faults_abort("%s: reading what was there: %s", file->path, strerror(errno));
+            lq_faults_abort("%s: cannot read the old contents: %s", file->path, strerror(errno));
         }
         if (n == 0) {
             break;
@@ -374,7 +374,7 @@ int lq_faults_allocate(int fd, int mode, off_t offset, off_t length)
         return (int)lq_faults_raw(SYS_fallocate, fd, mode, offset, length);
     }
     if ((mode & ~followed) != 0) {
-        lq_faults_abort("%s: fallocate in mode %d is not followed", file.path, mode);
+        lq_faults_abort("%s: fallocate in mode %d is not supported", file.path, mode);
     }
     int error = inject_allocation(fd, LQ_FAULTS_ON_ALLOCATE, offset, (size_t)length);
     if (error != 0) {

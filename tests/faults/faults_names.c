@@ -54,7 +54,7 @@ static uint64_t create_backup(const char *path)
                          */
                         0);
     if (lq_faults_raw(SYS_linkat, lq_faults_dir_fd(), path, lq_faults_state_fd(), name, 0) != 0) {
-        lq_faults_abort("%s: keeping it for a power loss: %s", path, strerror(errno));
+        lq_faults_abort("%s: cannot create a backup link: %s", path, strerror(errno));
     }
     return backup;
 }
@@ -145,7 +145,7 @@ int lq_faults_open(int at, const char *path, int flags, mode_t mode)
         return (int)lq_faults_raw(SYS_openat, at, path, flags, mode);
     }
     if ((flags & O_TMPFILE) == O_TMPFILE) {
-        lq_faults_abort("%s: O_TMPFILE is not followed", path);
+        lq_faults_abort("%s: O_TMPFILE is not supported", path);
     }
     bool is_new = file.ino == 0 && (flags & O_CREAT) != 0;
     int error =
@@ -184,7 +184,7 @@ int lq_faults_unlink(int at, const char *path, int flags)
         return (int)lq_faults_raw(SYS_unlinkat, at, path, flags);
     }
     if ((flags & AT_REMOVEDIR) != 0) {
-        lq_faults_abort("%s: removing directories is not followed", path);
+        lq_faults_abort("%s: removing directories is not supported", path);
     }
     int error = lq_faults_inject(LQ_FAULTS_ON_UNLINK, file.path, false);
     if (error != 0) {
@@ -240,7 +240,8 @@ static bool resolve_both(const struct lq_faults_move *move, struct lq_faults_fil
     bool is_from = lq_faults_resolve(move->from_at, move->from, false, ret_from);
     bool is_to = lq_faults_resolve(move->to_at, move->to, false, ret_to);
     if (is_from != is_to || (is_from && (is_root(ret_from) || is_root(ret_to)))) {
-        lq_faults_abort("from %s to %s: across the border of the directory", move->from, move->to);
+        lq_faults_abort("cannot rename or link %s to %s across the watched directory's boundary",
+                        move->from, move->to);
     }
     return is_from;
 }
@@ -257,7 +258,7 @@ static int rename_locked(const struct lq_faults_move *move)
         return fail(EEXIST);
     }
     if (is_directory(&from) || is_directory(&to)) {
-        lq_faults_abort("%s: renaming directories is not followed", move->from);
+        lq_faults_abort("%s: renaming directories is not supported", move->from);
     }
     if (to.ino == from.ino) { /* Renaming between two links to the same file has no effect. */
         return 0;
@@ -283,7 +284,7 @@ int lq_faults_rename(const struct lq_faults_move *move)
                                   move->flags);
     }
     if ((move->flags & ~(unsigned)RENAME_NOREPLACE) != 0) {
-        lq_faults_abort("%s: renameat2 with flags %u is not followed", move->from, move->flags);
+        lq_faults_abort("%s: renameat2 with flags %u is not supported", move->from, move->flags);
     }
     int error = lq_faults_inject(LQ_FAULTS_ON_RENAME, to.path, false);
     if (error != 0) {
@@ -304,7 +305,7 @@ int lq_faults_link(const struct lq_faults_move *move)
                                   move->flags);
     }
     if (move->flags != 0) {
-        lq_faults_abort("%s: linkat with flags %u is not followed", move->from, move->flags);
+        lq_faults_abort("%s: linkat with flags %u is not supported", move->from, move->flags);
     }
     int error = lq_faults_inject(LQ_FAULTS_ON_CREATE, to.path, true);
     if (error != 0) {

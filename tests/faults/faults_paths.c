@@ -57,7 +57,7 @@ static void find_dir(const char *name)
     (void)snprintf(parent, sizeof parent, "%.*s", (int)len, name);
     char full[PATH_MAX];
     if (base == NULL || base[1] == '\0' || realpath(len == 0 ? "/" : parent, full) == NULL) {
-        lq_faults_abort("LQ_FAULTS_DIR=%s: no such directory, nor its parent", name);
+        lq_faults_abort("LQ_FAULTS_DIR=%s: neither the directory nor its parent exists", name);
     }
     if (snprintf(layer.dir, sizeof layer.dir, "%s%s", full, base) >= (int)sizeof layer.dir) {
         lq_faults_abort("LQ_FAULTS_DIR=%s: too long", name);
@@ -74,7 +74,7 @@ static void init(void)
         return;
     }
     if (state == NULL) {
-        lq_faults_abort("LQ_FAULTS_DIR without LQ_FAULTS_STATE");
+        lq_faults_abort("LQ_FAULTS_DIR requires LQ_FAULTS_STATE");
     }
     layer.state_fd =
         (int)layer.raw(SYS_openat, AT_FDCWD, state, O_PATH | O_DIRECTORY | O_CLOEXEC, 0);
@@ -143,7 +143,7 @@ static bool to_relative(const char *full, char ret_path[LQ_FAULTS_PATH])
         rest_len -= strlen(gone);
     }
     if (rest_len >= LQ_FAULTS_PATH) {
-        lq_faults_abort("%s: too long a name", full);
+        lq_faults_abort("%s: name too long", full);
     }
     memcpy(ret_path, rest, rest_len);
     ret_path[rest_len] = '\0';
@@ -187,7 +187,7 @@ static int open_path(int at, const char *path, int flags)
 {
     int fd = (int)lq_faults_raw(SYS_openat, at, path, O_PATH | O_CLOEXEC | flags, 0);
     if (fd < 0 && (errno == EMFILE || errno == ENFILE)) {
-        lq_faults_abort("%s: no descriptor left to see what it is", path);
+        lq_faults_abort("%s: cannot resolve the path: out of file descriptors", path);
     }
     return fd;
 }
@@ -242,7 +242,7 @@ bool lq_faults_resolve(int at, const char *path, bool follow, struct lq_faults_f
     }
     if (is_inside &&
         (S_ISLNK(st.st_mode) || (fd < 0 && fstatat(at, path, &st, AT_SYMLINK_NOFOLLOW) == 0))) {
-        lq_faults_abort("%s: symbolic links are not followed by the fault layer", full);
+        lq_faults_abort("%s: symbolic links are not supported by the fault layer", full);
     }
     ret_file->ino = fd >= 0 ? st.st_ino : 0;
     ret_file->reader = -1;
@@ -261,7 +261,7 @@ void lq_faults_track(int fd, struct lq_faults_file *file)
         (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
         file->reader = (int)lq_faults_raw(SYS_openat, AT_FDCWD, link, O_RDONLY | O_CLOEXEC, 0);
         if (file->reader < 0) {
-            lq_faults_abort("%s can't be read: %s", file->path, strerror(errno));
+            lq_faults_abort("cannot read %s: %s", file->path, strerror(errno));
         }
         entry = &known[known_count++];
         *entry = *file;

@@ -69,19 +69,19 @@ static void attach(void)
     int at = lq_faults_state_fd();
     int fd = (int)lq_faults_raw(SYS_openat, at, "book", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0 || lq_faults_fstat(fd, &st) != 0 || flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        lq_faults_abort("the book of the state folder: %s", strerror(errno));
+        lq_faults_abort("cannot open and lock the undo log: %s", strerror(errno));
     }
     if (lq_faults_fstat(lq_faults_dir_fd(), &dir) != 0 || dir.st_dev != st.st_dev) {
-        lq_faults_abort("the directory and the state folder must be on one file system");
+        lq_faults_abort("LQ_FAULTS_DIR and LQ_FAULTS_STATE must be on the same file system");
     }
     if (lq_faults_raw(SYS_ftruncate, fd, bytes) != 0 ||
         (lq_faults_raw(SYS_mkdirat, at, "graves", 0700) != 0 && errno != EEXIST)) {
-        lq_faults_abort("the state folder: %s", strerror(errno));
+        lq_faults_abort("cannot set up the state directory: %s", strerror(errno));
     }
     head = (struct head *)lq_faults_raw(SYS_mmap, NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED,
                                         fd, 0);
     if (head == MAP_FAILED) {
-        lq_faults_abort("the book: %s", strerror(errno));
+        lq_faults_abort("cannot map the undo log: %s", strerror(errno));
     }
     if (st.st_size == 0) {
         head->arena_bytes = ARENA_BYTES;
@@ -89,7 +89,7 @@ static void attach(void)
         memcpy(head->magic, MAGIC, sizeof head->magic);
     } else if (memcmp(head->magic, MAGIC, sizeof head->magic) != 0 ||
                head->arena_bytes != ARENA_BYTES) {
-        lq_faults_abort("the book is of another version");
+        lq_faults_abort("unsupported undo log version");
     }
     for (struct lq_faults_record *r = first(); r != end(); r = next(r)) {
         has_lost = has_lost || (r->live & r->lost) != 0;
@@ -139,7 +139,7 @@ struct lq_faults_record *lq_faults_append(enum lq_faults_kind kind, uint64_t ino
     if (head->used[head->active] + bytes > ARENA_BYTES) {
         compact();
         if (head->used[head->active] + bytes > ARENA_BYTES / 2) {
-            lq_faults_abort("too much that was never synced");
+            lq_faults_abort("the undo log is full: too much unsynced data");
         }
     }
     struct lq_faults_record *record = end();
@@ -221,7 +221,7 @@ static uint64_t covers(const struct lq_faults_scope *scope, const struct lq_faul
     case LQ_FAULTS_LINK:
         return scope->dir != NULL ? names_within(record, scope->dir) : 0;
     }
-    lq_faults_abort("the book is damaged");
+    lq_faults_abort("the undo log is corrupt");
 }
 
 static void settle_one(struct lq_faults_record *record, uint64_t bits,

@@ -25,7 +25,7 @@ static void refuse_fd(int fd, const char *what)
 {
     struct lq_faults_file file;
     if (lq_faults_is_inside(fd, &file)) {
-        lq_faults_abort("%s: %s is not followed", file.path, what);
+        lq_faults_abort("%s: %s is not supported", file.path, what);
     }
 }
 
@@ -33,7 +33,7 @@ static void refuse_path(int at, const char *path, const char *what)
 {
     struct lq_faults_file file;
     if (lq_faults_resolve(at, path, false, &file)) {
-        lq_faults_abort("%s: %s is not followed", path, what);
+        lq_faults_abort("%s: %s is not supported", path, what);
     }
 }
 
@@ -67,7 +67,7 @@ __attribute__((alias("mmap"))) void *mmap64(void *at, size_t len, int protection
 static void refuse_stream(const char *path, const char *mode)
 {
     if (strpbrk(mode, "wa+") != NULL) {
-        refuse_path(AT_FDCWD, path, "a stream that writes");
+        refuse_path(AT_FDCWD, path, "a writable stdio stream");
     }
 }
 
@@ -93,7 +93,7 @@ FILE *fdopen(int fd, const char *mode)
 {
     FILE *(*function)(int, const char *);
     if (strpbrk(mode, "wa+") != NULL) {
-        refuse_fd(fd, "a stream that writes");
+        refuse_fd(fd, "a writable stdio stream");
     }
     find_original("fdopen", (void *)&function);
     return function(fd, mode);
@@ -256,7 +256,7 @@ static void refuse_call(long number)
 {
     bool is_queue = number == SYS_io_uring_setup || number == SYS_io_setup || number == SYS_openat2;
     if (is_queue && lq_faults_active()) {
-        lq_faults_abort("system call %ld is not followed", number);
+        lq_faults_abort("system call %ld is not supported", number);
     }
 }
 

@@ -34,7 +34,7 @@ static void post_completion(int result)
     }
     if (worker.submit(&worker.own) != 1 || io_uring_wait_cqe(&worker.own, &end) != 0 ||
         end == NULL || end->res < 0) {
-        lq_faults_abort("can't post to a ring: that takes Linux 5.18");
+        lq_faults_abort("cannot post an io_uring completion: Linux 5.18 or later is required");
     }
     io_uring_cqe_seen(&worker.own, end);
 }
@@ -63,7 +63,7 @@ static void init(void)
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     if (io_uring_queue_init(2, &worker.own, 0) != 0 ||
         pthread_create(&thread, NULL, work, NULL) != 0) {
-        lq_faults_abort("can't have a ring and a thread of its own");
+        lq_faults_abort("cannot create the io_uring helper's ring or thread");
     }
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
@@ -79,7 +79,7 @@ int io_uring_submit(struct io_uring *ring)
     }
     if (queue->sqe_tail - queue->sqe_head != 1 || entry->opcode != IORING_OP_WRITE ||
         entry->flags != 0) {
-        lq_faults_abort("of io_uring, only one plain write at a time is followed");
+        lq_faults_abort("io_uring: only one plain write per submission is supported");
     }
     wait_for(&worker.is_free);
     worker.entry = *entry;

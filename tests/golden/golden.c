@@ -28,13 +28,13 @@ void golden_append_hex(struct golden_bytes *bytes, const char *name, const json_
     size_t digits = text == NULL ? 1 : strlen(text);
 
     if (digits % 2 != 0 || digits / 2 > sizeof bytes->at - bytes->len) {
-        golden_die(name, "no hex, or too much of it");
+        golden_die(name, "hex string is missing, odd in length or too long");
     }
     for (; digits > 0; digits -= 2, text += 2) {
         char pair[3] = {text[0], text[1], '\0'}, *end;
         bytes->at[bytes->len++] = (uint8_t)strtoul(pair, &end, 16);
         if (*end != '\0') {
-            golden_die(name, "hex with other digits");
+            golden_die(name, "invalid hex digit");
         }
     }
 }

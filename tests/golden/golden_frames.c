@@ -78,11 +78,11 @@ static const char *check_frame(const struct lq_direction *direction,
         return "not decoded as one whole frame";
     }
     if (!lq_props_equal(&frame, &expected)) {
-        return "decoded to other fields";
+        return "decoded to different fields";
     }
     if (direction->encode(&expected, encoded, sizeof encoded) != bytes->len ||
         memcmp(encoded, bytes->at, bytes->len) != 0) {
-        return "encoded to other bytes";
+        return "encoded to different bytes";
     }
     return NULL;
 }
@@ -94,9 +94,9 @@ static const char *check_error(const struct lq_direction *direction,
     size_t used;
 
     if (direction->decode(bytes->at, bytes->len, &frame, &used) != LQ_DECODED_BAD) {
-        return "taken as valid";
+        return "accepted as valid";
     }
-    return frame.code == code ? NULL : "another error code";
+    return frame.code == code ? NULL : "wrong error code";
 }
 
 static const char *check_more(const struct lq_direction *direction,
@@ -107,7 +107,7 @@ static const char *check_more(const struct lq_direction *direction,
 
     return direction->decode(bytes->at, bytes->len, &frame, &used) == LQ_DECODED_MORE
                ? NULL
-               : "decided too early";
+               : "incomplete input was accepted or rejected";
 }
 
 static const char *check_vector(const struct lq_direction *direction,
@@ -127,7 +127,7 @@ static const char *check_vector(const struct lq_direction *direction,
         return check_error(direction, bytes, (uint8_t)json_integer_value(error));
     }
     return json_is_true(json_object_get(vector, "more")) ? check_more(direction, bytes)
-                                                         : "expects nothing";
+                                                         : "vector has no expected result";
 }
 
 /* ---- Streams, which are concatenations of named vectors. */
@@ -143,7 +143,7 @@ static const json_t *vector_named(const json_t *vectors, const char *name)
             return vector;
         }
     }
-    golden_die(name, "a stream names no vector");
+    golden_die(name, "stream refers to an unknown vector");
 }
 
 /* Decodes a stream frame by frame, stopping at an invalid or incomplete frame. Returns NULL if the
@@ -172,7 +172,7 @@ static const char *check_stream(const struct lq_direction *direction, const json
         if (json == NULL) {
             enum lq_decoded end = error == NULL ? LQ_DECODED_MORE : LQ_DECODED_BAD;
             return decoded == end ? lq_props_fault(direction, bytes.at, bytes.len)
-                                  : "ended otherwise";
+                                  : "wrong result at the end of the stream";
         }
         expected = frame_of(json);
         if (decoded != LQ_DECODED_FRAME || !lq_props_equal(&frame, &expected)) {
@@ -180,7 +180,8 @@ static const char *check_stream(const struct lq_direction *direction, const json
         }
         at += used;
     }
-    return at == bytes.len ? lq_props_fault(direction, bytes.at, bytes.len) : "bytes were left";
+    return at == bytes.len ? lq_props_fault(direction, bytes.at, bytes.len)
+                           : "trailing bytes were not decoded";
 }
 
 static void run_file(const char *path)

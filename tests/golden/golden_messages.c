@@ -49,7 +49,7 @@ static uint8_t kind_of(const json_t *json)
             return (uint8_t)kind;
         }
     }
-    golden_die(name == NULL ? "a message" : name, "no such kind");
+    golden_die(name == NULL ? "a message" : name, "unknown message kind");
 }
 
 /* Returns the value of a hex field, or 0 if the field is absent. */
@@ -83,7 +83,7 @@ static void items_of(const json_t *json, struct expected *expected)
     size_t i;
     expected->message.count = (uint32_t)(json_array_size(entries) + json_array_size(outcomes));
     if (expected->message.count > ITEMS_MAX) {
-        golden_die("a message", "more items than this program has room for");
+        golden_die("a message", "too many entries or outcomes");
     }
     json_array_foreach(entries, i, item)
     {
@@ -176,7 +176,7 @@ static size_t max_at(enum place place)
     case PLACE_MESSAGE:
         return LQ_MESSAGE_MAX;
     }
-    golden_die("a vector", "no such place");
+    golden_die("a vector", "unknown decoder");
 }
 
 /* Returns true if the decoder for `place` accepts the body. */
@@ -194,7 +194,7 @@ static bool is_accepted(enum place place, const uint8_t *body, size_t len)
     case PLACE_MESSAGE:
         return lq_message_decode(body, len, &message);
     }
-    golden_die("a vector", "no such place");
+    golden_die("a vector", "unknown decoder");
 }
 
 static bool is_same(const struct lq_buffer *out, const struct golden_bytes *bytes)
@@ -225,7 +225,7 @@ static const char *check_hello(const struct golden_bytes *bytes, const json_t *j
     is_encoded = is_same(&out, bytes);
     lq_buffer_done(&out);
     if (!is_encoded) {
-        return "encoded to other bytes";
+        return "encoded to different bytes";
     }
     if (!lq_hello_decode(bytes->at + LQ_MESSAGE_LEN_BYTES, bytes->len - LQ_MESSAGE_LEN_BYTES,
                          &hello)) {
@@ -238,7 +238,7 @@ static const char *check_hello(const struct golden_bytes *bytes, const json_t *j
                    hello.before == expected.before && hello.since == expected.since &&
                    hello.near == expected.near
                ? NULL
-               : "decoded to other fields";
+               : "decoded to different fields";
 }
 
 static const char *check_refusal(const struct golden_bytes *bytes, const json_t *json)
@@ -253,7 +253,7 @@ static const char *check_refusal(const struct golden_bytes *bytes, const json_t 
     is_encoded = is_same(&out, bytes);
     lq_buffer_done(&out);
     if (!is_encoded) {
-        return "encoded to other bytes";
+        return "encoded to different bytes";
     }
     if (!lq_refusal_decode(bytes->at + LQ_MESSAGE_LEN_BYTES, bytes->len - LQ_MESSAGE_LEN_BYTES,
                            &refusal)) {
@@ -261,7 +261,7 @@ static const char *check_refusal(const struct golden_bytes *bytes, const json_t 
     }
     return refusal.reason == expected.reason && refusal.cluster == expected.cluster
                ? NULL
-               : "decoded to other fields";
+               : "decoded to different fields";
 }
 
 /* Returns true if `expected` encodes to exactly `bytes`. */
@@ -287,7 +287,7 @@ static const char *check_message(const struct golden_bytes *bytes, const json_t 
     memset(&decoded, 0, sizeof decoded);
     message_of(json, &expected);
     if (!encodes(&expected, bytes)) {
-        return "encoded to other bytes";
+        return "encoded to different bytes";
     }
     if (!lq_message_decode(bytes->at + LQ_MESSAGE_LEN_BYTES, bytes->len - LQ_MESSAGE_LEN_BYTES,
                            message)) {
@@ -295,7 +295,7 @@ static const char *check_message(const struct golden_bytes *bytes, const json_t 
     }
     if (memcmp(&message->time_ms, &expected.message.time_ms, numbers) != 0 ||
         message->count != expected.message.count) {
-        return "decoded to other numbers";
+        return "decoded to different numbers";
     }
     for (uint32_t i = 0; i < message->count; i++) {
         if (!(message->kind == LQ_MESSAGE_APPEND
@@ -304,7 +304,7 @@ static const char *check_message(const struct golden_bytes *bytes, const json_t 
             return "decoded to fewer items";
         }
     }
-    return encodes(&decoded, bytes) ? NULL : "decoded to other flags, bytes or items";
+    return encodes(&decoded, bytes) ? NULL : "decoded to different flags, bytes or items";
 }
 
 static const char *check_refused(enum place place, const struct golden_bytes *bytes)
@@ -315,7 +315,7 @@ static const char *check_refused(enum place place, const struct golden_bytes *by
     case LQ_FRAMED_BAD:
         return NULL;
     case LQ_FRAMED_MORE:
-        return "waits for more";
+        return "reported as incomplete instead of invalid";
     case LQ_FRAMED_ONE:
         break;
     }
@@ -330,7 +330,7 @@ static const char *check_parts(const struct golden_bytes *bytes, size_t longest)
         size_t body_len, used;
         if (lq_message_unframe(bytes->at, len, LQ_MESSAGE_MAX, &body, &body_len, &used) !=
             LQ_FRAMED_MORE) {
-            return "decided too early";
+            return "incomplete input was accepted or rejected";
         }
     }
     return NULL;
@@ -349,7 +349,7 @@ static const char *check_vector(const struct golden_bytes *bytes, const json_t *
     }
     if (hello == NULL && refusal == NULL && message == NULL) {
         return json_is_true(json_object_get(vector, "more")) ? check_parts(bytes, bytes->len)
-                                                             : "expects nothing";
+                                                             : "vector has no expected result";
     }
     fault = check_parts(bytes, bytes->len - 1);
     if (fault != NULL) {

@@ -175,10 +175,10 @@ static const char *prefixes_fault(const struct lq_direction *direction, const ui
     for (size_t n = 0; n < len; n++) {
         struct result result = decode_copy(direction, bytes, n);
         if (result.decoded != LQ_DECODED_MORE) {
-            return "a shorter prefix was already decided";
+            return "an incomplete prefix was accepted or rejected";
         }
         if (result.touched_frame || result.touched_used) {
-            return "MORE touched its outputs";
+            return "LQ_DECODED_MORE modified the outputs";
         }
     }
     return NULL;
@@ -194,18 +194,18 @@ static const char *frame_fault(const struct lq_direction *direction, const uint8
         return "a frame of impossible size";
     }
     if (got->frame.key == NULL || got->frame.key + got->frame.key_len + 1 != bytes + got->used) {
-        return "the key does not stand just before the line feed";
+        return "the key does not end at the line feed";
     }
     exact = decode_copy(direction, bytes, got->used);
     if (exact.decoded != LQ_DECODED_FRAME || !lq_props_equal(&exact.frame, &got->frame)) {
-        return "bytes behind a frame changed it";
+        return "trailing bytes changed the decoded frame";
     }
     if (direction->encode(&got->frame, encoded, sizeof encoded) != got->used ||
         memcmp(encoded, bytes, got->used) != 0) {
-        return "encoding a decoded frame gave other bytes";
+        return "encoding a decoded frame gave different bytes";
     }
     if (direction->encode(&got->frame, encoded, got->used - 1) != 0) {
-        return "a frame was encoded into too few bytes";
+        return "encoding succeeded although the buffer was too small";
     }
     return prefixes_fault(direction, bytes, got->used);
 }
@@ -217,22 +217,22 @@ static const char *bad_fault(const struct lq_direction *direction, const uint8_t
     size_t first = 1;
 
     if (got->touched_used) {
-        return "BAD set the used size";
+        return "LQ_DECODED_BAD set the used size";
     }
     if (!lq_props_equal(&got->frame, &expected) || got->frame.code < LQ_WIRE_UNKNOWN_OP ||
         got->frame.code > LQ_WIRE_LEASE_ZERO) {
-        return "BAD without a right code and op, or with more than these";
+        return "LQ_DECODED_BAD must set a valid code and op, and no other field";
     }
     while (first < len && decode_copy(direction, bytes, first).decoded == LQ_DECODED_MORE) {
         first++;
     }
     if (first > LQ_FRAME_MAX) {
-        return "a fault was seen only after more than a frame";
+        return "an error was detected only after more than LQ_FRAME_MAX bytes";
     }
     for (size_t n = first; n < len && n <= LQ_FRAME_MAX + 1; n++) {
         struct result result = decode_copy(direction, bytes, n);
         if (result.decoded != LQ_DECODED_BAD || result.frame.code != got->frame.code) {
-            return "bytes behind a fault changed it";
+            return "trailing bytes changed the error";
         }
     }
     return prefixes_fault(direction, bytes, first);
@@ -252,7 +252,7 @@ const char *lq_props_fault(const struct lq_direction *direction, const uint8_t *
         case LQ_DECODED_BAD:
             return bad_fault(direction, bytes + at, len - at, &got);
         case LQ_DECODED_MORE:
-            return len - at >= LQ_FRAME_MAX ? "a whole frame's worth of bytes needs more"
+            return len - at >= LQ_FRAME_MAX ? "LQ_FRAME_MAX bytes were reported as incomplete"
                                             : prefixes_fault(direction, bytes + at, len - at);
         }
     }
