@@ -65,28 +65,28 @@ static inline void check_outcome(const struct call *call,
 {
     switch (outcome->result) {
     case LOQUET_ACQUIRED:
-        LQ_CHECK(call->responses['A'] > 0);
+        LQ_CHECK(call->responses[LQ_OP_ACQUIRE] > 0);
         LQ_CHECK(now_ms < outcome->ends_ms && outcome->sent_ms <= now_ms);
         LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
     case LOQUET_TIMEOUT:
-        LQ_CHECK(!outcome->maybe_sent || call->responses['T'] > 0);
+        LQ_CHECK(!outcome->maybe_sent || call->responses[LQ_OP_TIMEOUT] > 0);
         break;
     case LOQUET_BUSY:
-        LQ_CHECK(!outcome->maybe_sent || call->responses['B'] > 0);
+        LQ_CHECK(!outcome->maybe_sent || call->responses[LQ_OP_BUSY] > 0);
         break;
     case LOQUET_RELEASED:
-        LQ_CHECK(call->responses['R'] > 0);
+        LQ_CHECK(call->responses[LQ_OP_RELEASE] > 0);
         break;
     case LOQUET_RENEWED:
-        LQ_CHECK(call->responses['K'] > 0);
+        LQ_CHECK(call->responses[LQ_OP_RENEW] > 0);
         LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
     case LOQUET_NOT_HELD:
-        LQ_CHECK(call->responses['N'] > 0);
+        LQ_CHECK(call->responses[LQ_OP_NOT_HELD] > 0);
         break;
     case LOQUET_ALIVE:
-        LQ_CHECK(call->responses[call->params.goal == LQ_GOAL_WHO ? 'W' : 'P'] > 0);
+        LQ_CHECK(call->responses[call->params.goal == LQ_GOAL_WHO ? LQ_OP_WHO : LQ_OP_PING] > 0);
         LQ_CHECK(call->params.goal != LQ_GOAL_WHO || call->holder.is_known);
         break;
     case LOQUET_INDETERMINATE:

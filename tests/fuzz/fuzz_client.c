@@ -200,7 +200,7 @@ static void receive_any(struct wire *wire, const uint8_t *bytes, size_t len)
 /* Fills in a FAILED response: its reason and the request it refers to. */
 static void fill_failed_frame(struct input *input, const struct call *call, struct lq_frame *frame)
 {
-    frame->failed_op = call->request != NULL ? call->request->op : (uint8_t)'A';
+    frame->failed_op = call->request != NULL ? call->request->op : (uint8_t)LQ_OP_ACQUIRE;
     frame->code = take(input);
     if (call->params.goal == LQ_GOAL_WHO) {
         frame->owner = call->params.index;
@@ -214,7 +214,7 @@ static void fill_failed_frame(struct input *input, const struct call *call, stru
  * lease duration is allowed. */
 static uint64_t token_of(const struct call *call, uint8_t op)
 {
-    if (op == 'A') {
+    if (op == LQ_OP_ACQUIRE) {
         return 1000 + (uint64_t)(call - calls);
     }
     return call->params.goal == LQ_GOAL_ACQUIRE && call->request != NULL
@@ -236,18 +236,18 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
     frame = (struct lq_frame){.op = op,
                               .owner = owner_of(call),
                               .token = token_of(call, op),
-                              .code = op == 'E' ? (uint8_t)(1 + which % 11) : 0,
-                              .ready = op == 'I' && which % 2 > 0,
+                              .code = op == LQ_OP_ERROR ? (uint8_t)(1 + which % 11) : 0,
+                              .ready = op == LQ_OP_INFO && which % 2 > 0,
                               .index = call->params.index,
-                              .holders = op == 'W' ? which : 0,
+                              .holders = op == LQ_OP_WHO ? which : 0,
                               .name = (const uint8_t *)"127.0.0.1 x/1 y",
-                              .name_len = op == 'W' ? which % 16 : 0,
+                              .name_len = op == LQ_OP_WHO ? which % 16 : 0,
                               .key = call->params.key,
                               .key_len = (uint16_t)call->params.key_len};
-    if (op == 'P') {
+    if (op == LQ_OP_PING) {
         frame.owner = wire->nonce;
         frame.key_len = 0;
-    } else if (op == 'F') {
+    } else if (op == LQ_OP_FAILED) {
         fill_failed_frame(input, call, &frame);
     }
     len = lq_response_encode(&frame, bytes, sizeof bytes);
@@ -259,8 +259,10 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
         call->responses[op]++;
         /* Released, renewed and not-held responses are matched by key and token. */
         for (size_t i = 0; i < n_calls; i++) {
-            if (calls[i].responses[op] < UINT8_MAX && op != 'A' && op != 'T' && op != 'B' &&
-                (op == 'P' || op == 'W' || calls[i].params.token == call->params.token)) {
+            if (calls[i].responses[op] < UINT8_MAX && op != LQ_OP_ACQUIRE && op != LQ_OP_TIMEOUT &&
+                op != LQ_OP_BUSY &&
+                (op == LQ_OP_PING || op == LQ_OP_WHO ||
+                 calls[i].params.token == call->params.token)) {
                 calls[i].responses[op]++;
             }
         }
