@@ -20,6 +20,6 @@ static void try(const struct lq_direction *direction, const uint8_t *bytes, size
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     try(&lq_requests, bytes, len);
-    try(&lq_answers, bytes, len);
+    try(&lq_responses, bytes, len);
     return 0;
 }

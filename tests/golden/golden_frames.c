@@ -192,7 +192,7 @@ static void run_file(const char *path)
     size_t i;
 
     if (strcmp(json_string_value(json_object_get(root, "direction")), "answer") == 0) {
-        direction = &lq_answers;
+        direction = &lq_responses;
     }
     json_array_foreach(vectors, i, item)
     {

@@ -5,8 +5,8 @@
 
 const struct lq_direction lq_requests = {"request", "ARKCPISLWX", lq_request_decode,
                                          lq_request_encode};
-const struct lq_direction lq_answers = {"answer", "ARTBNKPEIFWXD", lq_response_decode,
-                                        lq_response_encode};
+const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXD", lq_response_decode,
+                                          lq_response_encode};
 
 /* ---- Generating random frames. */
 

@@ -20,7 +20,7 @@ struct lq_direction {
 };
 
 extern const struct lq_direction lq_requests;
-extern const struct lq_direction lq_answers;
+extern const struct lq_direction lq_responses;
 
 /* Returns a valid frame for `direction` with random field values, biased toward boundary values and
  * line feed bytes (0x0A). The key is stored in `ret_key`. */

@@ -10,7 +10,7 @@
 #define BYTES(literal) (const uint8_t *)(literal), LEN(literal)
 #define KEY(literal)   .key = (const uint8_t *)(literal), .key_len = LEN(literal)
 
-static const struct lq_direction *const directions[] = {&lq_requests, &lq_answers};
+static const struct lq_direction *const directions[] = {&lq_requests, &lq_responses};
 #define N_DIRECTIONS 2
 
 /* ---- Examples of each opcode. */
@@ -40,23 +40,23 @@ static const struct example examples[] = {
     {&lq_requests,
      BYTES("X\0\0\3\xE8\1\2\3\4\5\6\7\10key\n"),
      {.op = 'X', .lease_ms = 1000, .token = NUMBER, KEY("key")}},
-    {&lq_answers, BYTES("X\1\2\3\4\5\6\7\10key\n"), {.op = 'X', .token = NUMBER, KEY("key")}},
-    {&lq_answers, BYTES("D\1\2\3\4\5\6\7\10\n"), {.op = 'D', .owner = NUMBER, KEY("")}},
+    {&lq_responses, BYTES("X\1\2\3\4\5\6\7\10key\n"), {.op = 'X', .token = NUMBER, KEY("key")}},
+    {&lq_responses, BYTES("D\1\2\3\4\5\6\7\10\n"), {.op = 'D', .owner = NUMBER, KEY("")}},
     {&lq_requests, BYTES("I\n"), {.op = 'I', KEY("")}},
-    {&lq_answers,
+    {&lq_responses,
      BYTES("A\1\2\3\4\5\6\7\10\x11\x12\x13\x14\x15\x16\x17\x18key\n"),
      {.op = 'A', .token = NUMBER, .owner = UINT64_C(0x1112131415161718), KEY("key")}},
-    {&lq_answers, BYTES("T\1\2\3\4\5\6\7\10key\n"), {.op = 'T', .owner = NUMBER, KEY("key")}},
-    {&lq_answers, BYTES("B\1\2\3\4\5\6\7\10key\n"), {.op = 'B', .owner = NUMBER, KEY("key")}},
-    {&lq_answers, BYTES("R\1\2\3\4\5\6\7\10key\n"), {.op = 'R', .token = NUMBER, KEY("key")}},
-    {&lq_answers, BYTES("N\1\2\3\4\5\6\7\10key\n"), {.op = 'N', .token = NUMBER, KEY("key")}},
-    {&lq_answers, BYTES("K\1\2\3\4\5\6\7\10key\n"), {.op = 'K', .token = NUMBER, KEY("key")}},
-    {&lq_answers, BYTES("P\1\2\3\4\5\6\7\10\n"), {.op = 'P', .owner = NUMBER, KEY("")}},
-    {&lq_answers, BYTES("E\6bye\n"), {.op = 'E', .code = 6, KEY("bye")}},
-    {&lq_answers, BYTES("E\6\n"), {.op = 'E', .code = 6, KEY("")}},
-    {&lq_answers, BYTES("I\1\1node1\n"), {.op = 'I', .level = 1, .ready = 1, KEY("node1")}},
-    {&lq_answers, BYTES("I\n\n\n"), {.op = 'I', .level = 10, .ready = 10, KEY("")}},
-    {&lq_answers,
+    {&lq_responses, BYTES("T\1\2\3\4\5\6\7\10key\n"), {.op = 'T', .owner = NUMBER, KEY("key")}},
+    {&lq_responses, BYTES("B\1\2\3\4\5\6\7\10key\n"), {.op = 'B', .owner = NUMBER, KEY("key")}},
+    {&lq_responses, BYTES("R\1\2\3\4\5\6\7\10key\n"), {.op = 'R', .token = NUMBER, KEY("key")}},
+    {&lq_responses, BYTES("N\1\2\3\4\5\6\7\10key\n"), {.op = 'N', .token = NUMBER, KEY("key")}},
+    {&lq_responses, BYTES("K\1\2\3\4\5\6\7\10key\n"), {.op = 'K', .token = NUMBER, KEY("key")}},
+    {&lq_responses, BYTES("P\1\2\3\4\5\6\7\10\n"), {.op = 'P', .owner = NUMBER, KEY("")}},
+    {&lq_responses, BYTES("E\6bye\n"), {.op = 'E', .code = 6, KEY("bye")}},
+    {&lq_responses, BYTES("E\6\n"), {.op = 'E', .code = 6, KEY("")}},
+    {&lq_responses, BYTES("I\1\1node1\n"), {.op = 'I', .level = 1, .ready = 1, KEY("node1")}},
+    {&lq_responses, BYTES("I\n\n\n"), {.op = 'I', .level = 10, .ready = 10, KEY("")}},
+    {&lq_responses,
      BYTES("FA\4\1\2\3\4\5\6\7\10key\n"),
      {.op = 'F', .failed_op = 'A', .code = 4, .owner = NUMBER, KEY("key")}},
     {&lq_requests,
@@ -71,7 +71,7 @@ static const struct example examples[] = {
      BYTES("L\0\0\0\0\1\2\3\4\5\6\7\10key\n"),
      {.op = 'L', .token = NUMBER, KEY("key")}},
     {&lq_requests, BYTES("W\1\2key\n"), {.op = 'W', .index = 0x0102, KEY("key")}},
-    {&lq_answers,
+    {&lq_responses,
      BYTES("W\1\2\3\4\5\6\7\10\x11\x12\1\2\3\4\5\6\7\10\x13\x14\x15\x16\2mekey\n"),
      {.op = 'W',
       .index = 0x0102,
@@ -83,7 +83,7 @@ static const struct example examples[] = {
       .name_len = 2,
       .name = (const uint8_t *)"me",
       KEY("key")}},
-    {&lq_answers,
+    {&lq_responses,
      BYTES("F\n\n\n\n\n\n\n\n\n\nk\n"),
      {.op = 'F', .failed_op = 10, .code = 10, .owner = FEEDS, KEY("k")}},
     /* Headers in which every possible byte is a line feed. */
@@ -96,19 +96,19 @@ static const struct example examples[] = {
      {.op = 'K', .lease_s = 10, .token = FEEDS, KEY("k")}},
     {&lq_requests, BYTES("C\n\n\n\n\n\n\n\nk\n"), {.op = 'C', .owner = FEEDS, KEY("k")}},
     {&lq_requests, BYTES("P\n\n\n\n\n\n\n\n\n"), {.op = 'P', .owner = FEEDS, KEY("")}},
-    {&lq_answers,
+    {&lq_responses,
      BYTES("A\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n\nk\n"),
      {.op = 'A', .token = FEEDS, .owner = FEEDS, KEY("k")}},
-    {&lq_answers, BYTES("T\n\n\n\n\n\n\n\nk\n"), {.op = 'T', .owner = FEEDS, KEY("k")}},
-    {&lq_answers, BYTES("P\n\n\n\n\n\n\n\n\n"), {.op = 'P', .owner = FEEDS, KEY("")}},
-    {&lq_answers, BYTES("E\n\n"), {.op = 'E', .code = 10, KEY("")}},
+    {&lq_responses, BYTES("T\n\n\n\n\n\n\n\nk\n"), {.op = 'T', .owner = FEEDS, KEY("k")}},
+    {&lq_responses, BYTES("P\n\n\n\n\n\n\n\n\n"), {.op = 'P', .owner = FEEDS, KEY("")}},
+    {&lq_responses, BYTES("E\n\n"), {.op = 'E', .code = 10, KEY("")}},
     /* A key may hold any character but the line feed, including NUL and carriage return. */
     {&lq_requests,
      BYTES("R\1\2\3\4\5\6\7\10\0\r\x7F\xC3\xA9\xF0\x9F\x94\x92\n"),
      {.op = 'R', .token = NUMBER, KEY("\0\r\x7F\xC3\xA9\xF0\x9F\x94\x92")}},
     /* A wait of 0 is valid and means a single attempt. An unknown error code is valid too. */
     {&lq_requests, BYTES("A\0\1\0\0\0\0\0\0\0\0k\n"), {.op = 'A', .lease_s = 1, KEY("k")}},
-    {&lq_answers, BYTES("E\xFFsome\n"), {.op = 'E', .code = 255, KEY("some")}},
+    {&lq_responses, BYTES("E\xFFsome\n"), {.op = 'E', .code = 255, KEY("some")}},
 };
 #define N_EXAMPLES (int)(sizeof examples / sizeof *examples)
 
@@ -176,19 +176,19 @@ static const struct fault faults[] = {
     {&lq_requests, BYTES("C" ZEROS "\n"), LQ_WIRE_EMPTY_KEY},
     {&lq_requests, BYTES("A\0\1" ZEROS "\n"), LQ_WIRE_EMPTY_KEY},
     {&lq_requests, BYTES("K\1" ZEROS "\n"), LQ_WIRE_EMPTY_KEY},
-    {&lq_answers, BYTES("A" ZEROS ZEROS "\n"), LQ_WIRE_EMPTY_KEY},
-    {&lq_answers, BYTES("T" ZEROS "\n"), LQ_WIRE_EMPTY_KEY},
+    {&lq_responses, BYTES("A" ZEROS ZEROS "\n"), LQ_WIRE_EMPTY_KEY},
+    {&lq_responses, BYTES("T" ZEROS "\n"), LQ_WIRE_EMPTY_KEY},
     {&lq_requests, BYTES("A\0\0"), LQ_WIRE_LEASE_ZERO},
     {&lq_requests, BYTES("A\xFF\0"), LQ_WIRE_LEASE_ZERO},
     {&lq_requests, BYTES("A\n\0"), LQ_WIRE_LEASE_ZERO},
     {&lq_requests, BYTES("K\0"), LQ_WIRE_LEASE_ZERO},
     {&lq_requests, BYTES("P" ZEROS "k"), LQ_WIRE_KEY_TOO_LONG},
-    {&lq_answers, BYTES("P" ZEROS "\0"), LQ_WIRE_KEY_TOO_LONG},
+    {&lq_responses, BYTES("P" ZEROS "\0"), LQ_WIRE_KEY_TOO_LONG},
     {&lq_requests, BYTES("R" ZEROS "\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
     {&lq_requests, BYTES("C" ZEROS "k\xC3\n"), LQ_WIRE_KEY_NOT_UTF8},
     {&lq_requests, BYTES("A\0\1" ZEROS "\xED\xA0\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
     {&lq_requests, BYTES("K\1" ZEROS "\xC0\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
-    {&lq_answers, BYTES("B" ZEROS "\xF4\x90\x80\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
+    {&lq_responses, BYTES("B" ZEROS "\xF4\x90\x80\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
 };
 #define N_FAULTS (int)(sizeof faults / sizeof *faults)
 
@@ -277,7 +277,7 @@ START_TEST(the_earlier_fault_wins)
     expect_bad(&lq_requests, BYTES("A\0\0" ZEROS "\x80\n"), LQ_WIRE_LEASE_ZERO);
     expect_bad(&lq_requests, BYTES("K\0" ZEROS "\n"), LQ_WIRE_LEASE_ZERO);
     expect_bad(&lq_requests, BYTES("T\0\0" ZEROS "\n"), LQ_WIRE_UNKNOWN_OP);
-    expect_bad(&lq_answers, BYTES("C" ZEROS "\n"), LQ_WIRE_UNKNOWN_OP);
+    expect_bad(&lq_responses, BYTES("C" ZEROS "\n"), LQ_WIRE_UNKNOWN_OP);
     memset(bytes, 0xFF, sizeof bytes);
     memcpy(bytes, "A\0\0", 3);
     expect_bad(&lq_requests, bytes, sizeof bytes, LQ_WIRE_LEASE_ZERO);
@@ -287,8 +287,8 @@ START_TEST(the_earlier_fault_wins)
     expect_bad(&lq_requests, bytes, sizeof bytes, LQ_WIRE_KEY_TOO_LONG);
     /* A zero byte at the offset of another opcode's lease field is not an error. */
     expect_more(&lq_requests, BYTES("R\0\0"));
-    expect_more(&lq_answers, BYTES("K\0"));
-    expect_more(&lq_answers, BYTES("A\0\0"));
+    expect_more(&lq_responses, BYTES("K\0"));
+    expect_more(&lq_responses, BYTES("A\0\0"));
 }
 END_TEST
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static const struct lq_direction *const directions[] = {&lq_requests, &lq_answers};
+static const struct lq_direction *const directions[] = {&lq_requests, &lq_responses};
 #define N_DIRECTIONS 2
 
 #define FRAMES 40
