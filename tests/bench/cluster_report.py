@@ -62,7 +62,7 @@ def judge(results: dict) -> Goals:
     return goals
 
 
-def write_docs(results: dict, goals: Goals, folder: str) -> None:
+def write_docs(results: dict, folder: str) -> None:
     page = pathlib.Path(folder, "benchmarks.md")
     before, _, rest = page.read_text(encoding="utf-8").partition(BEGIN)
     _, end, after = rest.partition(END)
@@ -71,9 +71,7 @@ def write_docs(results: dict, goals: Goals, folder: str) -> None:
     calm = series(results, "tails")
     if not cluster_picture.SYSTEMS.keys() <= calm.keys():
         raise ValueError("the picture needs the tails of loquet, etcd and floor, which this run did not measure")
-    missed = cluster_tables.table(["goal that is missed", "measured", "limit"], [row for good, *row in goals.rows if not good])
-    parts = [cluster_tables.text(results), "![Time of an acquire over a run: Loquet, the floor and etcd](%s)" % PICTURE,
-             missed or "All goals are met."]  # fmt: skip
+    parts = [cluster_tables.text(results), "![Acquire latency over one run: Loquet, the floor and etcd](%s)" % PICTURE]
     page.with_name(PICTURE).write_text(cluster_picture.draw(calm, results["about"]["tail_duration"]), encoding="utf-8")
     page.write_text("%s%s\n%s\n\n%s%s" % (before, BEGIN, "\n\n".join(parts), END, after), encoding="utf-8")
 
@@ -84,10 +82,9 @@ def show(results: dict, docs: str | None = None) -> int:
     check_clean(reports)
     print("\n" + cluster_tables.text(results) + "\n")
     warn_if_disturbed({"calm": [report for report in reports if "events" not in report]})
-    goals = judge(results)
-    good = goals.show()
+    good = judge(results).show()
     if docs:
-        write_docs(results, goals, docs)
+        write_docs(results, docs)
     return 0 if good else 1
 
 

@@ -17,13 +17,13 @@ RATIOS = [(ours, theirs[i]) for i in (0, 1) for ours, theirs in BESIDE.items()] 
 CASES = {
     "etcd": ("etcd", ""),
     "floor": ("floor", ""),
-    "loquet": ("Loquet, calm", ""),
+    "loquet": ("Loquet, baseline", ""),
     "scrapes": ("every node is scraped once a second", "scrapes"),
     "segments": ("segments of %s" % tails.SEGMENT_BYTES, "new segments"),
     "members": ("nodes join, become voters and leave", "changes"),
     "snapshots": ("{tenth:,} held, snapshots every %d entries" % tails.SNAPSHOT_ENTRIES, "snapshots"),
     "held": ("{held:,} held", "locks"),
-    "held-snapshots": ("{held:,} held, the leader takes snapshots without pause", "snapshots"),
+    "held-snapshots": ("{held:,} held, the leader takes snapshots continuously", "snapshots"),
 }
 
 
@@ -53,10 +53,10 @@ def speed_tables(shapes: dict) -> list[str]:
     ratios = [["%s over %s" % (NAMES[a], NAMES[b]), *("%.2f" % ratio(shape[a], shape[b]) for shape in shapes.values())]
               for a, b in RATIOS if a in present and b in present]  # fmt: skip
     return [
-        of("pairs/s at connections", lambda r: whole(r, rate)),
+        of("pairs/s by connections", lambda r: whole(r, rate)),
         table(["ratio of pairs/s", *shapes], ratios),
         of("acquire p50 / p95 / p99, ms", lambda r: times(r, "acquire_us", "p50", "p95", "p99")),
-        of("CPU, µs a pair: servers / with kernel / machine",
+        of("CPU, µs per pair: servers / with kernel / machine",
            lambda r: whole(r, server_cpu, cpu_without_client, lambda report: report["machine_cpu_us_per_pair"])),
     ]
 
@@ -64,7 +64,7 @@ def speed_tables(shapes: dict) -> list[str]:
 def contended_table(runs: dict, about: dict) -> str:
     rows = [[NAMES[s], whole(runs[s], rate), times(runs[s], "hand_over_us", "p50", "p95"), whole(runs[s], server_cpu)]
             for s in NAMES if s in runs]  # fmt: skip
-    return table(["%d waiters on one key" % about["waiters"], "pairs/s", "hand-over p50 / p95, ms", "server CPU, µs a pair"], rows)
+    return table(["%d waiters on one key" % about["waiters"], "pairs/s", "handoff p50 / p95, ms", "server CPU, µs per pair"], rows)
 
 
 def tails_table(runs: dict, about: dict) -> str:
@@ -78,16 +78,16 @@ def tails_table(runs: dict, about: dict) -> str:
                 events and "{}: {:,}".format(events, min(r["events"] for r in runs[case])),
             ])  # fmt: skip
     title = "%(tail_connections)d connections at the leader, %(tail_duration)g s" % about
-    return table([title, "acquire p95 / longest, ms", "p95 over calm", "over the floor", "fewest in a run"], rows)
+    return table([title, "acquire p95 / max, ms", "p95 over baseline", "p95 over floor", "fewest events in a run"], rows)
 
 
 def text(results: dict) -> str:
     about = results["about"]
-    head = "%s.\nMedians of %d rounds of %g s; ratios are medians of those of each round." % (
+    head = "%s.\nMedians of %d rounds of %g s; ratios are medians of the per-round ratios." % (
         "; ".join(about["versions"]), len(results["rounds"]), about["duration"])
     rings = [r["io_uring"] for runs in by_connections(results).values() for r in runs.get("loquet-leader", ())]
     if rings:
-        head += " Loquet wrote its journal %s." % ("through io_uring" if all(rings) else "by a thread, for want of io_uring")
+        head += "\nLoquet wrote its journal %s." % ("through io_uring" if all(rings) else "from a thread, because io_uring was unavailable")
     parts = [head, stall_probe.describe(results["probe"]), *speed_tables(by_connections(results)),
              contended_table(series(results, "contended"), about), tails_table(series(results, "tails"), about)]  # fmt: skip
     return "\n\n".join(part for part in parts if part)

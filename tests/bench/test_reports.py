@@ -95,10 +95,12 @@ class Docs(unittest.TestCase):
     def test_only_the_figures_are_replaced(self):
         old = self.page.read_text()
         for _ in range(2):
-            show(self.SHAPES, self.folder)
+            _, printed = show(self.SHAPES, self.folder)
         new = self.page.read_text()
         self.assertEqual(new.count("etcd 9.9"), 1)
-        self.assertRegex(new, r"pairs/s over floor-leader *\| 0.50")
+        self.assertRegex(new, r"Loquet, leader over floor, leader *\| 0.50")
+        self.assertRegex(printed, r"pairs/s over floor-leader.* 0.50")
+        self.assertNotIn("pairs/s over floor-leader", new, "goals are printed, but not written to the page")
         self.assertEqual(new.split(cluster_report.BEGIN)[0], old.split(cluster_report.BEGIN)[0])
         self.assertEqual(new.split(cluster_report.END)[1:], old.split(cluster_report.END)[1:])
         lines = ElementTree.parse(self.page.with_name(cluster_report.PICTURE)).findall("{*}g/{*}path[@class='p95']")
