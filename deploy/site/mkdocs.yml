@@ -1,6 +1,6 @@
 # build.py gathers the pages and adds docs_dir.
 site_name: Loquet
-site_description: A lock service with fair queues, leases and fencing tokens
+site_description: A distributed lock service with fair queues, leases and fencing tokens
 strict: true
 use_directory_urls: false
 theme:
@@ -12,11 +12,11 @@ theme:
     - media: "(prefers-color-scheme: light)"
       scheme: default
       primary: blue grey
-      toggle: {icon: material/weather-night, name: Dark colours}
+      toggle: {icon: material/weather-night, name: Dark colors}
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
       primary: blue grey
-      toggle: {icon: material/weather-sunny, name: Light colours}
+      toggle: {icon: material/weather-sunny, name: Light colors}
 extra_css: [site.css]
 plugins:
   - search:
@@ -26,18 +26,9 @@ markdown_extensions:
   - toc: {permalink: true}
 nav:
   - Overview: index.md
-  - Understand:
-      - guarantees.md
-      - comparison.md
-      - benchmarks.md
-  - Use:
-      - command-line.md
-      - C: client-library.md
-      - Python: python.md
-      - node.md
-      - go.md
-      - fencing.md
-  - Run:
+  - Tutorial:
+      - tutorial.md
+  - How-to guides:
       - install.md
       - containers.md
       - operations.md
@@ -46,16 +37,28 @@ nav:
       - disaster-recovery.md
       - inspecting-locks.md
       - source/deploy/prometheus/index.md
+      - fencing.md
+      - writing-a-client.md
   - Reference:
+      - guarantees.md
+      - command-line.md
       - configuration.md
+      - client-library.md
       - api/loquet.md
       - api/loquet_uv.md
+      - python.md
+      - node.md
+      - go.md
+      - protocol.md
       - locks-api.md
       - metrics.md
-      - protocol.md
-  - Develop:
-      - writing-a-client.md
+      - comparison.md
+      - benchmarks.md
+      - glossary.md
+      - CHANGELOG.md
+  - Internals:
       - architecture.md
       - testing.md
+      - CONTRIBUTING.md
       - decisions/index.md
       - source/deploy/site/index.md

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import shutil
+import sys
 
 import lqpages
 from lqpages import ROOT, covers
@@ -26,41 +27,48 @@ def mount_overlay(folder):
     run("mount", "-t", "overlay", "-o", f"lowerdir={folder},upperdir={upper},workdir={work},userxattr", "overlay", folder)
 
 
-def at_the_top_of_the_source():
+def at_the_top_of_the_source(page):
     """Returns a shell at the root of the source tree, without Loquet in its PATH. The existing build is reused but
     not modified."""
     shutil.rmtree("bin")
     mount_overlay(ROOT)
     if not BUILD.is_relative_to(ROOT):
         mount_overlay(BUILD)
-    shell = Shell(PAGE)
+    shell = Shell(page)
     shell.type(f"cd '{ROOT}' && rm -rf build/cluster && unset LOQUET LOQUETD")
     return shell
 
 
 class Readme(Case):
-    @covers(PAGE, "Install, run, test", "Try a cluster")
+    @covers(PAGE, "Quick start", "Example", "Build from source")
     @covers(LIBRARY, "Compiling and linking")
     @isolated
     def test_from_the_source_to_a_cluster_and_a_program(self):
-        shell = at_the_top_of_the_source()
+        shell = at_the_top_of_the_source(PAGE)
         for folder in ("/usr/local", "/var/cache"):
             run("mount", "-t", "tmpfs", "tmpfs", folder)
         # The test already runs as root, must not start the test suite again, and must not change the host's linker
         # cache.
         shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
-        said = ""
-        for command in lqpages.commands_under(PAGE, "Install, run, test"):
-            said += shell.type(command, seconds=500)
-            if command.startswith("loquetd &"):
-                shell.until("loquet ping")
-        self.assertIn("one at a time\n", said)
+        for command in lqpages.commands_under(PAGE, "Build from source"):
+            shell.type(command, seconds=500)
+        self.run_the_example(shell)
         self.build_a_program()
         shell.type("kill $! && wait $!")
-        said = shell.section("Try a cluster")
+        said = "".join(shell.type(command, seconds=500) for command in lqpages.commands_under(PAGE, "Quick start"))
         self.assertRegex(said, r"(?s)\$ loquet locks\n.*web-1.*web-2.*http://127\.0\.0\.1:\d+/"
-                               r".*Running the backup with token.*3 of 3 answered")
+                               r".*Running the backup with token")
+
+    def run_the_example(self, shell):
+        server, client = lqpages.commands_under(PAGE, "Example")
+        shell.type(server)
+        shell.until("loquet ping")
+        self.assertIn("one at a time\n", shell.type(client))
+        program = lqpages.block(PAGE, "import loquet").text
+        output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
+        self.assertRegex(output, r"^working with fencing token \d+\n$")
+        shell.type("loquet who nightly-report", status=76)
 
     def build_a_program(self):
         shell = Shell(LIBRARY)
@@ -73,15 +81,3 @@ class Readme(Case):
             shell.type(command)
             self.assertEqual(run("./a.out"), "worked\n")
             os.remove("a.out")
-
-    @covers(PAGE, "Use")
-    @isolated
-    def test_use(self):
-        shell = Shell(PAGE)
-        shell.type("loquetd &")
-        shell.until("loquet ping")
-        shell.block("token=")
-        shell.type("loquet acquire --lease 10m nightly-report")
-        for command in lqpages.block(PAGE, "loquet locks").commands:
-            self.assertIn("nightly-report", shell.agree(command) if "force-release" in command else shell.type(command))
-        shell.type("loquet who nightly-report", status=76)

@@ -1,0 +1,101 @@
+#!/usr/bin/python3
+"""Takes the README's screenshot of the web UI, on a temporary three-node cluster on loopback.
+
+Needs the packages of `deploy/install-deps.sh admin`. The binaries come from build/release unless LOQUETD and LOQUET
+are set."""
+
+import argparse
+import contextlib
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path += [str(ROOT / "tests" / folder) for folder in ("page", "cluster", "integration", "lib")]
+from pagecase import start_browser  # type: ignore[import]  # noqa: E402
+
+LOQUET = os.environ.get("LOQUET") or f"{os.environ.get('LQ_BUILD') or ROOT / 'build'}/release/client/cli/loquet"
+SCREEN = {"width": 1280, "height": 558, "deviceScaleFactor": 1, "mobile": False}
+MAX_BYTES = 120_000
+
+# Key, options, holders and waiters. Every client has a name, because the default name includes the host name.
+LOCKS: list[tuple[str, list[str], list[str], list[str]]] = [
+    ("leader/scheduler", ["--lease=4m"], ["scheduler-1"], ["scheduler-2", "scheduler-3"]),
+    ("jobs/nightly-report", ["--lease=10m"], ["cron-2"], ["cron-1"]),
+    ("pool/video-encoders", ["--lease=3m", "--limit=3"], ["media-1", "media-2", "media-3"], ["media-4", "media-5", "media-6"]),
+    ("catalog/index", ["--lease=5m", "--shared"], ["search-1", "search-2"], []),
+    ("deploy/production", ["--lease=15m"], ["ci-runner-7"], []),
+]
+BUSY_KEYS = ["orders/1042", "billing/invoices", "orders/1042", "cache/prices", "orders/1042", "billing/invoices"]
+
+
+def run(*command: str | Path) -> str:
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+
+
+def start_cluster(folder: str, cleanup: contextlib.ExitStack) -> str:
+    """Starts the cluster, points `loquet` at it, and returns the URL of the leader's web UI."""
+    script = ROOT / "deploy/cluster.sh"
+    os.environ["LOQUET_CLUSTER_DIR"] = f"{folder}/cluster"
+    cleanup.callback(run, script, "destroy")
+    run(script, "start")
+    for line in run(script, "env").splitlines():
+        name, value = line.removeprefix("export ").split("=")
+        os.environ[name] = value
+    return run(script, "page", run(script, "leader"))
+
+
+def start_clients(cleanup: contextlib.ExitStack) -> None:
+    for key, options, holders, waiters in LOCKS:
+        for name in holders:
+            run(LOQUET, "acquire", f"--name={name}", *options, key)
+        for name in waiters:
+            waiter = cleanup.enter_context(subprocess.Popen([LOQUET, "acquire", f"--name={name}", "--wait=5m", *options, key]))
+            cleanup.callback(waiter.kill)
+        time.sleep(2)
+
+
+def generate_traffic(seconds: float) -> None:
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        for key in BUSY_KEYS:
+            run(LOQUET, "release", key, run(LOQUET, "acquire", "--name=api-1", key))
+
+
+def take_screenshot() -> bytes:
+    with contextlib.ExitStack() as cleanup:
+        folder = cleanup.enter_context(tempfile.TemporaryDirectory())
+        url = start_cluster(folder, cleanup)
+        start_clients(cleanup)
+        browser = start_browser(folder)
+        cleanup.callback(browser.quit)
+        browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", SCREEN)
+        browser.execute_cdp_cmd("Emulation.setScrollbarsHidden", {"hidden": True})
+        browser.get(url)
+        generate_traffic(seconds=62)  # the charts cover one minute
+        text = browser.find_element("tag name", "body").text
+        if missing := [key for key, *_ in LOCKS if key not in text]:
+            sys.exit(f"screenshot: the web UI does not show {', '.join(missing)}")
+        png: bytes = browser.get_screenshot_as_png()
+    return png
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("file", nargs="?", type=Path, default=ROOT / "docs/web-ui.png", help="default: docs/web-ui.png")
+    file = parser.parse_args().file
+    png = take_screenshot()
+    if len(png) > MAX_BYTES:
+        sys.exit(f"screenshot: the image has {len(png)} bytes, but the limit is {MAX_BYTES}")
+    file.write_bytes(png)
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except (OSError, subprocess.CalledProcessError) as error:
+        sys.exit(f"screenshot: {error}")
