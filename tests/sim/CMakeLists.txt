@@ -3,7 +3,7 @@ file(GLOB sim_files CONFIGURE_DEPENDS sim_client*.c sim_check*.c) # clients and 
 add_library(lq_sim STATIC
     sim_world.c sim_config.c sim_queue.c sim_trace.c
     sim_node.c sim_turn.c sim_disk.c sim_disk_files.c sim_network.c sim_messages.c sim_conn.c
-    sim_faults.c sim_operator.c sim_upgrade.c sim_restarts.c sim_old_copy.c sim_founders.c ${sim_files})
+    sim_faults.c sim_operator.c sim_upgrade.c sim_restarts.c sim_rollback.c sim_bootstrap.c ${sim_files})
 target_include_directories(lq_sim PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_sim PUBLIC lq_replica lq_test)
 
@@ -13,13 +13,13 @@ target_link_libraries(loquet_sim PRIVATE lq_sim)
 # The checks themselves, with histories made by hand; the stubs of the test stand for world and replicas.
 add_executable(test_sim_checks test_sim_checks.c sim_client_keys.c
     sim_checks.c sim_check_log.c sim_check_model.c sim_check_model_state.c sim_check_leases.c
-    sim_check_requests.c sim_check_answers.c sim_check_store.c sim_check_who.c
-    sim_check_service.c sim_check_nodes.c sim_check_handover.c sim_check_holders.c)
+    sim_check_requests.c sim_check_responses.c sim_check_store.c sim_check_who.c
+    sim_check_service.c sim_check_nodes.c sim_check_dead_waiters.c sim_check_holders.c)
 target_link_libraries(test_sim_checks PRIVATE lq_replica lq_test)
 add_test(NAME unit.sim_checks COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_checks>)
 
 # The plain lock table that the checks go by, and the real one: each command leads to the same in both.
-add_executable(test_table_model test_table_model.c table_draw.c sim_check_model.c sim_check_model_state.c sim_client_keys.c)
+add_executable(test_table_model test_table_model.c table_gen.c sim_check_model.c sim_check_model_state.c sim_client_keys.c)
 target_include_directories(test_table_model PRIVATE ../unit/support)
 target_link_libraries(test_table_model PRIVATE lq_table lq_test)
 add_test(NAME unit.table_model COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_table_model>)

@@ -52,7 +52,7 @@ bool sim_has_failed(const struct sim *sim);
 
 /* Whatever is decisive for a run should flow into its fingerprint, which is compared between two
  * runs of a seed (--repeat-check). */
-void sim_note_hash(struct sim *sim, uint64_t value);
+void sim_add_to_hash(struct sim *sim, uint64_t value);
 
 /* ---- Nodes: ids 1 to sim_n_nodes, those that were added later included. */
 
@@ -102,7 +102,7 @@ bool sim_node_is_expected(const struct sim *sim, uint32_t node);
 
 /* Whether the node's state was damaged on purpose: it must find out and stop, and no check may
  * blame it for its state in the meantime. */
-bool sim_node_is_rotten(const struct sim *sim, uint32_t node);
+bool sim_node_is_corrupted(const struct sim *sim, uint32_t node);
 
 /* The hub of a node that is up, else NULL. */
 struct lq_hub *sim_node_hub(struct sim *sim, uint32_t node);

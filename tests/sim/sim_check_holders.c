@@ -5,32 +5,32 @@
 #include <inttypes.h>
 #include <string.h>
 
-static void add(struct sim_crowd *crowd, uint64_t number, uint16_t limit)
+static void add(struct sim_id_list *list, uint64_t number, uint16_t limit)
 {
-    if (crowd->n == crowd->cap) {
-        crowd->cap = 2 * crowd->cap + 4;
-        crowd->items = lq_realloc(crowd->items, crowd->cap, sizeof *crowd->items);
+    if (list->n == list->cap) {
+        list->cap = 2 * list->cap + 4;
+        list->items = lq_realloc(list->items, list->cap, sizeof *list->items);
     }
-    crowd->items[crowd->n++] = (struct sim_one){number, limit};
+    list->items[list->n++] = (struct sim_id_item){number, limit};
 }
 
 /* Takes it out, and returns how many stood before it; there may be none. */
-static size_t take(struct sim_crowd *crowd, uint64_t number)
+static size_t take(struct sim_id_list *list, uint64_t number)
 {
     size_t at = 0;
-    while (at < crowd->n && crowd->items[at].number != number) {
+    while (at < list->n && list->items[at].number != number) {
         at++;
     }
-    if (at < crowd->n) {
-        crowd->n--;
-        memmove(&crowd->items[at], &crowd->items[at + 1], (crowd->n - at) * sizeof *crowd->items);
+    if (at < list->n) {
+        list->n--;
+        memmove(&list->items[at], &list->items[at + 1], (list->n - at) * sizeof *list->items);
     }
     return at;
 }
 
-static void find_too_many(struct sim_checks *checks, const struct sim_fact *fact)
+static void check_holder_limits(struct sim_checks *checks, const struct sim_fact *fact)
 {
-    const struct sim_crowd *holders = &checks->holders[fact->key];
+    const struct sim_id_list *holders = &checks->holders[fact->key];
     for (size_t i = 0; i < holders->n; i++) {
         if (holders->n > holders->items[i].limit) {
             sim_fail(checks->sim,
@@ -45,7 +45,7 @@ static void find_too_many(struct sim_checks *checks, const struct sim_fact *fact
 
 void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
 {
-    struct sim_crowd *queue = &checks->queues[fact->key];
+    struct sim_id_list *queue = &checks->queues[fact->key];
     switch (fact->kind) {
     case SIM_FACT_QUEUED:
         add(queue, fact->owner, fact->limit);
@@ -56,7 +56,7 @@ void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
                      fact->owner, queue->items[0].number, fact->key);
         }
         add(&checks->holders[fact->key], fact->token, fact->limit);
-        find_too_many(checks, fact);
+        check_holder_limits(checks, fact);
         break;
     case SIM_FACT_CANCELLED:
     case SIM_FACT_DROPPED:

@@ -25,7 +25,7 @@
 /* An Expire goes into the log ahead of whatever comes so much later in table time. */
 #define OVERDUE_MS 1500
 
-void sim_leases_heard(struct sim_checks *checks, uint64_t sent_us)
+void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us)
 {
     if (sent_us > checks->lower_us) {
         checks->lower_us = sent_us;
@@ -76,8 +76,8 @@ void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact)
 void sim_leases_command(struct sim_checks *checks, const struct lq_command *command,
                         const struct lq_stamp *stamp)
 {
-    uint32_t key =
-        sim_meets_holders(command) ? sim_key_of(command->key, command->key_len) : SIM_KEY_UNKNOWN;
+    uint32_t key = sim_depends_on_holders(command) ? sim_key_of(command->key, command->key_len)
+                                                   : SIM_KEY_UNKNOWN;
     for (size_t i = 0; key != SIM_KEY_UNKNOWN && i < checks->model.locks[key].n_holders; i++) {
         const struct sim_model_holder *holder = &checks->model.locks[key].holders[i];
         if (holder->end_ms <= stamp->time_ms) {
@@ -94,13 +94,13 @@ void sim_leases_command(struct sim_checks *checks, const struct lq_command *comm
 }
 
 /* Table time now, at whatever node has most of it. */
-static uint64_t latest_table_ms(const struct sim_checks *checks)
+static uint64_t latest_cluster_ms(const struct sim_checks *checks)
 {
     uint64_t latest_ms = 0;
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
         const struct lq_replica *replica = checks->nodes[id].replica;
-        uint64_t table_ms = replica == NULL ? 0 : lq_replica_status(replica).cluster_ms;
-        latest_ms = table_ms > latest_ms ? table_ms : latest_ms;
+        uint64_t cluster_ms = replica == NULL ? 0 : lq_replica_status(replica).cluster_ms;
+        latest_ms = cluster_ms > latest_ms ? cluster_ms : latest_ms;
     }
     return latest_ms;
 }
@@ -115,10 +115,10 @@ static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder 
         return false;
     }
     grant = sim_requests_grant(checks, holder->token);
-    if (grant->due_ms == 0 || grant->due_ms < checks->term_table_ms ||
-        grant->due_ms < checks->batch_table_ms) {
-        uint64_t table_ms = latest_table_ms(checks);
-        grant->due_ms = stamp_ms > table_ms ? stamp_ms : table_ms;
+    if (grant->due_ms == 0 || grant->due_ms < checks->term_cluster_ms ||
+        grant->due_ms < checks->batch_cluster_ms) {
+        uint64_t cluster_ms = latest_cluster_ms(checks);
+        grant->due_ms = stamp_ms > cluster_ms ? stamp_ms : cluster_ms;
     }
     return stamp_ms > grant->due_ms + OVERDUE_MS;
 }
@@ -126,13 +126,13 @@ static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder 
 /* A new leader ends no lease before its first entry is committed, which a slow disk may delay. */
 static void find_first_of_term(struct sim_checks *checks, const struct sim_entry *entry)
 {
-    if (!checks->has_term_entry && entry->stamp_ms > checks->term_table_ms) {
+    if (!checks->has_term_entry && entry->stamp_ms > checks->term_cluster_ms) {
         checks->has_term_entry = true;
-        checks->term_table_ms = entry->stamp_ms;
+        checks->term_cluster_ms = entry->stamp_ms;
     }
 }
 
-static void find_overdue(struct sim_checks *checks, const struct sim_entry *entry)
+static void check_overdue(struct sim_checks *checks, const struct sim_entry *entry)
 {
     for (uint32_t key = 0; key < SIM_KEYS; key++) {
         const struct sim_model_lock *lock = &checks->model.locks[key];
@@ -187,16 +187,16 @@ void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry)
                  checks->last_stamp_ms, entry->stamp_ms);
     } else if (checks->term != 0) {
         find_first_of_term(checks, entry);
-        find_overdue(checks, entry);
+        check_overdue(checks, entry);
     }
     if (is_batch_full(checks)) {
-        checks->batch_table_ms = latest_table_ms(checks);
+        checks->batch_cluster_ms = latest_cluster_ms(checks);
     }
     checks->batch = (struct sim_batch){0};
 }
 
-static void find_left(struct sim_checks *checks, uint32_t key,
-                      const struct sim_model_holder *holder)
+static void check_still_held(struct sim_checks *checks, uint32_t key,
+                             const struct sim_model_holder *holder)
 {
     const struct sim_grant *grant = sim_requests_grant(checks, holder->token);
     uint64_t now_us = sim_now(checks->sim), from_us = sim_calm_us(checks->sim) + SETTLE_US;
@@ -214,7 +214,7 @@ void sim_leases_end(struct sim_checks *checks)
     for (uint32_t key = 0; key < SIM_KEYS; key++) {
         const struct sim_model_lock *lock = &checks->model.locks[key];
         for (size_t i = 0; i < lock->n_holders; i++) {
-            find_left(checks, key, &lock->holders[i]);
+            check_still_held(checks, key, &lock->holders[i]);
         }
     }
 }

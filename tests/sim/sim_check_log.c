@@ -98,8 +98,8 @@ static bool is_equal(const struct lq_outcome *a, const struct lq_outcome *b)
            a->token == b->token && a->stamp_ms == b->stamp_ms;
 }
 
-static void say_outcome(char *text, size_t size, const struct lq_outcome *outcomes, size_t n,
-                        size_t at)
+static void format_outcome(char *text, size_t size, const struct lq_outcome *outcomes, size_t n,
+                           size_t at)
 {
     if (at >= n) {
         (void)snprintf(text, size, "nothing more");
@@ -125,8 +125,8 @@ static void compare_model(struct sim_checks *checks, uint64_t index,
     if (i == n_outcomes && i == model->n_outcomes) {
         return;
     }
-    say_outcome(real, sizeof real, outcomes, n_outcomes, i);
-    say_outcome(expected, sizeof expected, model->outcomes, model->n_outcomes, i);
+    format_outcome(real, sizeof real, outcomes, n_outcomes, i);
+    format_outcome(expected, sizeof expected, model->outcomes, model->n_outcomes, i);
     sim_fail(checks->sim, "model: entry %" PRIu64 ": %s led to %s, should be %s", index,
              command_name(command->type), real, expected);
 }
@@ -151,7 +151,7 @@ static void define(struct sim_checks *checks, uint64_t index, const struct lq_st
     compare_model(checks, index, command, outcomes, n_outcomes);
     sim_handover_command(checks, index, command, outcomes, n_outcomes);
     if (n_outcomes > 0 && outcomes[0].kind == LQ_OUTCOME_LOOKED) {
-        sim_who_looked(checks, command);
+        sim_who_applied(checks, command);
     }
     if (n_outcomes > 0 && outcomes[0].kind != LQ_OUTCOME_SKIPPED) {
         sim_requests_command(checks, command);
@@ -173,7 +173,7 @@ static void define(struct sim_checks *checks, uint64_t index, const struct lq_st
 static bool begin_entry(struct sim_observed *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
-    if (node->index != 0 && (index <= node->index || !node->is_between)) {
+    if (node->index != 0 && (index <= node->index || !node->is_entry_done)) {
         sim_fail(checks->sim, "log: node %u applies entry %" PRIu64 " after entry %" PRIu64,
                  node->node, index, node->index);
         return false;
@@ -187,7 +187,7 @@ static bool begin_entry(struct sim_observed *node, uint64_t index)
     }
     node->index = index;
     node->at = 0;
-    node->is_between = false;
+    node->is_entry_done = false;
     return true;
 }
 
@@ -227,16 +227,16 @@ static void apply_command(struct sim_observed *node, struct sim_entry *entry,
     node->at += item->len;
 }
 
-bool sim_log_is_damaged(const struct sim_checks *checks, uint32_t node)
+bool sim_log_is_corrupted(const struct sim_checks *checks, uint32_t node)
 {
-    return checks->nodes[node].is_infected || sim_node_is_rotten(checks->sim, node);
+    return checks->nodes[node].is_tainted || sim_node_is_corrupted(checks->sim, node);
 }
 
 /* The first node whose state counts says what the digest is; the others must have the same. */
 static void compare_digest(const struct sim_observed *node, struct sim_entry *entry)
 {
     uint64_t digest;
-    if (sim_log_is_damaged(node->checks, node->node)) {
+    if (sim_log_is_corrupted(node->checks, node->node)) {
         return; /* it must find out by itself, and stop */
     }
     digest = lq_table_digest(lq_replica_table(node->replica));
@@ -267,7 +267,7 @@ static void follow_level(const struct sim_observed *node)
 static void end_entry(struct sim_observed *node, struct sim_entry *entry)
 {
     struct sim_checks *checks = node->checks;
-    node->is_between = true;
+    node->is_entry_done = true;
     if (entry->is_complete && node->at != entry->len) {
         sim_fail(checks->sim, "log: node %u applies less at entry %" PRIu64 " than another one",
                  node->node, node->index);
@@ -307,7 +307,7 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
         command->origin.node >= SIM_MODEL_NODES) {
         return; /* of an origin that exists only in a damaged state; no other state cares */
     }
-    if ((node->index != index || node->is_between) && !begin_entry(node, index)) {
+    if ((node->index != index || node->is_entry_done) && !begin_entry(node, index)) {
         return;
     }
     if (command == NULL) {
@@ -322,8 +322,8 @@ void sim_log_compare(struct sim_observed *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
-        node->is_infected = node->is_infected ||
-                            (checks->nodes[id].replica != NULL && sim_log_is_damaged(checks, id));
+        node->is_tainted = node->is_tainted ||
+                           (checks->nodes[id].replica != NULL && sim_log_is_corrupted(checks, id));
     }
     if (index < checks->n_entries && checks->entries[index].is_complete) {
         compare_digest(node, &checks->entries[index]);
@@ -333,30 +333,30 @@ void sim_log_compare(struct sim_observed *node, uint64_t index)
 /* ---- Pictures: snapshots, in bytes. */
 
 /* Whether another node has taken one at this index, with other bytes. */
-static bool differs(struct sim_checks *checks, const struct sim_picture *picture,
+static bool differs(struct sim_checks *checks, const struct sim_snapshot_hash *snapshot,
                     uint32_t *ret_node)
 {
-    for (size_t i = checks->n_pictures; i-- > 0;) {
-        if (checks->pictures[i].index == picture->index) {
-            *ret_node = checks->pictures[i].node;
-            return checks->pictures[i].hash != picture->hash;
+    for (size_t i = checks->n_snapshots; i-- > 0;) {
+        if (checks->snapshots[i].index == snapshot->index) {
+            *ret_node = checks->snapshots[i].node;
+            return checks->snapshots[i].hash != snapshot->hash;
         }
     }
     return false;
 }
 
-static void keep_picture(struct sim_checks *checks, struct sim_picture picture)
+static void record_snapshot(struct sim_checks *checks, struct sim_snapshot_hash snapshot)
 {
-    if (checks->n_pictures == checks->cap_pictures) {
-        checks->cap_pictures = 2 * checks->cap_pictures + 16;
-        checks->pictures =
-            lq_realloc(checks->pictures, checks->cap_pictures, sizeof *checks->pictures);
+    if (checks->n_snapshots == checks->cap_snapshots) {
+        checks->cap_snapshots = 2 * checks->cap_snapshots + 16;
+        checks->snapshots =
+            lq_realloc(checks->snapshots, checks->cap_snapshots, sizeof *checks->snapshots);
     }
-    checks->pictures[checks->n_pictures++] = picture;
+    checks->snapshots[checks->n_snapshots++] = snapshot;
 }
 
 /* What is wrong with the state in a snapshot, or NULL. */
-static const char *state_fault(const struct sim_checks *checks, uint64_t index,
+static const char *state_error(const struct sim_checks *checks, uint64_t index,
                                const struct lq_buffer *state)
 {
     static const uint8_t secret[16] = "sixteen letters";
@@ -379,11 +379,11 @@ void sim_checks_snapshot(struct sim_checks *checks, uint32_t node, const uint8_t
 {
     struct lq_snapfile_head head;
     struct lq_buffer state;
-    struct sim_picture picture = {.node = node};
+    struct sim_snapshot_hash snapshot = {.node = node};
     uint64_t check;
     uint32_t other = 0;
     const char *fault;
-    if (sim_log_is_damaged(checks, node)) {
+    if (sim_log_is_corrupted(checks, node)) {
         return;
     }
     lq_buffer_init(&state);
@@ -392,16 +392,16 @@ void sim_checks_snapshot(struct sim_checks *checks, uint32_t node, const uint8_t
         lq_buffer_done(&state);
         return;
     }
-    picture.index = head.index;
-    picture.hash = lq_journal_entry_check(head.index, 0, 0, state.bytes, state.len);
-    fault = state_fault(checks, head.index, &state);
+    snapshot.index = head.index;
+    snapshot.hash = lq_journal_entry_check(head.index, 0, 0, state.bytes, state.len);
+    fault = state_error(checks, head.index, &state);
     if (fault != NULL) {
         sim_fail(checks->sim, "snapshot: node %u at entry %" PRIu64 ": %s", node, head.index,
                  fault);
-    } else if (differs(checks, &picture, &other)) {
+    } else if (differs(checks, &snapshot, &other)) {
         sim_fail(checks->sim, "snapshot: nodes %u and %u differ at entry %" PRIu64, node, other,
                  head.index);
     }
-    keep_picture(checks, picture);
+    record_snapshot(checks, snapshot);
     lq_buffer_done(&state);
 }

@@ -3,11 +3,11 @@
 #include "lq_heap.h"
 
 /* Whether there is room for `more` under a cap. */
-static bool fits(struct sim_model *model, const char *cap, uint64_t used, uint64_t more,
+static bool fits(struct sim_model *model, const char *limit_name, uint64_t used, uint64_t more,
                  uint64_t limit)
 {
     if (used + more > limit) {
-        model->busy = cap;
+        model->busy = limit_name;
         return false;
     }
     return true;
@@ -27,68 +27,69 @@ static uint32_t rounded(uint32_t lease_ms)
     return (lease_ms + step - 1) / step * step;
 }
 
-static bool is_too_long(const struct lq_command *command, const struct lq_table_limits *caps)
+static bool is_too_long(const struct lq_command *command, const struct lq_table_limits *limits)
 {
-    return caps->lease_ms != 0 && command->lease_ms > caps->lease_ms;
+    return limits->lease_ms != 0 && command->lease_ms > limits->lease_ms;
 }
 
 /* Whether the key can be had now; if so, it is. */
 static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
-                        const struct sim_model_waiter *who, size_t key_len,
-                        const struct lq_table_limits *caps)
+                        const struct sim_model_waiter *waiter, size_t key_len,
+                        const struct lq_table_limits *limits)
 {
-    uint64_t bytes = sim_model_holder_bytes(who->limit) + sim_model_name_bytes(model, who->name);
+    uint64_t bytes =
+        sim_model_holder_bytes(waiter->limit) + sim_model_name_bytes(model, waiter->name);
     if (lock->n_holders > 0) {
-        if (!fits(model, "bytes of a sharer", model->bytes, bytes, caps->state_bytes)) {
+        if (!fits(model, "bytes of a sharer", model->bytes, bytes, limits->state_bytes)) {
             return false;
         }
-    } else if (!fits(model, "keys", model->n_keys, 1, caps->keys) ||
+    } else if (!fits(model, "keys", model->n_keys, 1, limits->keys) ||
                !fits(model, "bytes of a key", model->bytes, LQ_LOCK_BYTES + key_len + bytes,
-                     caps->state_bytes)) {
+                     limits->state_bytes)) {
         return false;
     } else {
         lock->key_len = key_len;
         model->n_keys++;
         model->bytes += LQ_LOCK_BYTES + key_len;
     }
-    sim_model_grant(model, lock, who);
+    sim_model_grant(model, lock, waiter);
     return true;
 }
 
 /* Whether an acquire that has to wait may. */
 static bool may_wait(struct sim_model *model, const struct sim_model_lock *lock,
-                     const struct sim_model_waiter *who, const struct lq_table_limits *caps)
+                     const struct sim_model_waiter *waiter, const struct lq_table_limits *limits)
 {
-    return fits(model, "waiters of a key", lock->n_waiters, 1, caps->waiters_per_key) &&
-           fits(model, "waiters", model->n_waiters, 1, caps->waiters) &&
+    return fits(model, "waiters of a key", lock->n_waiters, 1, limits->waiters_per_key) &&
+           fits(model, "waiters", model->n_waiters, 1, limits->waiters) &&
            fits(model, "bytes of a waiter", model->bytes,
-                lq_waiter_bytes(lock->key_len) + sim_model_name_bytes(model, who->name),
-                caps->state_bytes);
+                lq_waiter_bytes(lock->key_len) + sim_model_name_bytes(model, waiter->name),
+                limits->state_bytes);
 }
 
 static void acquire(struct sim_model *model, struct sim_model_lock *lock,
-                    const struct lq_command *command, const struct lq_table_limits *caps)
+                    const struct lq_command *command, const struct lq_table_limits *limits)
 {
-    struct sim_model_waiter who = {command->origin, command->seq,
-                                   command->owner,  rounded(command->lease_ms),
-                                   command->limit,  sim_model_name_of(model, command)};
+    struct sim_model_waiter waiter = {command->origin, command->seq,
+                                      command->owner,  rounded(command->lease_ms),
+                                      command->limit,  sim_model_name_of(model, command)};
     uint8_t outcome = LQ_OUTCOME_BUSY;
     enum sim_fact_kind fact = SIM_FACT_BUSY;
-    if (is_too_long(command, caps)) {
+    if (is_too_long(command, limits)) {
         outcome = LQ_OUTCOME_TOO_LONG;
     } else if (lock->n_waiters == 0 && sim_model_has_room(lock, command->limit)) {
-        if (get_at_once(model, lock, &who, command->key_len, caps)) {
+        if (get_at_once(model, lock, &waiter, command->key_len, limits)) {
             return;
         }
     } else if (command->wait_ms == 0) {
         outcome = LQ_OUTCOME_TIMEOUT;
         fact = SIM_FACT_TIMEOUT;
-    } else if (may_wait(model, lock, &who, caps)) {
-        sim_model_queue(model, lock, &who);
+    } else if (may_wait(model, lock, &waiter, limits)) {
+        sim_model_queue(model, lock, &waiter);
         outcome = LQ_OUTCOME_QUEUED;
         fact = SIM_FACT_QUEUED;
     }
-    sim_model_tell(model, outcome, command->origin, command->seq);
+    sim_model_outcome(model, outcome, command->origin, command->seq);
     sim_model_fact(model, (struct sim_fact){.kind = fact,
                                             .limit = command->limit,
                                             .lease_ms = command->lease_ms,
@@ -138,7 +139,7 @@ static void open_origin(struct sim_model *model, struct lq_origin_id id)
         *node = (struct sim_model_node){true, true, id.incarnation, 0};
     }
     bool is_open = node->is_open && node->incarnation == id.incarnation;
-    sim_model_tell(model, is_open ? LQ_OUTCOME_OPENED : LQ_OUTCOME_REFUSED, id, 0);
+    sim_model_outcome(model, is_open ? LQ_OUTCOME_OPENED : LQ_OUTCOME_REFUSED, id, 0);
 }
 
 static bool origin_is_open(const struct sim_model *model, struct lq_origin_id id)
@@ -153,7 +154,7 @@ static void close_origin(struct sim_model *model, struct lq_origin_id id)
         drop_waiters(model, id);
         model->nodes[id.node].is_open = false;
     }
-    sim_model_tell(model, LQ_OUTCOME_CLOSED, id, 0);
+    sim_model_outcome(model, LQ_OUTCOME_CLOSED, id, 0);
 }
 
 static void cancel(struct sim_model *model, const struct lq_command *command)
@@ -161,17 +162,17 @@ static void cancel(struct sim_model *model, const struct lq_command *command)
     struct sim_model_lock *lock =
         command->target == 0 ? NULL : drop_waiter(model, command->origin, command->target);
     if (lock == NULL) {
-        sim_model_tell(model, LQ_OUTCOME_NOT_QUEUED, command->origin, command->seq);
+        sim_model_outcome(model, LQ_OUTCOME_NOT_QUEUED, command->origin, command->seq);
         return;
     }
-    sim_model_tell(model, LQ_OUTCOME_CANCELLED, command->origin, command->target);
+    sim_model_outcome(model, LQ_OUTCOME_CANCELLED, command->origin, command->target);
     sim_model_admit(model, lock, LQ_ADMIT_INLINE);
 }
 
 static void refuse(struct sim_model *model, struct sim_model_lock *lock,
                    const struct lq_command *command)
 {
-    sim_model_tell(model, LQ_OUTCOME_NOT_HELD, command->origin, command->seq);
+    sim_model_outcome(model, LQ_OUTCOME_NOT_HELD, command->origin, command->seq);
     sim_model_fact(model, (struct sim_fact){.kind = lq_command_is_renewal(command->type)
                                                         ? SIM_FACT_NOT_RENEWED
                                                         : SIM_FACT_NOT_RELEASED,
@@ -181,25 +182,26 @@ static void refuse(struct sim_model *model, struct sim_model_lock *lock,
 
 /* Whether a renewal for the holder's present lease exceeds the cap: no lease up to the cap is rounded
  * to such a length. */
-static bool is_kept_too_long(const struct sim_model *model, const struct sim_model_holder *holder,
-                             const struct lq_table_limits *caps)
+static bool is_current_lease_too_long(const struct sim_model *model,
+                                      const struct sim_model_holder *holder,
+                                      const struct lq_table_limits *limits)
 {
-    uint32_t cap_ms = (uint32_t)caps->lease_ms;
-    return model->is_level_3 && cap_ms != 0 && holder->lease_ms > rounded(cap_ms) &&
-           holder->lease_ms > rounded(cap_ms - 1);
+    uint32_t max_ms = (uint32_t)limits->lease_ms;
+    return model->is_level_3 && max_ms != 0 && holder->lease_ms > rounded(max_ms) &&
+           holder->lease_ms > rounded(max_ms - 1);
 }
 
 static void renew(struct sim_model *model, struct sim_model_lock *lock,
-                  const struct lq_command *command, const struct lq_table_limits *caps)
+                  const struct lq_command *command, const struct lq_table_limits *limits)
 {
     const struct sim_model_holder *found = sim_model_find(lock, command->token);
     bool is_held = found != NULL && found->end_ms > model->time_ms, is_unchanged;
     struct sim_model_holder *holder;
     struct lq_outcome *outcome;
     uint32_t lease_ms;
-    if (is_too_long(command, caps) ||
-        (is_held && command->lease_ms == 0 && is_kept_too_long(model, found, caps))) {
-        sim_model_tell(model, LQ_OUTCOME_TOO_LONG, command->origin, command->seq);
+    if (is_too_long(command, limits) ||
+        (is_held && command->lease_ms == 0 && is_current_lease_too_long(model, found, limits))) {
+        sim_model_outcome(model, LQ_OUTCOME_TOO_LONG, command->origin, command->seq);
         return;
     }
     if (!is_held) {
@@ -214,8 +216,8 @@ static void renew(struct sim_model *model, struct sim_model_lock *lock,
         holder->lease_ms = lease_ms;
         holder->end_ms = model->time_ms + lease_ms + 1;
     }
-    outcome = sim_model_tell(model, is_unchanged ? LQ_OUTCOME_UNCHANGED : LQ_OUTCOME_RENEWED,
-                             command->origin, command->seq);
+    outcome = sim_model_outcome(model, is_unchanged ? LQ_OUTCOME_UNCHANGED : LQ_OUTCOME_RENEWED,
+                                command->origin, command->seq);
     outcome->lease_ms = lease_ms;
     outcome->token = command->token;
     outcome->stamp_ms = model->time_ms;
@@ -240,9 +242,9 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
         refuse(model, lock, command);
         return;
     }
-    sim_model_tell(model, LQ_OUTCOME_RELEASED, command->origin, command->seq);
+    sim_model_outcome(model, LQ_OUTCOME_RELEASED, command->origin, command->seq);
     sim_model_end(model, lock, holder, is_forced ? SIM_FACT_FORCED : SIM_FACT_RELEASED);
-    sim_model_hand_on(model, lock);
+    sim_model_grant_next(model, lock);
 }
 
 /* Ends all leases of the key that are over; below level 3, only if it names one of them. */
@@ -255,35 +257,35 @@ static void expire(struct sim_model *model, struct sim_model_lock *lock,
                       (model->is_level_3 || lock->holders[i].token == command->token);
     }
     if (has_effect) {
-        sim_model_tell(model, LQ_OUTCOME_EXPIRED, command->origin, command->seq);
+        sim_model_outcome(model, LQ_OUTCOME_EXPIRED, command->origin, command->seq);
         for (size_t i = lock->n_holders; i > 0; i--) {
             if (lock->holders[i - 1].end_ms <= model->time_ms) {
                 sim_model_end(model, lock, &lock->holders[i - 1], SIM_FACT_EXPIRED);
             }
         }
-        sim_model_hand_on(model, lock);
+        sim_model_grant_next(model, lock);
     } else {
-        sim_model_tell(model, LQ_OUTCOME_STALE, command->origin, command->seq);
+        sim_model_outcome(model, LQ_OUTCOME_STALE, command->origin, command->seq);
     }
 }
 
 static void from_origin(struct sim_model *model, struct sim_model_lock *lock,
-                        const struct lq_command *command, const struct lq_table_limits *caps)
+                        const struct lq_command *command, const struct lq_table_limits *limits)
 {
     struct sim_model_node *node = &model->nodes[command->origin.node];
     if (!origin_is_open(model, command->origin) || command->seq != node->last_seq + 1) {
-        sim_model_tell(model, LQ_OUTCOME_SKIPPED, command->origin, command->seq);
+        sim_model_outcome(model, LQ_OUTCOME_SKIPPED, command->origin, command->seq);
         return;
     }
     node->last_seq++;
     if (command->type == LQ_COMMAND_ACQUIRE) {
-        acquire(model, lock, command, caps);
+        acquire(model, lock, command, limits);
     } else if (command->type == LQ_COMMAND_CANCEL) {
         cancel(model, command);
     } else if (lq_command_is_renewal(command->type)) {
-        renew(model, lock, command, caps);
+        renew(model, lock, command, limits);
     } else if (command->type == LQ_COMMAND_LOOK) {
-        sim_model_tell(model, LQ_OUTCOME_LOOKED, command->origin, command->seq);
+        sim_model_outcome(model, LQ_OUTCOME_LOOKED, command->origin, command->seq);
     } else {
         release(model, lock, command);
     }
@@ -311,7 +313,7 @@ const char *sim_model_apply(struct sim_model *model, const struct lq_command *co
     if (command->type == LQ_COMMAND_EXPIRE) {
         expire(model, &model->locks[key], command);
     } else if (command->type == LQ_COMMAND_ADMIT) {
-        sim_model_tell(model, LQ_OUTCOME_ADMITTED, command->origin, command->seq);
+        sim_model_outcome(model, LQ_OUTCOME_ADMITTED, command->origin, command->seq);
         sim_model_admit(model, &model->locks[key], LQ_ADMIT_MAX);
     } else if (command->type == LQ_COMMAND_ORIGIN_OPEN) {
         open_origin(model, command->origin);

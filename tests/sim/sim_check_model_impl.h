@@ -6,8 +6,8 @@
 #include "sim_check_model.h"
 
 /* Adds an outcome for this command, or a fact. */
-struct lq_outcome *sim_model_tell(struct sim_model *model, uint8_t kind, struct lq_origin_id origin,
-                                  uint64_t seq);
+struct lq_outcome *sim_model_outcome(struct sim_model *model, uint8_t kind,
+                                     struct lq_origin_id origin, uint64_t seq);
 void sim_model_fact(struct sim_model *model, struct sim_fact fact);
 
 uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_lock *lock);
@@ -30,10 +30,10 @@ void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
                    const struct sim_model_holder *holder, enum sim_fact_kind kind);
 
 /* After that: others come in, or the key is free. */
-void sim_model_hand_on(struct sim_model *model, struct sim_model_lock *lock);
+void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock);
 
 void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
-                     const struct sim_model_waiter *who);
+                     const struct sim_model_waiter *waiter);
 void sim_model_remove(struct sim_model *model, struct sim_model_lock *lock, size_t at);
 
 /* Whoever is at the head of the queue is granted while there is room, at most `max` of them. */

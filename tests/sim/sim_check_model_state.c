@@ -23,8 +23,8 @@ void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token)
     model->last_token = token > model->last_token ? token : model->last_token;
 }
 
-struct lq_outcome *sim_model_tell(struct sim_model *model, uint8_t kind, struct lq_origin_id origin,
-                                  uint64_t seq)
+struct lq_outcome *sim_model_outcome(struct sim_model *model, uint8_t kind,
+                                     struct lq_origin_id origin, uint64_t seq)
 {
     if (model->n_outcomes == model->cap_outcomes) {
         model->cap_outcomes = 2 * model->cap_outcomes + 8;
@@ -132,7 +132,7 @@ bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *to)
 {
-    struct lq_outcome *outcome = sim_model_tell(model, LQ_OUTCOME_GRANTED, to->origin, to->seq);
+    struct lq_outcome *outcome = sim_model_outcome(model, LQ_OUTCOME_GRANTED, to->origin, to->seq);
     if (lock->n_holders == lock->cap_holders) {
         lock->cap_holders = 2 * lock->cap_holders + 4;
         lock->holders = lq_realloc(lock->holders, lock->cap_holders, sizeof *lock->holders);
@@ -201,7 +201,7 @@ void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
     drop_name(model, name);
 }
 
-void sim_model_hand_on(struct sim_model *model, struct sim_model_lock *lock)
+void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock)
 {
     sim_model_admit(model, lock, LQ_ADMIT_INLINE);
     if (lock->n_holders == 0) {
@@ -211,14 +211,14 @@ void sim_model_hand_on(struct sim_model *model, struct sim_model_lock *lock)
 }
 
 void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
-                     const struct sim_model_waiter *who)
+                     const struct sim_model_waiter *waiter)
 {
     if (lock->n_waiters == lock->cap_waiters) {
         lock->cap_waiters = 2 * lock->cap_waiters + 8;
         lock->waiters = lq_realloc(lock->waiters, lock->cap_waiters, sizeof *lock->waiters);
     }
-    lock->waiters[lock->n_waiters++] = *who;
-    take_name(model, who->name);
+    lock->waiters[lock->n_waiters++] = *waiter;
+    take_name(model, waiter->name);
     model->n_waiters++;
     model->bytes += lq_waiter_bytes(lock->key_len);
 }

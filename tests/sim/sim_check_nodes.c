@@ -29,16 +29,16 @@ static void check_leader(struct sim_observed *node, const struct lq_replica_stat
     }
     if (status->term > checks->term) {
         checks->term = status->term;
-        checks->term_table_ms = status->cluster_ms;
+        checks->term_cluster_ms = status->cluster_ms;
         checks->has_term_entry = false;
         checks->disturbed_us = sim_now(checks->sim);
         checks->is_disturbed = true;
     }
     if (status->term == checks->term) {
         checks->led_us = sim_now(checks->sim);
-        checks->led_table_ms = status->cluster_ms;
+        checks->led_cluster_ms = status->cluster_ms;
         if (status->is_full) { /* like a new leader, it begins to end leases when it can write */
-            checks->term_table_ms = status->cluster_ms;
+            checks->term_cluster_ms = status->cluster_ms;
         }
     }
 }
@@ -49,13 +49,13 @@ static void check_clock(struct sim_observed *node, const struct lq_replica_statu
     struct sim_checks *checks = node->checks;
     uint64_t now_us = sim_now(checks->sim);
     uint64_t passed_us = now_us - node->lead_us;
-    uint64_t passed_ms = status->cluster_ms - node->lead_table_ms;
+    uint64_t passed_ms = status->cluster_ms - node->lead_cluster_ms;
     if (!node->is_leading || node->lead_term != status->term) {
         node->is_leading = true;
         node->lead_term = status->term;
         node->lead_us = now_us;
-        node->lead_table_ms = status->cluster_ms;
-    } else if (status->cluster_ms < node->lead_table_ms || passed_ms > RATE_HIGH(passed_us) ||
+        node->lead_cluster_ms = status->cluster_ms;
+    } else if (status->cluster_ms < node->lead_cluster_ms || passed_ms > RATE_HIGH(passed_us) ||
                passed_ms + RATE_SLACK_MS < RATE_LOW(passed_us)) {
         sim_fail(checks->sim,
                  "table time: goes on by %" PRIu64 " ms at leader %u, true time by %" PRIu64 " ms",
@@ -97,9 +97,9 @@ static void check_indexes(struct sim_observed *node, const struct lq_replica_sta
     }
     node->commit_index = status->commit_index;
     node->durable_index = status->durable_index;
-    if (status->applied_index > node->index && (node->is_between || node->index == 0)) {
+    if (status->applied_index > node->index && (node->is_entry_done || node->index == 0)) {
         node->index = status->applied_index;
-        node->is_between = true;
+        node->is_entry_done = true;
         sim_log_compare(node, node->index);
     }
 }
@@ -122,8 +122,8 @@ void sim_nodes_turn(struct sim_observed *node)
         node->serving_us = sim_now(node->checks->sim);
     }
     check_memory(node, &status);
-    sim_nodes_check_reports(node);
-    if (++node->n_turns % RECOMPUTE_EVERY == 0 && !sim_log_is_damaged(node->checks, node->node)) {
+    sim_nodes_check_durability(node);
+    if (++node->n_turns % RECOMPUTE_EVERY == 0 && !sim_log_is_corrupted(node->checks, node->node)) {
         check_digest(node);
     }
 }

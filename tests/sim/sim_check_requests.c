@@ -1,5 +1,5 @@
 /* The book of what clients sent: what is committed must have been asked for, and takes effect once.
- * What they are told about it is judged in sim_check_answers.c. */
+ * What they are told about it is judged in sim_check_responses.c. */
 #include "lq_frame.h"
 #include "sim_checks_impl.h"
 
@@ -61,16 +61,16 @@ static void command_acquire(struct sim_checks *checks, const struct lq_command *
     if (sim_requests_acquire(checks, request)->fact != 0) {
         sim_fail(checks->sim, "exactly once: the acquire of owner %" PRIu64 " takes effect twice",
                  command->owner);
-    } else if (request->answer != 0) {
+    } else if (request->response != 0) {
         sim_fail(checks->sim,
                  "requests: owner %" PRIu64 " was told %c, then its acquire is committed",
-                 command->owner, request->answer);
+                 command->owner, request->response);
     } else if (request->key != sim_key_of(command->key, command->key_len) ||
                request->lease_ms != command->lease_ms) {
         sim_fail(checks->sim, "requests: the acquire of owner %" PRIu64 " is not what was sent",
                  command->owner);
     }
-    sim_leases_heard(checks, request->sent_us);
+    sim_leases_request_logged(checks, request->sent_us);
 }
 
 void sim_requests_command(struct sim_checks *checks, const struct lq_command *command)
@@ -84,10 +84,10 @@ void sim_requests_command(struct sim_checks *checks, const struct lq_command *co
         return;
     }
     grant = sim_requests_grant(checks, command->token);
-    if (grant->is_told) {
+    if (grant->is_delivered) {
         /* its node has let go of it, so this comes from a client, after the first such request */
-        sim_leases_heard(checks,
-                         command->type == LQ_COMMAND_RELEASE ? grant->release_us : grant->renew_us);
+        sim_leases_request_logged(checks, command->type == LQ_COMMAND_RELEASE ? grant->release_us
+                                                                              : grant->renew_us);
     }
 }
 
@@ -101,9 +101,9 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
         return;
     }
     acquire = sim_requests_acquire(checks, request);
-    if (request->answer != 0) {
+    if (request->response != 0) {
         sim_fail(checks->sim, "requests: owner %" PRIu64 " was told %c, then it is %s", fact->owner,
-                 request->answer, sim_fact_name(fact->kind));
+                 request->response, sim_fact_name(fact->kind));
     }
     if (acquire->fact != 0 && acquire->fact != SIM_FACT_QUEUED) {
         sim_fail(checks->sim, "fifo: owner %" PRIu64 " is %s, then %s", fact->owner,
@@ -136,14 +136,14 @@ static void fact_of_end(struct sim_checks *checks, const struct sim_fact *fact)
         sim_fail(checks->sim, "tokens: the grant %" PRIu64 " ends twice: %s, then %s", fact->token,
                  sim_fact_name(grant->end), sim_fact_name(fact->kind));
     }
-    if (fact->kind == SIM_FACT_RELEASED && grant->n_releases == 0 && grant->is_told) {
+    if (fact->kind == SIM_FACT_RELEASED && grant->n_releases == 0 && grant->is_delivered) {
         sim_fail(checks->sim, "requests: the grant %" PRIu64 " is released, but nobody asked",
                  fact->token);
     }
-    if (fact->kind == SIM_FACT_EXPIRED && grant->is_for_nobody) {
+    if (fact->kind == SIM_FACT_EXPIRED && grant->is_unwanted) {
         const struct sim_request *request = sim_requests_at(checks, grant->acquire);
         if (had_time(checks, grant) &&
-            sim_service_is_due(checks, request->node, request->sent_us)) {
+            sim_service_is_required(checks, request->node, request->sent_us)) {
             sim_fail(checks->sim,
                      "dead holders: key %u was kept for a whole lease by owner %" PRIu64
                      ", who had ended its connection",
@@ -192,7 +192,7 @@ void sim_requests_fact(struct sim_checks *checks, const struct sim_fact *fact)
 
 uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *request)
 {
-    struct sim_request *kept;
+    struct sim_request *stored;
     if (checks->n_requests == checks->cap_requests) {
         checks->cap_requests = 2 * checks->cap_requests + 512;
         checks->requests =
@@ -200,27 +200,27 @@ uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *re
         checks->acquires =
             lq_realloc(checks->acquires, checks->cap_requests, sizeof *checks->acquires);
     }
-    kept = &checks->requests[checks->n_requests];
+    stored = &checks->requests[checks->n_requests];
     checks->acquires[checks->n_requests] = (struct sim_acquire){0};
-    *kept = *request;
-    kept->id = ++checks->n_requests;
-    kept->sent_us = sim_now(checks->sim);
-    if (kept->op == LQ_OP_ACQUIRE) {
-        LQ_CHECK(find_owner(checks, kept->owner) == NULL);
-        sim_index_put(&checks->by_owner, kept->owner, (uint32_t)(kept->id - 1));
-    } else if (kept->op == LQ_OP_RELEASE) {
-        struct sim_grant *grant = sim_requests_grant(checks, kept->token);
-        grant->release_us = grant->n_releases++ == 0 ? kept->sent_us : grant->release_us;
-    } else if (kept->op == LQ_OP_RENEW) {
-        struct sim_grant *grant = sim_requests_grant(checks, kept->token);
-        grant->renew_us = grant->renew_us == 0 ? kept->sent_us : grant->renew_us;
+    *stored = *request;
+    stored->id = ++checks->n_requests;
+    stored->sent_us = sim_now(checks->sim);
+    if (stored->op == LQ_OP_ACQUIRE) {
+        LQ_CHECK(find_owner(checks, stored->owner) == NULL);
+        sim_index_put(&checks->by_owner, stored->owner, (uint32_t)(stored->id - 1));
+    } else if (stored->op == LQ_OP_RELEASE) {
+        struct sim_grant *grant = sim_requests_grant(checks, stored->token);
+        grant->release_us = grant->n_releases++ == 0 ? stored->sent_us : grant->release_us;
+    } else if (stored->op == LQ_OP_RENEW) {
+        struct sim_grant *grant = sim_requests_grant(checks, stored->token);
+        grant->renew_us = grant->renew_us == 0 ? stored->sent_us : grant->renew_us;
     }
     if (checks->n_open == checks->cap_open) {
         checks->cap_open = 2 * checks->cap_open + 64;
         checks->open = lq_realloc(checks->open, checks->cap_open, sizeof *checks->open);
     }
-    checks->open[checks->n_open++] = kept->id;
-    return kept->id;
+    checks->open[checks->n_open++] = stored->id;
+    return stored->id;
 }
 
 void sim_requests_forget(struct sim_checks *checks, uint64_t id)
@@ -234,9 +234,9 @@ void sim_requests_forget(struct sim_checks *checks, uint64_t id)
     checks->n_open = n;
 }
 
-void sim_checks_given_up(struct sim_checks *checks, uint64_t id)
+void sim_checks_abandoned(struct sim_checks *checks, uint64_t id)
 {
-    sim_requests_at(checks, id)->is_given_up = true;
+    sim_requests_at(checks, id)->is_abandoned = true;
     sim_requests_forget(checks, id);
 }
 
@@ -245,10 +245,10 @@ void sim_checks_cancelled(struct sim_checks *checks, uint64_t id)
     sim_requests_at(checks, id)->is_cancelled = true;
 }
 
-void sim_checks_ending(struct sim_checks *checks, uint64_t id)
+void sim_checks_closing(struct sim_checks *checks, uint64_t id)
 {
     sim_checks_cancelled(checks, id);
-    sim_requests_at(checks, id)->is_ending = true;
+    sim_requests_at(checks, id)->is_closing = true;
 }
 
 void sim_checks_excuse(struct sim_checks *checks, uint64_t id)

@@ -7,14 +7,14 @@
 #include <inttypes.h>
 
 /* What happened to a node explains what its clients see for so long. */
-#define EXPLAINS_US (UINT64_C(30) * SIM_S)
+#define FAULT_GRACE_US (UINT64_C(30) * SIM_S)
 
 /* How long an answer may take: a numbered acquire is given up 5 s after its wait, releases and
  * renewals after 10 s without a leader; and the ways there and back. */
 #define ACQUIRE_US (UINT64_C(5) * SIM_S)
 #define OTHER_US   (UINT64_C(10) * SIM_S)
 #define PING_US    (UINT64_C(1) * SIM_S)
-#define WAYS_US    (UINT64_C(3) * SIM_S)
+#define TRANSIT_US (UINT64_C(3) * SIM_S)
 
 /* Between two looks at what is open. */
 #define WATCH_US (UINT64_C(500) * SIM_MS)
@@ -23,19 +23,19 @@
  * whose clock is fast. */
 #define OUTAGE_US (UINT64_C(4900) * SIM_MS)
 
-bool sim_service_is_due(const struct sim_checks *checks, uint32_t node, uint64_t us)
+bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
 {
     const struct sim_observed *observed = &checks->nodes[node];
     if (observed->replica == NULL || observed->serving_us == 0 || observed->serving_us >= us) {
         return false;
     }
-    return !observed->had_fault || observed->fault_us + EXPLAINS_US < us;
+    return !observed->had_fault || observed->fault_us + FAULT_GRACE_US < us;
 }
 
 /* Times without a commit. An outage has a long one. Pauses belong together until commits have kept
  * coming for a moment: what a new leader commits at its election, before its disk stalls, helps
  * nobody whose request it has not got yet. */
-#define OUTAGE_HAS_US (UINT64_C(1500) * SIM_MS)
+#define LONG_PAUSE_US (UINT64_C(1500) * SIM_MS)
 #define MOMENT_US     (UINT64_C(300) * SIM_MS)
 
 struct outage {
@@ -55,7 +55,7 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
         outage->has_long_pause = false;
     }
     outage->to_us = to_us;
-    outage->has_long_pause = outage->has_long_pause || us >= OUTAGE_HAS_US;
+    outage->has_long_pause = outage->has_long_pause || us >= LONG_PAUSE_US;
     us = outage->has_long_pause ? to_us - outage->from_us : us;
     outage->longest_us = us > outage->longest_us ? us : outage->longest_us;
 }
@@ -83,7 +83,8 @@ static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 }
 
 /* A session may be closed after an outage of that length while this request is open. */
-static uint64_t patience_us(const struct sim_checks *checks, const struct sim_request *request)
+static uint64_t tolerated_outage_us(const struct sim_checks *checks,
+                                    const struct sim_request *request)
 {
     uint64_t lease_us = request->lease_ms * SIM_MS,
              most_us = OUTAGE_US - 2 * sim_far_us(checks->sim);
@@ -98,21 +99,21 @@ static uint64_t patience_us(const struct sim_checks *checks, const struct sim_re
 void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_us, bool is_reset,
                        const uint64_t *open, size_t n_open)
 {
-    uint64_t now_us = sim_now(checks->sim), patience = UINT64_MAX, oldest_us = now_us;
-    if (!sim_service_is_due(checks, node, since_us)) {
+    uint64_t now_us = sim_now(checks->sim), tolerated_us = UINT64_MAX, oldest_us = now_us;
+    if (!sim_service_is_required(checks, node, since_us)) {
         return;
     }
     for (size_t i = 0; i < n_open; i++) {
         const struct sim_request *request = sim_requests_at(checks, open[i]);
-        uint64_t us = patience_us(checks, request);
-        patience = us < patience ? us : patience;
+        uint64_t us = tolerated_outage_us(checks, request);
+        tolerated_us = us < tolerated_us ? us : tolerated_us;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
         /* A late answer cannot be confirmed under a new leader with a lower max_lease. */
-        if (request->is_slow_reader || request->may_exceed_cap) {
+        if (request->is_slow_reader || request->may_exceed_max_lease) {
             return;
         }
     }
-    if (n_open > 0 && outage_since(checks, oldest_us) >= patience) {
+    if (n_open > 0 && outage_since(checks, oldest_us) >= tolerated_us) {
         return;
     }
     sim_fail(checks->sim,
@@ -124,8 +125,8 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
 
 /* A node turns its clients away when it could not decide for 1.5 s of its clock. In that time a
  * leader that is gone again at once may have committed something. */
-#define AWAY_US     (UINT64_C(1600) * SIM_MS)
-#define ELECTION_US (UINT64_C(1100) * SIM_MS)
+#define NOT_READY_US (UINT64_C(1600) * SIM_MS)
+#define ELECTION_US  (UINT64_C(1100) * SIM_MS)
 
 /* How much of the time since `us` went by without commits, but for short pauses. */
 static uint64_t paused_since(const struct sim_checks *checks, uint64_t us)
@@ -142,11 +143,11 @@ static uint64_t paused_since(const struct sim_checks *checks, uint64_t us)
     return sum_us;
 }
 
-void sim_checks_turned_away(struct sim_checks *checks, uint32_t node, uint64_t since_us)
+void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t since_us)
 {
     uint64_t now_us = sim_now(checks->sim);
-    if (now_us > AWAY_US && sim_service_is_due(checks, node, since_us) &&
-        paused_since(checks, now_us - AWAY_US) < ELECTION_US) {
+    if (now_us > NOT_READY_US && sim_service_is_required(checks, node, since_us) &&
+        paused_since(checks, now_us - NOT_READY_US) < ELECTION_US) {
         sim_fail(checks->sim,
                  "service: node %u, which is well, turns its clients away though the cluster "
                  "commits",
@@ -158,12 +159,12 @@ void sim_checks_turned_away(struct sim_checks *checks, uint32_t node, uint64_t s
 static uint64_t limit_us(const struct sim_request *request)
 {
     if (request->op == LQ_OP_ACQUIRE) {
-        return request->wait_ms * SIM_MS * 102 / 100 + ACQUIRE_US + WAYS_US;
+        return request->wait_ms * SIM_MS * 102 / 100 + ACQUIRE_US + TRANSIT_US;
     }
-    return (request->op == LQ_OP_PING ? PING_US : OTHER_US) + WAYS_US;
+    return (request->op == LQ_OP_PING ? PING_US : OTHER_US) + TRANSIT_US;
 }
 
-void sim_requests_watch(struct sim_checks *checks)
+void sim_requests_check_overdue(struct sim_checks *checks)
 {
     uint64_t now_us = sim_now(checks->sim);
     if (now_us < checks->watched_us + WATCH_US) {
@@ -174,7 +175,7 @@ void sim_requests_watch(struct sim_checks *checks)
         const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
         uint64_t late_us = request->sent_us + limit_us(request);
         if (now_us <= late_us || request->is_slow_reader ||
-            !sim_service_is_due(checks, request->node, request->connected_us)) {
+            !sim_service_is_required(checks, request->node, request->connected_us)) {
             continue;
         }
         sim_fail(checks->sim,

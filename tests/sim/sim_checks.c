@@ -26,12 +26,12 @@ void sim_checks_free(struct sim_checks *checks)
     lq_buffer_done(&checks->scratch);
     lq_free(checks->entries);
     sim_model_done(&checks->model);
-    lq_free(checks->pictures);
+    lq_free(checks->snapshots);
     lq_free(checks->requests);
     lq_free(checks->acquires);
     lq_free(checks->grants);
     lq_free(checks->open);
-    lq_free(checks->looks);
+    lq_free(checks->queries);
     sim_store_done(&checks->store);
     sim_holders_done(checks);
     sim_index_done(&checks->by_owner);
@@ -63,7 +63,7 @@ void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq
     observed->serving_us = 0;
     observed->index = 0;
     observed->at = 0;
-    observed->is_between = true;
+    observed->is_entry_done = true;
     observed->commit_index = 0;
     observed->is_leading = false;
     disturb(checks);
@@ -97,7 +97,7 @@ void sim_checks_node_turn(struct sim_checks *checks, uint32_t node)
         return;
     }
     sim_nodes_turn(observed);
-    sim_requests_watch(checks);
+    sim_requests_check_overdue(checks);
 }
 
 /* ---- The end. */
@@ -114,7 +114,7 @@ void sim_checks_probe_failed(struct sim_checks *checks, uint32_t node, const cha
 }
 
 /* All nodes that are up have come to the same index, if they are members. */
-static void check_even(struct sim_checks *checks)
+static void check_caught_up(struct sim_checks *checks)
 {
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
         const struct sim_observed *node = &checks->nodes[id];
@@ -143,5 +143,5 @@ void sim_checks_end(struct sim_checks *checks)
         return;
     }
     sim_leases_end(checks);
-    check_even(checks);
+    check_caught_up(checks);
 }

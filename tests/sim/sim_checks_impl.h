@@ -27,7 +27,7 @@ struct sim_batch {
 };
 
 /* A digest that was taken of a snapshot's bytes. */
-struct sim_picture {
+struct sim_snapshot_hash {
     uint64_t index, hash;
     uint32_t node;
 };
@@ -49,7 +49,7 @@ struct sim_handovers {
 };
 
 /* A question about a key, and what was so at its place in the log. */
-struct sim_look {
+struct sim_who_query {
     uint64_t us, now_ms; /* when, in true time and in table time */
     uint32_t key, n_holders, n_waiters;
     uint16_t index, limit;          /* limit 0: there is no holder at that index */
@@ -57,8 +57,8 @@ struct sim_look {
 };
 
 /* Holders by their tokens, or waiters by their owners, in the order in which they came. */
-struct sim_crowd {
-    struct sim_one {
+struct sim_id_list {
+    struct sim_id_item {
         uint64_t number;
         uint16_t limit;
     } * items;
@@ -81,9 +81,9 @@ struct sim_grant {
     /* When that began: its stamp was made between these two moments of true time. */
     uint64_t lower_us, upper_us;
     uint64_t due_ms;               /* table time when that lease was seen to be over; 0: not yet */
-    bool is_told;                  /* the client was told A */
-    bool is_for_nobody;            /* it was told T, since it had ended its connection */
-    bool is_release_told;          /* somebody was told R */
+    bool is_delivered;             /* the client was told A */
+    bool is_unwanted;              /* it was told T, since it had ended its connection */
+    bool is_release_acked;         /* somebody was told R */
     unsigned n_releases;           /* R that were sent */
     uint64_t release_us, renew_us; /* when the first R, and the first K, was sent; 0: none */
     enum sim_fact_kind end;        /* how it ended, 0: it has not */
@@ -102,15 +102,15 @@ struct sim_observed {
     uint64_t level_us;   /* since when it has known that level 2 is active; 0: it does not */
     uint64_t fault_us;   /* the latest of its own faults */
     bool had_fault;
-    bool is_infected; /* it may have its state from a node that was damaged on purpose */
-    uint64_t index;   /* the latest applied, or being applied */
-    size_t at;        /* bytes of that entry that were applied so far */
-    bool is_between;  /* all of it was */
+    bool is_tainted;    /* it may have its state from a node that was damaged on purpose */
+    uint64_t index;     /* the latest applied, or being applied */
+    size_t at;          /* bytes of that entry that were applied so far */
+    bool is_entry_done; /* all of it was */
     uint64_t commit_index, durable_index; /* as of its latest turn */
     unsigned n_turns;
     /* While it leads: since when, with which table time. */
     bool is_leading;
-    uint64_t lead_term, lead_us, lead_table_ms;
+    uint64_t lead_term, lead_us, lead_cluster_ms;
 };
 
 struct sim_checks {
@@ -126,11 +126,11 @@ struct sim_checks {
     uint64_t last_us;    /* when */
     uint64_t last_stamp_ms;
     struct sim_model model;
-    struct sim_picture *pictures;
-    size_t n_pictures, cap_pictures;
-    struct sim_handovers handovers; /* sim_check_handover.c */
+    struct sim_snapshot_hash *snapshots;
+    size_t n_snapshots, cap_snapshots;
+    struct sim_handovers handovers; /* sim_check_dead_waiters.c */
 
-    /* ---- sim_check_requests.c, sim_check_answers.c. Requests by id, from 1 on. */
+    /* ---- sim_check_requests.c, sim_check_responses.c. Requests by id, from 1 on. */
     struct sim_request *requests;
     struct sim_acquire *acquires; /* beside them */
     size_t n_requests, cap_requests;
@@ -141,25 +141,25 @@ struct sim_checks {
     uint64_t *open; /* ids of requests that await their answer */
     size_t n_open, cap_open;
 
-    struct sim_look *looks; /* sim_check_who.c */
-    size_t n_looks, cap_looks;
+    struct sim_who_query *queries; /* sim_check_who.c */
+    size_t n_queries, cap_queries;
 
-    struct sim_crowd queues[SIM_KEYS], holders[SIM_KEYS]; /* sim_check_holders.c */
+    struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* sim_check_holders.c */
 
     /* ---- sim_check_leases.c */
-    uint64_t lower_us;             /* entries applied from now on were stamped after this moment */
-    uint64_t disturbed_us;         /* the latest disturbance of any node */
-    uint64_t led_us, led_table_ms; /* the latest turn of the newest leader, and its table time */
-    bool is_disturbed;             /* there was one */
+    uint64_t lower_us;     /* entries applied from now on were stamped after this moment */
+    uint64_t disturbed_us; /* the latest disturbance of any node */
+    uint64_t led_us, led_cluster_ms; /* the latest turn of the newest leader, and its table time */
+    bool is_disturbed;               /* there was one */
     struct sim_batch batch;
-    uint64_t batch_table_ms; /* table time when the latest full batch was applied */
+    uint64_t batch_cluster_ms; /* table time when the latest full batch was applied */
 
     /* ---- sim_check_nodes.c */
     struct sim_index leaders; /* by term */
     uint64_t term;            /* the highest in which a node led */
     /* Table time from which on its leader can end leases: when it began to lead, then that of its
      * first entry. */
-    uint64_t term_table_ms;
+    uint64_t term_cluster_ms;
     bool has_term_entry;
 
     uint64_t instance; /* the id that clients were told; 0: none yet */
@@ -173,7 +173,7 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
                      size_t n_outcomes);
 
 /* Whether the outcome of a command depends on who holds its key. */
-static inline bool sim_meets_holders(const struct lq_command *command)
+static inline bool sim_depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
            command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_LOOK;
@@ -185,7 +185,7 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
                           size_t n_outcomes);
 
 /* Whether the state of that node may be damaged: on purpose, so no check blames it for that. */
-bool sim_log_is_damaged(const struct sim_checks *checks, uint32_t node);
+bool sim_log_is_corrupted(const struct sim_checks *checks, uint32_t node);
 
 /* Compares a node that has jumped ahead, by a snapshot, with what is known of that index. */
 void sim_log_compare(struct sim_observed *node, uint64_t index);
@@ -201,7 +201,7 @@ void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_holders_done(struct sim_checks *checks);
 
 /* Open requests that should have been answered long ago. */
-void sim_requests_watch(struct sim_checks *checks);
+void sim_requests_check_overdue(struct sim_checks *checks);
 
 /* The grant of this token, made if needed. */
 struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token);
@@ -217,7 +217,7 @@ void sim_requests_forget(struct sim_checks *checks, uint64_t id);
 const char *sim_fact_name(enum sim_fact_kind kind);
 
 /* A question about a key is applied for the first time. */
-void sim_who_looked(struct sim_checks *checks, const struct lq_command *command);
+void sim_who_applied(struct sim_checks *checks, const struct lq_command *command);
 
 void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact);
 
@@ -231,17 +231,17 @@ void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry);
 void sim_leases_end(struct sim_checks *checks);
 
 /* A request that was sent at that time is in the log from now on. */
-void sim_leases_heard(struct sim_checks *checks, uint64_t sent_us);
+void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us);
 
 void sim_nodes_turn(struct sim_observed *node);
 
-/* sim_check_reports.c: what the node told of its disk. */
-void sim_nodes_check_reports(const struct sim_observed *node);
+/* sim_check_durability.c: what the node told of its disk. */
+void sim_nodes_check_durability(const struct sim_observed *node);
 
 /* An entry is applied for the first time, by this node: a majority must have it on their disks. */
 void sim_nodes_committed(struct sim_observed *node, uint64_t index);
 
 /* Whether nothing that happened to that very node since `us` explains a fault of its service. */
-bool sim_service_is_due(const struct sim_checks *checks, uint32_t node, uint64_t us);
+bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us);
 
 #endif

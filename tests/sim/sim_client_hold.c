@@ -64,19 +64,19 @@ static void write_to_store(struct sim_client *client, const struct sim_hold *hol
 {
     struct sim_clients *clients = client->clients;
     uint64_t now_us = sim_now(clients->sim);
-    uint64_t way_us = 200 + sim_client_below(clients, 20000);
+    uint64_t delay_us = 200 + sim_client_below(clients, 20000);
     struct sim_write *write;
     if (hold->certain_us <= now_us) {
         return;
     }
     if (sim_client_chance(clients, SLOW_WRITE_PERCENT)) {
-        way_us = sim_client_below(clients, 10 * SIM_S);
+        delay_us = sim_client_below(clients, 10 * SIM_S);
     }
     write = lq_malloc(sizeof *write);
     *write = (struct sim_write){.clients = clients, .acquire = hold->acquire, .token = hold->token};
     lq_list_init(&write->in_clients);
     lq_list_append(&clients->writes, &write->in_clients);
-    write->event = sim_at(clients->sim, now_us + way_us, write_arrives, write);
+    write->event = sim_at(clients->sim, now_us + delay_us, write_arrives, write);
 }
 
 /* ---- Renewal. */
@@ -90,7 +90,7 @@ static void send_renew(struct sim_client *client, struct sim_hold *hold)
     }
 }
 
-static void be_certain(struct sim_client *client, struct sim_hold *hold, uint64_t until_us)
+static void claim_until(struct sim_client *client, struct sim_hold *hold, uint64_t until_us)
 {
     hold->certain_us = until_us;
     if (until_us > sim_now(client->clients->sim)) {
@@ -116,21 +116,21 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
     }
     hold->is_unsure = false;
     until_us = certain_until(client, request->sent_us, request->lease_ms);
-    be_certain(client, hold,
-               hold->extends_only && hold->certain_us > until_us ? hold->certain_us : until_us);
+    claim_until(client, hold,
+                hold->extends_only && hold->certain_us > until_us ? hold->certain_us : until_us);
     hold->renew_us = sim_client_chance(clients, 50)
                          ? request->sent_us + request->lease_ms * SIM_MS / 2
                          : UINT64_MAX;
 }
 
-void sim_client_not_done(struct sim_client *client, const struct sim_pending *request)
+void sim_client_request_failed(struct sim_client *client, const struct sim_pending *request)
 {
     struct sim_hold *hold = find(client, request->acquire);
     if (hold != NULL && request->op == LQ_OP_RENEW) {
         hold->is_renewing = false;
         hold->is_unsure = true;
         hold->renew_us =
-            sim_now(client->clients->sim) + (request->may_exceed_cap ? 2000 : 100) * SIM_MS;
+            sim_now(client->clients->sim) + (request->may_exceed_max_lease ? 2000 : 100) * SIM_MS;
     }
 }
 
@@ -148,7 +148,7 @@ static void plan(struct sim_clients *clients, const struct sim_pending *request,
         bool renews = sim_client_chance(clients, 30);
         hold->renew_us = renews ? last_us : UINT64_MAX;
         hold->release_us = last_us + (renews ? 200 * SIM_MS : 0);
-    } else if (request->may_exceed_cap) { /* its renewal may meet another leader */
+    } else if (request->may_exceed_max_lease) { /* its renewal may meet another leader */
         hold->renew_us = now_us + sim_client_below(clients, lease_us * 9 / 10);
         hold->release_us = hold->renew_us + 300 * SIM_MS;
     } else if (sim_client_chance(clients, 30)) {
@@ -179,7 +179,7 @@ void sim_client_granted(struct sim_client *client, const struct sim_pending *req
                               .shortest_ms = request->lease_ms,
                               .renew_us = UINT64_MAX};
     plan(clients, request, hold);
-    be_certain(client, hold, certain_until(client, request->sent_us, request->lease_ms));
+    claim_until(client, hold, certain_until(client, request->sent_us, request->lease_ms));
     if (now_us - request->sent_us > lease_us / 2) {
         send_renew(client, hold);
         hold->release_us += 200 * SIM_MS;
@@ -195,7 +195,7 @@ static struct sim_link *link_for_release(struct sim_client *client)
     struct sim_clients *clients = client->clients;
     if (sim_client_chance(clients, 10)) {
         struct sim_client *other = &clients->items[sim_client_below(clients, clients->n)];
-        if (other->link != NULL && !other->link->is_ending) {
+        if (other->link != NULL && !other->link->is_closing) {
             return other->link;
         }
     }
@@ -225,7 +225,7 @@ static bool release(struct sim_client *client, size_t at)
     return true;
 }
 
-uint64_t sim_client_tend(struct sim_client *client, bool is_last)
+uint64_t sim_client_service_holds(struct sim_client *client, bool is_last)
 {
     uint64_t now_us = sim_now(client->clients->sim), next_us = UINT64_MAX;
     size_t i = 0;

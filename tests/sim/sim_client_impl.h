@@ -1,4 +1,4 @@
-/* Inside of the simulated clients: what sim_clients.c, sim_client_act.c, sim_client_hold.c and
+/* Inside of the simulated clients: what sim_clients.c, sim_client_actions.c, sim_client_hold.c and
  * sim_client_probe.c share. */
 #ifndef SIM_CLIENT_IMPL_H
 #define SIM_CLIENT_IMPL_H
@@ -34,9 +34,9 @@ struct sim_hold {
 struct sim_client {
     struct sim_clients *clients;
     unsigned number;
-    uint32_t rate_ppm; /* its clock beside true time, in millionths */
-    bool is_plain;     /* it knows only A, K and R */
-    uint32_t home;     /* the node it likes best */
+    uint32_t rate_ppm;       /* its clock beside true time, in millionths */
+    bool is_basic;           /* it knows only A, K and R */
+    uint32_t preferred_node; /* the node it likes best */
     uint64_t event;
     uint64_t next_us;   /* its next doing */
     uint64_t resume_us; /* it reads again; 0: it does read */
@@ -82,25 +82,25 @@ struct sim_clients {
 uint64_t sim_client_below(struct sim_clients *clients, uint64_t n);
 bool sim_client_chance(struct sim_clients *clients, unsigned percent);
 
-/* ---- sim_client_act.c: what a client does of its own accord. */
+/* ---- sim_client_actions.c: what a client does of its own accord. */
 
 /* One doing. */
 void sim_client_act(struct sim_client *client);
 
 /* If a brief acquire has had no answer for its whole lease, sends another acquire of that key. The
  * first one may be in the log already, uncommitted, with a lease that is over. */
-void sim_client_insist(struct sim_client *client);
+void sim_client_repeat_acquire(struct sim_client *client);
 
 /* In the calm part: towards the end. */
-void sim_client_wind_up(struct sim_client *client);
+void sim_client_wind_down(struct sim_client *client);
 
 /* A connection to send on, new or old; NULL: none to be had now. */
 struct sim_link *sim_client_link(struct sim_client *client);
 
-/* ---- sim_client_ask.c: requests in the frames that the client and its server know. */
+/* ---- sim_client_requests.c: requests in the frames that the client and its server know. */
 
 /* Whether it may ask for S, L and W on that link. */
-bool sim_client_knows_more(struct sim_client *client, const struct sim_link *link);
+bool sim_client_uses_level_2(struct sim_client *client, const struct sim_link *link);
 
 /* Gathers an acquire on its link, for as many holders and as long as the key is used for. */
 void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s);
@@ -117,7 +117,7 @@ void sim_client_race_expiry(struct sim_client *client, uint32_t key);
 bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 
 /* Gathers the question who holds the key, if it knows that. */
-void sim_client_look(struct sim_client *client, uint32_t key);
+void sim_client_query_who(struct sim_client *client, uint32_t key);
 
 /* ---- sim_client_hold.c: what it does with the locks it has. */
 
@@ -130,10 +130,10 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
                         bool is_renewed);
 
 /* A K or R was not done: it is asked for again some time, or never. */
-void sim_client_not_done(struct sim_client *client, const struct sim_pending *request);
+void sim_client_request_failed(struct sim_client *client, const struct sim_pending *request);
 
 /* Does what is due with them, all of them at once if `is_last`; says when more will be. */
-uint64_t sim_client_tend(struct sim_client *client, bool is_last);
+uint64_t sim_client_service_holds(struct sim_client *client, bool is_last);
 
 /* ---- sim_client_probe.c */
 void sim_clients_probe(struct sim *sim, void *of_clients);

@@ -11,12 +11,12 @@
 
 /* A node may hold releases and renewals back, by not reading on, while so many requests of a
  * connection are open; what comes then may take as long as those. */
-#define HELD_BACK 4
+#define BACKPRESSURE_AT 4
 
 static void free_link(struct sim_link *link)
 {
     for (size_t i = 0; i < link->n_pending; i++) {
-        sim_checks_given_up(link->checks, link->pending[i].id);
+        sim_checks_abandoned(link->checks, link->pending[i].id);
     }
     lq_list_remove(&link->in_list);
     lq_buffer_done(&link->in);
@@ -27,16 +27,16 @@ static void free_link(struct sim_link *link)
 
 /* ---- Answers. */
 
-static uint8_t asked_op(const struct sim_pending *request)
+static uint8_t frame_op(const struct sim_pending *request)
 {
-    return request->asked_op != 0 ? request->asked_op : request->op;
+    return request->frame_op != 0 ? request->frame_op : request->op;
 }
 
-static bool is_answer_to(const struct sim_pending *request, const struct lq_frame *frame,
-                         uint32_t key)
+static bool is_response_to(const struct sim_pending *request, const struct lq_frame *frame,
+                           uint32_t key)
 {
     if (frame->op == LQ_OP_FAILED) {
-        return asked_op(request) == frame->failed_op && request->key == key &&
+        return frame_op(request) == frame->failed_op && request->key == key &&
                frame->owner == (request->op == LQ_OP_ACQUIRE ? request->owner
                                 : request->op == LQ_OP_WHO   ? request->index
                                                              : request->token);
@@ -63,9 +63,9 @@ static void end_pending(struct sim_link *link)
     while (link->n_pending > 0 && !sim_has_failed(link->sim)) {
         struct sim_pending request = link->pending[--link->n_pending];
         if (request.op == LQ_OP_PING) {
-            sim_checks_given_up(link->checks, request.id);
+            sim_checks_abandoned(link->checks, request.id);
         } else {
-            sim_checks_answered(link->checks, request.id, LQ_OP_FAILED, 0);
+            sim_checks_response(link->checks, request.id, LQ_OP_FAILED, 0);
         }
     }
 }
@@ -75,11 +75,11 @@ static void on_error(struct sim_link *link, const struct lq_frame *frame)
 {
     bool is_fair = frame->code == LQ_WIRE_SHUTTING_DOWN ||
                    (frame->code == LQ_WIRE_NO_LEADER && !link->has_probed);
-    if (!is_fair && !link->is_ending) {
+    if (!is_fair && !link->is_closing) {
         sim_fail(link->sim, "frames: node %u answers E %u to a client that kept the rules",
                  link->node, frame->code);
     }
-    link->is_ending = true;
+    link->is_closing = true;
     end_pending(link);
 }
 
@@ -91,7 +91,7 @@ static void on_instance(struct sim_link *link, uint64_t instance)
     } else if (link->instance != 0 && instance == 0) {
         sim_fail(link->sim, "instance: node %u takes its id back", link->node);
     }
-    link->was_told_instance = true;
+    link->has_instance = true;
     link->instance = instance;
     sim_checks_instance(link->checks, link->node, instance);
 }
@@ -101,13 +101,13 @@ static void check_level(struct sim_link *link, uint8_t level)
     if (level > 2 && !link->has_probed_3) {
         sim_fail(link->sim, "frames: node %u reports level %u to a client that knows 2", link->node,
                  level);
-    } else if (link->has_probed_3 && (level > 2 ? link->instance == 0 : !link->was_told_instance)) {
+    } else if (link->has_probed_3 && (level > 2 ? link->instance == 0 : !link->has_instance)) {
         sim_fail(link->sim, "instance: node %u reports level %u before its id", link->node, level);
     }
 }
 
 /* Whether the frame is one for those who have probed, and no answer to a request. */
-static bool is_news(struct sim_link *link, const struct lq_frame *frame)
+static bool handle_notification(struct sim_link *link, const struct lq_frame *frame)
 {
     if ((frame->op == LQ_OP_INFO || frame->op == LQ_OP_FAILED) && !link->has_probed) {
         sim_fail(link->sim, "frames: node %u sends %c to a client that has not probed", link->node,
@@ -122,7 +122,7 @@ static bool is_news(struct sim_link *link, const struct lq_frame *frame)
         sim_trace(link->sim, "    client %u: node %u is %s", link->number, link->node,
                   frame->ready ? "ready" : "not ready");
         if (link->is_ready && !frame->ready && !link->is_slow) {
-            sim_checks_turned_away(link->checks, link->node, link->since_us);
+            sim_checks_not_ready(link->checks, link->node, link->since_us);
         }
         link->is_ready = frame->ready;
         link->level = frame->level;
@@ -139,12 +139,12 @@ static void on_frame(struct sim_link *link, const struct lq_frame *frame)
         on_error(link, frame);
         return;
     }
-    if (is_news(link, frame)) {
+    if (handle_notification(link, frame)) {
         return;
     }
     for (size_t i = 0; i < link->n_pending; i++) {
         struct sim_pending request = link->pending[i];
-        if (!is_answer_to(&request, frame, key)) {
+        if (!is_response_to(&request, frame, key)) {
             continue;
         }
         link->n_pending--;
@@ -156,13 +156,13 @@ static void on_frame(struct sim_link *link, const struct lq_frame *frame)
                   link->number, frame->op, request.op, request.owner, request.key, frame->token,
                   link->node);
         if (frame->op == LQ_OP_FAILED) {
-            sim_checks_refused(link->checks, request.id, frame->code);
+            sim_checks_failed_reason(link->checks, request.id, frame->code);
         } else if (frame->op == LQ_OP_WHO) {
-            sim_checks_found(link->checks, request.id, frame);
+            sim_checks_who_response(link->checks, request.id, frame);
         }
-        sim_checks_answered(link->checks, request.id, frame->op, frame->token);
+        sim_checks_response(link->checks, request.id, frame->op, frame->token);
         if (!sim_has_failed(link->sim)) {
-            link->user->on_answer(link, &request, frame->op, frame->token);
+            link->user->on_response(link, &request, frame->op, frame->token);
         }
         return;
     }
@@ -206,12 +206,12 @@ static void end(struct sim_link *link, bool is_reset)
         open[i] = link->pending[i].id;
     }
     link->conn = NULL;
-    if (!link->is_ending && !link->is_slow) {
+    if (!link->is_closing && !link->is_slow) {
         sim_checks_closed(link->checks, link->node, link->since_us, is_reset, open,
                           link->n_pending);
     }
     lq_free(open);
-    link->user->on_over(link);
+    link->user->on_closed(link);
     free_link(link);
 }
 
@@ -249,7 +249,7 @@ struct sim_link *sim_link_open(struct sim *sim, struct sim_checks *checks, uint3
     return link;
 }
 
-static void gather(struct sim_link *link, const struct lq_frame *frame)
+static void queue_frame(struct sim_link *link, const struct lq_frame *frame)
 {
     uint8_t bytes[LQ_FRAME_MAX];
     size_t len = lq_request_encode(frame, bytes, sizeof bytes);
@@ -259,7 +259,7 @@ static void gather(struct sim_link *link, const struct lq_frame *frame)
 
 static struct lq_frame frame_of(const struct sim_pending *request, uint8_t name[SIM_KEY_NAME])
 {
-    struct lq_frame frame = {.op = asked_op(request),
+    struct lq_frame frame = {.op = frame_op(request),
                              .wait_s = (uint8_t)(request->wait_ms / 1000),
                              .lease_s = (uint8_t)(request->lease_ms / 1000),
                              .limit = request->limit,
@@ -279,73 +279,73 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
 {
     uint8_t name[SIM_KEY_NAME];
     struct lq_frame frame = frame_of(request, name);
-    struct sim_pending *kept;
-    LQ_CHECK(!link->is_ending);
+    struct sim_pending *stored;
+    LQ_CHECK(!link->is_closing);
     if (link->n_pending == link->cap_pending) {
         link->cap_pending = 2 * link->cap_pending + 16;
         link->pending = lq_realloc(link->pending, link->cap_pending, sizeof *link->pending);
     }
-    kept = &link->pending[link->n_pending++];
-    *kept = *request;
-    kept->sent_us = sim_now(link->sim);
-    kept->id = sim_checks_sent(
-        link->checks,
-        &(struct sim_request){.op = request->op,
-                              .asked_op = asked_op(request),
-                              .is_unfit = request->is_unfit,
-                              .may_exceed_cap = request->may_exceed_cap,
-                              .limit = request->limit,
-                              .wait_ms = request->wait_ms,
-                              .lease_ms = request->lease_ms,
-                              .node = link->node,
-                              .connected_us = link->since_us,
-                              .key = request->key,
-                              .owner = request->owner,
-                              .token = request->token,
-                              .is_slow_reader = link->is_slow || link->n_pending >= HELD_BACK});
+    stored = &link->pending[link->n_pending++];
+    *stored = *request;
+    stored->sent_us = sim_now(link->sim);
+    stored->id = sim_checks_sent(
+        link->checks, &(struct sim_request){.op = request->op,
+                                            .frame_op = frame_op(request),
+                                            .is_invalid = request->is_invalid,
+                                            .may_exceed_max_lease = request->may_exceed_max_lease,
+                                            .limit = request->limit,
+                                            .wait_ms = request->wait_ms,
+                                            .lease_ms = request->lease_ms,
+                                            .node = link->node,
+                                            .connected_us = link->since_us,
+                                            .key = request->key,
+                                            .owner = request->owner,
+                                            .token = request->token,
+                                            .is_slow_reader = link->is_slow ||
+                                                              link->n_pending >= BACKPRESSURE_AT});
     sim_trace(link->sim,
               "    client %u: sends %c owner %" PRIu64 " key %u token %" PRIu64
               " wait %u lease %u limit %u to node %u",
-              link->number, asked_op(request), request->owner, request->key, request->token,
+              link->number, frame_op(request), request->owner, request->key, request->token,
               request->wait_ms, request->lease_ms, request->limit, link->node);
-    gather(link, &frame);
-    return kept->id;
+    queue_frame(link, &frame);
+    return stored->id;
 }
 
 void sim_link_probe(struct sim_link *link, uint64_t nonce)
 {
     link->has_probed = true;
     link->has_probed_3 = link->has_probed_3 || nonce == LQ_PROBE_3_NONCE;
-    gather(link, &(struct lq_frame){.op = LQ_OP_PING, .owner = nonce});
+    queue_frame(link, &(struct lq_frame){.op = LQ_OP_PING, .owner = nonce});
 }
 
 void sim_link_name(struct sim_link *link, size_t len)
 {
     uint8_t name[LQ_KEY_MAX];
     memset(name, (int)('a' + link->number % 26), len);
-    gather(link, &(struct lq_frame){.op = LQ_OP_INFO, .key_len = (uint16_t)len, .key = name});
+    queue_frame(link, &(struct lq_frame){.op = LQ_OP_INFO, .key_len = (uint16_t)len, .key = name});
 }
 
 void sim_link_cancel(struct sim_link *link, struct sim_pending *request)
 {
     uint8_t name[SIM_KEY_NAME];
-    LQ_CHECK(request->op == LQ_OP_ACQUIRE && !link->is_ending);
+    LQ_CHECK(request->op == LQ_OP_ACQUIRE && !link->is_closing);
     sim_trace(link->sim, "    client %u: sends C owner %" PRIu64 " key %u to node %u", link->number,
               request->owner, request->key, link->node);
     request->is_cancelled = true;
     sim_checks_cancelled(link->checks, request->id);
-    gather(link, &(struct lq_frame){.op = LQ_OP_CANCEL,
-                                    .owner = request->owner,
-                                    .key_len = (uint16_t)sim_key_name(request->key, name),
-                                    .key = name});
+    queue_frame(link, &(struct lq_frame){.op = LQ_OP_CANCEL,
+                                         .owner = request->owner,
+                                         .key_len = (uint16_t)sim_key_name(request->key, name),
+                                         .key = name});
 }
 
 /* Whatever waits is answered T now, or not at all. */
-static void begin_to_end(struct sim_link *link)
+static void mark_closing(struct sim_link *link)
 {
-    link->is_ending = true;
+    link->is_closing = true;
     for (size_t i = 0; i < link->n_pending; i++) {
-        sim_checks_ending(link->checks, link->pending[i].id);
+        sim_checks_closing(link->checks, link->pending[i].id);
     }
 }
 
@@ -354,7 +354,7 @@ void sim_link_garbage(struct sim_link *link)
     static const char garbage[] = "GET / HTTP/1.1\r\n\r\n";
     sim_trace(link->sim, "    client %u: sends garbage to node %u", link->number, link->node);
     lq_buffer_add(&link->out, garbage, sizeof garbage - 1);
-    begin_to_end(link);
+    mark_closing(link);
 }
 
 void sim_link_flush(struct sim_link *link)
@@ -370,7 +370,7 @@ void sim_link_half_close(struct sim_link *link)
     sim_trace(link->sim, "    client %u: half-closes to node %u with %zu open requests",
               link->number, link->node, link->n_pending);
     sim_link_flush(link);
-    begin_to_end(link);
+    mark_closing(link);
     sim_conn_send_eof(link->conn);
 }
 

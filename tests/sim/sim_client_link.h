@@ -13,16 +13,16 @@
 
 /* A request that awaits its answer. */
 struct sim_pending {
-    uint64_t id;         /* the checks' */
-    uint8_t op;          /* A, R, K, W or P */
-    uint8_t asked_op;    /* S in place of A, L or X of K; 0: the same */
-    bool keeps_lease;    /* L, X: for as long as the lease it has, at least `lease_ms` */
-    bool is_unfit;       /* a number in it is out of range */
-    bool may_exceed_cap; /* its lease is above the max_lease of some nodes */
-    bool was_repeated;   /* A: see sim_client_insist */
-    bool is_brief;       /* A: see sim_client_acquire_briefly */
-    uint16_t limit;      /* A */
-    uint16_t index;      /* W */
+    uint64_t id;               /* the checks' */
+    uint8_t op;                /* A, R, K, W or P */
+    uint8_t frame_op;          /* S in place of A, L or X of K; 0: the same */
+    bool keeps_lease;          /* L, X: for as long as the lease it has, at least `lease_ms` */
+    bool is_invalid;           /* a number in it is out of range */
+    bool may_exceed_max_lease; /* its lease is above the max_lease of some nodes */
+    bool was_repeated;         /* A: see sim_client_repeat_acquire */
+    bool is_brief;             /* A: see sim_client_acquire_briefly */
+    uint16_t limit;            /* A */
+    uint16_t index;            /* W */
     uint32_t wait_ms, lease_ms;
     bool is_cancelled;
     uint32_t key;
@@ -35,10 +35,10 @@ struct sim_link;
 
 struct sim_link_user {
     /* `token`: that of an A. */
-    void (*on_answer)(struct sim_link *link, const struct sim_pending *request, uint8_t op,
-                      uint64_t token);
+    void (*on_response)(struct sim_link *link, const struct sim_pending *request, uint8_t op,
+                        uint64_t token);
     /* The connection is over, and the link is gone when this returns. */
-    void (*on_over)(struct sim_link *link);
+    void (*on_closed)(struct sim_link *link);
 };
 
 struct sim_link {
@@ -51,11 +51,11 @@ struct sim_link {
     uint32_t node;
     unsigned number; /* of the client, for the timeline */
     uint64_t since_us;
-    bool is_ending;    /* its client sent the eof, or bytes that make the node end it */
+    bool is_closing;   /* its client sent the eof, or bytes that make the node end it */
     bool is_slow;      /* its client does not read all the time */
     bool has_probed;   /* and so hears whether the node can decide, and what was not done */
     bool has_probed_3; /* and hears the instance id, and levels above 2 */
-    bool was_told_instance;
+    bool has_instance;
     uint64_t instance; /* as the node said last */
     bool is_ready;     /* the node, as it said last */
     uint8_t level;     /* the cluster's, as it said last; 0: it said nothing */

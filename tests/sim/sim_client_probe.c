@@ -5,15 +5,15 @@
 /* So long after the last fault each node must serve again within that time. */
 #define PROBE_LIMIT_US (UINT64_C(5) * SIM_S)
 
-static void over(struct sim_probe *probe)
+static void finish(struct sim_probe *probe)
 {
     sim_cancel(probe->clients->sim, probe->event);
     probe->event = 0;
     probe->is_done = true;
 }
 
-static void on_answer(struct sim_link *link, const struct sim_pending *request, uint8_t op,
-                      uint64_t token)
+static void on_response(struct sim_link *link, const struct sim_pending *request, uint8_t op,
+                        uint64_t token)
 {
     struct sim_probe *probe = link->owner;
     if (request->op == LQ_OP_ACQUIRE && op == LQ_OP_ACQUIRE) {
@@ -23,7 +23,7 @@ static void on_answer(struct sim_link *link, const struct sim_pending *request, 
                                                      .acquire = request->id});
         sim_link_flush(link);
     } else if (op == LQ_OP_RELEASE) {
-        over(probe);
+        finish(probe);
         sim_link_half_close(link);
     } else {
         sim_checks_probe_failed(probe->clients->checks, probe->node,
@@ -32,7 +32,7 @@ static void on_answer(struct sim_link *link, const struct sim_pending *request, 
     }
 }
 
-static void on_over(struct sim_link *link)
+static void on_closed(struct sim_link *link)
 {
     struct sim_probe *probe = link->owner;
     probe->link = NULL;
@@ -51,7 +51,7 @@ static void on_late(struct sim *sim, void *argument)
 
 static void start(struct sim_clients *clients, uint32_t node)
 {
-    static const struct sim_link_user user = {.on_answer = on_answer, .on_over = on_over};
+    static const struct sim_link_user user = {.on_response = on_response, .on_closed = on_closed};
     struct sim_probe *probe = &clients->probes[clients->n_probes];
     *probe = (struct sim_probe){.clients = clients, .node = node};
     probe->link =

@@ -4,10 +4,10 @@
 #include "sim_client_impl.h"
 
 /* What one doing leads to in requests, in the mean: releases and renewals follow from grants. */
-#define REQUESTS_PER_DOING_PERCENT 200
+#define REQUESTS_PER_ACTION_PERCENT 200
 
 /* In the calm part a client looks after its affairs so often. */
-#define WIND_UP_US (UINT64_C(300) * SIM_MS)
+#define TICK_MAX_US (UINT64_C(300) * SIM_MS)
 
 /* Probes begin so long after the last fault, and so long before the end of the run. */
 #define PROBE_AFTER_US  (UINT64_C(12) * SIM_S)
@@ -38,16 +38,16 @@ static void tick(struct sim *sim, void *argument)
     bool is_calm = sim_is_calm(sim);
     client->event = 0;
     if (is_calm) {
-        sim_client_tend(client, true);
-        sim_client_wind_up(client);
-        next_us = now_us + WIND_UP_US;
+        sim_client_service_holds(client, true);
+        sim_client_wind_down(client);
+        next_us = now_us + TICK_MAX_US;
     } else {
         if (client->next_us <= now_us) {
             sim_client_act(client);
             client->next_us = now_us + 1 + draw_think(client->clients);
         }
-        sim_client_insist(client);
-        next_us = sim_client_tend(client, false);
+        sim_client_repeat_acquire(client);
+        next_us = sim_client_service_holds(client, false);
         next_us = next_us < client->next_us ? next_us : client->next_us;
         next_us = next_us > now_us ? next_us : now_us + 1;
     }
@@ -55,8 +55,8 @@ static void tick(struct sim *sim, void *argument)
         return; /* its end */
     }
     /* Grants change what comes next, so it looks again soon. */
-    if (next_us > now_us + WIND_UP_US) {
-        next_us = now_us + WIND_UP_US;
+    if (next_us > now_us + TICK_MAX_US) {
+        next_us = now_us + TICK_MAX_US;
     }
     client->event = sim_at(sim, next_us, tick, client);
 }
@@ -67,8 +67,8 @@ static void start_client(struct sim_clients *clients, unsigned number)
     client->clients = clients;
     client->number = number;
     client->rate_ppm = (uint32_t)(990000 + sim_client_below(clients, 20001));
-    client->is_plain = sim_client_chance(clients, 40);
-    client->home = (uint32_t)(1 + sim_client_below(clients, sim_n_nodes(clients->sim)));
+    client->is_basic = sim_client_chance(clients, 40);
+    client->preferred_node = (uint32_t)(1 + sim_client_below(clients, sim_n_nodes(clients->sim)));
     client->next_us = sim_now(clients->sim) + draw_think(clients);
     lq_list_init(&client->links);
     client->event = sim_at(clients->sim, client->next_us, tick, client);
@@ -91,7 +91,7 @@ struct sim_clients *sim_clients_start(struct sim *sim, struct sim_checks *checks
     clients->n = (unsigned)(3 + sim_client_below(clients, 14));
     clients->items = lq_calloc(clients->n, sizeof *clients->items);
     clients->think_us =
-        60 * SIM_S * clients->n * REQUESTS_PER_DOING_PERCENT / 100 / (load > 0 ? load : 1);
+        60 * SIM_S * clients->n * REQUESTS_PER_ACTION_PERCENT / 100 / (load > 0 ? load : 1);
     for (unsigned i = 0; i < clients->n; i++) {
         start_client(clients, i);
     }

@@ -38,13 +38,13 @@ void sim_config_init(struct sim *sim)
         options->outbox_bytes = UINT64_C(4096) << sim_between(sim, 0, 4);
     }
     options->caps.lease_ms = LQ_LEASE_DEFAULT_MS;
-    sim->config.varies_max_lease = !sim->options.is_alike && sim_percent(sim, MAX_LEASE_PERCENT);
-    sim->config.is_extreme = !sim->options.is_alike && sim_percent(sim, EXTREME_PERCENT);
+    sim->config.varies_max_lease = !sim->options.is_uniform && sim_percent(sim, MAX_LEASE_PERCENT);
+    sim->config.is_extreme = !sim->options.is_uniform && sim_percent(sim, EXTREME_PERCENT);
     if (sim->config.is_extreme) {
         sim->config.is_mixed = sim_percent(sim, 50);
         draw_extreme_sizes(sim, options);
     }
-    for (unsigned id = 1; id <= sim->n_first; id++) {
+    for (unsigned id = 1; id <= sim->n_initial; id++) {
         char address[32];
         (void)snprintf(address, sizeof address, "node%u:1", id);
         (void)lq_members_add(&options->bootstrap, id, address, LQ_ROLE_VOTER);

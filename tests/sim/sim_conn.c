@@ -14,16 +14,16 @@
 
 #include <string.h>
 
-enum way { TO_SERVER, TO_CLIENT, N_WAYS };
+enum direction { TO_SERVER, TO_CLIENT, N_DIRECTIONS };
 
-enum what { BYTES, END, RESET };
+enum kind { BYTES, END, RESET };
 
 /* Something on its way. */
 struct chunk {
     struct lq_list in_conn;
     struct sim_conn *conn;
-    enum way way;
-    enum what what;
+    enum direction direction;
+    enum kind kind;
     size_t len;
     uint8_t bytes[];
 };
@@ -33,7 +33,7 @@ struct sim_conn {
     struct sim_node *node;
     struct lq_list in_world, in_node, in_ready;
     struct lq_list chunks;
-    uint64_t latency_us, last_us[N_WAYS];
+    uint64_t latency_us, last_us[N_DIRECTIONS];
     /* the client's end */
     const struct sim_conn_events *events;
     void *client;
@@ -48,7 +48,7 @@ struct sim_conn {
     bool is_server_done;
     struct lq_buffer in; /* arrived, from `in_at` on not yet read */
     size_t in_at;
-    bool has_end, was_told_end, has_reset;
+    bool has_end, reported_eof, has_reset;
     bool is_blocked; /* the kernel took only a part, and will take more in a moment */
 };
 
@@ -85,34 +85,36 @@ void sim_conn_free_all(struct sim *sim)
 
 static void on_chunk(struct sim *sim, void *argument);
 
-static void send_after(struct sim_conn *conn, enum way way, enum what what, uint64_t delay_us)
+static void send_after(struct sim_conn *conn, enum direction direction, enum kind kind,
+                       uint64_t delay_us)
 {
     struct chunk *chunk = lq_malloc(sizeof *chunk);
-    *chunk = (struct chunk){.conn = conn, .way = way, .what = what};
+    *chunk = (struct chunk){.conn = conn, .direction = direction, .kind = kind};
     lq_list_append(&conn->chunks, &chunk->in_conn);
     (void)sim_at(conn->sim, conn->sim->now_us + delay_us, on_chunk, chunk);
 }
 
-static uint64_t draw_arrival(struct sim_conn *conn, enum way way)
+static uint64_t draw_arrival(struct sim_conn *conn, enum direction direction)
 {
     uint64_t us = conn->sim->now_us + conn->latency_us +
                   lq_rand_below(&conn->sim->rand, conn->latency_us / 2 + 1);
-    if (us < conn->last_us[way]) {
-        us = conn->last_us[way];
+    if (us < conn->last_us[direction]) {
+        us = conn->last_us[direction];
     }
-    conn->last_us[way] = us;
+    conn->last_us[direction] = us;
     return us;
 }
 
-static void send(struct sim_conn *conn, enum way way, enum what what, const void *bytes, size_t len)
+static void send(struct sim_conn *conn, enum direction direction, enum kind kind, const void *bytes,
+                 size_t len)
 {
     struct chunk *chunk = lq_malloc(sizeof *chunk + len);
-    *chunk = (struct chunk){.conn = conn, .way = way, .what = what, .len = len};
+    *chunk = (struct chunk){.conn = conn, .direction = direction, .kind = kind, .len = len};
     if (len > 0) {
         memcpy(chunk->bytes, bytes, len);
     }
     lq_list_append(&conn->chunks, &chunk->in_conn);
-    (void)sim_at(conn->sim, draw_arrival(conn, way), on_chunk, chunk);
+    (void)sim_at(conn->sim, draw_arrival(conn, direction), on_chunk, chunk);
 }
 
 static void make_ready(struct sim_conn *conn)
@@ -133,8 +135,8 @@ static void arrive_at_server(struct sim_conn *conn, const struct chunk *chunk)
         return;
     }
     lq_buffer_add(&conn->in, chunk->bytes, chunk->len);
-    conn->has_end = conn->has_end || chunk->what == END;
-    conn->has_reset = conn->has_reset || chunk->what == RESET;
+    conn->has_end = conn->has_end || chunk->kind == END;
+    conn->has_reset = conn->has_reset || chunk->kind == RESET;
     make_ready(conn);
 }
 
@@ -143,13 +145,13 @@ static void arrive_at_client(struct sim_conn *conn, const struct chunk *chunk)
     if (conn->is_client_done) {
         return;
     }
-    if (chunk->what == RESET) {
+    if (chunk->kind == RESET) {
         conn->events->on_reset(conn->client);
         conn->is_client_done = true;
     } else if (!conn->is_reading) {
         lq_buffer_add(&conn->held, chunk->bytes, chunk->len);
-        conn->holds_end = conn->holds_end || chunk->what == END;
-    } else if (chunk->what == END) {
+        conn->holds_end = conn->holds_end || chunk->kind == END;
+    } else if (chunk->kind == END) {
         conn->events->on_eof(conn->client);
         conn->is_client_done = true;
     } else {
@@ -161,8 +163,8 @@ static void on_chunk(struct sim *sim, void *argument)
 {
     struct chunk *chunk = argument;
     struct sim_conn *conn = chunk->conn;
-    sim_note_hash(sim, chunk->len << 8 ^ (uint64_t)chunk->what << 1 ^ chunk->way);
-    if (chunk->way == TO_SERVER) {
+    sim_add_to_hash(sim, chunk->len << 8 ^ (uint64_t)chunk->kind << 1 ^ chunk->direction);
+    if (chunk->direction == TO_SERVER) {
         arrive_at_server(conn, chunk);
     } else {
         arrive_at_client(conn, chunk);
@@ -271,14 +273,14 @@ void sim_conn_vanish(struct sim_conn *conn)
 
 /* ---- The server's end. */
 
-static void close_server(struct sim_conn *conn, enum what what)
+static void close_server(struct sim_conn *conn, enum kind kind)
 {
     lq_session_closed(conn->session);
     conn->session = NULL;
     conn->is_server_done = true;
     lq_list_remove(&conn->in_ready);
     lq_list_remove(&conn->in_node);
-    send(conn, TO_CLIENT, what, NULL, 0);
+    send(conn, TO_CLIENT, kind, NULL, 0);
 }
 
 /* One read, as large as the loop's buffer or smaller. */
@@ -309,9 +311,9 @@ static void read_conn(struct sim_conn *conn)
         close_server(conn, RESET);
         return;
     }
-    if (conn->has_end && !conn->was_told_end && conn->in.len == conn->in_at &&
+    if (conn->has_end && !conn->reported_eof && conn->in.len == conn->in_at &&
         lq_session_wants_input(conn->session)) {
-        conn->was_told_end = true;
+        conn->reported_eof = true;
         lq_session_eof(conn->session);
     }
 }
@@ -387,20 +389,20 @@ static bool write_conn(struct sim_conn *conn)
 
 static void serve(struct sim_conn *conn)
 {
-    enum lq_session_action wish = lq_session_action(conn->session);
+    enum lq_session_action action = lq_session_action(conn->session);
     bool has_more;
-    if (wish == LQ_SESSION_ACTION_ABORT) {
+    if (action == LQ_SESSION_ACTION_ABORT) {
         close_server(conn, RESET);
         return;
     }
     has_more = write_conn(conn);
-    if (wish == LQ_SESSION_ACTION_CLOSE && !has_more) {
+    if (action == LQ_SESSION_ACTION_CLOSE && !has_more) {
         close_server(conn, END);
         return;
     }
     if (conn->has_reset ||
         (lq_session_wants_input(conn->session) &&
-         (conn->in.len > conn->in_at || (conn->has_end && !conn->was_told_end)))) {
+         (conn->in.len > conn->in_at || (conn->has_end && !conn->reported_eof)))) {
         make_ready(conn);
     }
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 
 struct sim_op {
-    struct lq_list in_lane;
+    struct lq_list in_worker;
     enum lq_effect_kind kind;
     uint64_t number, offset;
     size_t len;
@@ -26,9 +26,9 @@ static struct sim *world(const struct sim_disk *disk)
 void sim_disk_init(struct sim_disk *disk, struct sim_node *node)
 {
     *disk = (struct sim_disk){.node = node};
-    for (int i = 0; i < SIM_N_LANES; i++) {
-        disk->lanes[i].disk = disk;
-        lq_list_init(&disk->lanes[i].ops);
+    for (int i = 0; i < SIM_N_WORKERS; i++) {
+        disk->workers[i].disk = disk;
+        lq_list_init(&disk->workers[i].ops);
     }
 }
 
@@ -171,7 +171,7 @@ static void do_snapshot_delete(struct sim_disk *disk, const struct sim_op *op)
                     sim_disk_find(disk, SIM_FILE_SNAPSHOT, op->snapshot.index, op->snapshot.term));
 }
 
-static void answer_read(struct sim_disk *disk, const struct sim_op *op)
+static void complete_read(struct sim_disk *disk, const struct sim_op *op)
 {
     const struct sim_file *file =
         op->kind == LQ_EFFECT_SNAPSHOT_LOAD
@@ -192,7 +192,7 @@ static void answer_read(struct sim_disk *disk, const struct sim_op *op)
 
 /* ---- Lanes. */
 
-static void answer(struct sim_disk *disk, const struct sim_op *op, bool has_failed)
+static void complete(struct sim_disk *disk, const struct sim_op *op, bool has_failed)
 {
     struct sim_input *input = sim_input_new(SIM_INPUT_DISK, NULL, 0);
     input->disk = op->kind;
@@ -215,15 +215,15 @@ static bool snapshot_fails(struct sim_disk *disk, const struct sim_op *op)
     if (disk->is_full) {
         *has_failed = true;
         sim_disk_remove(disk, sim_disk_find_part(disk, &op->snapshot));
-        answer(disk, op, true);
+        complete(disk, op, true);
     }
     return *has_failed;
 }
 
-static void carry_out(struct sim_disk *disk, const struct sim_op *op)
+static void execute(struct sim_disk *disk, const struct sim_op *op)
 {
     if (op->kind == LQ_EFFECT_ALLOCATE && disk->is_full) {
-        answer(disk, op, true);
+        complete(disk, op, true);
         return;
     }
     if ((op->kind == LQ_EFFECT_SNAPSHOT_WRITE || op->kind == LQ_EFFECT_SNAPSHOT_FINISH) &&
@@ -231,7 +231,7 @@ static void carry_out(struct sim_disk *disk, const struct sim_op *op)
         return;
     }
     if (op->kind == LQ_EFFECT_SNAPSHOT_LOAD || op->kind == LQ_EFFECT_SNAPSHOT_READ) {
-        answer_read(disk, op);
+        complete_read(disk, op);
         return;
     }
     if (op->kind == LQ_EFFECT_ALLOCATE) {
@@ -254,10 +254,10 @@ static void carry_out(struct sim_disk *disk, const struct sim_op *op)
         sim_disk_remove(disk, sim_disk_find_part(disk, &op->snapshot));
         return;
     }
-    answer(disk, op, false);
+    complete(disk, op, false);
 }
 
-static void carry_out_in_part(struct sim_disk *disk, const struct sim_op *op)
+static void execute_partially(struct sim_disk *disk, const struct sim_op *op)
 {
     if (op->kind == LQ_EFFECT_SEGMENT) {
         do_segment(disk, op, true);
@@ -290,61 +290,61 @@ static uint64_t draw_latency(struct sim_disk *disk)
     return us;
 }
 
-static void begin(struct sim_lane *lane)
+static void begin(struct sim_io_worker *worker)
 {
-    struct sim_disk *disk = lane->disk;
+    struct sim_disk *disk = worker->disk;
     uint64_t start_us = world(disk)->now_us;
-    if (lane->event != 0 || lq_list_is_empty(&lane->ops)) {
+    if (worker->event != 0 || lq_list_is_empty(&worker->ops)) {
         return;
     }
     if (disk->stalled_until_us > start_us) {
         start_us = disk->stalled_until_us;
     }
-    lane->event = sim_at(world(disk), start_us + draw_latency(disk), on_done, lane);
+    worker->event = sim_at(world(disk), start_us + draw_latency(disk), on_done, worker);
 }
 
 static void on_done(struct sim *sim, void *argument)
 {
-    struct sim_lane *lane = argument;
-    struct sim_disk *disk = lane->disk;
-    struct lq_list *link = lq_list_take(&lane->ops);
+    struct sim_io_worker *worker = argument;
+    struct sim_disk *disk = worker->disk;
+    struct lq_list *link = lq_list_take(&worker->ops);
     struct sim_op *op;
     (void)sim;
     LQ_CHECK(link != NULL);
-    lane->event = 0;
-    op = LQ_CONTAINER(link, struct sim_op, in_lane);
-    carry_out(disk, op);
+    worker->event = 0;
+    op = LQ_CONTAINER(link, struct sim_op, in_worker);
+    execute(disk, op);
     lq_free(op);
-    begin(lane);
+    begin(worker);
 }
 
 void sim_disk_stall(struct sim_disk *disk, uint64_t until_us)
 {
     disk->stalled_until_us = until_us;
-    for (int i = 0; i < SIM_N_LANES; i++) {
-        sim_cancel(world(disk), disk->lanes[i].event);
-        disk->lanes[i].event = 0;
-        begin(&disk->lanes[i]);
+    for (int i = 0; i < SIM_N_WORKERS; i++) {
+        sim_cancel(world(disk), disk->workers[i].event);
+        disk->workers[i].event = 0;
+        begin(&disk->workers[i]);
     }
 }
 
-static enum sim_lane_kind lane_of(enum lq_effect_kind kind)
+static enum sim_io_worker_kind worker_of(enum lq_effect_kind kind)
 {
     switch (kind) {
     case LQ_EFFECT_ALLOCATE:
-        return SIM_LANE_SPARES;
+        return SIM_WORKER_SPARES;
     case LQ_EFFECT_SEGMENT:
     case LQ_EFFECT_WRITE:
-        return SIM_LANE_JOURNAL;
+        return SIM_WORKER_JOURNAL;
     case LQ_EFFECT_DELETE:
-        return SIM_LANE_REMOVALS;
+        return SIM_WORKER_REMOVALS;
     case LQ_EFFECT_SNAPSHOT_WRITE:
     case LQ_EFFECT_SNAPSHOT_FINISH:
     case LQ_EFFECT_SNAPSHOT_DROP:
     case LQ_EFFECT_SNAPSHOT_DELETE:
     case LQ_EFFECT_SNAPSHOT_LOAD:
     case LQ_EFFECT_SNAPSHOT_READ:
-        return SIM_LANE_SNAPSHOTS;
+        return SIM_WORKER_SNAPSHOTS;
     case LQ_EFFECT_SEND:
     case LQ_EFFECT_UNLINK:
     case LQ_EFFECT_NOTE:
@@ -356,7 +356,7 @@ static enum sim_lane_kind lane_of(enum lq_effect_kind kind)
 
 void sim_disk_submit(struct sim_disk *disk, const struct lq_effect *effect)
 {
-    struct sim_lane *lane = &disk->lanes[lane_of(effect->kind)];
+    struct sim_io_worker *worker = &disk->workers[worker_of(effect->kind)];
     size_t copied = effect->kind == LQ_EFFECT_SNAPSHOT_WRITE ? effect->len : 0;
     struct sim_op *op = lq_malloc(sizeof *op + copied);
     *op = (struct sim_op){.kind = effect->kind,
@@ -369,24 +369,24 @@ void sim_disk_submit(struct sim_disk *disk, const struct lq_effect *effect)
     if (copied > 0) {
         memcpy(op->bytes, effect->bytes, copied);
     }
-    lq_list_append(&lane->ops, &op->in_lane);
-    begin(lane);
+    lq_list_append(&worker->ops, &op->in_worker);
+    begin(worker);
 }
 
 /* ---- Ends and beginnings. */
 
 static void drop_ops(struct sim_disk *disk, bool is_crash)
 {
-    for (int i = 0; i < SIM_N_LANES; i++) {
-        struct sim_lane *lane = &disk->lanes[i];
+    for (int i = 0; i < SIM_N_WORKERS; i++) {
+        struct sim_io_worker *worker = &disk->workers[i];
         struct lq_list *link;
         bool is_first = is_crash;
-        sim_cancel(world(disk), lane->event);
-        lane->event = 0;
-        while ((link = lq_list_take(&lane->ops)) != NULL) {
-            struct sim_op *op = LQ_CONTAINER(link, struct sim_op, in_lane);
+        sim_cancel(world(disk), worker->event);
+        worker->event = 0;
+        while ((link = lq_list_take(&worker->ops)) != NULL) {
+            struct sim_op *op = LQ_CONTAINER(link, struct sim_op, in_worker);
             if (is_first) {
-                carry_out_in_part(disk, op);
+                execute_partially(disk, op);
                 is_first = false;
             }
             lq_free(op);

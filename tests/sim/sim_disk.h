@@ -25,17 +25,17 @@ struct sim_file {
     size_t len, cap;
 };
 
-enum sim_lane_kind {
-    SIM_LANE_SPARES,
-    SIM_LANE_JOURNAL,
-    SIM_LANE_REMOVALS,
-    SIM_LANE_SNAPSHOTS,
-    SIM_N_LANES,
+enum sim_io_worker_kind {
+    SIM_WORKER_SPARES,
+    SIM_WORKER_JOURNAL,
+    SIM_WORKER_REMOVALS,
+    SIM_WORKER_SNAPSHOTS,
+    SIM_N_WORKERS,
 };
 
 struct sim_node;
 
-struct sim_lane {
+struct sim_io_worker {
     struct sim_disk *disk;
     struct lq_list ops;
     uint64_t event; /* when the first one is done; 0: none */
@@ -47,7 +47,7 @@ struct sim_disk {
     size_t n_files, cap_files;
     struct sim_file *saved; /* by sim_disk_save */
     size_t n_saved;
-    struct sim_lane lanes[SIM_N_LANES];
+    struct sim_io_worker workers[SIM_N_WORKERS];
     uint32_t latency_us; /* of a write, usually */
     uint64_t stalled_until_us;
     bool is_full;

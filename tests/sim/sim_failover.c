@@ -12,18 +12,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NODES      3
-#define ASK_US     (2 * SIM_MS)
-#define LOSS_US    (4 * SIM_S) /* earliest */
-#define PATIENCE   (30 * SIM_S)
-#define LATENCY_US 1000
-#define DISK_US    300
+#define NODES               3
+#define ACQUIRE_INTERVAL_US (2 * SIM_MS)
+#define LOSS_US             (4 * SIM_S) /* earliest */
+#define TIMEOUT_US          (30 * SIM_S)
+#define LATENCY_US          1000
+#define DISK_US             300
 
 struct load {
     struct sim *sim;
     uint32_t node;
     struct sim_conn *conn;
-    uint64_t n_asked;
+    uint64_t n_sent;
 };
 
 struct measurement {
@@ -42,25 +42,25 @@ static void on_bytes(void *client, const uint8_t *bytes, size_t len)
     (void)len;
 }
 
-static void on_over(void *client)
+static void on_closed(void *client)
 {
     struct load *load = client;
     load->conn = NULL;
 }
 
 static const struct sim_conn_events events = {
-    .on_bytes = on_bytes, .on_eof = on_over, .on_reset = on_over};
+    .on_bytes = on_bytes, .on_eof = on_closed, .on_reset = on_closed};
 
-static void ask(struct sim *sim, void *argument)
+static void send_acquire(struct sim *sim, void *argument)
 {
     struct load *load = argument;
     uint8_t bytes[64];
     char key[32];
-    int len = snprintf(key, sizeof key, "%u-%" PRIu64, load->node, load->n_asked++);
+    int len = snprintf(key, sizeof key, "%u-%" PRIu64, load->node, load->n_sent++);
     struct lq_frame frame = {.op = LQ_OP_ACQUIRE,
                              .wait_s = 10,
                              .lease_s = 2,
-                             .owner = load->n_asked,
+                             .owner = load->n_sent,
                              .key = (const uint8_t *)key,
                              .key_len = (uint16_t)len};
     if (load->conn == NULL && sim->nodes[load->node].is_up) {
@@ -69,7 +69,7 @@ static void ask(struct sim *sim, void *argument)
     if (load->conn != NULL) {
         sim_conn_send(load->conn, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
     }
-    (void)sim_at(sim, sim->now_us + ASK_US, ask, load);
+    (void)sim_at(sim, sim->now_us + ACQUIRE_INTERVAL_US, send_acquire, load);
 }
 
 static void lose_leader(struct measurement *measurement, enum sim_death death)
@@ -105,8 +105,11 @@ static bool has_granted(struct measurement *measurement)
 
 static struct sim *new_world(uint64_t seed, bool is_verbose)
 {
-    struct sim_options options = {
-        .seed = seed, .n_nodes = NODES, .seconds = 120, .is_verbose = is_verbose, .is_alike = true};
+    struct sim_options options = {.seed = seed,
+                                  .n_nodes = NODES,
+                                  .seconds = 120,
+                                  .is_verbose = is_verbose,
+                                  .is_uniform = true};
     struct sim *sim = sim_new(&options);
     struct lq_members members = sim->replica.bootstrap;
     uint64_t cluster = sim->replica.cluster;
@@ -118,7 +121,7 @@ static struct sim *new_world(uint64_t seed, bool is_verbose)
         sim->nodes[a].disk.latency_us = DISK_US;
         sim->nodes[a].loop_us = 0;
         for (uint32_t b = 1; b <= NODES; b++) {
-            sim->network.ways[a][b].latency_us = LATENCY_US;
+            sim->network.paths[a][b].latency_us = LATENCY_US;
         }
     }
     return sim;
@@ -131,15 +134,15 @@ static uint64_t measure(uint64_t seed, enum sim_death death, bool is_verbose)
     struct sim *sim = measurement.sim;
     for (uint32_t id = 1; id <= NODES; id++) {
         measurement.loads[id - 1] = (struct load){.sim = sim, .node = id};
-        (void)sim_at(sim, SIM_S + id * 300, ask, &measurement.loads[id - 1]);
+        (void)sim_at(sim, SIM_S + id * 300, send_acquire, &measurement.loads[id - 1]);
     }
     sim_run_until(sim, LOSS_US + sim_between(sim, 0, SIM_S));
-    while (measurement.lost == 0 && sim->now_us < LOSS_US + PATIENCE && !sim_has_failed(sim)) {
+    while (measurement.lost == 0 && sim->now_us < LOSS_US + TIMEOUT_US && !sim_has_failed(sim)) {
         lose_leader(&measurement, death);
         sim_run_until(sim, sim->now_us + SIM_MS / 10);
     }
     while (measurement.lost != 0 && measurement.us == UINT64_MAX && !sim_has_failed(sim) &&
-           sim->now_us < measurement.lost_us + PATIENCE) {
+           sim->now_us < measurement.lost_us + TIMEOUT_US) {
         if (has_granted(&measurement)) {
             measurement.us = sim->now_us - measurement.lost_us;
         } else {

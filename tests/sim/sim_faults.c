@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-typedef void strike_fn(struct sim *sim);
+typedef void inject_fn(struct sim *sim);
 
 /* ---- Drawing. */
 
@@ -15,7 +15,7 @@ static uint64_t draw_gap(struct sim *sim, uint64_t mean_us)
 }
 
 /* Mostly short, now and then long: each doubling between the two is as likely as any other. */
-static uint64_t draw_span_us(struct sim *sim, uint64_t low_ms, uint64_t high_ms)
+static uint64_t draw_duration_us(struct sim *sim, uint64_t low_ms, uint64_t high_ms)
 {
     uint64_t doublings = 0, low;
     while (low_ms << (doublings + 1) <= high_ms) {
@@ -45,7 +45,7 @@ static struct sim_node *draw_victim(struct sim *sim)
     return leader != 0 ? &sim->nodes[leader] : draw_up(sim);
 }
 
-static void tell(struct sim *sim, const struct sim_node *node, const char *what)
+static void report_fault(struct sim *sim, const struct sim_node *node, const char *what)
 {
     sim_trace(sim, "%u   fault: %s", node->id, what);
     if (sim->checks != NULL) {
@@ -55,7 +55,7 @@ static void tell(struct sim *sim, const struct sim_node *node, const char *what)
 
 /* ---- Processes. */
 
-static void strike_crash(struct sim *sim)
+static void inject_crash(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
     if (node == NULL) {
@@ -70,28 +70,28 @@ static void strike_crash(struct sim *sim)
         break;
     default:
         sim_node_crash(node, SIM_DEATH_PROCESS);
-        sim_node_start_at(node, sim->now_us + draw_span_us(sim, 1, 8000));
+        sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 1, 8000));
         node->dies_writing = sim_percent(sim, 30); /* when it catches up */
         break;
     }
 }
 
-static void strike_power(struct sim *sim)
+static void inject_power(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
     if (node != NULL) {
         sim_node_crash(node, SIM_DEATH_MACHINE);
-        sim_node_start_at(node, sim->now_us + draw_span_us(sim, 100, 12000));
+        sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 100, 12000));
     }
 }
 
-static void strike_all(struct sim *sim)
+static void inject_all(struct sim *sim)
 {
     enum sim_death death = sim_percent(sim, 50) ? SIM_DEATH_PROCESS : SIM_DEATH_MACHINE;
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         if (sim->nodes[id].is_up) {
             sim_node_crash(&sim->nodes[id], death);
-            sim_node_start_at(&sim->nodes[id], sim->now_us + draw_span_us(sim, 20, 5000));
+            sim_node_start_at(&sim->nodes[id], sim->now_us + draw_duration_us(sim, 20, 5000));
         }
     }
 }
@@ -101,25 +101,25 @@ static void on_resume(struct sim *sim, void *argument)
     struct sim_node *node = argument;
     if (node->is_paused) {
         sim_node_resume(node);
-        tell(sim, node, "goes on");
+        report_fault(sim, node, "goes on");
     }
 }
 
-static void strike_pause(struct sim *sim)
+static void inject_pause(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
     if (node != NULL && !node->is_paused) {
-        tell(sim, node, "paused");
+        report_fault(sim, node, "paused");
         sim_node_pause(node);
-        (void)sim_at(sim, sim->now_us + draw_span_us(sim, 50, 12000), on_resume, node);
+        (void)sim_at(sim, sim->now_us + draw_duration_us(sim, 50, 12000), on_resume, node);
     }
 }
 
-static void strike_leave(struct sim *sim)
+static void inject_leave(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
     if (node != NULL && !node->is_paused) {
-        tell(sim, node, "stopped in order");
+        report_fault(sim, node, "stopped in order");
         sim_node_leave(node);
     }
 }
@@ -135,7 +135,7 @@ static void heal(struct sim *sim)
     sim->faults.is_partitioned = false;
     for (uint32_t a = 1; a <= SIM_NODES_MAX; a++) {
         for (uint32_t b = 1; b <= SIM_NODES_MAX; b++) {
-            if (sim->network.ways[a][b].is_blocked) {
+            if (sim->network.paths[a][b].is_blocked) {
                 sim_network_block(sim, a, b, false);
                 if (sim->checks != NULL && a <= sim->n_nodes) {
                     sim_checks_node_fault(sim->checks, a, "whole network");
@@ -154,12 +154,12 @@ static void on_heal(struct sim *sim, void *argument)
 static void begin_partition(struct sim *sim)
 {
     sim->faults.is_partitioned = true;
-    (void)sim_at(sim, sim->now_us + draw_span_us(sim, 200, 16000), on_heal, NULL);
+    (void)sim_at(sim, sim->now_us + draw_duration_us(sim, 200, 16000), on_heal, NULL);
 }
 
-static void strike_partition(struct sim *sim)
+static void inject_partition(struct sim *sim)
 {
-    bool is_cut[SIM_NODES_MAX + 1] = {false}, is_few;
+    bool is_cut[SIM_NODES_MAX + 1] = {false}, is_minority;
     if (sim->faults.is_partitioned || sim->n_nodes < 2) {
         return;
     }
@@ -167,21 +167,21 @@ static void strike_partition(struct sim *sim)
     for (uint32_t id = 1; id <= SIM_NODES_MAX; id++) { /* later nodes are on one side, too */
         is_cut[id] = sim_percent(sim, 35);
     }
-    is_few = sim_operator_is_minority(sim, is_cut);
+    is_minority = sim_operator_is_minority(sim, is_cut);
     for (uint32_t a = 1; a <= SIM_NODES_MAX; a++) {
-        bool is_fault = is_cut[a] || !is_few;
+        bool is_fault = is_cut[a] || !is_minority;
         for (uint32_t b = 1; b <= SIM_NODES_MAX; b++) {
             if (is_cut[a] != is_cut[b]) {
                 sim_network_block(sim, a, b, true);
             }
         }
         if (is_fault && a <= sim->n_nodes) {
-            tell(sim, &sim->nodes[a], is_cut[a] ? "cut off" : "cut off, other side");
+            report_fault(sim, &sim->nodes[a], is_cut[a] ? "cut off" : "cut off, other side");
         }
     }
 }
 
-static void strike_one_way(struct sim *sim)
+static void inject_one_way(struct sim *sim)
 {
     if (sim->faults.is_partitioned || sim->n_nodes < 2) {
         return;
@@ -195,8 +195,8 @@ static void strike_one_way(struct sim *sim)
         }
         sim_trace(sim, "    nothing gets from %u to %u", a, b);
         sim_network_block(sim, a, b, true);
-        tell(sim, &sim->nodes[a], "a way is blocked");
-        tell(sim, &sim->nodes[b], "a way is blocked");
+        report_fault(sim, &sim->nodes[a], "a way is blocked");
+        report_fault(sim, &sim->nodes[b], "a way is blocked");
         if (sim_percent(sim, 30)) {
             sim_network_block(sim, b, a, true);
         }
@@ -204,7 +204,7 @@ static void strike_one_way(struct sim *sim)
 }
 
 /* Nothing strikes here, the network is like this all the time; the checks are told so. */
-static void strike_flaky(struct sim *sim)
+static void inject_flaky(struct sim *sim)
 {
     for (uint32_t id = 1; id <= sim->n_nodes && sim->checks != NULL; id++) {
         sim_checks_node_fault(sim->checks, id, "flaky network");
@@ -221,7 +221,7 @@ static void begin_flaky(struct sim *sim)
 
 /* The leader is lost and two of the others cannot hear each other: both may ask for votes in the
  * same term, and those who vote lose what was not durable. */
-static void strike_voter(struct sim *sim)
+static void inject_voter(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim), *one = draw_up(sim), *other = draw_up(sim);
     if (node == NULL || sim->faults.is_partitioned) {
@@ -233,13 +233,13 @@ static void strike_voter(struct sim *sim)
         sim_network_block(sim, one->id, other->id, true);
         sim_network_block(sim, other->id, one->id, true);
     }
-    tell(sim, one, "a way is blocked");
-    tell(sim, other, "a way is blocked");
+    report_fault(sim, one, "a way is blocked");
+    report_fault(sim, other, "a way is blocked");
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         sim->nodes[id].dies_voting = 1 + sim_percent(sim, 30);
     }
     sim_node_crash(node, SIM_DEATH_PROCESS);
-    sim_node_start_at(node, sim->now_us + draw_span_us(sim, 10, 4000));
+    sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 10, 4000));
 }
 
 /* One node is up to 150 ms away from all others, with timings that allow for it. */
@@ -251,7 +251,7 @@ static void begin_far(struct sim *sim)
     sim->replica.election_ms = 1500;
     sim->network.far_us = us;
     for (uint32_t id = 1; id <= SIM_NODES_MAX; id++) {
-        sim->network.ways[far][id].latency_us = sim->network.ways[id][far].latency_us = us;
+        sim->network.paths[far][id].latency_us = sim->network.paths[id][far].latency_us = us;
     }
     sim_trace(sim, "    node %u is %u ms away from the others", far, us / 1000);
 }
@@ -260,15 +260,15 @@ static void begin_far(struct sim *sim)
 
 static void on_stall_over(struct sim *sim, void *argument)
 {
-    tell(sim, argument, "disk moves again");
+    report_fault(sim, argument, "disk moves again");
 }
 
-static void strike_stall(struct sim *sim)
+static void inject_stall(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
     if (node != NULL && node->disk.stalled_until_us <= sim->now_us) {
-        uint64_t until_us = sim->now_us + draw_span_us(sim, 100, 8000);
-        tell(sim, node, "disk stalled");
+        uint64_t until_us = sim->now_us + draw_duration_us(sim, 100, 8000);
+        report_fault(sim, node, "disk stalled");
         sim_disk_stall(&node->disk, until_us);
         (void)sim_at(sim, until_us, on_stall_over, node);
     }
@@ -279,17 +279,17 @@ static void on_room(struct sim *sim, void *argument)
     struct sim_node *node = argument;
     if (node->disk.is_full) {
         node->disk.is_full = false;
-        tell(sim, node, "disk has room again");
+        report_fault(sim, node, "disk has room again");
     }
 }
 
-static void strike_full(struct sim *sim)
+static void inject_full(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
     if (node != NULL && !node->disk.is_full) {
-        tell(sim, node, "disk full");
+        report_fault(sim, node, "disk full");
         node->disk.is_full = true;
-        (void)sim_at(sim, sim->now_us + draw_span_us(sim, 500, 16000), on_room, node);
+        (void)sim_at(sim, sim->now_us + draw_duration_us(sim, 500, 16000), on_room, node);
     }
 }
 
@@ -301,54 +301,54 @@ static bool may_come_back(const struct sim *sim, const struct sim_node *node)
     if (node->is_added) {
         return true;
     }
-    for (uint32_t id = 1; id <= sim->n_first; id++) {
+    for (uint32_t id = 1; id <= sim->n_initial; id++) {
         if (id != node->id && sim->nodes[id].is_wiped) {
             return false;
         }
     }
-    return sim->n_first >= 2;
+    return sim->n_initial >= 2;
 }
 
-static void strike_lost(struct sim *sim)
+static void inject_lost(struct sim *sim)
 {
     struct sim_node *node = draw_up(sim);
     if (node == NULL || !sim_operator_can_lose(sim, node->id)) {
         return;
     }
-    tell(sim, node, "disk lost");
+    report_fault(sim, node, "disk lost");
     sim->faults.n_lost++;
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_disk_wipe(&node->disk);
     node->is_wiped = true;
     if (sim_percent(sim, 60) && may_come_back(sim, node)) {
-        sim_node_start_at(node, sim->now_us + draw_span_us(sim, 10, 4000));
+        sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 10, 4000));
     } else {
         node->is_gone = true;
     }
     sim_operator_replace(sim, node->id);
 }
 
-static void strike_flip(struct sim *sim)
+static void inject_flip(struct sim *sim)
 {
     struct sim_node *node = draw_up(sim);
     if (node == NULL || !sim_operator_can_lose(sim, node->id)) {
         return;
     }
-    tell(sim, node, "a bit of its disk flips");
+    report_fault(sim, node, "a bit of its disk flips");
     sim_node_crash(node, SIM_DEATH_PROCESS);
     if (sim_disk_flip(&node->disk)) {
         sim->faults.n_lost++;
         node->is_flipped = true;
         sim_operator_replace(sim, node->id);
     }
-    sim_node_start_at(node, sim->now_us + draw_span_us(sim, 10, 1000));
+    sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 10, 1000));
 }
 
 /* ---- Memory. */
 
 /* Slips an origin into the state that no entry has opened and closed. It does no harm by itself,
  * but states at the same index differ from now on, and whoever is alone with that must stop. */
-static void strike_rot(struct sim *sim)
+static void inject_corrupt_state(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
     const struct lq_command open = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {999, 1}};
@@ -359,9 +359,9 @@ static void strike_rot(struct sim *sim)
     if (node == NULL || !sim_operator_can_lose(sim, node->id)) {
         return;
     }
-    tell(sim, node, "its state is damaged");
+    report_fault(sim, node, "its state is damaged");
     sim->faults.n_lost++;
-    node->is_rotten = true;
+    node->is_corrupted = true;
     table = (struct lq_table *)(uintptr_t)lq_replica_table(node->replica);
     stamp.time_ms = lq_table_counts(table).time_ms;
     lq_outcomes_init(&outcomes);
@@ -372,12 +372,12 @@ static void strike_rot(struct sim *sim)
 
 /* ---- Members. */
 
-static void strike_members(struct sim *sim)
+static void inject_members(struct sim *sim)
 {
     sim_operator_change(sim);
 }
 
-static void strike_transfer(struct sim *sim)
+static void inject_transfer(struct sim *sim)
 {
     uint32_t leader = sim_leader(sim);
     struct sim_input *input;
@@ -394,30 +394,30 @@ static void strike_transfer(struct sim *sim)
 
 static const struct {
     const char *name;
-    strike_fn *strike;
+    inject_fn *inject;
     uint64_t gap_ms; /* mean, usually */
 } kinds[SIM_N_FAULTS] = {
-    [SIM_FAULT_CRASH] = {"crash", strike_crash, 4000},
-    [SIM_FAULT_POWER] = {"power", strike_power, 8000},
-    [SIM_FAULT_VOTER] = {"voter", strike_voter, 4000},
-    [SIM_FAULT_ALL] = {"all", strike_all, 15000},
-    [SIM_FAULT_PAUSE] = {"pause", strike_pause, 5000},
-    [SIM_FAULT_PARTITION] = {"partition", strike_partition, 8000},
-    [SIM_FAULT_ONE_WAY] = {"oneway", strike_one_way, 8000},
-    [SIM_FAULT_FLAKY] = {"flaky", strike_flaky, 500},
-    [SIM_FAULT_STALL] = {"stall", strike_stall, 5000},
-    [SIM_FAULT_FULL] = {"full", strike_full, 8000},
-    [SIM_FAULT_LOST] = {"lost", strike_lost, 15000},
-    [SIM_FAULT_FLIP] = {"flip", strike_flip, 15000},
-    [SIM_FAULT_ROT] = {"rot", strike_rot, 15000},
-    [SIM_FAULT_MEMBERS] = {"members", strike_members, 5000},
-    [SIM_FAULT_TRANSFER] = {"transfer", strike_transfer, 3000},
-    [SIM_FAULT_LEAVE] = {"leave", strike_leave, 8000},
-    [SIM_FAULT_FAR] = {"far", strike_crash, 8000},
-    [SIM_FAULT_LOOP] = {"loop", sim_restarts_strike, 15000},
-    [SIM_FAULT_FALLBACK] = {"fallback", sim_restarts_strike_fallback, 1500},
-    [SIM_FAULT_COPY] = {"copy", sim_old_copy_strike, 8000},
-    [SIM_FAULT_FOUNDERS] = {"founders", sim_founders_strike, 8000},
+    [SIM_FAULT_CRASH] = {"crash", inject_crash, 4000},
+    [SIM_FAULT_POWER] = {"power", inject_power, 8000},
+    [SIM_FAULT_VOTER] = {"voter", inject_voter, 4000},
+    [SIM_FAULT_ALL] = {"all", inject_all, 15000},
+    [SIM_FAULT_PAUSE] = {"pause", inject_pause, 5000},
+    [SIM_FAULT_PARTITION] = {"partition", inject_partition, 8000},
+    [SIM_FAULT_ONE_WAY] = {"oneway", inject_one_way, 8000},
+    [SIM_FAULT_FLAKY] = {"flaky", inject_flaky, 500},
+    [SIM_FAULT_STALL] = {"stall", inject_stall, 5000},
+    [SIM_FAULT_FULL] = {"full", inject_full, 8000},
+    [SIM_FAULT_LOST] = {"lost", inject_lost, 15000},
+    [SIM_FAULT_FLIP] = {"flip", inject_flip, 15000},
+    [SIM_FAULT_CORRUPT_STATE] = {"rot", inject_corrupt_state, 15000},
+    [SIM_FAULT_MEMBERS] = {"members", inject_members, 5000},
+    [SIM_FAULT_TRANSFER] = {"transfer", inject_transfer, 3000},
+    [SIM_FAULT_LEAVE] = {"leave", inject_leave, 8000},
+    [SIM_FAULT_FAR] = {"far", inject_crash, 8000},
+    [SIM_FAULT_LOOP] = {"loop", sim_restarts_inject, 15000},
+    [SIM_FAULT_FALLBACK] = {"fallback", sim_restarts_inject_fallback, 1500},
+    [SIM_FAULT_ROLLBACK] = {"copy", sim_rollback_inject, 8000},
+    [SIM_FAULT_BOOTSTRAP] = {"founders", sim_bootstrap_inject, 8000},
 };
 
 const char *sim_faults_name(enum sim_fault fault)
@@ -425,12 +425,12 @@ const char *sim_faults_name(enum sim_fault fault)
     return kinds[fault].name;
 }
 
-static void on_strike(struct sim *sim, void *argument)
+static void on_inject(struct sim *sim, void *argument)
 {
     const uint64_t *gap_us = argument;
     if (!sim->is_calm) {
-        kinds[gap_us - sim->faults.gap_us].strike(sim);
-        (void)sim_at(sim, sim->now_us + draw_gap(sim, *gap_us), on_strike, argument);
+        kinds[gap_us - sim->faults.gap_us].inject(sim);
+        (void)sim_at(sim, sim->now_us + draw_gap(sim, *gap_us), on_inject, argument);
     }
 }
 
@@ -441,7 +441,7 @@ static void enable(struct sim *sim, unsigned kind)
         return;
     }
     *gap_us = kinds[kind].gap_ms * SIM_MS << sim_between(sim, 0, 2) >> 1;
-    (void)sim_at(sim, 2 * SIM_S + draw_gap(sim, *gap_us), on_strike, gap_us);
+    (void)sim_at(sim, 2 * SIM_S + draw_gap(sim, *gap_us), on_inject, gap_us);
     sim_trace(sim, "    profile: %s", kinds[kind].name);
     if (kind == SIM_FAULT_FLAKY) {
         begin_flaky(sim);
@@ -456,7 +456,8 @@ static void enable_mix(struct sim *sim)
         unsigned kind = (unsigned)sim_between(sim, 0, SIM_N_FAULTS - 1);
         /* A damaged state comes alone: while others are down it could have the majority, or give
          * its snapshot to one that comes back. So does a distance, as all timings are others. */
-        enable(sim, kind == SIM_FAULT_ROT || kind == SIM_FAULT_FAR ? SIM_FAULT_CRASH : kind);
+        enable(sim,
+               kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_FAR ? SIM_FAULT_CRASH : kind);
     }
 }
 

@@ -11,30 +11,30 @@ enum sim_fault {
     SIM_FAULT_VOTER, /* whoever gives a vote dies at once and is back at once; two cannot talk */
     SIM_FAULT_ALL,   /* all processes die at about the same time */
     SIM_FAULT_PAUSE, /* a process stands still for a while */
-    SIM_FAULT_PARTITION, /* the network falls into two halves */
-    SIM_FAULT_ONE_WAY,   /* some ways are blocked, in one or both directions */
-    SIM_FAULT_FLAKY,     /* messages are lost, doubled, reordered, damaged */
-    SIM_FAULT_STALL,     /* a disk stands still */
-    SIM_FAULT_FULL,      /* a disk is full */
-    SIM_FAULT_LOST,      /* a disk is lost for good */
-    SIM_FAULT_FLIP,      /* a bit on a disk flips */
-    SIM_FAULT_ROT,       /* the state of a replica in memory is not what was applied */
-    SIM_FAULT_MEMBERS,   /* nodes are added, removed, demoted, promoted */
-    SIM_FAULT_TRANSFER,  /* leadership is transferred */
-    SIM_FAULT_LEAVE,     /* a process is stopped in order and started again */
+    SIM_FAULT_PARTITION,     /* the network falls into two halves */
+    SIM_FAULT_ONE_WAY,       /* some ways are blocked, in one or both directions */
+    SIM_FAULT_FLAKY,         /* messages are lost, doubled, reordered, damaged */
+    SIM_FAULT_STALL,         /* a disk stands still */
+    SIM_FAULT_FULL,          /* a disk is full */
+    SIM_FAULT_LOST,          /* a disk is lost for good */
+    SIM_FAULT_FLIP,          /* a bit on a disk flips */
+    SIM_FAULT_CORRUPT_STATE, /* the state of a replica in memory is not what was applied */
+    SIM_FAULT_MEMBERS,       /* nodes are added, removed, demoted, promoted */
+    SIM_FAULT_TRANSFER,      /* leadership is transferred */
+    SIM_FAULT_LEAVE,         /* a process is stopped in order and started again */
     SIM_FAULT_FAR,       /* one node is far from the others, all the time; now and then one dies */
     SIM_FAULT_LOOP,      /* a process is restarted tens or hundreds of times */
     SIM_FAULT_FALLBACK,  /* links fall back to the first form of the hello */
-    SIM_FAULT_COPY,      /* a disk is rolled back to an older copy */
-    SIM_FAULT_FOUNDERS,  /* founders start on empty disks while later members run on */
+    SIM_FAULT_ROLLBACK,  /* a disk is rolled back to an older copy */
+    SIM_FAULT_BOOTSTRAP, /* founders start on empty disks while later members run on */
     SIM_N_FAULTS,
 };
 
 /* What the operator wants a node to become. */
 enum sim_goal_kind {
-    SIM_GOAL_GROW,   /* a voter */
-    SIM_GOAL_SHRINK, /* no member any more */
-    SIM_GOAL_REST,   /* a standby */
+    SIM_GOAL_VOTER,   /* a voter */
+    SIM_GOAL_REMOVED, /* no member any more */
+    SIM_GOAL_STANDBY, /* a standby */
 };
 
 struct sim_goal {

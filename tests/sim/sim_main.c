@@ -24,9 +24,9 @@
 #define ALARM_S         10
 
 /* Of the C library's allocator, in bytes. */
-#define MAPPED_FROM (32 << 20) /* it refuses more */
-#define KEPT        (1 << 30)
-#define ASKED_FOR   (16 << 20)
+#define MMAP_THRESHOLD (32 << 20) /* it refuses more */
+#define TRIM_THRESHOLD (1 << 30)
+#define TOP_PAD        (16 << 20)
 
 static const char *const usage =
     "usage: loquet_sim [options]\n"
@@ -224,7 +224,7 @@ static const struct option names[] = {
     {NULL, 0, NULL, 0},
 };
 
-static bool take_number(struct sim_arguments *arguments, int option, const char *text)
+static bool parse_number_option(struct sim_arguments *arguments, int option, const char *text)
 {
     uint64_t number = 0;
     uint64_t max = option == OPTION_NODES     ? 7
@@ -251,7 +251,7 @@ static bool take_number(struct sim_arguments *arguments, int option, const char 
     return true;
 }
 
-static bool take(struct sim_arguments *arguments, int option, const char *text)
+static bool parse_option(struct sim_arguments *arguments, int option, const char *text)
 {
     if (option == OPTION_UNTIL_FAIL) {
         arguments->until_fail = true;
@@ -269,7 +269,7 @@ static bool take(struct sim_arguments *arguments, int option, const char *text)
         arguments->failover = text;
         return strcmp(text, "closed") == 0 || strcmp(text, "silent") == 0;
     } else {
-        return option != '?' && take_number(arguments, option, text);
+        return option != '?' && parse_number_option(arguments, option, text);
     }
     return true;
 }
@@ -285,9 +285,9 @@ static uint64_t seed_from_clock(void)
  * giving it back to the kernel and asking anew, which clears each page. */
 static void keep_freed_memory(void)
 {
-    (void)mallopt(M_MMAP_THRESHOLD, MAPPED_FROM);
-    (void)mallopt(M_TRIM_THRESHOLD, KEPT);
-    (void)mallopt(M_TOP_PAD, ASKED_FOR);
+    (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD);
+    (void)mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD);
+    (void)mallopt(M_TOP_PAD, TOP_PAD);
 }
 
 int main(int argc, char **argv)
@@ -297,7 +297,7 @@ int main(int argc, char **argv)
     keep_freed_memory();
     arguments.first = seed_from_clock();
     while ((option = getopt_long(argc, argv, "", names, NULL)) != -1) {
-        if (!take(&arguments, option, optarg)) {
+        if (!parse_option(&arguments, option, optarg)) {
             print_usage();
             return SIM_EXIT_USAGE;
         }

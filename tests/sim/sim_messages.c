@@ -34,7 +34,7 @@ static bool damage(struct sim *sim, struct sim_input *input)
     return true;
 }
 
-static bool strikes(struct sim *sim, unsigned hundredths)
+static bool occurs(struct sim *sim, unsigned hundredths)
 {
     return hundredths > 0 && lq_rand_below(&sim->rand, 10000) < hundredths;
 }
@@ -42,37 +42,37 @@ static bool strikes(struct sim *sim, unsigned hundredths)
 static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body, size_t len)
 {
     struct sim_network *network = &sim->network;
-    struct sim_way *way = &network->ways[from][to];
-    unsigned copies = strikes(sim, network->duplication) ? 2 : 1;
+    struct sim_path *path = &network->paths[from][to];
+    unsigned copies = occurs(sim, network->duplication) ? 2 : 1;
     /* LAST_BOOT relies on TCP to arrive, and to arrive first. */
-    bool is_to_copy = sim->nodes[to].detected_by[from];
+    bool is_to_rolled_back = sim->nodes[to].detected_by[from];
     /* Else it is meant for a process that is gone, of whatever release the present one is. */
-    if (network->ways[to][from].connection == way->connection) {
+    if (network->paths[to][from].connection == path->connection) {
         sim_upgrade_check_message(sim, from, to, body, len);
     }
-    sim_old_copy_check_message(sim, from, to, body, len);
-    if (!is_to_copy && strikes(sim, network->loss)) {
+    sim_rollback_check_message(sim, from, to, body, len);
+    if (!is_to_rolled_back && occurs(sim, network->loss)) {
         return;
     }
     for (unsigned i = 0; i < copies; i++) {
         struct sim_input *input = sim_input_new(SIM_INPUT_MESSAGE, body, len);
         input->from = input->peer = from;
         input->to = to;
-        input->connection = way->connection;
-        if (strikes(sim, network->damage) && damage(sim, input)) {
+        input->connection = path->connection;
+        if (occurs(sim, network->damage) && damage(sim, input)) {
             sim_trace(sim, "%u -> %u  a message is damaged", from, to);
         }
-        way->queued_bytes += len;
-        sim_network_move(sim, input, is_to_copy || !strikes(sim, network->reordering));
+        path->queued_bytes += len;
+        sim_network_move(sim, input, is_to_rolled_back || !occurs(sim, network->reordering));
     }
 }
 
 void sim_network_send(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *bytes, size_t len)
 {
-    const struct sim_way *way = &sim->network.ways[from][to];
+    const struct sim_path *path = &sim->network.paths[from][to];
     const uint8_t *body;
     size_t body_len, used;
-    if (way->linked == 0 || way->linked != way->connection) {
+    if (path->linked == 0 || path->linked != path->connection) {
         return;
     }
     while (len > 0) {

@@ -24,14 +24,14 @@
 
 static void on_tick(struct sim *sim, void *argument);
 
-static struct sim_way *way_of(struct sim *sim, uint32_t from, uint32_t to)
+static struct sim_path *path_of(struct sim *sim, uint32_t from, uint32_t to)
 {
-    return &sim->network.ways[from][to];
+    return &sim->network.paths[from][to];
 }
 
 static bool is_open(struct sim *sim, uint32_t a, uint32_t b)
 {
-    return !way_of(sim, a, b)->is_blocked && !way_of(sim, b, a)->is_blocked &&
+    return !path_of(sim, a, b)->is_blocked && !path_of(sim, b, a)->is_blocked &&
            sim->nodes[a].zone == sim->nodes[b].zone && sim->nodes[a].zone != SIM_ZONE_ALONE;
 }
 
@@ -43,11 +43,11 @@ void sim_network_init(struct sim_network *network, struct sim *sim)
     lq_list_init(&network->moving);
     for (uint32_t a = 0; a <= SIM_NODES_MAX; a++) {
         for (uint32_t b = 0; b <= SIM_NODES_MAX; b++) {
-            struct sim_way *way = &network->ways[a][b];
-            lq_list_init(&way->held);
-            way->latency_us = base_us;
+            struct sim_path *path = &network->paths[a][b];
+            lq_list_init(&path->held);
+            path->latency_us = base_us;
             if (is_wide) {
-                way->latency_us += (uint32_t)sim_between(sim, 0, 20) * 1000;
+                path->latency_us += (uint32_t)sim_between(sim, 0, 20) * 1000;
             }
         }
     }
@@ -67,14 +67,14 @@ void sim_network_done(struct sim_network *network)
     free_list(&network->moving);
     for (uint32_t a = 0; a <= SIM_NODES_MAX; a++) {
         for (uint32_t b = 0; b <= SIM_NODES_MAX; b++) {
-            free_list(&network->ways[a][b].held);
+            free_list(&network->paths[a][b].held);
         }
     }
 }
 
-static uint64_t draw_latency(struct sim *sim, const struct sim_way *way)
+static uint64_t draw_latency(struct sim *sim, const struct sim_path *path)
 {
-    uint64_t us = way->latency_us;
+    uint64_t us = path->latency_us;
     if (sim->network.jitter_us > 0) {
         us += lq_rand_below(&sim->rand, sim->network.jitter_us);
     }
@@ -87,13 +87,13 @@ static void on_arrival(struct sim *sim, void *argument);
 
 void sim_network_move(struct sim *sim, struct sim_input *input, bool is_in_order)
 {
-    struct sim_way *way = way_of(sim, input->from, input->to);
-    uint64_t us = sim->now_us + draw_latency(sim, way);
-    if (is_in_order && us < way->last_us) {
-        us = way->last_us;
+    struct sim_path *path = path_of(sim, input->from, input->to);
+    uint64_t us = sim->now_us + draw_latency(sim, path);
+    if (is_in_order && us < path->last_us) {
+        us = path->last_us;
     }
     if (is_in_order) {
-        way->last_us = us;
+        path->last_us = us;
     }
     lq_list_append(&sim->network.moving, &input->in_list);
     (void)sim_at(sim, us, on_arrival, input);
@@ -112,15 +112,15 @@ static struct sim_input *new_input(enum sim_input_kind kind, uint32_t from, uint
 /* The kernel of `node` has lost the connection that it had with `peer`. */
 static void break_end(struct sim *sim, uint32_t node, uint32_t peer)
 {
-    struct sim_way *way = way_of(sim, node, peer);
+    struct sim_path *path = path_of(sim, node, peer);
     struct sim_input *input;
-    if (way->connection == 0) {
+    if (path->connection == 0) {
         return;
     }
-    way->connection = 0;
-    way->was_refused = false;
-    way->may_refuse = true;
-    way->broken_since_us = 0;
+    path->connection = 0;
+    path->was_refused = false;
+    path->may_refuse = true;
+    path->broken_since_us = 0;
     input = sim_input_new(SIM_INPUT_LINK_DOWN, NULL, 0);
     input->peer = peer;
     sim_node_input(&sim->nodes[node], input);
@@ -129,20 +129,20 @@ static void break_end(struct sim *sim, uint32_t node, uint32_t peer)
 /* Tells the other end that a connection is no more: it learns it if the way is open. */
 static void send_reset(struct sim *sim, uint32_t from, uint32_t to, uint64_t connection)
 {
-    if (connection != 0 && !way_of(sim, from, to)->is_blocked) {
+    if (connection != 0 && !path_of(sim, from, to)->is_blocked) {
         sim_network_move(sim, new_input(SIM_INPUT_LINK_DOWN, from, to, connection), true);
     }
 }
 
 static void set_full(struct sim *sim, uint32_t from, uint32_t to)
 {
-    struct sim_way *way = way_of(sim, from, to);
+    struct sim_path *path = path_of(sim, from, to);
     struct sim_input *input;
-    bool is_full = way->is_full ? way->queued_bytes > NOT_FULL : way->queued_bytes > FULL;
-    if (is_full == way->is_full || !sim->nodes[from].is_up) {
+    bool is_full = path->is_full ? path->queued_bytes > NOT_FULL : path->queued_bytes > FULL;
+    if (is_full == path->is_full || !sim->nodes[from].is_up) {
         return;
     }
-    way->is_full = is_full;
+    path->is_full = is_full;
     input = sim_input_new(SIM_INPUT_LINK_FULL, NULL, 0);
     input->peer = to;
     input->flag = is_full;
@@ -152,7 +152,7 @@ static void set_full(struct sim *sim, uint32_t from, uint32_t to)
 void sim_network_leave(struct sim *sim, const struct sim_input *input)
 {
     if (input->kind == SIM_INPUT_MESSAGE) {
-        way_of(sim, input->from, input->to)->queued_bytes -= input->len;
+        path_of(sim, input->from, input->to)->queued_bytes -= input->len;
         set_full(sim, input->from, input->to);
     }
 }
@@ -170,27 +170,27 @@ static void bounce(struct sim *sim, struct sim_input *input)
     lq_free(input);
 }
 
-static void note_hash(struct sim *sim, const struct sim_input *input)
+static void hash_input(struct sim *sim, const struct sim_input *input)
 {
-    sim_note_hash(sim, (uint64_t)input->from << 56 ^ (uint64_t)input->to << 48 ^ input->len);
+    sim_add_to_hash(sim, (uint64_t)input->from << 56 ^ (uint64_t)input->to << 48 ^ input->len);
     for (size_t i = 0; i + 8 <= input->len; i += 8) {
         uint64_t word;
         memcpy(&word, input->bytes + i, sizeof word);
-        sim_note_hash(sim, word);
+        sim_add_to_hash(sim, word);
     }
 }
 
 static void arrive(struct sim *sim, struct sim_input *input)
 {
     uint32_t to = input->to, from = input->from;
-    if (way_of(sim, to, from)->connection != input->connection) {
+    if (path_of(sim, to, from)->connection != input->connection) {
         bounce(sim, input);
     } else if (input->kind == SIM_INPUT_LINK_DOWN) {
         break_end(sim, to, from);
         lq_free(input);
         dial(sim, to, from);
     } else {
-        note_hash(sim, input);
+        hash_input(sim, input);
         sim_node_input(&sim->nodes[to], input);
     }
 }
@@ -198,16 +198,16 @@ static void arrive(struct sim *sim, struct sim_input *input)
 static void on_arrival(struct sim *sim, void *argument)
 {
     struct sim_input *input = argument;
-    struct sim_way *way = way_of(sim, input->from, input->to);
+    struct sim_path *path = path_of(sim, input->from, input->to);
     lq_list_remove(&input->in_list);
-    if (!way->is_blocked) {
+    if (!path->is_blocked) {
         arrive(sim, input);
     } else if (sim->network.drops_blocked && input->kind != SIM_INPUT_LINK_UP &&
                !sim->nodes[input->to].detected_by[input->from]) {
         sim_network_leave(sim, input);
         lq_free(input);
     } else {
-        lq_list_append(&way->held, &input->in_list);
+        lq_list_append(&path->held, &input->in_list);
     }
 }
 
@@ -222,18 +222,18 @@ static bool falls_back(const struct sim_node *a, const struct sim_node *b)
 }
 
 /* The hello of one end goes to the other. */
-static void say_hello(struct sim *sim, uint32_t from, uint32_t to, uint64_t connection)
+static void send_hello(struct sim *sim, uint32_t from, uint32_t to, uint64_t connection)
 {
     struct sim_input *input = new_input(SIM_INPUT_LINK_UP, from, to, connection);
-    struct sim_way *way = way_of(sim, from, to);
+    struct sim_path *path = path_of(sim, from, to);
     input->hello = lq_replica_hello(sim->nodes[from].replica, to);
     if (sim->nodes[to].level == 1 || /* it would refuse the other form */
         falls_back(&sim->nodes[from], &sim->nodes[to])) {
         input->hello = lq_hello_to_v1(&input->hello);
     }
-    way->connection = connection;
-    way->broken_since_us = 0;
-    way->may_refuse = true;
+    path->connection = connection;
+    path->broken_since_us = 0;
+    path->may_refuse = true;
     sim_network_move(sim, input, true);
 }
 
@@ -248,34 +248,34 @@ static bool knows(struct sim *sim, uint32_t node, uint32_t peer)
 }
 
 /* The answer to a dial, one round trip later: `input` goes from the dialled node to the dialler. */
-static void on_dialled(struct sim *sim, void *argument)
+static void on_dialed(struct sim *sim, void *argument)
 {
     struct sim_input *input = argument;
     uint32_t from = input->from, to = input->to; /* from: the dialled one */
-    struct sim_way *way = way_of(sim, to, from);
+    struct sim_path *path = path_of(sim, to, from);
     lq_list_remove(&input->in_list);
-    if (way->connection != 0 || !has_listener(sim, to) || !is_open(sim, to, from) ||
+    if (path->connection != 0 || !has_listener(sim, to) || !is_open(sim, to, from) ||
         (!sim->nodes[from].is_up && sim->nodes[from].is_silent) || sim->nodes[to].is_paused ||
         sim->nodes[from].is_paused) {
         lq_free(input);
         return;
     }
-    if (!sim_founders_may_link(&sim->nodes[from], &sim->nodes[to])) {
+    if (!sim_bootstrap_may_link(&sim->nodes[from], &sim->nodes[to])) {
         lq_free(input);
         return;
     }
     if (has_listener(sim, from)) {
         uint64_t connection = ++sim->network.n_connections;
-        say_hello(sim, from, to, connection);
-        say_hello(sim, to, from, connection);
+        send_hello(sim, from, to, connection);
+        send_hello(sim, to, from, connection);
         lq_free(input);
         return;
     }
-    if (way->was_refused || !way->may_refuse) {
+    if (path->was_refused || !path->may_refuse) {
         lq_free(input);
         return;
     }
-    way->was_refused = true;
+    path->was_refused = true;
     input->kind = SIM_INPUT_LINK_DOWN;
     input->flag = true;
     sim_node_input(&sim->nodes[to], input);
@@ -283,9 +283,9 @@ static void on_dialled(struct sim *sim, void *argument)
 
 static void dial(struct sim *sim, uint32_t from, uint32_t to)
 {
-    struct sim_way *way = way_of(sim, from, to);
+    struct sim_path *path = path_of(sim, from, to);
     struct sim_input *input;
-    if (way->connection != 0 || !has_listener(sim, from) || sim->nodes[from].is_paused ||
+    if (path->connection != 0 || !has_listener(sim, from) || sim->nodes[from].is_paused ||
         !is_open(sim, from, to)) {
         return;
     }
@@ -295,26 +295,26 @@ static void dial(struct sim *sim, uint32_t from, uint32_t to)
     input = new_input(SIM_INPUT_LINK_UP, to, from, 0);
     lq_list_append(&sim->network.moving, &input->in_list);
     (void)sim_at(sim,
-                 sim->now_us + draw_latency(sim, way) + draw_latency(sim, way_of(sim, to, from)),
-                 on_dialled, input);
+                 sim->now_us + draw_latency(sim, path) + draw_latency(sim, path_of(sim, to, from)),
+                 on_dialed, input);
 }
 
 /* Through such a connection nothing gets, and nobody says so. */
 static bool is_broken(struct sim *sim, uint32_t a, uint32_t b)
 {
-    struct sim_way *way = way_of(sim, a, b);
-    return way->connection != 0 &&
-           (!is_open(sim, a, b) || way_of(sim, b, a)->connection != way->connection);
+    struct sim_path *path = path_of(sim, a, b);
+    return path->connection != 0 &&
+           (!is_open(sim, a, b) || path_of(sim, b, a)->connection != path->connection);
 }
 
-static void look_at(struct sim *sim, uint32_t a, uint32_t b)
+static void poll_path(struct sim *sim, uint32_t a, uint32_t b)
 {
-    struct sim_way *way = way_of(sim, a, b);
+    struct sim_path *path = path_of(sim, a, b);
     if (!is_broken(sim, a, b)) {
-        way->broken_since_us = 0;
-    } else if (way->broken_since_us == 0) {
-        way->broken_since_us = sim->now_us;
-    } else if (sim->now_us - way->broken_since_us > GIVE_UP) {
+        path->broken_since_us = 0;
+    } else if (path->broken_since_us == 0) {
+        path->broken_since_us = sim->now_us;
+    } else if (sim->now_us - path->broken_since_us > GIVE_UP) {
         break_end(sim, a, b);
     }
     dial(sim, a, b);
@@ -326,7 +326,7 @@ static void on_tick(struct sim *sim, void *argument)
     for (uint32_t a = 1; a <= sim->n_nodes; a++) {
         for (uint32_t b = 1; b <= sim->n_nodes && sim->nodes[a].is_up; b++) {
             if (a != b) {
-                look_at(sim, a, b);
+                poll_path(sim, a, b);
             }
         }
     }
@@ -334,7 +334,7 @@ static void on_tick(struct sim *sim, void *argument)
 }
 
 /* A node that is no member any more gets told, then the connection is closed. */
-static void tell_removed(struct sim *sim, struct sim_node *node, uint32_t peer, uint64_t connection)
+static void send_removed(struct sim *sim, struct sim_node *node, uint32_t peer, uint64_t connection)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     struct lq_message message = {
@@ -342,20 +342,20 @@ static void tell_removed(struct sim *sim, struct sim_node *node, uint32_t peer, 
     struct lq_buffer buffer;
     lq_buffer_init(&buffer);
     lq_message_put(&buffer, &message, NULL, NULL);
-    way_of(sim, node->id, peer)->linked = connection;
+    path_of(sim, node->id, peer)->linked = connection;
     sim_network_send(sim, node->id, peer, buffer.bytes, buffer.len);
     lq_buffer_done(&buffer);
 }
 
 /* The peer is told why, before the connection is closed. */
-static void tell_refusal(struct sim *sim, uint32_t node, const struct sim_input *hello,
+static void send_refusal(struct sim *sim, uint32_t node, const struct sim_input *hello,
                          enum lq_link_verdict verdict)
 {
     struct sim_input *input = new_input(SIM_INPUT_REFUSAL, node, hello->peer, hello->connection);
     input->number = verdict;
     sim_network_move(sim, input, true);
     if (verdict == LQ_LINK_OLD_DISK) {
-        sim_old_copy_check_refusal(sim, node, &hello->hello);
+        sim_rollback_check_refusal(sim, node, &hello->hello);
     }
 }
 
@@ -363,70 +363,70 @@ void sim_network_link_up(struct sim *sim, struct sim_node *node, const struct si
 {
     static const char *const verdicts[] = {"ok",        "wrong cluster", "wrong node", "no member",
                                            "lost disk", "old disk",      "old life",   "old level"};
-    struct sim_way *way = way_of(sim, node->id, input->peer);
+    struct sim_path *path = path_of(sim, node->id, input->peer);
     enum lq_link_verdict verdict;
-    if (way->connection != input->connection) {
+    if (path->connection != input->connection) {
         return; /* broken meanwhile */
     }
-    way->is_full = false;
+    path->is_full = false;
     node->has_met_survivor |= !input->hello.is_blank && !input->hello.is_fresh;
     verdict = lq_replica_link_up(node->replica, &input->hello);
     sim_trace(sim, "%u   link with %u (boot %" PRIu64 "%s): %s", node->id, input->peer,
               input->hello.boot, input->hello.is_blank ? ", blank" : "", verdicts[verdict]);
     if (verdict == LQ_LINK_OK) {
-        way->linked = input->connection;
+        path->linked = input->connection;
         return;
     }
     if (verdict == LQ_LINK_NOT_MEMBER) {
-        tell_removed(sim, node, input->peer, input->connection);
+        send_removed(sim, node, input->peer, input->connection);
     } else {
-        tell_refusal(sim, node->id, input, verdict);
+        send_refusal(sim, node->id, input, verdict);
     }
     sim_network_close(sim, node->id, input->peer);
-    way->may_refuse = false;
+    path->may_refuse = false;
 }
 
 void sim_network_close(struct sim *sim, uint32_t node, uint32_t peer)
 {
-    struct sim_way *way = way_of(sim, node, peer);
-    send_reset(sim, node, peer, way->connection);
-    way->connection = way->linked = 0;
-    way->was_refused = true; /* it was not the peer's end */
-    way->broken_since_us = 0;
+    struct sim_path *path = path_of(sim, node, peer);
+    send_reset(sim, node, peer, path->connection);
+    path->connection = path->linked = 0;
+    path->was_refused = true; /* it was not the peer's end */
+    path->broken_since_us = 0;
 }
 
 void sim_network_died(struct sim *sim, uint32_t node, enum sim_death death)
 {
     for (uint32_t peer = 1; peer <= sim->n_nodes; peer++) {
-        struct sim_way *way = way_of(sim, node, peer);
+        struct sim_path *path = path_of(sim, node, peer);
         if (death == SIM_DEATH_PROCESS) {
-            send_reset(sim, node, peer, way->connection);
+            send_reset(sim, node, peer, path->connection);
         }
-        way->connection = way->linked = 0;
-        way->was_refused = way->may_refuse = way->is_full = false;
-        way->broken_since_us = 0;
+        path->connection = path->linked = 0;
+        path->was_refused = path->may_refuse = path->is_full = false;
+        path->broken_since_us = 0;
     }
 }
 
 void sim_network_block(struct sim *sim, uint32_t from, uint32_t to, bool is_blocked)
 {
-    struct sim_way *way = way_of(sim, from, to);
+    struct sim_path *path = path_of(sim, from, to);
     struct lq_list *link;
-    way->is_blocked = is_blocked;
+    path->is_blocked = is_blocked;
     if (is_blocked) {
         return;
     }
     /* What was held is sent again, in order, once the kernel's timer tries. */
-    if (!lq_list_is_empty(&way->held)) {
+    if (!lq_list_is_empty(&path->held)) {
         uint64_t again_us = sim->now_us + sim_between(sim, 0, 300) * SIM_MS;
-        way->last_us = way->last_us > again_us ? way->last_us : again_us;
+        path->last_us = path->last_us > again_us ? path->last_us : again_us;
     }
-    while ((link = lq_list_take(&way->held)) != NULL) {
+    while ((link = lq_list_take(&path->held)) != NULL) {
         sim_network_move(sim, LQ_CONTAINER(link, struct sim_input, in_list), true);
     }
 }
 
-static void tell_fault(struct sim *sim, uint32_t node, const char *what)
+static void report_fault(struct sim *sim, uint32_t node, const char *what)
 {
     if (sim->checks != NULL) {
         sim_checks_node_fault(sim->checks, node, what);
@@ -435,9 +435,9 @@ static void tell_fault(struct sim *sim, uint32_t node, const char *what)
 
 void sim_network_break(struct sim *sim, uint32_t a, uint32_t b)
 {
-    if (way_of(sim, a, b)->connection != 0 || way_of(sim, b, a)->connection != 0) {
-        tell_fault(sim, a, "a link breaks");
-        tell_fault(sim, b, "a link breaks");
+    if (path_of(sim, a, b)->connection != 0 || path_of(sim, b, a)->connection != 0) {
+        report_fault(sim, a, "a link breaks");
+        report_fault(sim, b, "a link breaks");
         break_end(sim, a, b);
         break_end(sim, b, a);
     }
@@ -447,7 +447,7 @@ void sim_network_set_zone(struct sim *sim, uint32_t node, enum sim_zone zone)
 {
     static const char *const names[] = {"with the others", "apart", "alone"};
     sim_trace(sim, "%u   is %s", node, names[zone]);
-    tell_fault(sim, node, names[zone]);
+    report_fault(sim, node, names[zone]);
     sim->nodes[node].zone = zone;
     for (uint32_t peer = 1; peer <= sim->n_nodes; peer++) {
         if (sim->nodes[peer].zone != zone || zone == SIM_ZONE_ALONE) {

@@ -6,7 +6,7 @@
 #include "sim_node.h"
 
 /* What node `a` has of node `b`, and the way from a to b. */
-struct sim_way {
+struct sim_path {
     uint64_t connection;      /* as the kernel of a sees it; 0: none */
     uint64_t linked;          /* the connection that the process of a was told of and accepted */
     bool was_refused;         /* told since the latest break */
@@ -21,7 +21,7 @@ struct sim_way {
 };
 
 struct sim_network {
-    struct sim_way ways[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1];
+    struct sim_path paths[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1];
     uint64_t n_connections;
     struct lq_list moving; /* all inputs on their way */
     uint32_t jitter_us;

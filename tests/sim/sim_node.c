@@ -14,8 +14,8 @@
 
 /* An orderly stop takes no longer than this, and clients have their last answers in this time, or
  * never. */
-#define LEAVE_MAX_US  (5 * SIM_S)
-#define ANSWER_MAX_US (2 * SIM_S)
+#define LEAVE_MAX_US   (5 * SIM_S)
+#define RESPOND_MAX_US (2 * SIM_S)
 
 /* ---- Time. A node reads its clocks as loquetd does. The hardware's rate is within 1 %, and the
  * system corrects its own clock all the time, as fast as chrony does. */
@@ -81,7 +81,7 @@ void sim_node_init(struct sim_node *node, struct sim *sim, uint32_t id)
     sim_disk_init(&node->disk, node);
     node->rate_ppm = (int64_t)sim_between(sim, 0, 20000) - 10000;
     node->clock_offset_us = sim_between(sim, 1, 100000) * SIM_S;
-    node->next_level = sim_upgrade_draw(sim, id > sim->n_first);
+    node->next_level = sim_upgrade_draw(sim, id > sim->n_initial);
     node->loop_us = sim_between(sim, 0, 3) * 50;
     node->serves_first = sim_percent(sim, 50);
     node->disk.latency_us =
@@ -106,7 +106,7 @@ static void end_process(struct sim_node *node, enum sim_death death)
     sim_cancel(sim, node->turn_event);
     node->turn_event = 0;
     node->is_up = node->is_paused = false;
-    node->is_leaving = node->was_told_to_stop = node->was_told_to_leave = false;
+    node->is_leaving = node->began_stop = node->began_leave = false;
     node->is_silent = death == SIM_DEATH_MACHINE;
     node->crash_in = 0;
     node->dies_writing = node->has_met_survivor = false;
@@ -186,7 +186,7 @@ void sim_node_start(struct sim_node *node)
     enum lq_recovery_verdict verdict;
     sim_cancel(sim, node->start_event);
     node->start_event = 0;
-    if (node->is_up || node->is_gone || node->is_rotten) {
+    if (node->is_up || node->is_gone || node->is_corrupted) {
         return;
     }
     if (node->is_silent) { /* a machine that boots has a new clock */
@@ -253,7 +253,7 @@ void sim_node_leave(struct sim_node *node)
     if (node->is_up && !node->is_leaving) {
         sim_trace(node->sim, "%u   is told to stop", node->id);
         node->is_leaving = true;
-        node->answer_by_us = node->sim->now_us + ANSWER_MAX_US;
+        node->respond_by_us = node->sim->now_us + RESPOND_MAX_US;
         node->stop_by_us = node->sim->now_us + LEAVE_MAX_US;
         sim_node_wake(node);
     }
@@ -353,7 +353,7 @@ bool sim_node_is_paused(const struct sim *sim, uint32_t node)
     return sim->nodes[node].is_paused;
 }
 
-bool sim_node_is_rotten(const struct sim *sim, uint32_t node)
+bool sim_node_is_corrupted(const struct sim *sim, uint32_t node)
 {
-    return sim->nodes[node].is_rotten;
+    return sim->nodes[node].is_corrupted;
 }

@@ -45,19 +45,19 @@ struct sim_node {
     struct sim *sim;
     uint32_t id;
     uint32_t place; /* whose number its address has: its own, or that of one it replaces */
-    bool is_up, is_paused, is_leaving, was_told_to_stop, was_told_to_leave;
+    bool is_up, is_paused, is_leaving, began_stop, began_leave;
     bool is_gone;              /* never to be started again */
     bool is_wiped;             /* lost its disk: of no use under this id any more */
     bool is_removed;           /* was taken, or is being taken, out of the cluster */
-    bool is_rotten;            /* its state was damaged on purpose */
+    bool is_corrupted;         /* its state was damaged on purpose */
     bool is_flipped;           /* a bit of its disk was flipped: it may refuse to start */
     bool is_added;             /* later, rather than with the first ones */
     bool serves_first;         /* in a turn: sessions before effects */
     bool is_silent;            /* it went down without closing anything: its machine is gone */
     uint8_t level, next_level; /* the highest that its program knows, and after the next start */
     uint64_t started_us;
-    uint64_t answer_by_us, stop_by_us; /* while it is leaving */
-    int64_t rate_ppm;                  /* of its hardware's clock beside real time */
+    uint64_t respond_by_us, stop_by_us; /* while it is leaving */
+    int64_t rate_ppm;                   /* of its hardware's clock beside real time */
     uint64_t clock_offset_us;
     uint64_t start_event; /* a start that is scheduled, or 0 */
     uint64_t turn_event, turn_us;
@@ -75,7 +75,7 @@ struct sim_node {
     uint64_t restart_boot_max; /* the loop ends above this boot number */
     /* Its disk is an old copy, and the logs of these nodes have a start that the copy lacks. */
     bool detected_by[SIM_NODES_MAX + 1];
-    /* It runs on an empty directory for a while, unseen by the checks (sim_founders.c). */
+    /* It runs on an empty directory for a while, unseen by the checks (sim_bootstrap.c). */
     bool is_unmounted;
     bool is_in_survivors_reach;
     bool has_met_survivor; /* this process has had the hello of a node with state */

@@ -32,7 +32,7 @@ bool sim_node_is_expected(const struct sim *sim, uint32_t node)
     const struct sim_node *state = &sim->nodes[node];
     const struct lq_members *members = NULL;
     uint64_t index = 0;
-    if (!state->is_up || state->is_wiped || state->is_rotten || state->is_leaving) {
+    if (!state->is_up || state->is_wiped || state->is_corrupted || state->is_leaving) {
         return false;
     }
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
@@ -48,7 +48,7 @@ bool sim_node_is_expected(const struct sim *sim, uint32_t node)
     return members != NULL && lq_members_find(members, node) != NULL;
 }
 
-static void ask(struct sim *sim, enum lq_change_kind kind, uint32_t node)
+static void request_change(struct sim *sim, enum lq_change_kind kind, uint32_t node)
 {
     uint32_t leader = sim_leader(sim);
     struct sim_input *input = sim_input_new(SIM_INPUT_CHANGE, NULL, 0);
@@ -78,8 +78,8 @@ static bool replaces_at_once(const struct sim *sim)
 static bool is_replacement(const struct sim *sim)
 {
     const struct sim_goal *goals = sim->faults.goals;
-    return replaces_at_once(sim) && sim->faults.n_goals > 1 && goals[0].kind == SIM_GOAL_SHRINK &&
-           goals[1].kind == SIM_GOAL_GROW && !sim->nodes[goals[0].node].is_rotten;
+    return replaces_at_once(sim) && sim->faults.n_goals > 1 && goals[0].kind == SIM_GOAL_REMOVED &&
+           goals[1].kind == SIM_GOAL_VOTER && !sim->nodes[goals[0].node].is_corrupted;
 }
 
 /* By whose number the new one's address goes: in half of these seeds by the old one's. */
@@ -120,23 +120,23 @@ static bool step_towards(struct sim *sim, const struct sim_goal *goal)
         return false;
     }
     member = lq_members_find(members, goal->node);
-    if (goal->kind == SIM_GOAL_SHRINK) {
+    if (goal->kind == SIM_GOAL_REMOVED) {
         if (member != NULL) {
-            ask(sim, LQ_CHANGE_REMOVE, goal->node);
+            request_change(sim, LQ_CHANGE_REMOVE, goal->node);
         }
         return member == NULL;
     }
-    if (goal->kind == SIM_GOAL_REST) {
+    if (goal->kind == SIM_GOAL_STANDBY) {
         if (member != NULL && member->role == LQ_ROLE_VOTER) {
-            ask(sim, LQ_CHANGE_DEMOTE, goal->node);
+            request_change(sim, LQ_CHANGE_DEMOTE, goal->node);
             return false;
         }
         return true;
     }
     if (member == NULL) {
-        ask(sim, LQ_CHANGE_ADD, goal->node);
+        request_change(sim, LQ_CHANGE_ADD, goal->node);
     } else if (member->role != LQ_ROLE_VOTER) {
-        ask(sim, LQ_CHANGE_PROMOTE, goal->node);
+        request_change(sim, LQ_CHANGE_PROMOTE, goal->node);
     }
     return member != NULL && member->role == LQ_ROLE_VOTER;
 }
@@ -184,7 +184,7 @@ void sim_operator_want(struct sim *sim, const struct sim_goal *goal)
 static void want(struct sim *sim, enum sim_goal_kind kind, uint32_t node)
 {
     struct sim_goal goal = {.kind = kind, .node = node};
-    if (kind == SIM_GOAL_SHRINK) {
+    if (kind == SIM_GOAL_REMOVED) {
         sim->nodes[node].is_removed = true;
         if (sim->checks != NULL) {
             sim_checks_node_fault(sim->checks, node, "is being removed");
@@ -211,7 +211,7 @@ static uint32_t new_node(struct sim *sim)
 
 static bool is_lost(const struct sim_node *node)
 {
-    return node->is_wiped || node->is_flipped || node->is_rotten || node->is_gone;
+    return node->is_wiped || node->is_flipped || node->is_corrupted || node->is_gone;
 }
 
 /* Whether one of the members will never come back, and is still listed. */
@@ -227,7 +227,7 @@ static bool has_lost(struct sim *sim, const struct lq_members *members)
 
 /* Whether all other voters are up and have stored all that this one has: entries that were
  * committed through its word must not be left on too few disks. */
-static bool have_all_of(struct sim *sim, const struct lq_members *members, uint32_t node)
+static bool others_have_log_of(struct sim *sim, const struct lq_members *members, uint32_t node)
 {
     uint64_t index = lq_replica_status(sim->nodes[node].replica).durable_index;
     for (size_t i = 0; i < members->n; i++) {
@@ -248,7 +248,7 @@ bool sim_operator_can_lose(struct sim *sim, uint32_t node)
     const struct lq_members *members = members_of_leader(sim);
     uint32_t leader = sim_leader(sim);
     if (members == NULL || sim->faults.n_goals > 0 || sim->faults.n_lost >= 3 ||
-        sim->mistakes.is_running || lq_members_n_voters(members) < 3 ||
+        sim->scenarios.is_running || lq_members_n_voters(members) < 3 ||
         lq_replica_status(sim->nodes[leader].replica).applied_index < 20) {
         return false;
     }
@@ -262,15 +262,15 @@ bool sim_operator_can_lose(struct sim *sim, uint32_t node)
             return false; /* a change is still on its way */
         }
     }
-    return have_all_of(sim, members, node);
+    return others_have_log_of(sim, members, node);
 }
 
 void sim_operator_replace(struct sim *sim, uint32_t node)
 {
     uint32_t fresh = new_node(sim);
-    want(sim, SIM_GOAL_SHRINK, node);
+    want(sim, SIM_GOAL_REMOVED, node);
     if (fresh != 0) {
-        want(sim, SIM_GOAL_GROW, fresh);
+        want(sim, SIM_GOAL_VOTER, fresh);
     }
 }
 
@@ -282,7 +282,7 @@ void sim_operator_grow(struct sim *sim)
     bool has_room = members != NULL && members->n < 7 && sim->faults.n_goals == 0;
     uint32_t fresh = has_room ? new_node(sim) : 0;
     if (fresh != 0) {
-        want(sim, SIM_GOAL_GROW, fresh);
+        want(sim, SIM_GOAL_VOTER, fresh);
     }
 }
 
@@ -291,7 +291,8 @@ void sim_operator_change(struct sim *sim)
     const struct lq_members *members = members_of_leader(sim);
     const struct lq_member *member;
     uint64_t draw = sim_between(sim, 0, 99);
-    if (members == NULL || members->n == 0 || sim->faults.n_goals > 0 || sim->mistakes.is_running) {
+    if (members == NULL || members->n == 0 || sim->faults.n_goals > 0 ||
+        sim->scenarios.is_running) {
         return;
     }
     member = &members->items[sim_between(sim, 0, members->n - 1)];
@@ -302,11 +303,11 @@ void sim_operator_change(struct sim *sim)
     } else if (draw < 65 && lq_members_n_voters(members) > 2 && replaces_at_once(sim)) {
         sim_operator_replace(sim, member->node);
     } else if (draw < 65 && lq_members_n_voters(members) > 2) {
-        want(sim, SIM_GOAL_SHRINK, member->node);
+        want(sim, SIM_GOAL_REMOVED, member->node);
     } else if (draw < 85 && lq_members_n_voters(members) > 2) {
-        want(sim, SIM_GOAL_REST, member->node);
+        want(sim, SIM_GOAL_STANDBY, member->node);
     } else if (member->role != LQ_ROLE_VOTER) {
-        want(sim, SIM_GOAL_GROW, member->node);
+        want(sim, SIM_GOAL_VOTER, member->node);
     }
 }
 

@@ -11,7 +11,7 @@ static void on_restart(struct sim *sim, void *argument)
     uint64_t write_us = node->disk.latency_us + node->loop_us;
     bool is_far_enough =
         node->is_up && lq_replica_status(node->replica).boot > node->restart_boot_max;
-    if (sim->is_calm || node->is_gone || node->is_rotten || is_far_enough ||
+    if (sim->is_calm || node->is_gone || node->is_corrupted || is_far_enough ||
         --node->restarts_left == 0) {
         node->restarts_left = 0;
         if (node->zone == SIM_ZONE_ALONE) {
@@ -45,7 +45,7 @@ static struct sim_node *draw_free(struct sim *sim)
 {
     struct sim_node *node = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
     bool is_free = node->is_up && node->restarts_left == 0 && node->zone == SIM_ZONE_MAIN;
-    return is_free && !node->is_rotten ? node : NULL;
+    return is_free && !node->is_corrupted ? node : NULL;
 }
 
 void sim_restarts_alone(struct sim_node *node, unsigned count)
@@ -55,7 +55,7 @@ void sim_restarts_alone(struct sim_node *node, unsigned count)
     sim_restarts_begin(node, count, UINT64_MAX);
 }
 
-void sim_restarts_strike(struct sim *sim)
+void sim_restarts_inject(struct sim *sim)
 {
     struct sim_node *node = draw_free(sim);
     unsigned count = (unsigned)sim_between(sim, 5, sim_percent(sim, 10) ? 300 : 40);
@@ -83,7 +83,7 @@ static void on_fallback_over(struct sim *sim, void *argument)
     break_links(sim, node);
 }
 
-void sim_restarts_strike_fallback(struct sim *sim)
+void sim_restarts_inject_fallback(struct sim *sim)
 {
     struct sim_node *node = draw_free(sim);
     if (node == NULL || node->falls_back || lq_replica_peer_level(node->replica) > 1) {

@@ -86,7 +86,7 @@ bool sim_has_failed(const struct sim *sim)
     return sim->trace.has_failed;
 }
 
-void sim_note_hash(struct sim *sim, uint64_t value)
+void sim_add_to_hash(struct sim *sim, uint64_t value)
 {
     uint64_t hash = (sim->trace.hash ^ value) * UINT64_C(0x9E3779B97F4A7C15);
     sim->trace.hash = hash ^ (hash >> 29);

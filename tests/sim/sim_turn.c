@@ -34,7 +34,7 @@ void sim_node_input(struct sim_node *node, struct sim_input *input)
 
 /* ---- Inputs. */
 
-static void act_on_disk(struct sim_node *node, const struct sim_input *input)
+static void handle_disk(struct sim_node *node, const struct sim_input *input)
 {
     struct lq_replica *replica = node->replica;
     if (input->disk == LQ_EFFECT_ALLOCATE && input->flag) {
@@ -58,11 +58,11 @@ static void act_on_disk(struct sim_node *node, const struct sim_input *input)
     }
 }
 
-static void act_on_message(struct sim_node *node, const struct sim_input *input)
+static void handle_message(struct sim_node *node, const struct sim_input *input)
 {
     struct sim *sim = node->sim;
     char text[SIM_LINE_MAX];
-    if (sim->network.ways[node->id][input->peer].linked != input->connection) {
+    if (sim->network.paths[node->id][input->peer].linked != input->connection) {
         return;
     }
     if (sim_is_traced(sim) && sim_network_describe(input->bytes, input->len, text, sizeof text)) {
@@ -78,7 +78,7 @@ static void act_on_message(struct sim_node *node, const struct sim_input *input)
     }
 }
 
-static void act_on_change(struct sim_node *node, const struct sim_input *input)
+static void handle_change(struct sim_node *node, const struct sim_input *input)
 {
     static const char *const kinds[] = {"add", "promote", "demote", "remove", "transfer to"};
     static const char *const results[] = {"done", "started", "busy", "not leader", "invalid"};
@@ -92,18 +92,18 @@ static void act_on_change(struct sim_node *node, const struct sim_input *input)
               results[result]);
 }
 
-static void act_on(struct sim_node *node, const struct sim_input *input)
+static void handle_input(struct sim_node *node, const struct sim_input *input)
 {
-    struct sim_way *way = &node->sim->network.ways[node->id][input->peer];
+    struct sim_path *path = &node->sim->network.paths[node->id][input->peer];
     switch (input->kind) {
     case SIM_INPUT_LINK_UP:
         sim_network_link_up(node->sim, node, input);
         break;
     case SIM_INPUT_LINK_DOWN:
-        if (way->linked == 0 || way->linked != way->connection) {
+        if (path->linked == 0 || path->linked != path->connection) {
             sim_trace(node->sim, "%u   link to %u is %s", node->id, input->peer,
                       input->flag ? "refused" : "down");
-            way->linked = 0;
+            path->linked = 0;
             lq_replica_link_down(node->replica, input->peer, input->flag);
         }
         break;
@@ -111,54 +111,54 @@ static void act_on(struct sim_node *node, const struct sim_input *input)
         lq_replica_link_refused(node->replica, input->peer, (enum lq_link_verdict)input->number);
         break;
     case SIM_INPUT_LINK_FULL:
-        if (way->linked != 0) {
+        if (path->linked != 0) {
             lq_replica_link_full(node->replica, input->peer, input->flag);
         }
         break;
     case SIM_INPUT_MESSAGE:
-        act_on_message(node, input);
+        handle_message(node, input);
         break;
     case SIM_INPUT_DISK:
-        act_on_disk(node, input);
+        handle_disk(node, input);
         break;
     case SIM_INPUT_CHANGE:
-        act_on_change(node, input);
+        handle_change(node, input);
         break;
     }
 }
 
 /* An orderly stop, as loquetd does it: leadership is handed over and what waits is taken back, then
  * the origin is closed. */
-static void go_on_leaving(struct sim_node *node)
+static void continue_leaving(struct sim_node *node)
 {
-    if (!node->was_told_to_stop) {
-        node->was_told_to_stop = true;
+    if (!node->began_stop) {
+        node->began_stop = true;
         (void)lq_replica_change(node->replica, LQ_CHANGE_TRANSFER, 0, NULL);
         lq_hub_stop(node->hub);
-    } else if (!node->was_told_to_leave &&
-               (lq_hub_has_stopped(node->hub) || node->sim->now_us >= node->answer_by_us)) {
-        node->was_told_to_leave = true;
+    } else if (!node->began_leave &&
+               (lq_hub_has_stopped(node->hub) || node->sim->now_us >= node->respond_by_us)) {
+        node->began_leave = true;
         lq_replica_leave(node->replica);
     }
 }
 
-static void act_on_all(struct sim_node *node)
+static void handle_inputs(struct sim_node *node)
 {
     struct lq_list *link;
     if (node->is_leaving) {
-        go_on_leaving(node);
+        continue_leaving(node);
     }
     while ((link = lq_list_take(&node->inputs)) != NULL) {
         struct sim_input *input = LQ_CONTAINER(link, struct sim_input, in_list);
         sim_network_leave(node->sim, input);
-        act_on(node, input);
+        handle_input(node, input);
         lq_free(input);
     }
 }
 
 /* ---- Effects. */
 
-static void tell_note(struct sim_node *node, const struct lq_effect *effect)
+static void trace_note(struct sim_node *node, const struct lq_effect *effect)
 {
     static const struct {
         const char *text;
@@ -177,7 +177,7 @@ static void tell_note(struct sim_node *node, const struct lq_effect *effect)
         [LQ_NOTE_DISK_HAS_SPACE] = {"disk has room again", false},
         [LQ_NOTE_FAST_ELECTION] = {"nobody leads: skips the timeout", false},
     };
-    sim_note_hash(node->sim, (uint64_t)effect->note << 32 ^ effect->a << 8 ^ effect->b);
+    sim_add_to_hash(node->sim, (uint64_t)effect->note << 32 ^ effect->a << 8 ^ effect->b);
     if (effect->note < 1 || (size_t)effect->note >= sizeof notes / sizeof notes[0]) {
         return;
     }
@@ -194,13 +194,14 @@ static void tell_note(struct sim_node *node, const struct lq_effect *effect)
 /* The replica has given up. That is right only after something was done to it. */
 static void stop(struct sim_node *node, const char *text)
 {
-    bool is_explained = node->is_wiped || node->is_removed || node->is_rotten || node->is_flipped;
+    bool is_explained =
+        node->is_wiped || node->is_removed || node->is_corrupted || node->is_flipped;
     sim_trace(node->sim, "%u   STOPS: %s", node->id, text);
     if (!is_explained) {
         sim_fail(node->sim, "node %u stops: %s", node->id, text);
     }
     node->is_gone = true;
-    if (node->is_rotten && !node->sim->is_calm) {
+    if (node->is_corrupted && !node->sim->is_calm) {
         sim_operator_replace(node->sim, node->id);
     }
     sim_node_crash(node, SIM_DEATH_PROCESS);
@@ -254,7 +255,7 @@ static void on_death(struct sim *sim, void *argument)
 }
 
 /* Returns false when the process has ended. */
-static bool carry_out(struct sim_node *node, const struct lq_effect *effect)
+static bool execute(struct sim_node *node, const struct lq_effect *effect)
 {
     switch (effect->kind) {
     case LQ_EFFECT_SEND:
@@ -266,7 +267,7 @@ static bool carry_out(struct sim_node *node, const struct lq_effect *effect)
         sim_network_close(node->sim, node->id, effect->node);
         break;
     case LQ_EFFECT_NOTE:
-        tell_note(node, effect);
+        trace_note(node, effect);
         break;
     case LQ_EFFECT_STOP:
         stop(node, effect->text);
@@ -302,11 +303,11 @@ static bool carry_out(struct sim_node *node, const struct lq_effect *effect)
     return true;
 }
 
-static bool carry_out_all(struct sim_node *node)
+static bool execute_all(struct sim_node *node)
 {
     struct lq_effect effect;
     while (lq_replica_next_effect(node->replica, &effect)) {
-        if (!carry_out(node, &effect)) {
+        if (!execute(node, &effect)) {
             return false;
         }
     }
@@ -332,7 +333,7 @@ void sim_node_turn(struct sim_node *node, uint64_t now_ms)
     }
     lq_replica_wake(node->replica, first_ms);
     node->now_ms = now_ms;
-    act_on_all(node);
+    handle_inputs(node);
     sim_conn_read_all(node);
     lq_replica_wake(node->replica, now_ms);
     lq_replica_set_wall_clock(node->replica, SIM_WALL_US + node->sim->now_us);
@@ -342,7 +343,7 @@ void sim_node_turn(struct sim_node *node, uint64_t now_ms)
     if (node->serves_first) {
         sim_conn_serve_all(node);
     }
-    if (!carry_out_all(node)) {
+    if (!execute_all(node)) {
         return;
     }
     sim_conn_serve_all(node);

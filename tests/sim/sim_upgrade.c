@@ -33,7 +33,7 @@ static bool is_raised(struct sim *sim)
 }
 
 /* Going back works until the level is raised; a new cluster raises it by itself if it can. */
-static bool may_go_back(struct sim *sim)
+static bool may_downgrade(struct sim *sim)
 {
     uint32_t leader = sim_leader(sim);
     return leader != 0 && !sim->upgrade.is_raising &&
@@ -42,7 +42,7 @@ static bool may_go_back(struct sim *sim)
 }
 
 /* The node's program is exchanged: it stops, mostly in order, and starts with the other one. */
-static void exchange(struct sim *sim, struct sim_node *node, uint8_t level)
+static void switch_release(struct sim *sim, struct sim_node *node, uint8_t level)
 {
     sim_trace(sim, "%u   gets a program of level %u", node->id, level);
     node->next_level = level;
@@ -88,9 +88,9 @@ static void step(struct sim *sim)
 {
     struct sim_node *old = find_old(sim);
     if (old != NULL) {
-        exchange(sim, old, LQ_LEVEL_MAX);
-    } else if (may_go_back(sim) && sim_percent(sim, 40)) {
-        exchange(sim, &sim->nodes[sim_between(sim, 1, sim->n_nodes)], sim->upgrade.old_level);
+        switch_release(sim, old, LQ_LEVEL_MAX);
+    } else if (may_downgrade(sim) && sim_percent(sim, 40)) {
+        switch_release(sim, &sim->nodes[sim_between(sim, 1, sim->n_nodes)], sim->upgrade.old_level);
     } else if (sim->upgrade.will_raise && !is_raised(sim)) {
         raise_level(sim);
     }
@@ -102,7 +102,7 @@ static void on_step(struct sim *sim, void *argument)
     if (sim->is_calm && is_raised(sim)) {
         struct sim_node *old = find_old(sim); /* it can't take part any more */
         if (old != NULL) {
-            exchange(sim, old, LQ_LEVEL_MAX);
+            switch_release(sim, old, LQ_LEVEL_MAX);
         }
     } else if (!sim->is_calm && sim->now_us >= sim->upgrade.next_us) {
         sim->upgrade.next_us = sim->now_us + sim_between(sim, 1, 8) * SIM_S;
@@ -114,7 +114,7 @@ static void on_step(struct sim *sim, void *argument)
 void sim_upgrade_init(struct sim *sim)
 {
     struct sim_upgrade *upgrade = &sim->upgrade;
-    *upgrade = (struct sim_upgrade){.is_mixed = !sim->options.is_alike && sim_percent(sim, 50),
+    *upgrade = (struct sim_upgrade){.is_mixed = !sim->options.is_uniform && sim_percent(sim, 50),
                                     .will_raise = sim_percent(sim, 80),
                                     .old_percent = sim_percent(sim, 70) ? 100 : 50,
                                     .next_us = sim_between(sim, 3, 20) * SIM_S};
@@ -134,7 +134,7 @@ static bool is_readable(struct lq_commands *commands, uint8_t level)
     return commands->level <= level;
 }
 
-static const char *fault_of(struct lq_message *message, uint8_t level)
+static const char *level_violation(struct lq_message *message, uint8_t level)
 {
     struct lq_message_entry entry;
     struct lq_level_entry raise;
@@ -169,7 +169,7 @@ void sim_upgrade_check_message(struct sim *sim, uint32_t from, uint32_t to, cons
     if (sim->nodes[to].level == LQ_LEVEL_MAX || !lq_message_decode(body, len, &message)) {
         return;
     }
-    fault = fault_of(&message, sim->nodes[to].level);
+    fault = level_violation(&message, sim->nodes[to].level);
     if (fault != NULL) {
         sim_fail(sim, "levels: node %u sends %s to node %u, which knows only level %u", from, fault,
                  to, sim->nodes[to].level);

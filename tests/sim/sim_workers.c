@@ -67,7 +67,7 @@ static void start(const struct sim_arguments *arguments, struct shared *shared,
 }
 
 /* Runs the seed alone, as with --seed, so that it tells how it came to its end. */
-static void tell_death(const struct sim_arguments *arguments, uint64_t seed)
+static void report_death(const struct sim_arguments *arguments, uint64_t seed)
 {
     (void)printf("seed %" PRIu64 ": the process died\n", seed);
     sim_main_print_replay(arguments, seed);
@@ -109,7 +109,7 @@ static void wait_for_all(const struct sim_arguments *arguments, struct shared *s
         if (worker->is_busy) {
             shared->failed++;
             shared->is_over = arguments->until_fail;
-            tell_death(arguments, worker->seed);
+            report_death(arguments, worker->seed);
             start(arguments, shared, worker);
         } else {
             shared->failed += status != 0; /* leaks, as the sanitizers tell at the end */

@@ -127,7 +127,7 @@ struct sim *sim_new(const struct sim_options *options)
     sim_queue_init(&sim->queue);
     sim_trace_init(&sim->trace, options->is_traced, options->is_verbose);
     lq_list_init(&sim->conns);
-    sim->n_first = options->n_nodes != 0 ? options->n_nodes : draw_n_nodes(sim);
+    sim->n_initial = options->n_nodes != 0 ? options->n_nodes : draw_n_nodes(sim);
     sim->load_per_minute = (unsigned)sim_between(sim, 200, 1000);
     sim_config_init(sim);
     if (sim->config.is_extreme) { /* a new segment for every few entries overloads a slow disk */
@@ -137,7 +137,7 @@ struct sim *sim_new(const struct sim_options *options)
     }
     sim_network_init(&sim->network, sim);
     sim_upgrade_init(sim);
-    for (uint32_t id = 1; id <= sim->n_first; id++) {
+    for (uint32_t id = 1; id <= sim->n_initial; id++) {
         sim->n_nodes = id;
         sim_node_init(&sim->nodes[id], sim, id);
         sim_node_start_at(&sim->nodes[id], sim_between(sim, 0, 300) * SIM_MS);
@@ -186,8 +186,8 @@ struct sim_result sim_run(const struct sim_options *options)
         sim_checks_end(sim->checks);
     }
     sim_clients_stop(sim->clients);
-    sim_note_hash(sim, lq_rand_next(&sim->rand));
-    sim_note_hash(sim, sim->n_events);
+    sim_add_to_hash(sim, lq_rand_next(&sim->rand));
+    sim_add_to_hash(sim, sim->n_events);
     result = (struct sim_result){
         .has_failed = sim->trace.has_failed, .hash = sim->trace.hash, .n_events = sim->n_events};
     if (result.has_failed && !options->is_silent) {

@@ -7,16 +7,16 @@
 #include "sim_config.h"
 #include "sim_disk.h"
 #include "sim_faults.h"
-#include "sim_mistakes.h"
 #include "sim_network.h"
 #include "sim_node.h"
 #include "sim_queue.h"
+#include "sim_scenarios.h"
 #include "sim_trace.h"
 #include "sim_upgrade.h"
 
 /* What a run is made of; the rest follows from the seed. */
 struct sim_options {
-    bool is_alike; /* all nodes are of the latest release from the start */
+    bool is_uniform; /* all nodes are of the latest release from the start */
     uint64_t seed;
     unsigned n_nodes;    /* 0: drawn */
     unsigned seconds;    /* with faults, before the calm part */
@@ -39,11 +39,11 @@ struct sim {
     struct sim_config config;
     unsigned load_per_minute;
     uint32_t disk_latency_us;                 /* of all disks; 0: each has its own */
-    unsigned n_nodes, n_first;                /* nodes so far; those that the cluster began with */
+    unsigned n_nodes, n_initial;              /* nodes so far; those that the cluster began with */
     struct sim_node nodes[SIM_NODES_MAX + 1]; /* by id */
     struct sim_network network;
     struct sim_faults faults;
-    struct sim_mistakes mistakes;
+    struct sim_scenarios scenarios;
     struct sim_upgrade upgrade;
     struct lq_list conns; /* of clients, with the server's side */
 

@@ -4,10 +4,10 @@
 
 /* ---- Log and model. */
 
-START_TEST(a_right_history_passes)
+START_TEST(valid_history_passes)
 {
     uint64_t first = hold(1), second = send(LQ_OP_ACQUIRE, 2, 0), release;
-    sim_checks_answered(checks, first, LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, first, LQ_OP_ACQUIRE, 1);
     sim_checks_certain(checks, first, sim.now_us + 9 * SIM_S);
     sim_checks_store_write(checks, first, 1);
     apply(command_of(LQ_COMMAND_ACQUIRE, 2, 0));
@@ -15,8 +15,8 @@ START_TEST(a_right_history_passes)
     sim_checks_certain(checks, first, sim.now_us);
     sim.now_us += SIM_MS;
     apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
-    sim_checks_answered(checks, release, LQ_OP_RELEASE, 1);
-    sim_checks_answered(checks, second, LQ_OP_ACQUIRE, 2);
+    sim_checks_response(checks, release, LQ_OP_RELEASE, 1);
+    sim_checks_response(checks, second, LQ_OP_ACQUIRE, 2);
     sim_checks_certain(checks, second, sim.now_us + 9 * SIM_S);
     sim_checks_store_write(checks, second, 2);
     sim_checks_store_write(checks, first, 1); /* late, and refused */
@@ -27,7 +27,7 @@ START_TEST(a_right_history_passes)
 }
 END_TEST
 
-START_TEST(nodes_that_apply_different_commands)
+START_TEST(detects_diverging_commands)
 {
     struct lq_command other;
     struct lq_stamp stamp;
@@ -43,7 +43,7 @@ START_TEST(nodes_that_apply_different_commands)
 }
 END_TEST
 
-START_TEST(a_committed_entry_that_is_redefined_after_a_restart)
+START_TEST(detects_entry_changed_after_restart)
 {
     struct lq_command other = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {3, 1}};
     struct lq_stamp stamp;
@@ -56,7 +56,7 @@ START_TEST(a_committed_entry_that_is_redefined_after_a_restart)
 }
 END_TEST
 
-START_TEST(an_index_that_comes_again)
+START_TEST(detects_repeated_index)
 {
     struct lq_command command = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {2, 1}};
     struct lq_stamp stamp = stamp_now();
@@ -66,7 +66,7 @@ START_TEST(an_index_that_comes_again)
 }
 END_TEST
 
-START_TEST(a_state_that_differs)
+START_TEST(detects_diverging_state)
 {
     struct lq_command command = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {3, 1}};
     struct lq_stamp stamp = stamp_now();
@@ -79,24 +79,24 @@ START_TEST(a_state_that_differs)
 }
 END_TEST
 
-static void token_again(struct lq_outcome *outcome)
+static void reuse_token(struct lq_outcome *outcome)
 {
     outcome->token--;
 }
 
-START_TEST(an_outcome_that_a_lock_table_does_not_have)
+START_TEST(detects_outcome_unlike_model)
 {
     struct lq_stamp stamp = stamp_now();
     struct lq_command command;
     (void)send(LQ_OP_ACQUIRE, 1, 0);
     open_origin();
     command = command_of(LQ_COMMAND_ACQUIRE, 1, 0);
-    apply_on(1, ++last_index, &command, &stamp, token_again);
+    apply_on(1, ++last_index, &command, &stamp, reuse_token);
     fails("model: entry 2: ACQUIRE led to GRANTED for 2.1 #1 token 0");
 }
 END_TEST
 
-START_TEST(a_command_that_meets_an_expired_holder)
+START_TEST(detects_command_on_expired_holder)
 {
     static const uint8_t types[] = {LQ_COMMAND_ACQUIRE, LQ_COMMAND_RELEASE, LQ_COMMAND_LOOK};
     (void)hold(1);
@@ -107,7 +107,7 @@ START_TEST(a_command_that_meets_an_expired_holder)
 }
 END_TEST
 
-START_TEST(two_instance_ids)
+START_TEST(detects_two_instance_ids)
 {
     sim_checks_instance(checks, 1, 7);
     sim_checks_instance(checks, 2, 0);
@@ -136,9 +136,9 @@ static void apply_together(const struct lq_command *commands, size_t n)
     lq_outcomes_done(&outcomes);
 }
 
-/* The lease ends, and the waiter's cancel stands behind that; with `is_met`, so does an acquire that
+/* The lease ends, and the waiter's cancel stands behind that; with `has_acquire`, so does an acquire that
  * would have met the lease. */
-static void hand_over(bool is_met)
+static void hand_over(bool has_acquire)
 {
     struct lq_command commands[3];
     size_t n = 0;
@@ -149,7 +149,7 @@ static void hand_over(bool is_met)
     waiter = last_seq;
     sim.now_us += 10100 * SIM_MS;
     commands[n++] = expire_of(1);
-    if (is_met) {
+    if (has_acquire) {
         (void)send(LQ_OP_ACQUIRE, 3, 0);
         commands[n++] = command_of(LQ_COMMAND_ACQUIRE, 3, 0);
     }
@@ -158,21 +158,21 @@ static void hand_over(bool is_met)
     apply_together(commands, n);
 }
 
-START_TEST(a_key_for_a_waiter_whose_cancel_is_there)
+START_TEST(detects_grant_to_canceled_waiter)
 {
     hand_over(false);
     fails("dead waiters");
 }
 END_TEST
 
-START_TEST(a_key_for_a_waiter_whose_cancel_came_later)
+START_TEST(allows_grant_before_later_cancel)
 {
     hand_over(true);
     passes();
 }
 END_TEST
 
-START_TEST(an_acquire_that_takes_effect_twice)
+START_TEST(detects_duplicate_acquire)
 {
     (void)hold(1);
     apply(command_of(LQ_COMMAND_ACQUIRE, 1, 0));
@@ -180,7 +180,7 @@ START_TEST(an_acquire_that_takes_effect_twice)
 }
 END_TEST
 
-START_TEST(an_entry_that_only_one_disk_has)
+START_TEST(detects_commit_without_quorum)
 {
     replicas[2].status.durable_index = replicas[3].status.durable_index = 1;
     sim_checks_node_turn(checks, 2);
@@ -195,7 +195,7 @@ END_TEST
 
 /* ---- Leases. */
 
-START_TEST(a_lease_cut_short)
+START_TEST(detects_early_expiry)
 {
     struct lq_stamp stamp = stamp_now();
     struct lq_command command;
@@ -208,7 +208,7 @@ START_TEST(a_lease_cut_short)
 }
 END_TEST
 
-START_TEST(a_lease_that_lasts)
+START_TEST(detects_late_expiry)
 {
     (void)hold(1);
     sim.now_us += 13 * SIM_S;
@@ -217,11 +217,11 @@ START_TEST(a_lease_that_lasts)
 }
 END_TEST
 
-START_TEST(a_lease_that_nobody_ends)
+START_TEST(detects_missing_expiry)
 {
     sim.now_us = 100 * SIM_S;
     (void)hold(1);
-    sim_checks_answered(checks, 1, LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, 1, LQ_OP_ACQUIRE, 1);
     sim.now_us += 20 * SIM_S;
     sim_checks_end(checks);
     fails("dead holders: key 3 is still held at the end");
@@ -229,7 +229,7 @@ START_TEST(a_lease_that_nobody_ends)
 END_TEST
 
 /* An entry takes 2 s to commit. That excuses a lease only if the entry was a full batch. */
-START_TEST(a_lease_waits_for_a_full_batch)
+START_TEST(allows_late_expiry_only_after_full_batch)
 {
     struct lq_command other;
     struct lq_stamp stamp;
@@ -248,7 +248,7 @@ START_TEST(a_lease_waits_for_a_full_batch)
 }
 END_TEST
 
-START_TEST(a_table_time_that_stands_still)
+START_TEST(detects_stalled_cluster_time)
 {
     sim.now_us += SIM_S;
     replicas[1].status.cluster_ms += 900;
@@ -257,7 +257,7 @@ START_TEST(a_table_time_that_stands_still)
 }
 END_TEST
 
-START_TEST(two_leaders_in_a_term)
+START_TEST(detects_two_leaders_in_a_term)
 {
     replicas[3].status.role = LQ_REPLICA_LEADER;
     sim_checks_node_turn(checks, 3);
@@ -267,101 +267,101 @@ END_TEST
 
 /* ---- Requests. */
 
-START_TEST(an_answer_before_its_commit)
+START_TEST(detects_response_before_commit)
 {
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
-    sim_checks_answered(checks, id, LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     fails("no grant was committed");
 }
 END_TEST
 
-START_TEST(an_answer_with_another_token)
+START_TEST(detects_wrong_token)
 {
-    sim_checks_answered(checks, hold(1), LQ_OP_ACQUIRE, 2);
+    sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 2);
     fails("another token");
 }
 END_TEST
 
-START_TEST(an_answer_that_comes_twice)
+START_TEST(detects_duplicate_response)
 {
     uint64_t id = hold(1);
-    sim_checks_answered(checks, id, LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     passes();
-    sim_checks_answered(checks, id, LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     fails("answered twice");
 }
 END_TEST
 
-START_TEST(a_timeout_that_was_granted)
+START_TEST(detects_timeout_after_grant)
 {
-    sim_checks_answered(checks, hold(1), LQ_OP_TIMEOUT, 0);
+    sim_checks_response(checks, hold(1), LQ_OP_TIMEOUT, 0);
     fails("but it was granted");
 }
 END_TEST
 
-START_TEST(a_timeout_that_is_granted_later)
+START_TEST(detects_grant_after_timeout)
 {
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
     open_origin();
     sim.now_us += 5100 * SIM_MS;
-    sim_checks_answered(checks, id, LQ_OP_TIMEOUT, 0);
+    sim_checks_response(checks, id, LQ_OP_TIMEOUT, 0);
     passes();
     apply(command_of(LQ_COMMAND_ACQUIRE, 1, 0));
     fails("was told T");
 }
 END_TEST
 
-START_TEST(a_timeout_that_comes_early)
+START_TEST(detects_early_timeout)
 {
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
     sim.now_us += 4900 * SIM_MS;
-    sim_checks_answered(checks, id, LQ_OP_TIMEOUT, 0);
+    sim_checks_response(checks, id, LQ_OP_TIMEOUT, 0);
     fails("before its wait was over");
 }
 END_TEST
 
-START_TEST(a_grant_that_is_no_news)
+START_TEST(detects_stale_grant)
 {
     uint64_t id = hold(1);
     sim.now_us += 700 * SIM_MS;
     replicas[1].status.cluster_ms = stamp_now().time_ms;
-    sim_checks_answered(checks, id, LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     fails("stale");
 }
 END_TEST
 
-START_TEST(a_grant_that_is_news_by_table_time)
+START_TEST(allows_grant_fresh_in_cluster_time)
 {
     uint64_t id = hold(1);
     replicas[1].status.cluster_ms = stamp_now().time_ms; /* nobody led since */
     sim.now_us += 700 * SIM_MS;
-    sim_checks_answered(checks, id, LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     passes();
 }
 END_TEST
 
-START_TEST(a_release_that_was_not_committed)
+START_TEST(detects_uncommitted_release)
 {
-    sim_checks_answered(checks, hold(1), LQ_OP_ACQUIRE, 1);
-    sim_checks_answered(checks, send(LQ_OP_RELEASE, 0, 1), LQ_OP_RELEASE, 1);
+    sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, send(LQ_OP_RELEASE, 0, 1), LQ_OP_RELEASE, 1);
     fails("no release was committed");
 }
 END_TEST
 
-START_TEST(a_release_that_was_committed_before)
+START_TEST(detects_release_committed_before_request)
 {
-    sim_checks_answered(checks, hold(1), LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 1);
     (void)send(LQ_OP_RELEASE, 0, 1);
     apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
     sim.now_us++;
-    sim_checks_answered(checks, send(LQ_OP_RELEASE, 0, 1), LQ_OP_RELEASE, 1);
+    sim_checks_response(checks, send(LQ_OP_RELEASE, 0, 1), LQ_OP_RELEASE, 1);
     fails("no release was committed");
 }
 END_TEST
 
-START_TEST(a_release_that_nobody_asked_for)
+START_TEST(detects_unrequested_release)
 {
-    sim_checks_answered(checks, hold(1), LQ_OP_ACQUIRE, 1);
+    sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 1);
     apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
     fails("nobody asked");
 }
@@ -375,7 +375,7 @@ static const char *certain(struct sim_store *store, uint32_t key, struct sim_cla
     return sim_store_certain(store, key, &claim, now_us);
 }
 
-START_TEST(two_that_are_certain)
+START_TEST(detects_overlapping_exclusive_claims)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 200}, 100));
@@ -390,7 +390,7 @@ START_TEST(two_that_are_certain)
 }
 END_TEST
 
-START_TEST(some_that_share_a_key)
+START_TEST(checks_shared_claims)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 5, 3, 200}, 100));
@@ -414,7 +414,7 @@ static const char *store_write(struct sim_store *store, struct sim_claim claim, 
     return fault;
 }
 
-START_TEST(what_the_store_refuses)
+START_TEST(store_rejects_stale_tokens)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(store_write(&store, (struct sim_claim){1, 5, 1, 0}, 100, true));
@@ -438,7 +438,7 @@ static void fact(enum sim_fact_kind kind, uint64_t owner, uint16_t limit)
         &(struct sim_fact){.kind = kind, .limit = limit, .key = 3, .owner = owner, .token = owner});
 }
 
-START_TEST(a_reader_that_overtakes_a_writer)
+START_TEST(detects_reader_overtaking_writer)
 {
     fact(SIM_FACT_GRANTED, 1, 9);
     fact(SIM_FACT_QUEUED, 2, 1);
@@ -452,7 +452,7 @@ START_TEST(a_reader_that_overtakes_a_writer)
 }
 END_TEST
 
-START_TEST(more_holders_than_one_allows)
+START_TEST(detects_too_many_holders)
 {
     fact(SIM_FACT_GRANTED, 1, 2);
     fact(SIM_FACT_GRANTED, 2, 3);
@@ -465,7 +465,7 @@ START_TEST(more_holders_than_one_allows)
 }
 END_TEST
 
-START_TEST(a_connection_that_a_healthy_node_closes)
+START_TEST(detects_close_by_healthy_node)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
@@ -475,7 +475,7 @@ START_TEST(a_connection_that_a_healthy_node_closes)
 }
 END_TEST
 
-START_TEST(a_connection_that_a_faulty_node_closes)
+START_TEST(allows_close_by_faulty_node)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
@@ -486,7 +486,7 @@ START_TEST(a_connection_that_a_faulty_node_closes)
 }
 END_TEST
 
-START_TEST(a_connection_that_closes_in_an_outage)
+START_TEST(allows_close_during_outage)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_RELEASE, 0, 1);
@@ -510,7 +510,7 @@ static void two_outages(uint64_t first_us, uint64_t works_us, uint64_t second_us
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
 }
 
-START_TEST(a_connection_that_closes_in_an_outage_with_a_gasp)
+START_TEST(allows_close_during_briefly_interrupted_outage)
 {
     two_outages(4 * SIM_S, 200 * SIM_MS, 2 * SIM_S);
     passes();
@@ -518,14 +518,14 @@ START_TEST(a_connection_that_closes_in_an_outage_with_a_gasp)
 END_TEST
 
 /* A leader leaves, and the next one is gone at once. */
-START_TEST(a_connection_that_closes_in_an_outage_that_had_begun_before)
+START_TEST(allows_close_when_short_pause_precedes_outage)
 {
     two_outages(400 * SIM_MS, 0, 4500 * SIM_MS);
     passes();
 }
 END_TEST
 
-START_TEST(a_connection_that_closes_although_no_pause_was_long)
+START_TEST(detects_close_after_only_short_pauses)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_RELEASE, 0, 1);
@@ -538,14 +538,14 @@ START_TEST(a_connection_that_closes_although_no_pause_was_long)
 }
 END_TEST
 
-START_TEST(a_connection_that_closes_after_an_outage_that_ended)
+START_TEST(detects_close_after_outage_ended)
 {
     two_outages(4 * SIM_S, SIM_S, 2 * SIM_S);
     fails("service: node 2, which is well, breaks");
 }
 END_TEST
 
-START_TEST(a_request_that_nobody_answers)
+START_TEST(detects_missing_response)
 {
     (void)send(LQ_OP_RELEASE, 0, 1);
     sim.now_us += 12 * SIM_S;
@@ -564,48 +564,48 @@ static Suite *suite_of_checks(void)
     Suite *suite = suite_create("checks of the simulator");
     TCase *tcase = tcase_create("histories");
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_right_history_passes);
-    tcase_add_test(tcase, nodes_that_apply_different_commands);
-    tcase_add_test(tcase, a_committed_entry_that_is_redefined_after_a_restart);
-    tcase_add_test(tcase, an_index_that_comes_again);
-    tcase_add_test(tcase, a_state_that_differs);
-    tcase_add_loop_test(tcase, a_command_that_meets_an_expired_holder, 0, 3);
-    tcase_add_test(tcase, two_instance_ids);
-    tcase_add_test(tcase, an_outcome_that_a_lock_table_does_not_have);
-    tcase_add_test(tcase, a_key_for_a_waiter_whose_cancel_is_there);
-    tcase_add_test(tcase, a_key_for_a_waiter_whose_cancel_came_later);
-    tcase_add_test(tcase, an_acquire_that_takes_effect_twice);
-    tcase_add_test(tcase, an_entry_that_only_one_disk_has);
-    tcase_add_test(tcase, a_lease_cut_short);
-    tcase_add_test(tcase, a_lease_that_lasts);
-    tcase_add_test(tcase, a_lease_that_nobody_ends);
-    tcase_add_loop_test(tcase, a_lease_waits_for_a_full_batch, 0, 2);
-    tcase_add_test(tcase, a_table_time_that_stands_still);
-    tcase_add_test(tcase, two_leaders_in_a_term);
-    tcase_add_test(tcase, an_answer_before_its_commit);
-    tcase_add_test(tcase, an_answer_with_another_token);
-    tcase_add_test(tcase, an_answer_that_comes_twice);
-    tcase_add_test(tcase, a_timeout_that_was_granted);
-    tcase_add_test(tcase, a_timeout_that_is_granted_later);
-    tcase_add_test(tcase, a_timeout_that_comes_early);
-    tcase_add_test(tcase, a_grant_that_is_no_news);
-    tcase_add_test(tcase, a_grant_that_is_news_by_table_time);
-    tcase_add_test(tcase, a_release_that_was_not_committed);
-    tcase_add_test(tcase, a_release_that_was_committed_before);
-    tcase_add_test(tcase, a_release_that_nobody_asked_for);
-    tcase_add_test(tcase, two_that_are_certain);
-    tcase_add_test(tcase, some_that_share_a_key);
-    tcase_add_test(tcase, what_the_store_refuses);
-    tcase_add_test(tcase, a_reader_that_overtakes_a_writer);
-    tcase_add_test(tcase, more_holders_than_one_allows);
-    tcase_add_test(tcase, a_connection_that_a_healthy_node_closes);
-    tcase_add_test(tcase, a_connection_that_a_faulty_node_closes);
-    tcase_add_test(tcase, a_connection_that_closes_in_an_outage);
-    tcase_add_test(tcase, a_connection_that_closes_in_an_outage_with_a_gasp);
-    tcase_add_test(tcase, a_connection_that_closes_in_an_outage_that_had_begun_before);
-    tcase_add_test(tcase, a_connection_that_closes_although_no_pause_was_long);
-    tcase_add_test(tcase, a_connection_that_closes_after_an_outage_that_ended);
-    tcase_add_test(tcase, a_request_that_nobody_answers);
+    tcase_add_test(tcase, valid_history_passes);
+    tcase_add_test(tcase, detects_diverging_commands);
+    tcase_add_test(tcase, detects_entry_changed_after_restart);
+    tcase_add_test(tcase, detects_repeated_index);
+    tcase_add_test(tcase, detects_diverging_state);
+    tcase_add_loop_test(tcase, detects_command_on_expired_holder, 0, 3);
+    tcase_add_test(tcase, detects_two_instance_ids);
+    tcase_add_test(tcase, detects_outcome_unlike_model);
+    tcase_add_test(tcase, detects_grant_to_canceled_waiter);
+    tcase_add_test(tcase, allows_grant_before_later_cancel);
+    tcase_add_test(tcase, detects_duplicate_acquire);
+    tcase_add_test(tcase, detects_commit_without_quorum);
+    tcase_add_test(tcase, detects_early_expiry);
+    tcase_add_test(tcase, detects_late_expiry);
+    tcase_add_test(tcase, detects_missing_expiry);
+    tcase_add_loop_test(tcase, allows_late_expiry_only_after_full_batch, 0, 2);
+    tcase_add_test(tcase, detects_stalled_cluster_time);
+    tcase_add_test(tcase, detects_two_leaders_in_a_term);
+    tcase_add_test(tcase, detects_response_before_commit);
+    tcase_add_test(tcase, detects_wrong_token);
+    tcase_add_test(tcase, detects_duplicate_response);
+    tcase_add_test(tcase, detects_timeout_after_grant);
+    tcase_add_test(tcase, detects_grant_after_timeout);
+    tcase_add_test(tcase, detects_early_timeout);
+    tcase_add_test(tcase, detects_stale_grant);
+    tcase_add_test(tcase, allows_grant_fresh_in_cluster_time);
+    tcase_add_test(tcase, detects_uncommitted_release);
+    tcase_add_test(tcase, detects_release_committed_before_request);
+    tcase_add_test(tcase, detects_unrequested_release);
+    tcase_add_test(tcase, detects_overlapping_exclusive_claims);
+    tcase_add_test(tcase, checks_shared_claims);
+    tcase_add_test(tcase, store_rejects_stale_tokens);
+    tcase_add_test(tcase, detects_reader_overtaking_writer);
+    tcase_add_test(tcase, detects_too_many_holders);
+    tcase_add_test(tcase, detects_close_by_healthy_node);
+    tcase_add_test(tcase, allows_close_by_faulty_node);
+    tcase_add_test(tcase, allows_close_during_outage);
+    tcase_add_test(tcase, allows_close_during_briefly_interrupted_outage);
+    tcase_add_test(tcase, allows_close_when_short_pause_precedes_outage);
+    tcase_add_test(tcase, detects_close_after_only_short_pauses);
+    tcase_add_test(tcase, detects_close_after_outage_ended);
+    tcase_add_test(tcase, detects_missing_response);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -79,7 +79,7 @@ uint64_t sim_calm_us(const struct sim *sim)
     return 60 * SIM_S;
 }
 
-bool sim_node_is_rotten(const struct sim *sim, uint32_t node)
+bool sim_node_is_corrupted(const struct sim *sim, uint32_t node)
 {
     (void)sim;
     (void)node;
@@ -94,7 +94,7 @@ bool sim_node_is_expected(const struct sim *sim, uint32_t node)
 }
 
 /* It looks inside of a replica, which there is none of here. */
-void sim_nodes_check_reports(const struct sim_observed *node)
+void sim_nodes_check_durability(const struct sim_observed *node)
 {
     (void)node;
 }

@@ -25,7 +25,7 @@ static void teardown(void)
 /* Whether the processes of both ends know the same connection. */
 static bool are_linked(uint32_t a, uint32_t b)
 {
-    const struct sim_way *there = &sim->network.ways[a][b], *back = &sim->network.ways[b][a];
+    const struct sim_path *there = &sim->network.paths[a][b], *back = &sim->network.paths[b][a];
     return there->linked != 0 && there->linked == back->linked &&
            there->linked == there->connection && back->linked == back->connection;
 }
@@ -40,13 +40,13 @@ static void run_until_linked(uint32_t a, uint32_t b)
 }
 
 /* Breaks the link of the two, and stops when their new one is made but not heard of. */
-static void run_until_redialled(uint32_t a, uint32_t b)
+static void run_until_redialed(uint32_t a, uint32_t b)
 {
     uint64_t latest_us = sim->now_us + 30 * SIM_S, old;
     run_until_linked(a, b);
-    old = sim->network.ways[a][b].connection;
+    old = sim->network.paths[a][b].connection;
     sim_network_close(sim, a, b);
-    while (sim->network.ways[a][b].connection <= old) {
+    while (sim->network.paths[a][b].connection <= old) {
         ck_assert_uint_lt(sim->now_us, latest_us);
         sim_run_until(sim, sim->now_us + 1);
     }
@@ -54,11 +54,11 @@ static void run_until_redialled(uint32_t a, uint32_t b)
 }
 
 /* One end had its link then, the other had none, and none of them ever tried again. */
-START_TEST(a_hello_that_meets_a_blocked_way_is_late_but_not_lost)
+START_TEST(hello_on_blocked_path_is_delayed_not_lost)
 {
     for (int round = 0; round < 4; round++) {
         sim->network.drops_blocked = round % 2 == 0;
-        run_until_redialled(1, 2);
+        run_until_redialed(1, 2);
         sim_network_block(sim, 1, 2, true);
         sim_run_until(sim, sim->now_us + (round < 2 ? 1 : 20) * SIM_S);
         ck_assert(!are_linked(1, 2));
@@ -74,7 +74,7 @@ static Suite *suite_of_world(void)
     Suite *suite = suite_create("world of the simulator");
     TCase *tcase = tcase_create("links");
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_hello_that_meets_a_blocked_way_is_late_but_not_lost);
+    tcase_add_test(tcase, hello_on_blocked_path_is_delayed_not_lost);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -10,8 +10,8 @@ static bool has_key_of(const struct sim_handover *last, const struct lq_command 
     return command->key_len > 0 && sim_key_of(command->key, command->key_len) == last->key;
 }
 
-static void note(struct sim_handovers *handovers, const struct lq_command *expire,
-                 const struct lq_outcome *granted)
+static void record_handover(struct sim_handovers *handovers, const struct lq_command *expire,
+                            const struct lq_outcome *granted)
 {
     struct sim_handover *handover;
     if (handovers->n == SIM_HANDOVERS) {
@@ -36,12 +36,12 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
     if (handovers->n_new == 0 || !has_key_of(&handovers->items[handovers->n - 1], command)) {
         handovers->n_new = 0;
     } else if (command->type != LQ_COMMAND_EXPIRE) { /* several may precede one command */
-        handovers->n -= sim_meets_holders(command) ? handovers->n_new : 0;
+        handovers->n -= sim_depends_on_holders(command) ? handovers->n_new : 0;
         handovers->n_new = 0;
     }
     for (size_t i = 0; i < n_outcomes && is_of_leader; i++) {
         if (outcomes[i].kind == LQ_OUTCOME_GRANTED) {
-            note(handovers, command, &outcomes[i]);
+            record_handover(handovers, command, &outcomes[i]);
         }
     }
     for (size_t i = 0; i < handovers->n && command->type == LQ_COMMAND_CANCEL; i++) {

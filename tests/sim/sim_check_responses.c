@@ -16,8 +16,8 @@
 #define FRESH_US(lease_ms) (((lease_ms) >= 2000 ? 500 : (lease_ms) / 4) * SIM_MS + FRESH_SLACK_US)
 #define FRESH_SLACK_US     (150 * SIM_MS)
 
-static void answer_fault(struct sim_checks *checks, const struct sim_request *request, uint8_t op,
-                         const char *what)
+static void fail_response(struct sim_checks *checks, const struct sim_request *request, uint8_t op,
+                          const char *what)
 {
     sim_fail(checks->sim,
              "requests: %c to the %c of %s %" PRIu64 " on key %u at node %u: %s (log: %s)", op,
@@ -27,9 +27,9 @@ static void answer_fault(struct sim_checks *checks, const struct sim_request *re
 }
 
 /* Table time as the newest leader has it; UINT64_MAX: nobody leads. */
-static uint64_t leader_table_ms(const struct sim_checks *checks)
+static uint64_t leader_cluster_ms(const struct sim_checks *checks)
 {
-    uint64_t table_ms = UINT64_MAX, term = 0;
+    uint64_t cluster_ms = UINT64_MAX, term = 0;
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
         struct lq_replica_status status;
         if (checks->nodes[id].replica == NULL) {
@@ -38,10 +38,10 @@ static uint64_t leader_table_ms(const struct sim_checks *checks)
         status = lq_replica_status(checks->nodes[id].replica);
         if (status.role == LQ_REPLICA_LEADER && status.term > term) {
             term = status.term;
-            table_ms = status.cluster_ms;
+            cluster_ms = status.cluster_ms;
         }
     }
-    return table_ms;
+    return cluster_ms;
 }
 
 /* Between nodes that are far apart, three round trips and up to three quarters of the lease. */
@@ -54,13 +54,13 @@ static uint64_t fresh_us(const struct sim_checks *checks, uint32_t lease_ms)
 
 /* By table time, which leases are measured by: it stands still while nobody leads, and so does the
  * age of a grant. */
-static bool is_fresh_by_table(const struct sim_checks *checks, const struct sim_grant *grant)
+static bool is_fresh_in_cluster_time(const struct sim_checks *checks, const struct sim_grant *grant)
 {
     const struct sim_model_holder *holder =
         sim_model_find(&checks->model.locks[grant->key], grant->token);
-    uint64_t now_ms = leader_table_ms(checks);
+    uint64_t now_ms = leader_cluster_ms(checks);
     if (now_ms == UINT64_MAX && sim_now(checks->sim) <= checks->led_us + 5 * SIM_MS) {
-        now_ms = checks->led_table_ms; /* the leader died while the answer was on its way */
+        now_ms = checks->led_cluster_ms; /* the leader died while the answer was on its way */
     }
     return holder != NULL && now_ms != UINT64_MAX &&
            now_ms + grant->lease_ms + 1 <=
@@ -74,110 +74,109 @@ static bool is_fresh(const struct sim_checks *checks, const struct sim_request *
     return request->is_slow_reader ||
            sim_now(checks->sim) <= grant->upper_us + fresh_us(checks, request->lease_ms) +
                                        sim_lag_us(checks->sim, request->node) ||
-           is_fresh_by_table(checks, grant);
+           is_fresh_in_cluster_time(checks, grant);
 }
 
-static void answer_granted(struct sim_checks *checks, const struct sim_request *request,
-                           uint64_t token)
+static void check_granted(struct sim_checks *checks, const struct sim_request *request,
+                          uint64_t token)
 {
     const struct sim_acquire *acquire = sim_requests_acquire(checks, request);
     struct sim_grant *grant;
     if (acquire->fact != SIM_FACT_GRANTED) {
-        answer_fault(checks, request, LQ_OP_ACQUIRE, "no grant was committed");
+        fail_response(checks, request, LQ_OP_ACQUIRE, "no grant was committed");
         return;
     }
     if (acquire->token != token) {
-        answer_fault(checks, request, LQ_OP_ACQUIRE, "with another token than was committed");
+        fail_response(checks, request, LQ_OP_ACQUIRE, "with another token than was committed");
         return;
     }
     grant = sim_requests_grant(checks, token);
     if (grant->end == SIM_FACT_RELEASED && grant->n_releases == 0) {
-        answer_fault(checks, request, LQ_OP_ACQUIRE, "the node had taken it back");
+        fail_response(checks, request, LQ_OP_ACQUIRE, "the node had taken it back");
     } else if (!is_fresh(checks, request, grant)) {
-        answer_fault(checks, request, LQ_OP_ACQUIRE, "stale: the grant is too old to be news");
+        fail_response(checks, request, LQ_OP_ACQUIRE, "stale: the grant is too old to be news");
     }
-    grant->is_told = true;
+    grant->is_delivered = true;
 }
 
-static void answer_denied(struct sim_checks *checks, const struct sim_request *request, uint8_t op)
+static void check_denied(struct sim_checks *checks, const struct sim_request *request, uint8_t op)
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;
     bool is_busy = op == LQ_OP_BUSY;
-    if (fact == SIM_FACT_GRANTED && !is_busy && request->is_ending) {
-        sim_requests_grant(checks, sim_requests_acquire(checks, request)->token)->is_for_nobody =
+    if (fact == SIM_FACT_GRANTED && !is_busy && request->is_closing) {
+        sim_requests_grant(checks, sim_requests_acquire(checks, request)->token)->is_unwanted =
             true;
     } else if (fact == SIM_FACT_GRANTED) {
-        answer_fault(checks, request, op, "but it was granted");
+        fail_response(checks, request, op, "but it was granted");
     } else if (fact == SIM_FACT_QUEUED) {
-        answer_fault(checks, request, op, "but it is still in the queue");
+        fail_response(checks, request, op, "but it is still in the queue");
     } else if (is_busy && fact != 0 && fact != SIM_FACT_BUSY && fact != SIM_FACT_CANCELLED) {
-        answer_fault(checks, request, op, "the log says something else");
+        fail_response(checks, request, op, "the log says something else");
     } else if (!is_busy && fact == SIM_FACT_BUSY) {
-        answer_fault(checks, request, op, "the log says something else");
+        fail_response(checks, request, op, "the log says something else");
     } else if (!is_busy && request->wait_ms > 0 && !request->is_cancelled &&
                sim_now(checks->sim) < request->sent_us + EARLY_US(request->wait_ms)) {
-        answer_fault(checks, request, op, "before its wait was over");
+        fail_response(checks, request, op, "before its wait was over");
     }
 }
 
 /* F, or an E that leaves it unanswered: nothing of it may be in the log. If it comes to the log
  * later, that is found there. */
-static void answer_not_done(struct sim_checks *checks, const struct sim_request *request)
+static void check_not_done(struct sim_checks *checks, const struct sim_request *request)
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;
     if (request->op == LQ_OP_ACQUIRE) {
         if (fact == SIM_FACT_GRANTED || fact == SIM_FACT_QUEUED) {
-            answer_fault(checks, request, LQ_OP_FAILED, "but it was done");
+            fail_response(checks, request, LQ_OP_FAILED, "but it was done");
         }
     } else if (request->op == LQ_OP_RELEASE) {
         struct sim_grant *grant = sim_requests_grant(checks, request->token);
         if (--grant->n_releases == 0 && grant->end == SIM_FACT_RELEASED) {
-            answer_fault(checks, request, LQ_OP_FAILED, "but it was done");
+            fail_response(checks, request, LQ_OP_FAILED, "but it was done");
         }
     }
 }
 
-static void answer_released(struct sim_checks *checks, const struct sim_request *request,
-                            uint8_t op)
+static void check_released(struct sim_checks *checks, const struct sim_request *request, uint8_t op)
 {
     struct sim_grant *grant = sim_requests_grant(checks, request->token);
     if (op == LQ_OP_RELEASE) {
         if (grant->end != SIM_FACT_RELEASED || grant->end_us < request->sent_us) {
-            answer_fault(checks, request, op, "no release was committed meanwhile");
-        } else if (grant->is_release_told) {
-            answer_fault(checks, request, op, "told twice for one token");
+            fail_response(checks, request, op, "no release was committed meanwhile");
+        } else if (grant->is_release_acked) {
+            fail_response(checks, request, op, "told twice for one token");
         }
-        grant->is_release_told = true;
+        grant->is_release_acked = true;
     } else if (grant->not_released_us < request->sent_us || grant->not_released_us == 0) {
-        answer_fault(checks, request, op, "no such outcome was committed meanwhile");
+        fail_response(checks, request, op, "no such outcome was committed meanwhile");
     }
 }
 
-static void answer_renewed(struct sim_checks *checks, const struct sim_request *request, uint8_t op)
+static void check_renewed(struct sim_checks *checks, const struct sim_request *request, uint8_t op)
 {
     const struct sim_grant *grant = sim_requests_grant(checks, request->token);
     uint64_t us = op == LQ_OP_RENEW         ? grant->renewed_us
                   : op == LQ_OP_EXTEND_ONLY ? grant->unchanged_us
                                             : grant->not_renewed_us;
     if (us == 0 || us < request->sent_us) {
-        answer_fault(checks, request, op, "no such outcome was committed meanwhile");
+        fail_response(checks, request, op, "no such outcome was committed meanwhile");
     }
 }
 
-void sim_checks_refused(struct sim_checks *checks, uint64_t id, uint8_t reason)
+void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason)
 {
     const struct sim_request *request = sim_requests_at(checks, id);
     const struct sim_observed *node = &checks->nodes[request->node];
-    if (reason == LQ_REASON_RANGE && !request->is_unfit && !request->may_exceed_cap) {
-        answer_fault(checks, request, LQ_OP_FAILED, "out of range, it says");
+    if (reason == LQ_REASON_RANGE && !request->is_invalid && !request->may_exceed_max_lease) {
+        fail_response(checks, request, LQ_OP_FAILED, "out of range, it says");
     } else if (reason == LQ_REASON_LEVEL &&
-               (request->asked_op == request->op && request->op != LQ_OP_WHO)) {
-        answer_fault(checks, request, LQ_OP_FAILED, "all servers know that request");
-    } else if (reason == LQ_REASON_LEVEL && request->asked_op == LQ_OP_EXTEND_ONLY) {
-        answer_fault(checks, request, LQ_OP_FAILED, "the node had reported level 3");
+               (request->frame_op == request->op && request->op != LQ_OP_WHO)) {
+        fail_response(checks, request, LQ_OP_FAILED, "all servers know that request");
+    } else if (reason == LQ_REASON_LEVEL && request->frame_op == LQ_OP_EXTEND_ONLY) {
+        fail_response(checks, request, LQ_OP_FAILED, "the node had reported level 3");
     } else if (reason == LQ_REASON_LEVEL && node->level_us != 0 &&
                node->level_us < request->sent_us) {
-        answer_fault(checks, request, LQ_OP_FAILED, "the level was raised before");
+        fail_response(checks, request, LQ_OP_FAILED, "the level was raised before");
     }
 }
 
@@ -191,17 +190,17 @@ void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t inst
     }
 }
 
-void sim_checks_answered(struct sim_checks *checks, uint64_t id, uint8_t op, uint64_t token)
+void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uint64_t token)
 {
     struct sim_request *request = sim_requests_at(checks, id);
     bool is_possible = false;
-    if (request->answer != 0 || request->is_given_up) {
-        answer_fault(checks, request, op, "answered twice");
+    if (request->response != 0 || request->is_abandoned) {
+        fail_response(checks, request, op, "answered twice");
         return;
     }
     if (op == LQ_OP_FAILED) {
         is_possible = request->op != LQ_OP_PING;
-    } else if (request->is_unfit) {
+    } else if (request->is_invalid) {
         is_possible = false;
     } else if (request->op == LQ_OP_ACQUIRE) {
         is_possible = op == LQ_OP_ACQUIRE || op == LQ_OP_TIMEOUT || op == LQ_OP_BUSY;
@@ -209,22 +208,22 @@ void sim_checks_answered(struct sim_checks *checks, uint64_t id, uint8_t op, uin
         is_possible = op == request->op;
     } else {
         is_possible = op == request->op || op == LQ_OP_NOT_HELD ||
-                      (op == LQ_OP_EXTEND_ONLY && request->asked_op == op);
+                      (op == LQ_OP_EXTEND_ONLY && request->frame_op == op);
     }
     if (!is_possible) {
-        answer_fault(checks, request, op, "no answer to this");
+        fail_response(checks, request, op, "no answer to this");
     } else if (op == LQ_OP_FAILED) {
-        answer_not_done(checks, request);
+        check_not_done(checks, request);
     } else if (op == LQ_OP_ACQUIRE) {
-        answer_granted(checks, request, token);
+        check_granted(checks, request, token);
     } else if (request->op == LQ_OP_ACQUIRE) {
-        answer_denied(checks, request, op);
+        check_denied(checks, request, op);
     } else if (request->op == LQ_OP_RELEASE) {
-        answer_released(checks, request, op);
+        check_released(checks, request, op);
     } else if (request->op == LQ_OP_RENEW) {
-        answer_renewed(checks, request, op);
+        check_renewed(checks, request, op);
     }
-    request->answer = op;
-    request->answered_us = sim_now(checks->sim);
+    request->response = op;
+    request->responded_us = sim_now(checks->sim);
     sim_requests_forget(checks, id);
 }

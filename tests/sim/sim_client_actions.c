@@ -19,14 +19,14 @@ static bool chance(struct sim_client *client, unsigned percent)
 
 /* ---- Connections. */
 
-static void on_answer(struct sim_link *link, const struct sim_pending *request, uint8_t op,
-                      uint64_t token)
+static void on_response(struct sim_link *link, const struct sim_pending *request, uint8_t op,
+                        uint64_t token)
 {
     struct sim_client *client = link->owner;
     if (op == LQ_OP_ACQUIRE) {
         sim_client_granted(client, request, token);
     } else if (op == LQ_OP_FAILED && request->op != LQ_OP_ACQUIRE) {
-        sim_client_not_done(client, request);
+        sim_client_request_failed(client, request);
     } else if (request->op == LQ_OP_RENEW) {
         sim_client_renewed(client, request, op != LQ_OP_NOT_HELD);
     }
@@ -40,7 +40,7 @@ static void forget_renewals(struct sim_client *client)
     }
 }
 
-static void on_over(struct sim_link *link)
+static void on_closed(struct sim_link *link)
 {
     struct sim_client *client = link->owner;
     if (client->link == link) {
@@ -50,7 +50,7 @@ static void on_over(struct sim_link *link)
     }
 }
 
-static void read_on(struct sim_client *client)
+static void resume_reading(struct sim_client *client)
 {
     if (client->resume_us != 0) {
         client->resume_us = 0;
@@ -58,13 +58,13 @@ static void read_on(struct sim_client *client)
     }
 }
 
-static const struct sim_link_user user = {.on_answer = on_answer, .on_over = on_over};
+static const struct sim_link_user user = {.on_response = on_response, .on_closed = on_closed};
 
 struct sim_link *sim_client_link(struct sim_client *client)
 {
     struct sim_clients *clients = client->clients;
-    uint32_t node = client->home;
-    if (client->link != NULL && client->link->is_ending) {
+    uint32_t node = client->preferred_node;
+    if (client->link != NULL && client->link->is_closing) {
         client->link = NULL; /* it comes to its end by itself */
     }
     if (client->link != NULL) {
@@ -76,15 +76,15 @@ struct sim_link *sim_client_link(struct sim_client *client)
     client->link =
         sim_link_open(clients->sim, clients->checks, node, &user, client, client->number);
     if (client->link == NULL) {
-        client->home = (uint32_t)(1 + below(client, sim_n_nodes(clients->sim)));
+        client->preferred_node = (uint32_t)(1 + below(client, sim_n_nodes(clients->sim)));
         return NULL;
     }
-    if (chance(client, client->is_plain ? 40 : 90)) {
-        if (!client->is_plain && client->number % 4 != 0) { /* the others are of release 0.2.0 */
+    if (chance(client, client->is_basic ? 40 : 90)) {
+        if (!client->is_basic && client->number % 4 != 0) { /* the others are of release 0.2.0 */
             sim_link_probe(client->link, LQ_PROBE_3_NONCE);
         }
         sim_link_probe(client->link, LQ_PROBE_NONCE);
-        if (!client->is_plain && chance(client, sim_is_extreme(clients->sim) ? 80 : 10)) {
+        if (!client->is_basic && chance(client, sim_is_extreme(clients->sim) ? 80 : 10)) {
             sim_link_name(client->link, sim_is_extreme(clients->sim) ? LQ_KEY_MAX : 12);
         }
     }
@@ -161,9 +161,9 @@ static void cancel(struct sim_client *client)
     }
 }
 
-static void look(struct sim_client *client)
+static void query_who(struct sim_client *client)
 {
-    sim_client_look(client, chance(client, 70) ? hot_key(client) : cold_key(client));
+    sim_client_query_who(client, chance(client, 70) ? hot_key(client) : cold_key(client));
 }
 
 static void ping(struct sim_client *client)
@@ -202,12 +202,12 @@ static void close_hard(struct sim_client *client)
     } else {
         sim_link_close(link);
     }
-    client->home = (uint32_t)(1 + below(client, sim_n_nodes(client->clients->sim)));
+    client->preferred_node = (uint32_t)(1 + below(client, sim_n_nodes(client->clients->sim)));
 }
 
 static void half_close(struct sim_client *client)
 {
-    read_on(client);
+    resume_reading(client);
     sim_link_half_close(client->link);
     client->link = NULL;
     forget_renewals(client);
@@ -221,35 +221,25 @@ static void stop_reading(struct sim_client *client)
 
 static void send_garbage(struct sim_client *client)
 {
-    read_on(client);
+    resume_reading(client);
     sim_link_garbage(client->link);
 }
 
 static const struct {
     unsigned weight;
     void (*act)(struct sim_client *client);
-} doings[] = {
-    {380, acquire_hot},
-    {230, acquire_cold},
-    {10, race_expiry},
-    {20, herd},
-    {60, acquire_briefly},
-    {20, burst},
-    {60, cancel},
-    {40, ping},
-    {40, look},
-    {40, use_old_token},
-    {30, close_hard},
-    {15, half_close},
-    {15, stop_reading},
-    {4, send_garbage},
+} actions[] = {
+    {380, acquire_hot},    {230, acquire_cold}, {10, race_expiry}, {20, herd},
+    {60, acquire_briefly}, {20, burst},         {60, cancel},      {40, ping},
+    {40, query_who},       {40, use_old_token}, {30, close_hard},  {15, half_close},
+    {15, stop_reading},    {4, send_garbage},
 };
 
 static unsigned total_weight(void)
 {
     unsigned total = 0;
-    for (size_t i = 0; i < sizeof doings / sizeof *doings; i++) {
-        total += doings[i].weight;
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
+        total += actions[i].weight;
     }
     return total;
 }
@@ -258,26 +248,26 @@ void sim_client_act(struct sim_client *client)
 {
     uint64_t draw = below(client, total_weight());
     size_t i = 0;
-    while (draw >= doings[i].weight) {
-        draw -= doings[i++].weight;
+    while (draw >= actions[i].weight) {
+        draw -= actions[i++].weight;
     }
     if (client->resume_us <= sim_now(client->clients->sim)) {
-        read_on(client);
+        resume_reading(client);
     }
     if (sim_client_link(client) == NULL) {
         return;
     }
-    doings[i].act(client);
+    actions[i].act(client);
     if (client->link != NULL) {
         sim_link_flush(client->link);
     }
 }
 
-void sim_client_insist(struct sim_client *client)
+void sim_client_repeat_acquire(struct sim_client *client)
 {
     struct sim_link *link = client->link;
     uint64_t now_us = sim_now(client->clients->sim);
-    for (size_t i = 0; link != NULL && !link->is_ending && i < link->n_pending; i++) {
+    for (size_t i = 0; link != NULL && !link->is_closing && i < link->n_pending; i++) {
         struct sim_pending *request = &link->pending[i];
         if (request->is_brief && !request->was_repeated &&
             now_us > request->sent_us + (request->lease_ms + 50) * SIM_MS) {
@@ -291,13 +281,13 @@ void sim_client_insist(struct sim_client *client)
 
 /* ---- The end. */
 
-void sim_client_wind_up(struct sim_client *client)
+void sim_client_wind_down(struct sim_client *client)
 {
     struct sim_link *link = client->link;
-    if (link == NULL || link->is_ending) {
+    if (link == NULL || link->is_closing) {
         return;
     }
-    read_on(client);
+    resume_reading(client);
     for (size_t i = 0; i < link->n_pending; i++) {
         struct sim_pending *request = &link->pending[i];
         if (request->op == LQ_OP_ACQUIRE && !request->is_cancelled && chance(client, 30)) {

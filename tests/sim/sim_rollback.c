@@ -22,7 +22,7 @@ static bool is_damaged(const struct sim_node *node)
     return node->is_wiped || node->is_flipped;
 }
 
-void sim_old_copy_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,
+void sim_rollback_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,
                                 size_t len)
 {
     struct lq_message message;
@@ -34,12 +34,12 @@ void sim_old_copy_check_message(struct sim *sim, uint32_t from, uint32_t to, con
     }
 }
 
-void sim_old_copy_check_refusal(struct sim *sim, uint32_t judge, const struct lq_hello *hello)
+void sim_rollback_check_refusal(struct sim *sim, uint32_t refuser, const struct lq_hello *hello)
 {
     const struct sim_node *node = &sim->nodes[hello->from];
     if (node->is_up && !is_damaged(node) && lq_replica_status(node->replica).boot == hello->boot) {
-        sim_fail(sim, "old copy: node %u refuses node %u, whose disk was never rolled back", judge,
-                 node->id);
+        sim_fail(sim, "old copy: node %u refuses node %u, whose disk was never rolled back",
+                 refuser, node->id);
     }
 }
 
@@ -47,14 +47,14 @@ void sim_old_copy_check_refusal(struct sim *sim, uint32_t judge, const struct lq
 
 static void finish(struct sim *sim)
 {
-    struct sim_node *node = &sim->nodes[sim->mistakes.copy.node];
+    struct sim_node *node = &sim->nodes[sim->scenarios.rollback.node];
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         if (sim->nodes[id].zone == SIM_ZONE_APART) {
             sim_network_set_zone(sim, id, SIM_ZONE_MAIN);
         }
     }
     sim_disk_drop_saved(&node->disk);
-    sim->mistakes = (struct sim_mistakes){0};
+    sim->scenarios = (struct sim_scenarios){0};
     if (node->is_wiped && !sim->is_calm) {
         sim_operator_replace(sim, node->id);
     }
@@ -71,14 +71,14 @@ static void set_one_apart(struct sim *sim, const struct sim_node *node, size_t n
 
 static void take_copy(struct sim *sim, struct sim_node *node)
 {
-    struct sim_old_copy *copy = &sim->mistakes.copy;
+    struct sim_rollback *rollback = &sim->scenarios.rollback;
     size_t n_voters = lq_members_n_voters(lq_replica_members(node->replica));
     sim_trace(sim, "%u   its disk is copied", node->id);
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_disk_save(&node->disk);
     set_one_apart(sim, node, n_voters);
     sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 1000) * SIM_MS);
-    copy->step = SIM_COPY_LIVING;
+    rollback->step = SIM_ROLLBACK_RUNNING;
 }
 
 static bool has_index(const struct sim_node *node, uint64_t applied, uint64_t durable)
@@ -95,50 +95,50 @@ static bool has_index(const struct sim_node *node, uint64_t applied, uint64_t du
 /* Whether the voters in reach have the later start, and all that the node has acknowledged. */
 static bool is_later_start_known(struct sim *sim, const struct sim_node *node)
 {
-    struct sim_old_copy *copy = &sim->mistakes.copy;
+    struct sim_rollback *rollback = &sim->scenarios.rollback;
     const struct lq_members *members = lq_replica_members(node->replica);
     struct lq_replica_status status = lq_replica_status(node->replica);
     if (!status.is_serving) {
         return false;
     }
-    if (copy->later_boot != status.boot) {
-        copy->later_boot = status.boot;
-        copy->open_index = status.applied_index;
+    if (rollback->later_boot != status.boot) {
+        rollback->later_boot = status.boot;
+        rollback->open_index = status.applied_index;
     }
     for (size_t i = 0; i < members->n; i++) {
         const struct sim_node *other = &sim->nodes[members->items[i].node];
         if (members->items[i].role == LQ_ROLE_VOTER && other->zone != SIM_ZONE_APART &&
-            !has_index(other, copy->open_index, status.durable_index)) {
+            !has_index(other, rollback->open_index, status.durable_index)) {
             return false;
         }
     }
     return true;
 }
 
-static void put_back(struct sim *sim, struct sim_node *node)
+static void roll_back(struct sim *sim, struct sim_node *node)
 {
-    struct sim_old_copy *copy = &sim->mistakes.copy;
+    struct sim_rollback *rollback = &sim->scenarios.rollback;
     sim_trace(sim, "%u   fault: its disk is rolled back to the copy", node->id);
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_disk_restore(&node->disk);
     node->is_wiped = true;
     sim->faults.n_lost++;
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
-        node->detected_by[id] = has_index(&sim->nodes[id], copy->open_index, 0);
+        node->detected_by[id] = has_index(&sim->nodes[id], rollback->open_index, 0);
     }
     sim_network_set_zone(sim, node->id, SIM_ZONE_APART);
     if (sim_percent(sim, 70)) { /* until its boot number has left the later one behind */
-        sim_restarts_begin(node, RESTARTS_MAX, copy->later_boot + NEAR_BOOTS);
+        sim_restarts_begin(node, RESTARTS_MAX, rollback->later_boot + NEAR_BOOTS);
     } else {
         sim_restarts_begin(node, (unsigned)sim_between(sim, 1, 20), UINT64_MAX);
     }
-    copy->step = SIM_COPY_RESTARTING;
+    rollback->step = SIM_ROLLBACK_RESTARTING;
 }
 
 /* Some of the others are restarted first, so that only their logs can tell. */
-static void meet_others(struct sim *sim, const struct sim_node *node)
+static void rejoin(struct sim *sim, const struct sim_node *node)
 {
-    struct sim_old_copy *copy = &sim->mistakes.copy;
+    struct sim_rollback *rollback = &sim->scenarios.rollback;
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         if (node->detected_by[id] && sim->nodes[id].is_up && sim_percent(sim, 40)) {
             sim_node_crash(&sim->nodes[id], SIM_DEATH_PROCESS);
@@ -146,25 +146,26 @@ static void meet_others(struct sim *sim, const struct sim_node *node)
         }
     }
     sim_network_set_zone(sim, node->id, SIM_ZONE_MAIN);
-    copy->step = SIM_COPY_MEETING;
-    copy->end_us = sim->now_us + sim_between(sim, 500, 3000) * SIM_MS;
+    rollback->step = SIM_ROLLBACK_REJOINING;
+    rollback->end_us = sim->now_us + sim_between(sim, 500, 3000) * SIM_MS;
 }
 
 static void on_step(struct sim *sim, void *argument)
 {
     struct sim_node *node = argument;
-    struct sim_old_copy *copy = &sim->mistakes.copy;
+    struct sim_rollback *rollback = &sim->scenarios.rollback;
     bool is_settled = node->is_up && node->restarts_left == 0;
-    if (sim->is_calm || sim->now_us >= copy->end_us) {
+    if (sim->is_calm || sim->now_us >= rollback->end_us) {
         finish(sim);
         return;
     }
-    if (is_settled && copy->step == SIM_COPY_TAKING) {
+    if (is_settled && rollback->step == SIM_ROLLBACK_COPYING) {
         take_copy(sim, node);
-    } else if (is_settled && copy->step == SIM_COPY_LIVING && is_later_start_known(sim, node)) {
-        put_back(sim, node);
-    } else if (node->restarts_left == 0 && copy->step == SIM_COPY_RESTARTING) {
-        meet_others(sim, node);
+    } else if (is_settled && rollback->step == SIM_ROLLBACK_RUNNING &&
+               is_later_start_known(sim, node)) {
+        roll_back(sim, node);
+    } else if (node->restarts_left == 0 && rollback->step == SIM_ROLLBACK_RESTARTING) {
+        rejoin(sim, node);
     }
     (void)sim_at(sim, sim->now_us + STEP_US, on_step, node);
 }
@@ -179,7 +180,7 @@ static bool all_run_this_release(const struct sim *sim)
     return true;
 }
 
-void sim_old_copy_strike(struct sim *sim)
+void sim_rollback_inject(struct sim *sim)
 {
     struct sim_node *node = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
     if (!node->is_up || node->is_removed || node->restarts_left > 0 || !all_run_this_release(sim) ||
@@ -187,9 +188,10 @@ void sim_old_copy_strike(struct sim *sim)
         return;
     }
     sim->upgrade.is_raising = true; /* no node goes back to an earlier release from now on */
-    sim->mistakes = (struct sim_mistakes){
-        .is_running = true,
-        .copy = {.step = SIM_COPY_TAKING, .node = node->id, .end_us = sim->now_us + GIVE_UP_US}};
+    sim->scenarios = (struct sim_scenarios){.is_running = true,
+                                            .rollback = {.step = SIM_ROLLBACK_COPYING,
+                                                         .node = node->id,
+                                                         .end_us = sim->now_us + GIVE_UP_US}};
     if (sim_percent(sim, 30)) { /* the copy ends with a life that reached nobody */
         sim_restarts_alone(node, 2);
     }

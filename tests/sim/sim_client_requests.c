@@ -11,7 +11,7 @@
 /* Whoever knows S asks for it even where the cluster does not know it: that is answered, too. */
 #define TOO_EARLY_PERCENT 3
 
-#define UNFIT_PERCENT 1
+#define INVALID_PERCENT 1
 
 #define RACING_WAITERS 5
 
@@ -25,9 +25,9 @@ static bool chance(struct sim_client *client, unsigned percent)
     return sim_client_chance(client->clients, percent);
 }
 
-bool sim_client_knows_more(struct sim_client *client, const struct sim_link *link)
+bool sim_client_uses_level_2(struct sim_client *client, const struct sim_link *link)
 {
-    return !client->is_plain && link->has_probed &&
+    return !client->is_basic && link->has_probed &&
            (link->level >= 2 || chance(client, TOO_EARLY_PERCENT));
 }
 
@@ -47,14 +47,14 @@ static uint16_t draw_limit(struct sim_client *client, uint32_t key)
     }
 }
 
-static bool may_exceed_cap(const struct sim_client *client, uint32_t lease_ms)
+static bool may_exceed_max_lease(const struct sim_client *client, uint32_t lease_ms)
 {
     return lease_ms > sim_safe_lease_ms(client->clients->sim);
 }
 
 static uint32_t draw_lease(struct sim_client *client, uint32_t key, uint32_t lease_ms)
 {
-    if (key >= SIM_HOT_KEYS && may_exceed_cap(client, LONG_LEASE_MS) && chance(client, 40)) {
+    if (key >= SIM_HOT_KEYS && may_exceed_max_lease(client, LONG_LEASE_MS) && chance(client, 40)) {
         return sim_safe_lease_ms(client->clients->sim) - 500 + (uint32_t)below(client, 3000);
     }
     return chance(client, 3)    ? 1000 + (uint32_t)below(client, LONG_LEASE_MS)
@@ -63,9 +63,9 @@ static uint32_t draw_lease(struct sim_client *client, uint32_t key, uint32_t lea
 }
 
 /* A number that the protocol does not allow. */
-static void spoil(struct sim_client *client, struct sim_pending *request)
+static void make_invalid(struct sim_client *client, struct sim_pending *request)
 {
-    request->is_unfit = true;
+    request->is_invalid = true;
     switch (below(client, 4)) {
     case 0:
         request->limit = 0;
@@ -91,14 +91,14 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
                                   .lease_ms = 1000 * (uint32_t)lease_s,
                                   .key = key,
                                   .owner = ++client->clients->last_owner};
-    if (sim_client_knows_more(client, client->link)) {
-        request.asked_op = LQ_OP_SHARE;
+    if (sim_client_uses_level_2(client, client->link)) {
+        request.frame_op = LQ_OP_SHARE;
         request.limit = draw_limit(client, key);
         request.lease_ms = draw_lease(client, key, request.lease_ms);
-        request.may_exceed_cap = may_exceed_cap(client, request.lease_ms);
+        request.may_exceed_max_lease = may_exceed_max_lease(client, request.lease_ms);
         request.wait_ms -= wait_s > 0 ? (uint32_t)below(client, 1000) : 0;
-        if (chance(client, UNFIT_PERCENT)) {
-            spoil(client, &request);
+        if (chance(client, INVALID_PERCENT)) {
+            make_invalid(client, &request);
         }
     }
     sim_link_request(client->link, &request);
@@ -112,8 +112,8 @@ void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
                                   .lease_ms = LQ_LEASE_MIN_MS,
                                   .key = key,
                                   .owner = ++client->clients->last_owner};
-    if (sim_client_knows_more(client, client->link)) {
-        request.asked_op = LQ_OP_SHARE;
+    if (sim_client_uses_level_2(client, client->link)) {
+        request.frame_op = LQ_OP_SHARE;
         request.limit = UINT16_MAX;
         request.lease_ms += (uint32_t)below(client, 16);
     }
@@ -123,12 +123,12 @@ void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
 void sim_client_race_expiry(struct sim_client *client, uint32_t key)
 {
     struct sim_pending request = {.op = LQ_OP_ACQUIRE,
-                                  .asked_op = LQ_OP_SHARE,
+                                  .frame_op = LQ_OP_SHARE,
                                   .is_brief = true,
                                   .limit = 1,
                                   .lease_ms = LQ_LEASE_MIN_MS,
                                   .key = key};
-    if (!sim_client_knows_more(client, client->link)) {
+    if (!sim_client_uses_level_2(client, client->link)) {
         return;
     }
     for (uint32_t i = 0; i <= RACING_WAITERS; i++) {
@@ -145,11 +145,11 @@ static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
                          struct sim_hold *hold, struct sim_pending *request)
 {
     uint64_t more_s = hold->lease_ms < 20000 ? 20 - hold->lease_ms / 1000 : 0;
-    if (sim_client_knows_more(client, link)) {
-        request->asked_op = LQ_OP_EXTEND;
+    if (sim_client_uses_level_2(client, link)) {
+        request->frame_op = LQ_OP_EXTEND;
         request->keeps_lease = !hold->is_unsure && chance(client, 30);
         hold->lease_ms += request->keeps_lease ? 0 : (uint32_t)below(client, 1000 * more_s + 1);
-    } else if (may_exceed_cap(client, hold->lease_ms)) {
+    } else if (may_exceed_max_lease(client, hold->lease_ms)) {
         return false; /* a K above the cap may end the connection */
     } else {
         hold->lease_ms = (hold->lease_ms + 999) / 1000 * 1000;
@@ -163,7 +163,7 @@ static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
 static bool draw_extension(struct sim_client *client, const struct sim_link *link,
                            struct sim_hold *hold, struct sim_pending *request)
 {
-    request->asked_op = LQ_OP_EXTEND_ONLY;
+    request->frame_op = LQ_OP_EXTEND_ONLY;
     request->keeps_lease = chance(client, 30);
     request->lease_ms = request->keeps_lease
                             ? hold->shortest_ms
@@ -185,18 +185,18 @@ bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct s
         return false;
     }
     hold->was_renewed = true;
-    request.may_exceed_cap =
-        may_exceed_cap(client, request.keeps_lease ? hold->lease_ms : request.lease_ms);
+    request.may_exceed_max_lease =
+        may_exceed_max_lease(client, request.keeps_lease ? hold->lease_ms : request.lease_ms);
     sim_link_request(link, &request);
     return true;
 }
 
-void sim_client_look(struct sim_client *client, uint32_t key)
+void sim_client_query_who(struct sim_client *client, uint32_t key)
 {
     struct sim_pending request = {.op = LQ_OP_WHO, .key = key};
-    if (sim_client_knows_more(client, client->link)) {
-        request.is_unfit = chance(client, UNFIT_PERCENT);
-        request.index = (uint16_t)(request.is_unfit     ? LQ_HOLDER_INDEX_MAX + 1
+    if (sim_client_uses_level_2(client, client->link)) {
+        request.is_invalid = chance(client, INVALID_PERCENT);
+        request.index = (uint16_t)(request.is_invalid   ? LQ_HOLDER_INDEX_MAX + 1
                                    : chance(client, 70) ? 0
                                                         : below(client, 4));
         sim_link_request(client->link, &request);

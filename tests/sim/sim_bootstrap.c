@@ -15,7 +15,7 @@ static bool must_wait(const struct sim_node *node)
     return node->is_in_survivors_reach && !node->has_met_survivor;
 }
 
-bool sim_founders_may_link(const struct sim_node *a, const struct sim_node *b)
+bool sim_bootstrap_may_link(const struct sim_node *a, const struct sim_node *b)
 {
     if (a->is_unmounted && b->is_unmounted) {
         return !must_wait(a) && !must_wait(b);
@@ -48,9 +48,9 @@ static void mount(struct sim *sim, struct sim_node *node)
 
 static void on_step(struct sim *sim, void *argument)
 {
-    bool is_over = sim->is_calm || sim->now_us >= sim->mistakes.mount_us;
+    bool is_over = sim->is_calm || sim->now_us >= sim->scenarios.mount_us;
     (void)argument;
-    for (uint32_t id = 1; id <= sim->n_first; id++) {
+    for (uint32_t id = 1; id <= sim->n_initial; id++) {
         struct sim_node *node = &sim->nodes[id];
         if (node->is_unmounted && node->is_up && !lq_replica_hello(node->replica, 0).is_blank) {
             sim_fail(sim, "founders: node %u creates a second cluster on an empty disk", id);
@@ -60,7 +60,7 @@ static void on_step(struct sim *sim, void *argument)
         }
     }
     if (is_over) {
-        sim->mistakes = (struct sim_mistakes){0};
+        sim->scenarios = (struct sim_scenarios){0};
     } else {
         (void)sim_at(sim, sim->now_us + STEP_US, on_step, NULL);
     }
@@ -68,7 +68,7 @@ static void on_step(struct sim *sim, void *argument)
 
 static bool has_survivor(const struct sim *sim)
 {
-    for (uint32_t id = sim->n_first + 1; id <= sim->n_nodes; id++) {
+    for (uint32_t id = sim->n_initial + 1; id <= sim->n_nodes; id++) {
         const struct sim_node *node = &sim->nodes[id];
         if (node->is_up && !node->is_wiped && !node->is_removed &&
             lq_replica_status(node->replica).is_serving) {
@@ -78,24 +78,24 @@ static bool has_survivor(const struct sim *sim)
     return false;
 }
 
-static bool are_founders_healthy(const struct sim *sim)
+static bool are_initial_members_healthy(const struct sim *sim)
 {
-    for (uint32_t id = 1; id <= sim->n_first; id++) {
+    for (uint32_t id = 1; id <= sim->n_initial; id++) {
         const struct sim_node *node = &sim->nodes[id];
         if (node->is_gone || node->is_wiped || node->is_removed || node->is_flipped ||
-            node->is_rotten) {
+            node->is_corrupted) {
             return false;
         }
     }
     return true;
 }
 
-void sim_founders_strike(struct sim *sim)
+void sim_bootstrap_inject(struct sim *sim)
 {
-    uint32_t first = (uint32_t)sim_between(sim, 1, sim->n_first);
+    uint32_t first = (uint32_t)sim_between(sim, 1, sim->n_initial);
     bool are_all_empty = sim_percent(sim, 75), are_all_reached = sim_percent(sim, 50);
     /* A sole founder has nobody to wait for, so it creates a cluster before it can hear of one. */
-    if (sim->n_first < 2 || sim->mistakes.is_running || !are_founders_healthy(sim)) {
+    if (sim->n_initial < 2 || sim->scenarios.is_running || !are_initial_members_healthy(sim)) {
         return;
     }
     if (!has_survivor(sim)) {
@@ -105,9 +105,9 @@ void sim_founders_strike(struct sim *sim)
     if (!sim->nodes[first].is_up || !sim_operator_can_lose(sim, first)) {
         return;
     }
-    sim->mistakes = (struct sim_mistakes){
+    sim->scenarios = (struct sim_scenarios){
         .is_running = true, .mount_us = sim->now_us + sim_between(sim, 1500, 5000) * SIM_MS};
-    for (uint32_t id = 1; id <= sim->n_first; id++) {
+    for (uint32_t id = 1; id <= sim->n_initial; id++) {
         if (id == first || are_all_empty || sim_percent(sim, 50)) {
             unmount(sim, &sim->nodes[id], id == first || are_all_reached);
         }

@@ -1,0 +1,235 @@
+#include "table_gen.h"
+
+#include "lq_heap.h"
+#include "lq_limits.h"
+
+#include <stdio.h>
+
+#define N_NODES     4 /* nodes 1 to 4 */
+#define WAITERS_MAX 60
+
+/* Keys of the model (sim_client_keys.h): some begin alike, two are long. */
+static const uint32_t keys[TABLE_GEN_KEYS] = {1, 2, 10, 100, 101, 7, 15, 255};
+
+void table_gen_init(struct table_gen *gen, uint64_t seed)
+{
+    *gen = (struct table_gen){.rand = lq_rand_of(seed, 1)};
+    for (size_t key = 0; key < TABLE_GEN_KEYS; key++) {
+        gen->key_len[key] = sim_key_name(keys[key], gen->keys[key]);
+    }
+}
+
+bool table_gen_chance(struct table_gen *gen, uint64_t percent)
+{
+    return lq_rand_below(&gen->rand, 100) < percent;
+}
+
+static uint64_t below(struct table_gen *gen, uint64_t n)
+{
+    return lq_rand_below(&gen->rand, n);
+}
+
+const struct sim_model_lock *table_gen_lock(const struct table_gen *gen, size_t key)
+{
+    return &gen->model.locks[keys[key]];
+}
+
+uint64_t table_gen_deadline(const struct table_gen *gen, bool only_contended)
+{
+    uint64_t earliest_ms = LQ_NEVER;
+    for (size_t key = 0; key < TABLE_GEN_KEYS; key++) {
+        const struct sim_model_lock *lock = table_gen_lock(gen, key);
+        for (size_t i = 0; i < lock->n_holders && (lock->n_waiters > 0 || !only_contended); i++) {
+            earliest_ms = lq_earlier(earliest_ms, lock->holders[i].end_ms);
+        }
+    }
+    return earliest_ms;
+}
+
+void table_gen_limits(struct table_gen *gen)
+{
+    struct lq_table_limits *limits = &gen->stamp.limits;
+    *limits = (struct lq_table_limits){.keys = UINT64_MAX,
+                                       .waiters_per_key = WAITERS_MAX,
+                                       .waiters = UINT64_MAX,
+                                       .state_bytes = UINT64_MAX,
+                                       .lease_ms = gen->model.is_level_2 ? LQ_LEASE_MAX_MS : 0};
+    switch (below(gen, 7)) {
+    case 0:
+        limits->keys = below(gen, gen->n_keys + 1);
+        break;
+    case 1:
+        limits->waiters_per_key = below(gen, 5);
+        break;
+    case 2:
+        limits->waiters = below(gen, 12);
+        break;
+    case 3:
+        limits->state_bytes = below(gen, 10 * LQ_LOCK_BYTES);
+        break;
+    case 4:
+        limits->lease_ms = gen->model.is_level_2 ? 4000 : 0;
+        break;
+    default:
+        break;
+    }
+}
+
+static void draw_time(struct table_gen *gen)
+{
+    uint64_t *now_ms = &gen->stamp.time_ms;
+    uint64_t next_ms = table_gen_deadline(gen, table_gen_chance(gen, 50));
+    uint64_t what = below(gen, 100);
+    if (what < 20) {
+        *now_ms += below(gen, 50);
+    } else if (what < 30 && next_ms != LQ_NEVER && next_ms + 1 > *now_ms) {
+        next_ms += below(gen, 3); /* one before, at, or one after */
+        *now_ms = next_ms - 1 > *now_ms ? next_ms - 1 : *now_ms;
+    } else if (what < 31) {
+        *now_ms += below(gen, 4000);
+    }
+}
+
+/* Most of the time one that may take effect. */
+static void draw_origin(struct table_gen *gen, struct lq_command *command)
+{
+    const struct sim_model_node *node;
+    for (int tries = 0; tries < 4; tries++) {
+        command->origin.node = (uint32_t)(1 + below(gen, gen->n_nodes));
+        if (gen->model.nodes[command->origin.node].is_open) {
+            break;
+        }
+    }
+    node = &gen->model.nodes[command->origin.node];
+    command->origin.incarnation = node->incarnation;
+    command->seq = node->last_seq + 1;
+    if (table_gen_chance(gen, 3)) {
+        command->origin.incarnation += below(gen, 3) - 1;
+    }
+    if (table_gen_chance(gen, 3)) {
+        command->seq =
+            table_gen_chance(gen, 20) ? lq_rand_next(&gen->rand) : command->seq + below(gen, 4) - 2;
+    }
+}
+
+/* The token of the holder, or one near it. */
+static uint64_t draw_token(struct table_gen *gen, const struct sim_model_lock *lock)
+{
+    return lock->n_holders > 0 && table_gen_chance(gen, 80)
+               ? lock->holders[below(gen, lock->n_holders)].token
+               : gen->model.last_token - below(gen, 5);
+}
+
+/* The seq of some waiter of this origin, or any seq. */
+static uint64_t draw_target(struct table_gen *gen, const struct lq_command *command)
+{
+    for (int tries = 0; tries < 8; tries++) {
+        const struct sim_model_lock *lock = table_gen_lock(gen, below(gen, gen->n_keys));
+        if (lock->n_waiters > 0) {
+            const struct sim_model_waiter *waiter = &lock->waiters[below(gen, lock->n_waiters)];
+            if (waiter->origin.node == command->origin.node || table_gen_chance(gen, 5)) {
+                return waiter->seq;
+            }
+        }
+    }
+    return below(gen, gen->model.nodes[command->origin.node].last_seq + 3);
+}
+
+/* LOOK and ADMIT need level 2, EXTEND_ONLY level 3. */
+static enum lq_command_type draw_type(struct table_gen *gen)
+{
+    static const uint8_t shares[] = {
+        [LQ_COMMAND_ACQUIRE] = 44,     [LQ_COMMAND_RELEASE] = 17,      [LQ_COMMAND_RENEW] = 9,
+        [LQ_COMMAND_CANCEL] = 8,       [LQ_COMMAND_EXPIRE] = 12,       [LQ_COMMAND_ORIGIN_OPEN] = 6,
+        [LQ_COMMAND_ORIGIN_CLOSE] = 1, [LQ_COMMAND_FORCE_RELEASE] = 3, [LQ_COMMAND_LOOK] = 1,
+        [LQ_COMMAND_ADMIT] = 9,        [LQ_COMMAND_EXTEND_ONLY] = 8};
+    uint64_t what = below(gen, gen->model.is_level_3 ? 118 : gen->model.is_level_2 ? 110 : 100);
+    size_t type = LQ_COMMAND_ACQUIRE;
+    while (what >= shares[type]) {
+        what -= shares[type++];
+    }
+    return (enum lq_command_type)type;
+}
+
+/* A name of few, in most cases. */
+static void draw_name(struct table_gen *gen, struct lq_command *command)
+{
+    uint64_t number = table_gen_chance(gen, 95) ? below(gen, 6) : below(gen, 2000);
+    int len = snprintf(gen->name, sizeof gen->name, "10.0.0.%u web", (unsigned)number);
+    if (number > 0) {
+        command->name = (const uint8_t *)gen->name;
+        command->name_len = (uint8_t)len;
+    }
+}
+
+static uint32_t draw_lease(struct table_gen *gen)
+{
+    return 1000 * (uint32_t)(table_gen_chance(gen, 90) ? 1 + below(gen, 3) : 1 + below(gen, 255));
+}
+
+/* What only the long forms of level 2 can hold. */
+static void draw_long_form(struct table_gen *gen, struct lq_command *command)
+{
+    static const uint16_t limits[] = {1, 2, 3, 3, 3, 5, 20, 65535, 65535, 65535, 65535};
+    draw_name(gen, command);
+    if (command->type == LQ_COMMAND_ACQUIRE) {
+        command->limit = limits[below(gen, sizeof limits / sizeof *limits)];
+    }
+    if (lq_command_is_renewal(command->type) && table_gen_chance(gen, 30)) {
+        command->lease_ms = 0;
+    } else if (table_gen_chance(gen, 50)) {
+        uint64_t range_ms = table_gen_chance(gen, 90) ? 4000 : LQ_LEASE_MAX_MS;
+        command->lease_ms = (uint32_t)(1000 + below(gen, range_ms - 999));
+    }
+}
+
+static void draw_request(struct table_gen *gen, struct lq_command *command,
+                         const struct sim_model_lock *lock)
+{
+    bool is_forced = command->type == LQ_COMMAND_FORCE_RELEASE;
+    command->limit = 1;
+    command->lease_ms = draw_lease(gen);
+    command->wait_ms = 1000 * (uint32_t)(table_gen_chance(gen, 30) ? 0 : 1 + below(gen, 255));
+    command->owner = below(gen, 10);
+    if (!is_forced || (gen->model.is_level_2 && table_gen_chance(gen, 50))) {
+        command->token = draw_token(gen, lock);
+    }
+    if (gen->model.is_level_2) {
+        draw_long_form(gen, command);
+    }
+}
+
+struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
+{
+    struct lq_command command = {.type = (uint8_t)draw_type(gen)};
+    size_t key = below(gen, gen->n_keys);
+    draw_time(gen);
+    *ret_key = key;
+    command.key = gen->keys[key];
+    command.key_len = (uint16_t)gen->key_len[key];
+    if (command.type == LQ_COMMAND_ADMIT) {
+        return command;
+    }
+    if (command.type == LQ_COMMAND_EXPIRE) {
+        command.token = draw_token(gen, table_gen_lock(gen, key));
+        return command;
+    }
+    draw_origin(gen, &command);
+    if (command.type == LQ_COMMAND_ORIGIN_OPEN || command.type == LQ_COMMAND_ORIGIN_CLOSE) {
+        command.origin.incarnation +=
+            table_gen_chance(gen, 50) && command.type == LQ_COMMAND_ORIGIN_OPEN;
+        command.seq = 0;
+    } else if (command.type == LQ_COMMAND_CANCEL) {
+        command.target = draw_target(gen, &command);
+    } else {
+        draw_request(gen, &command, table_gen_lock(gen, key));
+    }
+    return command;
+}
+
+void table_gen_episode(struct table_gen *gen)
+{
+    gen->n_keys = 1 + below(gen, TABLE_GEN_KEYS);
+    gen->n_nodes = (uint32_t)(1 + below(gen, N_NODES));
+    table_gen_limits(gen);
+}
