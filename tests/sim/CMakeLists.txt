@@ -1,4 +1,4 @@
-# loquet_sim: whole clusters with simulated time, network and disks. docs/testing.md tells how to run and read it.
+# loquet_sim: runs whole clusters with simulated time, network and disks. See docs/testing.md for usage.
 file(GLOB sim_files CONFIGURE_DEPENDS sim_client*.c sim_check*.c) # clients and checks
 add_library(lq_sim STATIC
     sim_world.c sim_config.c sim_queue.c sim_trace.c
@@ -10,7 +10,7 @@ target_link_libraries(lq_sim PUBLIC lq_replica lq_test)
 add_executable(loquet_sim sim_main.c sim_workers.c sim_failover.c)
 target_link_libraries(loquet_sim PRIVATE lq_sim)
 
-# The checks themselves, with histories made by hand; the stubs of the test stand for world and replicas.
+# Tests the checker with handwritten histories, using stubs for the world and the replicas.
 add_executable(test_sim_checks test_sim_checks.c sim_client_keys.c
     sim_checks.c sim_check_log.c sim_check_model.c sim_check_model_state.c sim_check_leases.c
     sim_check_requests.c sim_check_responses.c sim_check_store.c sim_check_who.c
@@ -18,16 +18,16 @@ add_executable(test_sim_checks test_sim_checks.c sim_client_keys.c
 target_link_libraries(test_sim_checks PRIVATE lq_replica lq_test)
 add_test(NAME unit.sim_checks COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_checks>)
 
-# The plain lock table that the checks go by, and the real one: each command leads to the same in both.
+# Tests that the real lock table and the checker's reference model agree on every command.
 add_executable(test_table_model test_table_model.c table_gen.c sim_check_model.c sim_check_model_state.c sim_client_keys.c)
 target_include_directories(test_table_model PRIVATE ../unit/support)
 target_link_libraries(test_table_model PRIVATE lq_table lq_test)
 add_test(NAME unit.table_model COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_table_model>)
 
-# The world itself, where it must be like a real one.
+# Tests that the simulated world behaves realistically.
 add_executable(test_sim_world test_sim_world.c)
 target_link_libraries(test_sim_world PRIVATE lq_sim)
 add_test(NAME unit.sim_world COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_world>)
 set_tests_properties(unit.sim_checks unit.table_model unit.sim_world PROPERTIES LABELS unit)
 
-# The simulator itself is no test of ctest's: it has parts of its own in tests/run.sh.
+# loquet_sim is not registered with CTest. tests/run.sh runs it in the sim-* parts.

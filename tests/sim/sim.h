@@ -1,6 +1,7 @@
-/* What the parts of the simulator see of its world: simulated time, nodes, connections of clients,
- * the timeline and the failure of a check. Everything in a run follows from one seed. Simulated
- * real time is `us`, microseconds from 0 on; the nodes' own clocks run a little beside it. */
+/* The interface of the simulated world: time, nodes, client connections, the trace, and failure
+ * reporting. A run is fully determined by its seed. It has a phase with faults, followed by a
+ * fault-free ("calm") phase. Simulated real time is in microseconds (`us`) from 0; each node's own
+ * clock drifts slightly from it. */
 #ifndef SIM_H
 #define SIM_H
 
@@ -11,135 +12,136 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SIM_MS UINT64_C(1000)    /* in us */
-#define SIM_S  UINT64_C(1000000) /* in us */
+#define SIM_MS UINT64_C(1000)    /* in microseconds */
+#define SIM_S  UINT64_C(1000000) /* in microseconds */
 
-/* The wall clock of all nodes at the beginning: 2027. */
+/* Wall-clock time of all nodes at the start of a run (a date in 2027). */
 #define SIM_WALL_US UINT64_C(1800000000000000)
 
-struct sim; /* the world */
+struct sim; /* the simulated world */
 struct sim_checks;
 
-/* Real time by now, in us. */
+/* Returns the current simulated real time, in microseconds. */
 uint64_t sim_now(const struct sim *sim);
 
-/* The world's generator; whoever draws from it changes what others draw later. */
+/* Returns the shared random generator. Each use changes the values that all later callers get. */
 struct lq_rand *sim_rand(struct sim *sim);
 
 /* ---- Events. */
 
 typedef void sim_fn(struct sim *sim, void *argument);
 
-/* Calls `fn` at that time, or as soon as the present event is over; events of the same time come in
- * the order in which they were scheduled. Returns an id for sim_cancel, never 0. */
+/* Schedules `fn` for time `us`, or right after the current event if that time has passed. Events
+ * with the same time run in the order they were scheduled. Returns a nonzero id for sim_cancel. */
 uint64_t sim_at(struct sim *sim, uint64_t us, sim_fn *fn, void *argument);
 
-/* Takes a scheduled event back; does nothing when it has already come, or for id 0. */
+/* Cancels a scheduled event. Does nothing if the event has already run or `id` is 0. */
 void sim_cancel(struct sim *sim, uint64_t id);
 
-/* ---- The timeline. */
+/* ---- Tracing and failures. */
 
-/* Whether lines are wanted: whoever formats something costly for sim_trace asks first. */
+/* Returns whether tracing is on. Check this before formatting anything expensive for sim_trace. */
 bool sim_is_traced(const struct sim *sim);
 
-/* A line of the timeline, with the time in front. Costs nothing unless the run is traced (it is
- * when a failed seed runs again); the latest lines are kept, all are printed with --verbose. */
+/* Adds a timestamped line to the trace. Does nothing unless tracing is on, as it is when a failed
+ * seed is rerun. Only the most recent lines are kept; --verbose prints them all. */
 void sim_trace(struct sim *sim, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* A check failed: the run ends after the present event. Only the first failure counts. */
+/* Reports a failed check. The run ends after the current event. Only the first failure is kept. */
 void sim_fail(struct sim *sim, const char *format, ...) __attribute__((format(printf, 2, 3)));
 bool sim_has_failed(const struct sim *sim);
 
-/* Whatever is decisive for a run should flow into its fingerprint, which is compared between two
- * runs of a seed (--repeat-check). */
+/* Mixes `value` into the run's hash, which --repeat-check compares between two runs of a seed.
+ * Anything that affects the course of a run should be hashed. */
 void sim_add_to_hash(struct sim *sim, uint64_t value);
 
-/* ---- Nodes: ids 1 to sim_n_nodes, those that were added later included. */
+/* ---- Nodes. Ids range from 1 to sim_n_nodes, including nodes added during the run. */
 
 unsigned sim_n_nodes(const struct sim *sim);
 bool sim_node_is_up(const struct sim *sim, uint32_t node);
 
-/* NULL while the node is down. Of another life of the node when it was restarted. */
+/* Returns the node's replica, or NULL while the node is down. Each restart creates a new replica.
+ */
 struct lq_replica *sim_node_replica(struct sim *sim, uint32_t node);
 
-/* What the node's own clock shows now, in ms. */
+/* Returns the current time on the node's own clock, in ms. */
 uint64_t sim_node_clock_ms(const struct sim *sim, uint32_t node);
 
-/* When the node came up for the last time, in us; and whether it is paused right now. */
+/* Return the time of the node's last start, and whether the node is currently paused. */
 uint64_t sim_node_started_us(const struct sim *sim, uint32_t node);
 bool sim_node_is_paused(const struct sim *sim, uint32_t node);
 
-/* Faults have stopped: the last part of a run. */
+/* Returns whether the run is in its final, fault-free phase. */
 bool sim_is_calm(const struct sim *sim);
 
-/* When faults stop, and when the run ends, in us. */
+/* Return the times at which fault injection stops and at which the run ends. */
 uint64_t sim_calm_us(const struct sim *sim);
 uint64_t sim_end_us(const struct sim *sim);
 
-/* The longest lease that every node allows while it leads. */
+/* Returns the longest lease that is allowed regardless of which node is the leader. */
 uint32_t sim_safe_lease_ms(const struct sim *sim);
 
-/* Whether clients should use the longest keys and names. */
+/* Returns whether clients should use keys and names of the maximum length. */
 bool sim_is_extreme(const struct sim *sim);
 
-/* How long a message takes one way between nodes that are far apart; 0: there are none. */
+/* Returns the one-way latency to the distant node, or 0 if this run has no distant node. */
 uint64_t sim_far_us(const struct sim *sim);
 
-/* The options that all nodes share. */
+/* Returns the replica options that all nodes share. */
 struct lq_replica_options;
 const struct lq_replica_options *sim_replica_options(const struct sim *sim);
 
-/* For how long the node was interrupted between reading its clock and answering, in a turn whose
- * answers arrive now; else 0. */
+/* Returns how long the node was stalled between reading its clock and responding, if the responses
+ * of that event loop iteration are arriving now. Otherwise returns 0. */
 uint64_t sim_lag_us(const struct sim *sim, uint32_t node);
 
-/* How many requests all clients together should make in a simulated minute. */
+/* Returns the target number of requests per simulated minute, summed over all clients. */
 unsigned sim_load_per_minute(const struct sim *sim);
 
-/* Whether the node should serve clients in the calm part: it is up, has its disk, and is a member.
- * Others lost their disk or were removed, and stay useless or down. */
+/* Returns whether the node must serve clients in the fault-free phase: it is up, has its disk, and
+ * is a member. A node that lost its disk or was removed may stay down or unusable. */
 bool sim_node_is_expected(const struct sim *sim, uint32_t node);
 
-/* Whether the node's state was damaged on purpose: it must find out and stop, and no check may
- * blame it for its state in the meantime. */
+/* Returns whether the node's state was deliberately corrupted. Such a node must detect the
+ * corruption and stop. Until then, the checks must ignore its state. */
 bool sim_node_is_corrupted(const struct sim *sim, uint32_t node);
 
-/* The hub of a node that is up, else NULL. */
+/* Returns the node's session hub, or NULL while the node is down. */
 struct lq_hub *sim_node_hub(struct sim *sim, uint32_t node);
 
-/* The checks of this run, NULL if it has none (see sim_checks.h). */
+/* Returns the run's invariant checker (sim_checks.h), or NULL if the run has none. */
 struct sim_checks *sim_checks_of(struct sim *sim);
 
-/* ---- Connections of clients. Callbacks come out of the event queue, never inside of a call. */
+/* ---- Client connections. Callbacks run from the event queue, never from inside these calls. */
 
 struct sim_conn;
 
 struct sim_conn_events {
     void (*on_bytes)(void *client, const uint8_t *bytes, size_t len);
-    void (*on_eof)(void *client);   /* the server closed in order */
-    void (*on_reset)(void *client); /* broken */
+    void (*on_eof)(void *client);   /* the server closed the connection cleanly */
+    void (*on_reset)(void *client); /* the connection was reset */
 };
 
-/* Connects to a node. NULL: refused at once, the node is down. Else the connection is usable at
- * once; bytes arrive after a latency. It is the client's until sim_conn_close, sim_conn_vanish, or
- * the return of on_eof or on_reset. */
+/* Connects to a node. Returns NULL if the node is down or stopping. Otherwise the connection is
+ * usable immediately, and data arrives after a simulated latency. The client may use it until
+ * sim_conn_close or sim_conn_vanish, or until on_eof or on_reset returns. */
 struct sim_conn *sim_connect(struct sim *sim, uint32_t node, const struct sim_conn_events *events,
                              void *client);
 
-/* Sends bytes, in order; none after the eof. */
+/* Sends bytes, which arrive in order. Must not be called after sim_conn_send_eof. */
 void sim_conn_send(struct sim_conn *conn, const void *bytes, size_t len);
 void sim_conn_send_eof(struct sim_conn *conn);
 
-/* How many bytes the server's kernel takes from now on while the client reads nothing: they are
- * delivered once it reads again. UINT64_MAX: the client always reads (this is so at first). What
- * is on its way already still arrives. */
+/* Makes the client stop reading. The server's kernel accepts `bytes` more bytes, which are
+ * delivered when the client resumes. UINT64_MAX (the initial setting) resumes reading. Data already
+ * in flight is not lost. */
 void sim_conn_set_window(struct sim_conn *conn, uint64_t bytes);
 
-/* The client closes hard; no callback follows. */
+/* Aborts the connection from the client side. No more callbacks are made. */
 void sim_conn_close(struct sim_conn *conn);
 
-/* The client's host is gone: nothing arrives any more, nobody is told; the server's side is reset
- * after 15 s. No callback follows. */
+/* Simulates the loss of the client's host. Nothing more is delivered, and the server notices only
+ * when its side is reset 15 s later. No more callbacks are made. */
 void sim_conn_vanish(struct sim_conn *conn);
 
 #endif

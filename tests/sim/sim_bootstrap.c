@@ -1,9 +1,10 @@
-/* Several or all founders start on empty directories with `bootstrap` still set, as when their
- * volumes are not mounted, while members that joined later run on with all state. The founders must
- * not create a second cluster. After a while the operator mounts the real disks again.
+/* The "founders" scenario. Several or all initial members start on empty directories with
+ * `bootstrap` still set, as if their volumes were not mounted. Members that joined later (the
+ * survivors) keep running with their state. The initial members must not create a second cluster.
+ * After a while, the operator mounts the real disks again.
  *
- * Founders that never hear of the cluster cannot know of it, so the network lets a survivor reach
- * all of them, or just one, before they can all meet. */
+ * Nodes can detect the existing cluster only if they hear from it, so the network lets a survivor
+ * reach one or all of them before they can all connect to each other. */
 #include "sim_world.h"
 
 #define STEP_US (50 * SIM_MS)
@@ -94,7 +95,8 @@ void sim_bootstrap_inject(struct sim *sim)
 {
     uint32_t first = (uint32_t)sim_between(sim, 1, sim->n_initial);
     bool are_all_empty = sim_percent(sim, 75), are_all_reached = sim_percent(sim, 50);
-    /* A sole founder has nobody to wait for, so it creates a cluster before it can hear of one. */
+    /* A sole initial member has no peers to wait for, so it would bootstrap before it could hear
+     * from the existing cluster. */
     if (sim->n_initial < 2 || sim->scenarios.is_running || !are_initial_members_healthy(sim)) {
         return;
     }

@@ -1,6 +1,7 @@
-/* Dead waiters: the end of a lease hands its key to nobody whose cancel the leader had when it made
- * the entry. Only where an acquire, a release or a question meets that lease, its end comes ahead of
- * the command, and so of cancels that came later. */
+/* The "dead waiters" check: an expiring lease must not pass its key to a waiter whose cancel the
+ * leader already had when it built the entry. The exception is an expiry that an acquire, release
+ * or WHO query triggers. It is ordered before that command, and so before any cancels that arrived
+ * later. */
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
@@ -35,7 +36,7 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
     }
     if (handovers->n_new == 0 || !has_key_of(&handovers->items[handovers->n - 1], command)) {
         handovers->n_new = 0;
-    } else if (command->type != LQ_COMMAND_EXPIRE) { /* several may precede one command */
+    } else if (command->type != LQ_COMMAND_EXPIRE) { /* several EXPIREs may precede one command */
         handovers->n -= sim_depends_on_holders(command) ? handovers->n_new : 0;
         handovers->n_new = 0;
     }

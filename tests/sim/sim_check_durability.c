@@ -1,6 +1,6 @@
-/* What a node reports as durable, against what it knows itself: entries that were written and then
- * replaced are not, before what replaced them is. The one check that looks inside of a replica:
- * from outside such a report can't be told from a true one until several nodes have failed. */
+/* Checks a node's reported durable index. If written entries were later replaced, their indexes are
+ * not durable until the replacements are. This is the only check that inspects replica internals,
+ * because a false report is invisible from outside until several nodes fail. */
 #include "lq_replica_impl.h"
 #include "sim_checks_impl.h"
 

@@ -1,5 +1,6 @@
-/* Who holds a key, and who waits for it: never more than each holder allows, and nobody overtakes. The
- * plain table keeps to that by its own rule; this is what the rule is for. */
+/* Checks that a key never has more holders than any of them allows, and that waiters are granted in
+ * FIFO order. The reference model's rules should guarantee both; this file checks the properties
+ * directly. */
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
@@ -14,7 +15,7 @@ static void add(struct sim_id_list *list, uint64_t number, uint16_t limit)
     list->items[list->n++] = (struct sim_id_item){number, limit};
 }
 
-/* Takes it out, and returns how many stood before it; there may be none. */
+/* Removes `number` from the list and returns its position, or the list's length if it is absent. */
 static size_t take(struct sim_id_list *list, uint64_t number)
 {
     size_t at = 0;

@@ -1,5 +1,5 @@
-/* Numbers found by numbers: a small hash table that only grows. Iteration is not offered, so its
- * order can't matter. */
+/* A small insert-only hash table from integers to integers. It has no iteration, so hash order
+ * cannot affect a run. */
 #ifndef SIM_CHECK_INDEX_H
 #define SIM_CHECK_INDEX_H
 
@@ -10,11 +10,11 @@
 
 #define SIM_INDEX_NONE UINT32_MAX
 
-/* Zeroed memory is an empty index. */
+/* A zeroed struct is an empty index. */
 struct sim_index {
     struct sim_index_slot {
         uint64_t key;
-        uint32_t value; /* one more than the value; 0: empty */
+        uint32_t value; /* the stored value plus 1; 0 marks an empty slot */
     } * slots;
     size_t n_slots, count;
 };
@@ -24,7 +24,7 @@ static inline void sim_index_done(struct sim_index *index)
     lq_free(index->slots);
 }
 
-/* The slot of a key: its own, or the empty one where it would go. */
+/* Returns the slot that holds `key`, or the empty slot where it would be inserted. */
 static inline struct sim_index_slot *sim_index_slot(const struct sim_index *index, uint64_t key)
 {
     uint64_t at = key * UINT64_C(0x9E3779B97F4A7C15) >> 20;
@@ -37,13 +37,13 @@ static inline struct sim_index_slot *sim_index_slot(const struct sim_index *inde
     }
 }
 
-/* What was put for this key, or SIM_INDEX_NONE. */
+/* Returns the value stored for `key`, or SIM_INDEX_NONE. */
 static inline uint32_t sim_index_get(const struct sim_index *index, uint64_t key)
 {
     return index->n_slots == 0 ? SIM_INDEX_NONE : sim_index_slot(index, key)->value - 1;
 }
 
-/* Puts a value below SIM_INDEX_NONE for a key that has none. */
+/* Inserts `key`, which must not be present yet. `value` must be less than SIM_INDEX_NONE. */
 static inline void sim_index_put(struct sim_index *index, uint64_t key, uint32_t value)
 {
     if (4 * index->count >= 3 * index->n_slots) {

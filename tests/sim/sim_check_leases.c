@@ -1,6 +1,6 @@
-/* Leases, in true time. Stamps are made before an entry is seen and after whatever is in the log
- * ahead of it was sent by a client; between these two moments each lease began. What follows is
- * never wrong: a lease that is called cut short was, and one that is called too long too. */
+/* Checks lease durations in real time. An entry is timestamped before it is first applied, and
+ * after clients sent all the requests that precede it in the log. These two times bound the start
+ * of each lease, so a lease that is reported as too short or too long really was. */
 #include "lq_entry.h"
 #include "lq_heap.h"
 #include "lq_journal.h"
@@ -9,20 +9,20 @@
 
 #include <inttypes.h>
 
-/* True time that a lease may take at most beyond its length, by slow clocks: 1 % and a little. */
+/* The longest a lease can last in real time on a slow clock: slightly over 1% extra. */
 #define LONG_US(lease_ms) ((uint64_t)(lease_ms)*10152 / 10)
 
-/* And at least: fast clocks, read in whole ms. */
+/* The shortest a lease can last in real time on a fast clock that is read in whole milliseconds. */
 #define SHORT_US(lease_ms) ((uint64_t)(lease_ms)*990 - 2000)
 
-/* Beyond that, when nothing happened to any node: noticing, one commit on a slow disk, one leader
- * that changed without a reason that the checks know. */
+/* Extra delay allowed for an expiry when no fault occurred. It covers detecting the expiry, one
+ * commit on a slow disk, and one unexplained leader change. */
 #define LATE_US (UINT64_C(1500) * SIM_MS)
 
-/* After the last thing that happened the cluster is well again within this. */
+/* The cluster must recover within this time after the last disturbance. */
 #define SETTLE_US (UINT64_C(5) * SIM_S)
 
-/* An Expire goes into the log ahead of whatever comes so much later in table time. */
+/* An EXPIRE must enter the log before any entry timestamped this long after the expiry was due. */
 #define OVERDUE_MS 1500
 
 void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us)
@@ -41,7 +41,7 @@ static void begin_lease(struct sim_checks *checks, const struct sim_fact *fact)
     grant->due_ms = 0;
 }
 
-/* Whether nothing has happened to any node since shortly before `us`. */
+/* Returns whether no node has been disturbed since SETTLE_US before `us`. */
 static bool was_quiet_since(const struct sim_checks *checks, uint64_t us)
 {
     return !checks->is_disturbed || checks->disturbed_us + SETTLE_US < us;
@@ -93,7 +93,7 @@ void sim_leases_command(struct sim_checks *checks, const struct lq_command *comm
     }
 }
 
-/* Table time now, at whatever node has most of it. */
+/* Returns the highest current cluster time on any node. */
 static uint64_t latest_cluster_ms(const struct sim_checks *checks)
 {
     uint64_t latest_ms = 0;
@@ -105,8 +105,8 @@ static uint64_t latest_cluster_ms(const struct sim_checks *checks)
     return latest_ms;
 }
 
-/* A grant that the leader should have had expired before it made this entry. It can know of the
- * grant once that was applied, which may be long after it was stamped. */
+/* Returns whether the leader should have expired this grant before creating an entry at `stamp_ms`.
+ * The leader knows of a grant only once it is applied, which may be long after its timestamp. */
 static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder *holder,
                        uint64_t stamp_ms)
 {
@@ -123,7 +123,7 @@ static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder 
     return stamp_ms > grant->due_ms + OVERDUE_MS;
 }
 
-/* A new leader ends no lease before its first entry is committed, which a slow disk may delay. */
+/* A new leader expires no lease until its first entry commits, which a slow disk may delay. */
 static void find_first_of_term(struct sim_checks *checks, const struct sim_entry *entry)
 {
     if (!checks->has_term_entry && entry->stamp_ms > checks->term_cluster_ms) {
@@ -161,8 +161,9 @@ void sim_leases_measure(struct sim_checks *checks, const struct lq_command *comm
     }
 }
 
-/* Whether the entry ends with as many EXPIREs as its limits allow (lq_entry_builder.c). The leader proposes
- * the rest only once it has applied these, however long the commit takes. */
+/* Returns whether the entry ends with as many EXPIRE commands as its limits allow
+ * (lq_entry_builder.c). The leader proposes the remaining ones only after it has applied this
+ * batch, however long the commit takes. */
 static bool is_batch_full(const struct sim_checks *checks)
 {
     const struct lq_replica_options *options = sim_replica_options(checks->sim);

@@ -1,6 +1,7 @@
-/* The log, as the nodes apply it. Whoever applies an index first defines it, for ever: every other
- * node, and the same node after a restart, must apply the same commands with the same stamps and
- * outcomes there, and have the same digest afterwards. What is defined goes through the model once. */
+/* Checks the log as nodes apply it. The first node to apply an index defines that entry
+ * permanently. Every other node, and the same node after a restart, must apply the same commands
+ * with the same timestamps and outcomes, and reach the same digest. Each entry is also applied once
+ * to the reference model. */
 #include "lq_journal.h"
 #include "lq_snapfile.h"
 #include "lq_snapshot.h"
@@ -10,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A picture larger than this is not one of a simulated table. */
+/* No snapshot of a simulated table is larger than this. */
 #define STATE_MAX (UINT64_C(64) << 20)
 
 static const char *command_name(uint8_t type)
@@ -52,7 +53,7 @@ static void put(struct lq_buffer *out, const void *bytes, size_t len)
     }
 }
 
-/* One command and what came of it, in bytes that are equal when those are. */
+/* Serializes a command and its outcomes so that they can be compared with memcmp. */
 static void write_item(struct lq_buffer *out, const struct lq_stamp *stamp,
                        const struct lq_command *command, const struct lq_outcome *outcomes,
                        size_t n_outcomes)
@@ -89,7 +90,7 @@ static void write_item(struct lq_buffer *out, const struct lq_stamp *stamp,
     }
 }
 
-/* ---- The model. */
+/* ---- Comparison with the reference model. */
 
 static bool is_equal(const struct lq_outcome *a, const struct lq_outcome *b)
 {
@@ -131,7 +132,7 @@ static void compare_model(struct sim_checks *checks, uint64_t index,
              command_name(command->type), real, expected);
 }
 
-/* A command is applied that nobody has applied before. */
+/* Runs a command through the model and the other checks the first time any node applies it. */
 static void define(struct sim_checks *checks, uint64_t index, const struct lq_stamp *stamp,
                    const struct lq_command *command, const struct lq_outcome *outcomes,
                    size_t n_outcomes)
@@ -167,9 +168,9 @@ static void define(struct sim_checks *checks, uint64_t index, const struct lq_st
     }
 }
 
-/* ---- What a node applies. */
+/* ---- Applying entries. */
 
-/* The node goes on to this index. */
+/* Advances the node to `index`. Fails the run and returns false if the index is out of order. */
 static bool begin_entry(struct sim_observed *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
@@ -232,12 +233,12 @@ bool sim_log_is_corrupted(const struct sim_checks *checks, uint32_t node)
     return checks->nodes[node].is_tainted || sim_node_is_corrupted(checks->sim, node);
 }
 
-/* The first node whose state counts says what the digest is; the others must have the same. */
+/* Records the digest from the first uncorrupted node, and requires the other nodes to match it. */
 static void compare_digest(const struct sim_observed *node, struct sim_entry *entry)
 {
     uint64_t digest;
     if (sim_log_is_corrupted(node->checks, node->node)) {
-        return; /* it must find out by itself, and stop */
+        return; /* the node must detect the corruption itself and stop */
     }
     digest = lq_table_digest(lq_replica_table(node->replica));
     if (!entry->has_digest) {
@@ -249,7 +250,7 @@ static void compare_digest(const struct sim_observed *node, struct sim_entry *en
     }
 }
 
-/* The first node that raises the level says what the last token is from now on. */
+/* Copies the feature level and last token into the model from the first node to raise the level. */
 static void follow_level(const struct sim_observed *node)
 {
     struct sim_model *model = &node->checks->model;
@@ -285,7 +286,7 @@ static void end_entry(struct sim_observed *node, struct sim_entry *entry)
     entry->is_complete = true;
     entry->first_us = sim_now(checks->sim);
     if (node->index < checks->last_index) {
-        return; /* the first members, which no other node had to apply */
+        return; /* the initial configuration entry, which no other node had to apply */
     }
     sim_nodes_committed(node, node->index);
     sim_leases_entry(checks, entry);
@@ -305,7 +306,7 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
     }
     if (command != NULL && command->type == LQ_COMMAND_ORIGIN_CLOSE &&
         command->origin.node >= SIM_MODEL_NODES) {
-        return; /* of an origin that exists only in a damaged state; no other state cares */
+        return; /* this origin exists only in a corrupted state and affects no other node */
     }
     if ((node->index != index || node->is_entry_done) && !begin_entry(node, index)) {
         return;
@@ -317,7 +318,8 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
     }
 }
 
-/* A snapshot comes from whoever leads, damaged or not. */
+/* A snapshot may come from a corrupted leader, so any running corrupted node taints the receiver.
+ */
 void sim_log_compare(struct sim_observed *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
@@ -330,9 +332,10 @@ void sim_log_compare(struct sim_observed *node, uint64_t index)
     }
 }
 
-/* ---- Pictures: snapshots, in bytes. */
+/* ---- Snapshots. */
 
-/* Whether another node has taken one at this index, with other bytes. */
+/* Returns whether an earlier snapshot at the same index has different bytes, and sets `ret_node` to
+ * the node that took it. */
 static bool differs(struct sim_checks *checks, const struct sim_snapshot_hash *snapshot,
                     uint32_t *ret_node)
 {
@@ -355,7 +358,7 @@ static void record_snapshot(struct sim_checks *checks, struct sim_snapshot_hash 
     checks->snapshots[checks->n_snapshots++] = snapshot;
 }
 
-/* What is wrong with the state in a snapshot, or NULL. */
+/* Restores and validates a snapshot's state. Returns an error message, or NULL if it is valid. */
 static const char *state_error(const struct sim_checks *checks, uint64_t index,
                                const struct lq_buffer *state)
 {

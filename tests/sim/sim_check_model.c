@@ -2,7 +2,8 @@
 
 #include "lq_heap.h"
 
-/* Whether there is room for `more` under a cap. */
+/* Returns whether `used + more` is within `limit`. If not, records the limit's name in the model.
+ */
 static bool fits(struct sim_model *model, const char *limit_name, uint64_t used, uint64_t more,
                  uint64_t limit)
 {
@@ -13,8 +14,8 @@ static bool fits(struct sim_model *model, const char *limit_name, uint64_t used,
     return true;
 }
 
-/* What becomes of a lease of that length: whole seconds up to 255 stay, others have 7 significant
- * bits. */
+/* Returns the lease length that the table stores. Whole seconds up to 255 are exact; other lengths
+ * are rounded up to 7 significant bits. */
 static uint32_t rounded(uint32_t lease_ms)
 {
     uint32_t step = 1;
@@ -32,7 +33,7 @@ static bool is_too_long(const struct lq_command *command, const struct lq_table_
     return limits->lease_ms != 0 && command->lease_ms > limits->lease_ms;
 }
 
-/* Whether the key can be had now; if so, it is. */
+/* Grants the lock immediately if the table's limits allow it. Returns whether it was granted. */
 static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
                         const struct sim_model_waiter *waiter, size_t key_len,
                         const struct lq_table_limits *limits)
@@ -56,7 +57,7 @@ static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
     return true;
 }
 
-/* Whether an acquire that has to wait may. */
+/* Returns whether the table's limits allow one more waiter. */
 static bool may_wait(struct sim_model *model, const struct sim_model_lock *lock,
                      const struct sim_model_waiter *waiter, const struct lq_table_limits *limits)
 {
@@ -102,8 +103,8 @@ static bool is_same(struct lq_origin_id a, struct lq_origin_id b)
     return a.node == b.node && a.incarnation == b.incarnation;
 }
 
-/* The waiter of this origin with this seq, or any of it if `seq` is 0, leaves its queue, which is
- * returned; NULL when there is none. */
+/* Removes the origin's waiter with this `seq`, or any of its waiters if `seq` is 0. Returns the
+ * lock that it was waiting for, or NULL if there is no such waiter. */
 static struct sim_model_lock *drop_waiter(struct sim_model *model, struct lq_origin_id origin,
                                           uint64_t seq)
 {
@@ -180,8 +181,8 @@ static void refuse(struct sim_model *model, struct sim_model_lock *lock,
                                             .token = command->token});
 }
 
-/* Whether a renewal for the holder's present lease exceeds the cap: no lease up to the cap is rounded
- * to such a length. */
+/* Returns whether renewing for the holder's current lease length would exceed the maximum lease,
+ * that is, whether no allowed lease rounds up to that length. */
 static bool is_current_lease_too_long(const struct sim_model *model,
                                       const struct sim_model_holder *holder,
                                       const struct lq_table_limits *limits)
@@ -247,7 +248,8 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
     sim_model_grant_next(model, lock);
 }
 
-/* Ends all leases of the key that are over; below level 3, only if it names one of them. */
+/* Ends all expired leases on the key. Below feature level 3, the command has an effect only if its
+ * token is one of them. */
 static void expire(struct sim_model *model, struct sim_model_lock *lock,
                    const struct lq_command *command)
 {

@@ -1,6 +1,7 @@
-/* The lock table, written down once more as plainly as can be: arrays and linear search. It shares
- * no code with the real one; the outcomes of the two must be the same. Besides them it says what
- * happened to whom, which is what the other checks go by. */
+/* A reference model of the lock table, written as simply as possible with arrays and linear search.
+ * It shares no code with the real table, and both must produce the same outcomes. The model also
+ * emits "facts", which record what happened to each acquire and grant and drive the other checks.
+ */
 #ifndef SIM_CHECK_MODEL_H
 #define SIM_CHECK_MODEL_H
 
@@ -8,32 +9,32 @@
 #include "lq_table.h"
 #include "sim_client_keys.h"
 
-#define SIM_MODEL_NODES 64 /* node ids below this */
+#define SIM_MODEL_NODES 64 /* exclusive upper bound on node ids */
 
 enum sim_fact_kind {
-    SIM_FACT_QUEUED = 1, /* these four: of an acquire */
+    SIM_FACT_QUEUED = 1, /* this and the next three are results of an acquire */
     SIM_FACT_GRANTED,
     SIM_FACT_TIMEOUT,
-    SIM_FACT_BUSY,      /* a cap, that on leases included */
-    SIM_FACT_CANCELLED, /* a waiter was taken back */
-    SIM_FACT_DROPPED,   /* a waiter left with its origin */
-    SIM_FACT_RELEASED,  /* these three: a grant ended */
+    SIM_FACT_BUSY,      /* a limit was exceeded (including the maximum lease) */
+    SIM_FACT_CANCELLED, /* a waiter was canceled */
+    SIM_FACT_DROPPED,   /* a waiter was removed because its origin closed */
+    SIM_FACT_RELEASED,  /* this and the next two end a grant */
     SIM_FACT_FORCED,
     SIM_FACT_EXPIRED,
     SIM_FACT_RENEWED,
-    SIM_FACT_NOT_RELEASED, /* a release, or a renewal, by who does not hold */
+    SIM_FACT_NOT_RELEASED, /* this and the next: the token does not hold the lock */
     SIM_FACT_NOT_RENEWED,
-    SIM_FACT_UNCHANGED, /* an extend-only renewal of a lease that ends later */
+    SIM_FACT_UNCHANGED, /* an extend-only renewal left a longer lease as it was */
 };
 
-/* What a command did to an acquire or to a grant. */
+/* The effect of a command on an acquire or a grant. */
 struct sim_fact {
     enum sim_fact_kind kind;
-    uint16_t limit;    /* of an acquire, or of the grant's */
-    uint32_t lease_ms; /* GRANTED, RENEWED: what it became */
+    uint16_t limit;    /* holder limit of the acquire */
+    uint32_t lease_ms; /* GRANTED, RENEWED: the resulting lease */
     uint32_t key;
-    uint64_t owner; /* of the acquire, or of the grant's */
-    uint64_t token; /* of the grant; or that which does not hold */
+    uint64_t owner; /* owner id of the acquire */
+    uint64_t token; /* token of the grant, or the token that was rejected */
 };
 
 struct sim_model_waiter {
@@ -41,12 +42,12 @@ struct sim_model_waiter {
     uint64_t seq, owner;
     uint32_t lease_ms;
     uint16_t limit;
-    size_t name; /* its place in `names`, 0 for none */
+    size_t name; /* index into sim_model.names; 0 if unnamed */
 };
 
 struct sim_model_holder {
     uint64_t token, owner;
-    uint64_t granted_ms; /* LQ_NEVER: at level 1 */
+    uint64_t granted_ms; /* LQ_NEVER if granted at feature level 1 */
     uint64_t end_ms;
     uint32_t lease_ms;
     uint16_t limit;
@@ -56,12 +57,12 @@ struct sim_model_holder {
 struct sim_model_name {
     uint8_t text[LQ_NAME_MAX];
     uint8_t len;
-    size_t count; /* of holders and waiters that have it */
+    size_t count; /* number of holders and waiters with this name */
 };
 
 struct sim_model_lock {
     size_t key_len;
-    struct sim_model_holder *holders; /* the longest-standing first */
+    struct sim_model_holder *holders; /* oldest grant first */
     size_t n_holders, cap_holders;
     struct sim_model_waiter *waiters;
     size_t n_waiters, cap_waiters;
@@ -73,37 +74,37 @@ struct sim_model_node {
 };
 
 struct sim_model {
-    bool is_level_2, is_level_3; /* at least */
+    bool is_level_2, is_level_3; /* the feature level is at least 2, at least 3 */
     struct sim_model_lock locks[SIM_KEYS];
     struct sim_model_node nodes[SIM_MODEL_NODES];
     uint64_t last_token, time_ms;
     uint64_t n_keys, n_waiters, bytes;
-    struct sim_model_name *names; /* from 1 on */
+    struct sim_model_name *names; /* client names, indexed from 1 */
     size_t n_names;
-    struct lq_outcome *outcomes; /* of the last command */
+    struct lq_outcome *outcomes; /* outcomes of the last command */
     size_t n_outcomes, cap_outcomes;
-    struct sim_fact *facts; /* of the last command */
+    struct sim_fact *facts; /* facts of the last command */
     size_t n_facts, cap_facts;
-    const char *busy; /* the cap that made the last command BUSY, or NULL */
+    const char *busy; /* name of the limit that made the last command BUSY, or NULL */
 };
 
-/* Zeroed memory is an empty table. */
+/* Frees the model's memory. There is no init function: a zeroed struct is an empty table. */
 void sim_model_done(struct sim_model *model);
 
-/* The holder with this token, or NULL. */
+/* Returns the holder with this token, or NULL. */
 const struct sim_model_holder *sim_model_find(const struct sim_model_lock *lock, uint64_t token);
 
-/* The smallest limit of the holders; UINT16_MAX when there are none. */
+/* Returns the smallest holder limit among the lock's holders, or UINT16_MAX if it has none. */
 uint16_t sim_model_limit(const struct sim_model_lock *lock);
 
-/* The level is `level`, 2 or more, from now on, and the last token at least `token`. */
+/* Sets the feature level to `level` (2 or more) and raises the last token to at least `token`. */
 void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token);
 
-/* Whether there is room for the first waiter of this lock, who has not been let in yet. */
+/* Returns whether the lock has a waiter at the head of its queue that could be granted now. */
 bool sim_model_admits(const struct sim_model_lock *lock);
 
-/* Applies a command; its outcomes and facts are there until the next one. Returns NULL, or what is
- * wrong with the command itself. */
+/* Applies a command. Its outcomes and facts stay valid until the next call. Returns NULL, or an
+ * error message if the command itself is invalid. */
 const char *sim_model_apply(struct sim_model *model, const struct lq_command *command,
                             const struct lq_stamp *stamp);
 

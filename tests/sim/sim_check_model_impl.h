@@ -1,42 +1,44 @@
-/* Inside of the plain lock table: its state, which sim_check_model_state.c changes and
- * sim_check_model.c decides about. */
+/* Internals of the reference model. sim_check_model.c decides what each command does, using the
+ * state updates in sim_check_model_state.c. */
 #ifndef SIM_CHECK_MODEL_IMPL_H
 #define SIM_CHECK_MODEL_IMPL_H
 
 #include "sim_check_model.h"
 
-/* Adds an outcome for this command, or a fact. */
+/* Append an outcome or a fact for the current command. */
 struct lq_outcome *sim_model_outcome(struct sim_model *model, uint8_t kind,
                                      struct lq_origin_id origin, uint64_t seq);
 void sim_model_fact(struct sim_model *model, struct sim_fact fact);
 
 uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_lock *lock);
 
-/* The place of the command's name, which may be new. */
+/* Returns the index of the command's client name, adding the name if it is new. */
 size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command);
 
-/* What one more with this name adds to the size, and one more holder, its lock and name aside. */
+/* Return how much the state size grows with one more use of a name, and with one more holder (not
+ * counting the holder's lock and name). */
 uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name);
 uint64_t sim_model_holder_bytes(uint16_t limit);
 
-/* Whether the holders and one more are no more than the smallest limit among them all. */
+/* Returns whether a new holder with `limit` fits within its own limit and every current holder's.
+ */
 bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit);
 
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *to);
 
-/* The grant of this holder ends, in this way. */
+/* Ends the holder's grant and records a fact of the given kind. */
 void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
                    const struct sim_model_holder *holder, enum sim_fact_kind kind);
 
-/* After that: others come in, or the key is free. */
+/* Grants the lock to waiters after a grant has ended, or frees the key if no holder is left. */
 void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock);
 
 void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *waiter);
 void sim_model_remove(struct sim_model *model, struct sim_model_lock *lock, size_t at);
 
-/* Whoever is at the head of the queue is granted while there is room, at most `max` of them. */
+/* Grants the lock to up to `max` waiters from the head of the queue, while there is room. */
 void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int max);
 
 #endif

@@ -49,7 +49,7 @@ uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_loc
     return (uint32_t)(lock - model->locks);
 }
 
-/* ---- Names, each counted once. */
+/* ---- Client names. Each distinct name counts once toward the state size. */
 
 static size_t find_name(const struct sim_model *model, const uint8_t *text, uint8_t len)
 {
@@ -61,7 +61,6 @@ static size_t find_name(const struct sim_model *model, const uint8_t *text, uint
     return at;
 }
 
-/* The place of a name, which may be new. */
 size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command)
 {
     size_t at = command->name_len == 0 ? 0 : find_name(model, command->name, command->name_len);
@@ -74,7 +73,6 @@ size_t sim_model_name_of(struct sim_model *model, const struct lq_command *comma
     return at;
 }
 
-/* What a name would add. */
 uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name)
 {
     return name == 0 || model->names[name].count > 0 ? 0 : LQ_NAME_BYTES + model->names[name].len;
@@ -117,13 +115,11 @@ uint16_t sim_model_limit(const struct sim_model_lock *lock)
     return limit;
 }
 
-/* What a holder adds, its lock and its name aside. */
 uint64_t sim_model_holder_bytes(uint16_t limit)
 {
     return limit == 1 ? 0 : LQ_SHARER_BYTES;
 }
 
-/* Whether the holders and one more are no more than the smallest limit among them all. */
 bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
 {
     return lock->n_holders < limit && lock->n_holders < sim_model_limit(lock);
@@ -174,7 +170,6 @@ bool sim_model_admits(const struct sim_model_lock *lock)
     return lock->n_waiters > 0 && sim_model_has_room(lock, lock->waiters[0].limit);
 }
 
-/* Whoever is at the head of the queue is granted, as long as there is room, but not more than `max`. */
 void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int max)
 {
     for (; max > 0 && sim_model_admits(lock); max--) {

@@ -1,20 +1,21 @@
-/* The nodes, after each of their turns: one leader a term, table time that runs as true time does,
- * indexes that do not go back, memory within its caps. */
+/* Per-node checks that run after each event loop iteration: each term has one leader, cluster time
+ * advances at the rate of real time, indexes never decrease, and memory stays within its limits. */
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
 
-/* A leader's clock may be slow by 1 %, and a turn may come so much late. */
+/* Bounds on elapsed cluster time. A leader's clock may drift by 1%, and an iteration may run
+ * RATE_SLACK_MS late. */
 #define RATE_LOW(us)  ((us) / SIM_MS * 985 / 1000)
 #define RATE_HIGH(us) ((us) / SIM_MS * 1015 / 1000 + 10)
 #define RATE_SLACK_MS 50
 
-/* What may wait: commands of the origin beyond their cap by one batch, and effects that the shell
- * takes after each turn. */
+/* Memory bounds. The outbox may exceed its limit by one batch (BATCH_BYTES). QUEUED_BYTES bounds
+ * the effects that the I/O layer drains after each iteration. */
 #define BATCH_BYTES  (UINT64_C(2) << 20)
 #define QUEUED_BYTES (UINT64_C(64) << 20)
 
-/* Turns of a node between two computations of its digest from scratch. */
+/* A node's digest is recomputed from scratch once per this many iterations. */
 #define RECOMPUTE_EVERY 1024
 
 static void check_leader(struct sim_observed *node, const struct lq_replica_status *status)
@@ -37,13 +38,13 @@ static void check_leader(struct sim_observed *node, const struct lq_replica_stat
     if (status->term == checks->term) {
         checks->led_us = sim_now(checks->sim);
         checks->led_cluster_ms = status->cluster_ms;
-        if (status->is_full) { /* like a new leader, it begins to end leases when it can write */
+        if (status->is_full) { /* like a new leader, it cannot expire leases until it can write */
             checks->term_cluster_ms = status->cluster_ms;
         }
     }
 }
 
-/* While one node leads, its table time goes as true time does. */
+/* Checks that cluster time advances at the rate of real time while one node remains the leader. */
 static void check_clock(struct sim_observed *node, const struct lq_replica_status *status)
 {
     struct sim_checks *checks = node->checks;
@@ -108,7 +109,7 @@ void sim_nodes_turn(struct sim_observed *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     check_indexes(node, &status);
-    if (status.is_full) { /* it notices long after the disk is full, when it needs a segment */
+    if (status.is_full) { /* a node notices a full disk only later, when it needs a new segment */
         node->checks->disturbed_us = sim_now(node->checks->sim);
         node->checks->is_disturbed = true;
     }
@@ -130,7 +131,7 @@ void sim_nodes_turn(struct sim_observed *node)
 
 /* ---- Commit. */
 
-/* Whether a majority of these voters has the entry on its disk, as far as is known. */
+/* Returns whether a quorum of the voters in `members` last reported the entry as durable. */
 static bool has_majority(const struct sim_checks *checks, const struct lq_members *members,
                          uint64_t index)
 {
@@ -150,9 +151,10 @@ void sim_nodes_committed(struct sim_observed *node, uint64_t index)
     struct sim_checks *checks = node->checks;
     node->durable_index = lq_replica_status(node->replica).durable_index;
     if (index == 1) {
-        return; /* the members that all were set up with: committed from the beginning */
+        return; /* the initial configuration is committed from the start */
     }
-    /* Who the members are is changed by entries of the log, which not all nodes have yet. */
+    /* Nodes may not have the latest membership change yet, so a quorum of any configuration counts.
+     */
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
         const struct sim_observed *other = &checks->nodes[id];
         if (other->replica != NULL &&

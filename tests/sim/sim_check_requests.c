@@ -1,5 +1,5 @@
-/* The book of what clients sent: what is committed must have been asked for, and takes effect once.
- * What they are told about it is judged in sim_check_responses.c. */
+/* Records all client requests, and checks that each committed command was requested and takes
+ * effect only once. Responses are checked in sim_check_responses.c. */
 #include "lq_frame.h"
 #include "sim_checks_impl.h"
 
@@ -17,7 +17,7 @@ struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
     return &checks->acquires[request->id - 1];
 }
 
-/* The acquire with this owner, or NULL. */
+/* Returns the acquire request with this owner id, or NULL. */
 static struct sim_request *find_owner(struct sim_checks *checks, uint64_t owner)
 {
     uint32_t at = sim_index_get(&checks->by_owner, owner);
@@ -39,7 +39,7 @@ struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token)
     return &checks->grants[at];
 }
 
-/* ---- From the log. */
+/* ---- Events from the log. */
 
 const char *sim_fact_name(enum sim_fact_kind kind)
 {
@@ -85,7 +85,8 @@ void sim_requests_command(struct sim_checks *checks, const struct lq_command *co
     }
     grant = sim_requests_grant(checks, command->token);
     if (grant->is_delivered) {
-        /* its node has let go of it, so this comes from a client, after the first such request */
+        /* The grant was delivered, so this command came from a client, no earlier than the first
+         * such request. */
         sim_leases_request_logged(checks, command->type == LQ_COMMAND_RELEASE ? grant->release_us
                                                                               : grant->renew_us);
     }
@@ -122,8 +123,8 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
     }
 }
 
-/* Whether there was time to give the grant back: with the timings of long links, an election takes as
- * long as a short lease does. */
+/* Returns whether the node had time to release an unwanted grant. With the timeouts used for
+ * high-latency links, an election can take as long as a short lease. */
 static bool had_time(const struct sim_checks *checks, const struct sim_grant *grant)
 {
     return sim_far_us(checks->sim) == 0 || checks->disturbed_us < grant->upper_us;
@@ -188,7 +189,7 @@ void sim_requests_fact(struct sim_checks *checks, const struct sim_fact *fact)
     }
 }
 
-/* ---- From the clients. */
+/* ---- Events from the clients. */
 
 uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *request)
 {
@@ -256,7 +257,7 @@ void sim_checks_excuse(struct sim_checks *checks, uint64_t id)
     sim_requests_at(checks, id)->is_slow_reader = true;
 }
 
-/* ---- The store. */
+/* ---- The fenced store. */
 
 static struct sim_claim claim_of(const struct sim_request *request, uint64_t token)
 {

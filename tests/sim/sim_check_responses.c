@@ -1,18 +1,17 @@
-/* What clients are told, against what was committed. An answer must be the outcome of that very
- * request, committed between its sending and its arrival; with unique owners, and tokens that are
- * given once, that is all that linearizability per key asks for, since the committed log is one order
- * for all. */
+/* Checks responses against the committed log. A response must be the outcome of its own request,
+ * committed between the sending of the request and the arrival of the response. Since the log is
+ * totally ordered and owners and tokens are unique, this implies per-key linearizability. */
 #include "lq_frame.h"
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
 
-/* A T may come so much before the end of its wait: clocks of nodes are fast or slow by 1 %, and
- * read in ms. */
+/* The minimum time from an acquire to its TIMEOUT response. Node clocks drift by up to 1% and are
+ * read in whole milliseconds. */
 #define EARLY_US(wait_ms) ((uint64_t)(wait_ms)*990 - 5000)
 
-/* A grant is told only while it is so fresh: 500 ms or a quarter of its lease, whatever is less
- * (design, "Freshness of a grant"); the rest is what clocks and the way to the client may add. */
+/* The maximum age of a grant when the client receives it: 500 ms or a quarter of the lease,
+ * whichever is less, plus slack for clock drift and network latency. */
 #define FRESH_US(lease_ms) (((lease_ms) >= 2000 ? 500 : (lease_ms) / 4) * SIM_MS + FRESH_SLACK_US)
 #define FRESH_SLACK_US     (150 * SIM_MS)
 
@@ -26,7 +25,7 @@ static void fail_response(struct sim_checks *checks, const struct sim_request *r
              request->node, what, sim_fact_name(sim_requests_acquire(checks, request)->fact));
 }
 
-/* Table time as the newest leader has it; UINT64_MAX: nobody leads. */
+/* Returns the cluster time on the newest leader, or UINT64_MAX if there is no leader. */
 static uint64_t leader_cluster_ms(const struct sim_checks *checks)
 {
     uint64_t cluster_ms = UINT64_MAX, term = 0;
@@ -44,7 +43,8 @@ static uint64_t leader_cluster_ms(const struct sim_checks *checks)
     return cluster_ms;
 }
 
-/* Between nodes that are far apart, three round trips and up to three quarters of the lease. */
+/* Returns the maximum age of a grant. With a distant node this grows to three round trips, but at
+ * most three quarters of the lease. */
 static uint64_t fresh_us(const struct sim_checks *checks, uint32_t lease_ms)
 {
     uint64_t far_us = 6 * sim_far_us(checks->sim), most_us = (uint64_t)lease_ms * 750;
@@ -52,22 +52,22 @@ static uint64_t fresh_us(const struct sim_checks *checks, uint32_t lease_ms)
     return far_us > FRESH_US(lease_ms) ? far_us : FRESH_US(lease_ms);
 }
 
-/* By table time, which leases are measured by: it stands still while nobody leads, and so does the
- * age of a grant. */
+/* Returns whether the grant is fresh in cluster time, which is what leases are measured in. Cluster
+ * time stops while there is no leader, so a grant does not age then. */
 static bool is_fresh_in_cluster_time(const struct sim_checks *checks, const struct sim_grant *grant)
 {
     const struct sim_model_holder *holder =
         sim_model_find(&checks->model.locks[grant->key], grant->token);
     uint64_t now_ms = leader_cluster_ms(checks);
     if (now_ms == UINT64_MAX && sim_now(checks->sim) <= checks->led_us + 5 * SIM_MS) {
-        now_ms = checks->led_cluster_ms; /* the leader died while the answer was on its way */
+        now_ms = checks->led_cluster_ms; /* the leader died while the response was in flight */
     }
     return holder != NULL && now_ms != UINT64_MAX &&
            now_ms + grant->lease_ms + 1 <=
                holder->end_ms + fresh_us(checks, grant->lease_ms) / SIM_MS;
 }
 
-/* The A of this grant arrives now: it must be news. */
+/* Returns whether a grant that reaches the client now is recent enough. */
 static bool is_fresh(const struct sim_checks *checks, const struct sim_request *request,
                      const struct sim_grant *grant)
 {
@@ -120,8 +120,8 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
     }
 }
 
-/* F, or an E that leaves it unanswered: nothing of it may be in the log. If it comes to the log
- * later, that is found there. */
+/* Checks a request that got FAILED, or that an ERROR frame left unanswered: it must not have taken
+ * effect. A commit that happens later is caught in sim_check_requests.c. */
 static void check_not_done(struct sim_checks *checks, const struct sim_request *request)
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;

@@ -1,26 +1,25 @@
-/* Service: whoever is connected to a node that is well is answered in time and keeps its
- * connection, whatever becomes of the others, as long as there is a majority of them. Everything
- * that is forgiven here has its reason in the protocol or in the design, section 6. */
+/* Checks availability. While a quorum is up, a client of a healthy node must get timely responses
+ * and keep its connection, whatever happens to the other nodes. Each exception below follows from
+ * the protocol or the server's design. */
 #include "lq_frame.h"
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
 
-/* What happened to a node explains what its clients see for so long. */
+/* A fault on a node excuses poor service to its clients for this long. */
 #define FAULT_GRACE_US (UINT64_C(30) * SIM_S)
 
-/* How long an answer may take: a numbered acquire is given up 5 s after its wait, releases and
- * renewals after 10 s without a leader; and the ways there and back. */
+/* Response time limits. A node abandons a submitted acquire 5 s after its wait ends, and a release
+ * or renewal after 10 s without a leader. TRANSIT_US allows for the round trip. */
 #define ACQUIRE_US (UINT64_C(5) * SIM_S)
 #define OTHER_US   (UINT64_C(10) * SIM_S)
 #define PING_US    (UINT64_C(1) * SIM_S)
 #define TRANSIT_US (UINT64_C(3) * SIM_S)
 
-/* Between two looks at what is open. */
+/* Interval between scans for overdue requests. */
 #define WATCH_US (UINT64_C(500) * SIM_MS)
 
-/* So long may the cluster be without a commit before sessions are closed for it: 5 s of a node
- * whose clock is fast. */
+/* A node may close sessions after this long without a commit: 5 s on a fast clock. */
 #define OUTAGE_US (UINT64_C(4900) * SIM_MS)
 
 bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
@@ -32,16 +31,17 @@ bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uin
     return !observed->had_fault || observed->fault_us + FAULT_GRACE_US < us;
 }
 
-/* Times without a commit. An outage has a long one. Pauses belong together until commits have kept
- * coming for a moment: what a new leader commits at its election, before its disk stalls, helps
- * nobody whose request it has not got yet. */
+/* A pause is a period without commits, and an outage is a series of pauses that includes a long
+ * one. Pauses are merged unless commits continue for MOMENT_US between them. A new leader may
+ * commit a few entries and then stall, which does not help requests that it has not received yet.
+ */
 #define LONG_PAUSE_US (UINT64_C(1500) * SIM_MS)
 #define MOMENT_US     (UINT64_C(300) * SIM_MS)
 
 struct outage {
-    uint64_t from_us, to_us; /* both 0: none */
+    uint64_t from_us, to_us; /* the current series of pauses; both 0 if none */
     bool has_long_pause;
-    uint64_t longest_us; /* the longest one, or the longest time without a commit */
+    uint64_t longest_us; /* longest outage or single pause so far */
 };
 
 static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
@@ -60,8 +60,8 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
     outage->longest_us = us > outage->longest_us ? us : outage->longest_us;
 }
 
-/* The longest outage since `us`. With a request open there is always something to commit, so this
- * is how long the cluster was out of order, at most. */
+/* Returns the longest outage since `us`. An outstanding request means there is always something to
+ * commit, so this is an upper bound on how long the cluster was unavailable. */
 static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 {
     struct outage outage = {0};
@@ -82,7 +82,7 @@ static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
     return outage.longest_us;
 }
 
-/* A session may be closed after an outage of that length while this request is open. */
+/* Returns the outage length after which a session with this request outstanding may be closed. */
 static uint64_t tolerated_outage_us(const struct sim_checks *checks,
                                     const struct sim_request *request)
 {
@@ -91,8 +91,8 @@ static uint64_t tolerated_outage_us(const struct sim_checks *checks,
     if (request->op == LQ_OP_RELEASE) {
         return OUTAGE_US;
     }
-    /* A grant that was made long ago is renewed before it is told, which takes a round trip; when that comes too late, the
-     * session ends. So it does when half of a renewed lease is over. */
+    /* An old grant is renewed before it is sent to the client, which takes a round trip. The
+     * session is closed if that renewal is too late, or once half of a renewed lease has passed. */
     return lease_us * 9 / 20 < most_us ? lease_us * 9 / 20 : most_us;
 }
 
@@ -108,7 +108,7 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
         uint64_t us = tolerated_outage_us(checks, request);
         tolerated_us = us < tolerated_us ? us : tolerated_us;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
-        /* A late answer cannot be confirmed under a new leader with a lower max_lease. */
+        /* A late response cannot be confirmed under a new leader with a lower max_lease. */
         if (request->is_slow_reader || request->may_exceed_max_lease) {
             return;
         }
@@ -123,12 +123,12 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
              (now_us - since_us) / SIM_MS);
 }
 
-/* A node turns its clients away when it could not decide for 1.5 s of its clock. In that time a
- * leader that is gone again at once may have committed something. */
+/* A node reports "not ready" after 1.5 s on its own clock without being able to commit. During that
+ * time, a short-lived leader may still have committed something. */
 #define NOT_READY_US (UINT64_C(1600) * SIM_MS)
 #define ELECTION_US  (UINT64_C(1100) * SIM_MS)
 
-/* How much of the time since `us` went by without commits, but for short pauses. */
+/* Returns the total time without commits since `us`, ignoring pauses shorter than MOMENT_US. */
 static uint64_t paused_since(const struct sim_checks *checks, uint64_t us)
 {
     uint64_t to_us = sim_now(checks->sim), sum_us = 0;
@@ -155,7 +155,7 @@ void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t sin
     }
 }
 
-/* How long this request may take. */
+/* Returns the maximum response time for a request. */
 static uint64_t limit_us(const struct sim_request *request)
 {
     if (request->op == LQ_OP_ACQUIRE) {

@@ -9,7 +9,7 @@ void sim_store_done(struct sim_store *store)
     }
 }
 
-/* Forgets whose time is over, and the claim of this acquire. */
+/* Removes all expired claims and the claim of `acquire`. */
 static void forget(struct sim_claims *claims, uint64_t acquire, uint64_t now_us)
 {
     size_t n = 0;
@@ -47,8 +47,8 @@ static void add(struct sim_claims *claims, const struct sim_claim *claim)
     }
 }
 
-/* Whether the key was given to others since, who can't share it. Those who can may hear of their
- * grants in any order. */
+/* Returns whether the key has since been granted to a holder that conflicts with this claim. Shared
+ * holders may receive their grants in any order. */
 static bool is_old(const struct sim_claims *claims, const struct sim_claim *claim)
 {
     if (claim->limit > 1) {

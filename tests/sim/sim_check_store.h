@@ -1,6 +1,7 @@
-/* What the locks are for: a store that knows nothing of the lock table and only refuses a token
- * below the highest that a writer wrote with, and the intervals in which clients are certain to hold
- * a key. Pure logic, with true time as a parameter. */
+/* End-to-end safety checks. A fenced store knows nothing about the lock table, and rejects any
+ * token lower than the highest one that an exclusive holder has written with. This module also
+ * tracks the intervals in which clients are certain that they hold a key. It is pure logic: the
+ * caller passes in real time. */
 #ifndef SIM_CHECK_STORE_H
 #define SIM_CHECK_STORE_H
 
@@ -10,37 +11,38 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A client with a grant. */
+/* A client's claim to hold a key. */
 struct sim_claim {
-    uint64_t acquire; /* whose grant */
+    uint64_t acquire; /* id of the acquire request */
     uint64_t token;
-    uint16_t limit;    /* 1: a writer */
-    uint64_t until_us; /* it is certain to hold the key until then */
+    uint16_t limit;    /* holder limit; 1 means exclusive (a writer) */
+    uint64_t until_us; /* the client is certain to hold the key until this time */
 };
 
-/* Of one key. */
+/* The claims on one key. */
 struct sim_claims {
-    struct sim_claim *items; /* those who are certain, and some whose time is over */
+    struct sim_claim *items; /* current claims, and expired ones not yet removed */
     size_t n, cap;
-    uint64_t last_token, last_by; /* the highest that anybody was certain with, and whose it was */
-    uint64_t last_writer;         /* the highest of a writer */
-    uint64_t written, written_by; /* the highest token of a writer that wrote, and whose it was */
+    uint64_t last_token, last_by; /* highest token ever claimed, and its acquire id */
+    uint64_t last_writer;         /* highest token claimed by a writer */
+    uint64_t written, written_by; /* highest token written by a writer, and its acquire id */
 };
 
-/* Zeroed memory is an empty store. */
+/* A zeroed struct is an empty store. */
 struct sim_store {
     struct sim_claims keys[SIM_KEYS];
 };
 
 void sim_store_done(struct sim_store *store);
 
-/* The client of the claim is certain from now on until its `until_us`; if that is not after
- * `now_us`, it is not any more. Returns NULL, or what is wrong with that. */
+/* Records that a client is certain to hold `key` until `claim->until_us`. A time at or before
+ * `now_us` withdraws the claim. Returns NULL, or a description of the safety violation. */
 const char *sim_store_certain(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
                               uint64_t now_us);
 
-/* A write arrives; `ret_is_accepted` says what the store made of it. Returns NULL, or what is wrong
- * with that: a client that is certain was refused, or a token is in two hands. */
+/* Applies a write and sets `ret_is_accepted` to the store's decision. Returns NULL, or a
+ * description of the violation: a client with a current claim was rejected, or two holders used the
+ * same token. */
 const char *sim_store_write(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
                             uint64_t now_us, bool *ret_is_accepted);
 

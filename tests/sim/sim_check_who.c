@@ -1,12 +1,13 @@
-/* Who holds a key: what W is told must have been so at a moment between question and answer. Each
- * question is a command of the log; what the plain table says at its place is kept. */
+/* Checks WHO responses: each must describe the key's state at some time between request and
+ * response. Every WHO query is a command in the log, so the model's state is recorded when the
+ * query is applied. */
 #include "lq_frame.h"
 #include "lq_heap.h"
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
 
-/* The ages in an answer may be those of its question, or of the moment at which it was told. */
+/* Tolerance for the times in a response, which may date from the query or from the response. */
 #define LATE_MS 5000
 
 void sim_who_applied(struct sim_checks *checks, const struct lq_command *command)
@@ -37,7 +38,7 @@ static bool is_about(uint64_t reported_ms, uint64_t actual_ms)
     return reported_ms <= actual_ms + LATE_MS && actual_ms <= reported_ms + LATE_MS;
 }
 
-/* Whether the answer is what the plain table said to this question. */
+/* Returns whether the response matches the model's state recorded for this query. */
 static bool matches(const struct sim_who_query *query, const struct lq_frame *response)
 {
     uint64_t left_ms =
@@ -46,7 +47,7 @@ static bool matches(const struct sim_who_query *query, const struct lq_frame *re
         return false;
     }
     if (query->limit == 0) {
-        return true; /* there is no such holder, and the rest does not count */
+        return true; /* there is no holder at that index, so the other fields are unused */
     }
     return response->limit == query->limit && is_about(response->lease_ms, left_ms) &&
            (response->held_ms == LQ_HELD_UNKNOWN

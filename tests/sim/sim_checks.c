@@ -40,7 +40,7 @@ void sim_checks_free(struct sim_checks *checks)
     lq_free(checks);
 }
 
-/* ---- What happens to nodes. */
+/* ---- Node events. */
 
 static struct sim_observed *node_at(struct sim_checks *checks, uint32_t node)
 {
@@ -75,7 +75,7 @@ void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_c
     struct sim_observed *observed = node_at(checks, node);
     (void)is_crash;
     LQ_CHECK(observed->replica != NULL);
-    /* It may have told others of a write since its latest turn ended. */
+    /* The node may have acknowledged a write to its peers since its last iteration ended. */
     observed->durable_index = lq_replica_status(observed->replica).durable_index;
     observed->replica = NULL;
     disturb(checks);
@@ -100,7 +100,7 @@ void sim_checks_node_turn(struct sim_checks *checks, uint32_t node)
     sim_requests_check_overdue(checks);
 }
 
-/* ---- The end. */
+/* ---- End of the run. */
 
 bool sim_checks_must_serve(const struct sim_checks *checks, uint32_t node)
 {
@@ -113,7 +113,7 @@ void sim_checks_probe_failed(struct sim_checks *checks, uint32_t node, const cha
              what);
 }
 
-/* All nodes that are up have come to the same index, if they are members. */
+/* Checks that every running member is within 64 entries of the last applied index. */
 static void check_caught_up(struct sim_checks *checks)
 {
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {

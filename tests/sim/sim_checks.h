@@ -1,17 +1,17 @@
-/* What must hold in every run, whatever happens to the nodes. The world says what the nodes do, the
- * clients what they sent and were told; a check that fails calls sim_fail with its name in front.
+/* The invariants that must hold in every run, whatever faults are injected. The world reports what
+ * the nodes do, and the clients report their requests and responses. A failed check calls sim_fail
+ * with a message that starts with the check's name.
  *
- *   log        sim_check_log.c       what one node applies at an index, all nodes apply
- *   model      sim_check_model.c     and it does what a plain lock table would do
- *   leases     sim_check_leases.c    no lease is cut short, no dead holder stays or counts
- *   requests   sim_check_requests.c  what is committed was asked for, and takes effect once
- *              sim_check_responses.c   what a client is told was committed, in its time
- *   holders    sim_check_holders.c   never more of them than each allows; nobody overtakes
- *   store      sim_check_store.c     tokens and certain leases protect what they are to protect
- *   service    sim_check_service.c   a node that is well serves well
- *   nodes      sim_check_nodes.c     leaders, clocks, caps
- *   reports    sim_check_durability.c   what is said to be durable is
- */
+ *   log        sim_check_log.c        all nodes apply the same entry at each index
+ *   model      sim_check_model.c      outcomes match those of the reference model
+ *   leases     sim_check_leases.c     leases never end early; dead holders expire in time
+ *   requests   sim_check_requests.c   committed commands were requested and take effect once
+ *              sim_check_responses.c  responses match what was committed during the request
+ *   holders    sim_check_holders.c    holder limits are respected; queues are FIFO
+ *   store      sim_check_store.c      fencing tokens and leases protect a shared store
+ *   service    sim_check_service.c    healthy nodes keep serving their clients
+ *   nodes      sim_check_nodes.c      one leader per term; clock rates; memory limits
+ *   durability sim_check_durability.c entries reported as durable really are */
 #ifndef SIM_CHECKS_H
 #define SIM_CHECKS_H
 
@@ -27,106 +27,110 @@ struct sim_checks;
 
 struct sim_checks *sim_checks_new(struct sim *sim);
 
-/* NULL is fine. */
+/* Frees the checker. Accepts NULL. */
 void sim_checks_free(struct sim_checks *checks);
 
-/* ---- From the world. */
+/* ---- Called by the world. */
 
-/* A node was started with this replica, before its first turn. */
+/* Records that a node started with this replica. Call before its first event loop iteration. */
 void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq_replica *replica);
 
-/* Its replica is about to be freed. `is_crash`: it did not stop in an orderly way. */
+/* Records that the node's replica is about to be freed. `is_crash` is false for a graceful stop. */
 void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_crash);
 
-/* Something happened to this very node that explains closed connections and late answers there: cut
- * off, paused, its disk stalled or full, removed. To be told when it begins and when it ends. */
+/* Records a fault on this node that excuses closed connections and late responses there: a
+ * partition, a pause, a stalled or full disk, or removal. Call at both the start and the end of the
+ * fault. */
 void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char *what);
 
-/* The node has had a turn. */
+/* Checks the node after one iteration of its event loop. */
 void sim_checks_node_turn(struct sim_checks *checks, uint32_t node);
 
-/* A snapshot that the node itself has taken (not one that it received) is complete: its whole file.
- * Equal states have equal bytes, and it must lead back to the state at its index. */
+/* Checks the complete file of a snapshot that the node took itself (not one it received). The
+ * snapshot must restore to the state at its index, and equal states must produce equal bytes. */
 void sim_checks_snapshot(struct sim_checks *checks, uint32_t node, const uint8_t *bytes,
                          size_t len);
 
-/* The end of the run, after its calm part. */
+/* Runs the final checks, after the fault-free phase. */
 void sim_checks_end(struct sim_checks *checks);
 
-/* ---- From the clients. Keys are numbers here: the digits of each are its name on the wire. */
+/* ---- Called by the clients. Keys are numbers here; sim_client_keys.h maps them to names. */
 
-/* One request of a client that awaits an answer. Filled by the client but for the last part. */
+/* A client request. The client fills in all fields except `id` and those marked as the checker's.
+ */
 struct sim_request {
     uint64_t id;
-    uint8_t op;                /* A, R, K, W, P of enum lq_op */
-    uint8_t frame_op;          /* S in place of A, L or X of K; else the same */
-    bool is_invalid;           /* a number in it is out of range: it must be refused */
-    bool may_exceed_max_lease; /* its lease is above the max_lease of some nodes */
-    uint16_t limit;            /* A */
+    uint8_t op;                /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
+    uint8_t frame_op;          /* opcode actually sent: `op`, or SHARE, EXTEND or EXTEND_ONLY */
+    bool is_invalid;           /* a field is out of range, so the request must be rejected */
+    bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
+    uint16_t limit;            /* holder limit of an acquire */
     uint32_t wait_ms, lease_ms;
-    uint32_t node; /* where it was sent */
+    uint32_t node; /* the node it was sent to */
     uint32_t key;
-    uint64_t owner;        /* A: unique in the run; P: the nonce */
-    uint64_t token;        /* R, K */
-    uint64_t connected_us; /* when its connection was made */
-    uint64_t sent_us;      /* the checks' */
-    bool is_cancelled;     /* a C was sent for it, or its connection is being ended by the client */
-    bool is_closing;       /* the latter */
-    bool is_slow_reader;   /* the client does not read all the time: answers may be late */
-    /* The checks': */
-    uint8_t response; /* the op of the answer, 0: none so far */
+    uint64_t owner;        /* acquire: an id unique in the run; ping: the nonce */
+    uint64_t token;        /* for a release or renewal */
+    uint64_t connected_us; /* when its connection was opened */
+    uint64_t sent_us;      /* set by the checker */
+    bool is_cancelled;     /* the client sent a cancel or is closing the connection */
+    bool is_closing;       /* the client is closing the connection */
+    bool is_slow_reader;   /* the client may pause reading, so the response may be late */
+    /* The remaining fields are set by the checker. */
+    uint8_t response; /* opcode of the response; 0 if none yet */
     bool is_abandoned;
     uint64_t responded_us;
 };
 
-/* A request is sent now; returns its id. */
+/* Records that a request is being sent now. Returns its id. */
 uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *request);
 
-/* An answer arrived: `op` is that of the frame, `token` that of an A. */
+/* Checks a response. `op` is the frame's opcode, and `token` is the token of a grant. */
 void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uint64_t token);
 
-/* An F arrived: why; then comes sim_checks_response. */
+/* Checks the reason in a FAILED frame. Call before sim_checks_response. */
 void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason);
 
-/* A D arrived: all nodes report the same instance id, for ever, or 0. */
+/* Checks an INSTANCE frame. Every node must always report the same instance id, or 0. */
 void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t instance);
 
-/* A W arrived; then comes sim_checks_response. */
+/* Checks the contents of a WHO response. Call before sim_checks_response. */
 void sim_checks_who_response(struct sim_checks *checks, uint64_t id,
                              const struct lq_frame *response);
 
-/* The client's connection ended with this request unanswered. */
+/* Records that the client's connection ended before this request got a response. */
 void sim_checks_abandoned(struct sim_checks *checks, uint64_t id);
 
-/* A C was sent for it: T may come early. */
+/* Records that the client canceled this acquire, so a TIMEOUT response may arrive early. */
 void sim_checks_cancelled(struct sim_checks *checks, uint64_t id);
 
-/* The client ends its connection in order: T may come early, and means that a grant that came too
- * late is taken back. */
+/* Records that the client is closing its connection gracefully. A TIMEOUT response may then arrive
+ * early, and implies that the node releases any late grant. */
 void sim_checks_closing(struct sim_checks *checks, uint64_t id);
 
-/* The client could not be answered in time or in order through its own doing: no longer judge that. */
+/* Exempts the request from the timing checks, because the client itself delays the response. */
 void sim_checks_excuse(struct sim_checks *checks, uint64_t id);
 
-/* A connection that its client did not end was ended by the node (`is_reset`: broken, else in
- * order), with `n_open` unanswered requests, the ids at `open`. */
+/* Checks that the node had a valid reason to close a connection opened at `since_us`. `is_reset` is
+ * false for a clean close. `open` holds the ids of the `n_open` outstanding requests. */
 void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_us, bool is_reset,
                        const uint64_t *open, size_t n_open);
 
-/* A client that was connected at `since_us` is told to ask elsewhere. */
+/* Checks that the node had a valid reason to report "not ready" to a client that connected at
+ * `since_us`. */
 void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t since_us);
 
-/* The client of that acquire is certain to hold its key until then (true time), from now on; said
- * again after a renewal. `until_us` now or in the past: it is not any more. */
+/* Records that the client of this acquire is certain to hold its key until real time `until_us`.
+ * Call again after each renewal. A time that is not in the future withdraws the claim. */
 void sim_checks_certain(struct sim_checks *checks, uint64_t acquire, uint64_t until_us);
 
-/* A write with this token reaches the fenced store. `acquire`: whose grant it is. */
+/* Checks a write that reaches the fenced store with `token`, which was granted to `acquire`. */
 void sim_checks_store_write(struct sim_checks *checks, uint64_t acquire, uint64_t token);
 
-/* A node that should serve did not serve a probe: says why not, or that it may be so. */
+/* Fails the run because a node did not serve the final liveness probe. `what` gives the reason. */
 void sim_checks_probe_failed(struct sim_checks *checks, uint32_t node, const char *what);
 
-/* Whether this node is a member of the cluster by what was last committed, so that it has to serve. */
+/* Returns whether the node is a running member of the latest committed configuration, and so must
+ * serve clients. */
 bool sim_checks_must_serve(const struct sim_checks *checks, uint32_t node);
 
 #endif

@@ -1,4 +1,4 @@
-/* Inside of the checks: what sim_checks.c and sim_check_*.c share. */
+/* Internals shared by sim_checks.c and sim_check_*.c. */
 #ifndef SIM_CHECKS_IMPL_H
 #define SIM_CHECKS_IMPL_H
 
@@ -9,30 +9,30 @@
 #include "sim_check_store.h"
 #include "sim_checks.h"
 
-/* What was applied at an index, as the first node to do so applied it. */
+/* A log entry, as recorded from the first node that applied it. */
 struct sim_entry {
-    size_t at, len;   /* in `applied`: commands and outcomes, one after the other */
-    bool is_known;    /* somebody applied it, or began to */
-    bool is_complete; /* and all of it */
+    size_t at, len;   /* range of sim_checks.applied with its commands and outcomes */
+    bool is_known;    /* some node has started to apply it */
+    bool is_complete; /* some node has applied all of it */
     bool has_digest;
-    uint64_t digest;   /* of the table afterwards */
-    uint64_t first_us; /* when it was first applied to its end */
+    uint64_t digest;   /* table digest after this entry */
+    uint64_t first_us; /* when a node first finished applying it */
     uint64_t stamp_ms;
 };
 
-/* The EXPIREs at the end of the entry that is being applied. */
+/* The batch of EXPIRE commands at the end of the entry being applied. */
 struct sim_batch {
     size_t n, len;
-    size_t entry_len; /* an upper bound for all commands of the entry */
+    size_t entry_len; /* upper bound on the encoded size of all commands in the entry */
 };
 
-/* A digest that was taken of a snapshot's bytes. */
+/* The hash of a snapshot's bytes, with its index and the node that took it. */
 struct sim_snapshot_hash {
     uint64_t index, hash;
     uint32_t node;
 };
 
-/* A waiter that was handed a key by the end of a lease, in the entry that is being applied. */
+/* A waiter that was granted a key because a lease expired in the entry being applied. */
 struct sim_handover {
     struct lq_origin_id origin;
     uint64_t seq;
@@ -45,18 +45,18 @@ struct sim_handovers {
     uint64_t index;
     struct sim_handover items[SIM_HANDOVERS];
     size_t n;
-    size_t n_new; /* of them, by the latest commands, on one key */
+    size_t n_new; /* trailing items that the latest commands added for one key */
 };
 
-/* A question about a key, and what was so at its place in the log. */
+/* A WHO query, and the state of its key at the query's position in the log. */
 struct sim_who_query {
-    uint64_t us, now_ms; /* when, in true time and in table time */
+    uint64_t us, now_ms; /* when it was applied, in real time and in cluster time */
     uint32_t key, n_holders, n_waiters;
-    uint16_t index, limit;          /* limit 0: there is no holder at that index */
-    struct sim_model_holder holder; /* that one */
+    uint16_t index, limit;          /* `limit` is 0 if there is no holder at `index` */
+    struct sim_model_holder holder; /* the holder at `index` */
 };
 
-/* Holders by their tokens, or waiters by their owners, in the order in which they came. */
+/* The holders (by token) or waiters (by owner id) of one key, in order of arrival. */
 struct sim_id_list {
     struct sim_id_item {
         uint64_t number;
@@ -65,50 +65,50 @@ struct sim_id_list {
     size_t n, cap;
 };
 
-/* What the checks know of an acquire, by its owner. */
+/* The committed state of an acquire. */
 struct sim_acquire {
-    enum sim_fact_kind fact; /* the latest, 0: nothing was committed */
+    enum sim_fact_kind fact; /* the latest fact; 0 if nothing was committed */
     uint64_t token;
 };
 
-/* A grant, by its token; or a token that nobody was given. */
+/* Everything known about a token, which may never have been granted. */
 struct sim_grant {
     uint64_t token;
-    uint64_t acquire; /* id of the request, 0: never granted */
+    uint64_t acquire; /* id of the acquire request; 0 if never granted */
     uint32_t key;
     uint16_t limit;
-    uint32_t lease_ms; /* as of the last grant or renewal */
-    /* When that began: its stamp was made between these two moments of true time. */
+    uint32_t lease_ms; /* as of the latest grant or renewal */
+    /* Bounds, in real time, on when the current lease was timestamped. */
     uint64_t lower_us, upper_us;
-    uint64_t due_ms;               /* table time when that lease was seen to be over; 0: not yet */
-    bool is_delivered;             /* the client was told A */
-    bool is_unwanted;              /* it was told T, since it had ended its connection */
-    bool is_release_acked;         /* somebody was told R */
-    unsigned n_releases;           /* R that were sent */
-    uint64_t release_us, renew_us; /* when the first R, and the first K, was sent; 0: none */
-    enum sim_fact_kind end;        /* how it ended, 0: it has not */
+    uint64_t due_ms;       /* cluster time when the lease was seen to be over; 0 if not yet */
+    bool is_delivered;     /* the client received the grant */
+    bool is_unwanted;      /* the client got TIMEOUT because it was closing its connection */
+    bool is_release_acked; /* a client received a successful release response */
+    unsigned n_releases;   /* number of release requests sent */
+    uint64_t release_us, renew_us; /* when the first release and first renewal were sent, or 0 */
+    enum sim_fact_kind end;        /* how the grant ended; 0 while it is held */
     uint64_t end_us;
-    uint64_t renewed_us; /* the latest RENEWED, 0: none; and the like */
+    uint64_t renewed_us; /* time of the latest RENEWED fact, or 0; likewise for the fields below */
     uint64_t not_released_us, not_renewed_us, unchanged_us;
 };
 
-/* A node, over all of its lives. */
+/* The checker's record of a node, kept across restarts. */
 struct sim_observed {
     struct sim_checks *checks;
     uint32_t node;
-    struct lq_replica *replica; /* NULL: down */
+    struct lq_replica *replica; /* NULL while the node is down */
     uint64_t started_us;
-    uint64_t serving_us; /* since when it has served, in this life; 0: not yet */
-    uint64_t level_us;   /* since when it has known that level 2 is active; 0: it does not */
-    uint64_t fault_us;   /* the latest of its own faults */
+    uint64_t serving_us; /* when it began serving in this boot; 0 if not yet */
+    uint64_t level_us;   /* when it learned that feature level 2 is active, or 0 */
+    uint64_t fault_us;   /* time of the latest fault on this node */
     bool had_fault;
-    bool is_tainted;    /* it may have its state from a node that was damaged on purpose */
-    uint64_t index;     /* the latest applied, or being applied */
-    size_t at;          /* bytes of that entry that were applied so far */
-    bool is_entry_done; /* all of it was */
-    uint64_t commit_index, durable_index; /* as of its latest turn */
+    bool is_tainted;    /* its state may have come from a deliberately corrupted node */
+    uint64_t index;     /* the entry last applied, or being applied */
+    size_t at;          /* bytes of that entry applied so far */
+    bool is_entry_done; /* that entry has been applied completely */
+    uint64_t commit_index, durable_index; /* as of its latest event loop iteration */
     unsigned n_turns;
-    /* While it leads: since when, with which table time. */
+    /* While the node is the leader: its term, and the real and cluster time when it took over. */
     bool is_leading;
     uint64_t lead_term, lead_us, lead_cluster_ms;
 };
@@ -120,128 +120,133 @@ struct sim_checks {
     /* ---- sim_check_log.c */
     struct lq_buffer applied;
     struct lq_buffer scratch;
-    struct sim_entry *entries; /* by index */
+    struct sim_entry *entries; /* indexed by log index */
     size_t n_entries, cap_entries;
-    uint64_t last_index; /* the highest that was applied completely */
-    uint64_t last_us;    /* when */
+    uint64_t last_index; /* highest index applied completely */
+    uint64_t last_us;    /* when `last_index` was applied */
     uint64_t last_stamp_ms;
     struct sim_model model;
     struct sim_snapshot_hash *snapshots;
     size_t n_snapshots, cap_snapshots;
-    struct sim_handovers handovers; /* sim_check_dead_waiters.c */
+    struct sim_handovers handovers; /* used by sim_check_dead_waiters.c */
 
-    /* ---- sim_check_requests.c, sim_check_responses.c. Requests by id, from 1 on. */
+    /* ---- sim_check_requests.c, sim_check_responses.c. Request ids start at 1. */
     struct sim_request *requests;
-    struct sim_acquire *acquires; /* beside them */
+    struct sim_acquire *acquires; /* parallel to `requests` */
     size_t n_requests, cap_requests;
     struct sim_index by_owner;
-    struct sim_grant *grants; /* item 0 is nobody's */
+    struct sim_grant *grants; /* indexed through `by_token` */
     size_t n_grants, cap_grants;
     struct sim_index by_token;
-    uint64_t *open; /* ids of requests that await their answer */
+    uint64_t *open; /* ids of outstanding requests */
     size_t n_open, cap_open;
 
-    struct sim_who_query *queries; /* sim_check_who.c */
+    struct sim_who_query *queries; /* used by sim_check_who.c */
     size_t n_queries, cap_queries;
 
-    struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* sim_check_holders.c */
+    struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* used by sim_check_holders.c */
 
     /* ---- sim_check_leases.c */
-    uint64_t lower_us;     /* entries applied from now on were stamped after this moment */
-    uint64_t disturbed_us; /* the latest disturbance of any node */
-    uint64_t led_us, led_cluster_ms; /* the latest turn of the newest leader, and its table time */
-    bool is_disturbed;               /* there was one */
+    uint64_t lower_us;     /* entries applied from now on were timestamped after this time */
+    uint64_t disturbed_us; /* time of the latest fault, start, stop or election on any node */
+    /* real and cluster time of the newest leader's latest iteration */
+    uint64_t led_us, led_cluster_ms;
+    bool is_disturbed; /* `disturbed_us` is set */
     struct sim_batch batch;
-    uint64_t batch_cluster_ms; /* table time when the latest full batch was applied */
+    uint64_t batch_cluster_ms; /* cluster time when the latest full batch was applied */
 
     /* ---- sim_check_nodes.c */
-    struct sim_index leaders; /* by term */
-    uint64_t term;            /* the highest in which a node led */
-    /* Table time from which on its leader can end leases: when it began to lead, then that of its
-     * first entry. */
+    struct sim_index leaders; /* maps each term to its leader */
+    uint64_t term;            /* highest term that had a leader */
+    /* The cluster time from which the leader of `term` can expire leases: at first the time of its
+     * election, then the timestamp of its first entry. */
     uint64_t term_cluster_ms;
     bool has_term_entry;
 
-    uint64_t instance; /* the id that clients were told; 0: none yet */
+    uint64_t instance; /* instance id reported to clients; 0 if none yet */
     struct sim_store store;
-    uint64_t watched_us; /* when open requests were last looked at */
+    uint64_t watched_us; /* when outstanding requests were last checked for timeouts */
 };
 
-/* The observer of a node's replica: lq_replica_on_applied; its context is a struct sim_observed. */
+/* The lq_replica_on_applied callback of each replica. `context` is a struct sim_observed. */
 void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp,
                      const struct lq_command *command, const struct lq_outcome *outcomes,
                      size_t n_outcomes);
 
-/* Whether the outcome of a command depends on who holds its key. */
+/* Returns whether the command's outcome depends on the current holders of its key. */
 static inline bool sim_depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
            command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_LOOK;
 }
 
-/* A command is applied for the first time, with these outcomes. */
+/* Runs the "dead waiters" check on a command that is being applied for the first time. */
 void sim_handover_command(struct sim_checks *checks, uint64_t index,
                           const struct lq_command *command, const struct lq_outcome *outcomes,
                           size_t n_outcomes);
 
-/* Whether the state of that node may be damaged: on purpose, so no check blames it for that. */
+/* Returns whether the node's state may be deliberately corrupted, so the checks must ignore it. */
 bool sim_log_is_corrupted(const struct sim_checks *checks, uint32_t node);
 
-/* Compares a node that has jumped ahead, by a snapshot, with what is known of that index. */
+/* Compares the digest of a node that jumped to `index` via a snapshot with the recorded digest. */
 void sim_log_compare(struct sim_observed *node, uint64_t index);
 
-/* A fact came out of the model: the first application of its entry, now. */
+/* Checks and records a fact that the model emitted while an entry is first applied. */
 void sim_requests_fact(struct sim_checks *checks, const struct sim_fact *fact);
 
-/* A command of a client is about to be applied for the first time. */
+/* Checks a client's command when it is applied for the first time. */
 void sim_requests_command(struct sim_checks *checks, const struct lq_command *command);
 
-/* The same, for those who share a key or wait for it. */
+/* Updates a key's holders and waiters from a fact, and checks holder limits and FIFO order. */
 void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_holders_done(struct sim_checks *checks);
 
-/* Open requests that should have been answered long ago. */
+/* Fails the run if an outstanding request is long overdue. */
 void sim_requests_check_overdue(struct sim_checks *checks);
 
-/* The grant of this token, made if needed. */
+/* Returns the record for `token`, creating it if necessary. */
 struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token);
 
-/* The request of that id; what is known of an acquire. */
+/* Return the request with this id, and the committed state of an acquire request. */
 struct sim_request *sim_requests_at(struct sim_checks *checks, uint64_t id);
 struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
                                          const struct sim_request *request);
 
-/* It awaits no answer any more. */
+/* Removes a request from the list of outstanding requests. */
 void sim_requests_forget(struct sim_checks *checks, uint64_t id);
 
 const char *sim_fact_name(enum sim_fact_kind kind);
 
-/* A question about a key is applied for the first time. */
+/* Records the model's state when a WHO query is applied for the first time. */
 void sim_who_applied(struct sim_checks *checks, const struct lq_command *command);
 
 void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact);
 
-/* A command is about to take effect for the first time: it must not meet an expired holder. */
+/* Checks that a command about to take effect for the first time sees no expired holder. */
 void sim_leases_command(struct sim_checks *checks, const struct lq_command *command,
                         const struct lq_stamp *stamp);
 
-/* An entry was applied to its end for the first time. */
+/* Adds a newly applied command to the size of the current entry and of its EXPIRE batch. */
 void sim_leases_measure(struct sim_checks *checks, const struct lq_command *command);
+
+/* Checks the timestamp and looks for overdue leases when an entry is first applied completely. */
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry);
 void sim_leases_end(struct sim_checks *checks);
 
-/* A request that was sent at that time is in the log from now on. */
+/* Records that a request sent at `sent_us` is now in the log, so later timestamps must follow it.
+ */
 void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us);
 
 void sim_nodes_turn(struct sim_observed *node);
 
-/* sim_check_durability.c: what the node told of its disk. */
+/* Checks the durable index that the node reports (sim_check_durability.c). */
 void sim_nodes_check_durability(const struct sim_observed *node);
 
-/* An entry is applied for the first time, by this node: a majority must have it on their disks. */
+/* Checks that an entry, which `node` is the first to apply, is on the disks of a quorum. */
 void sim_nodes_committed(struct sim_observed *node, uint64_t index);
 
-/* Whether nothing that happened to that very node since `us` explains a fault of its service. */
+/* Returns whether the node has been serving since before `us`, with no recent fault of its own that
+ * would excuse poor service. */
 bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us);
 
 #endif

@@ -1,4 +1,4 @@
-/* What a client does of its own accord: one thing at a time, drawn from a list with weights. */
+/* Actions that a client initiates. Each one is picked at random from a weighted table. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
@@ -32,7 +32,7 @@ static void on_response(struct sim_link *link, const struct sim_pending *request
     }
 }
 
-/* Renewals that were lost with a connection are asked for again some time. */
+/* Clears the outstanding renewals of a lost connection, so that they can be sent again. */
 static void forget_renewals(struct sim_client *client)
 {
     for (size_t i = 0; i < client->n_holds; i++) {
@@ -65,7 +65,7 @@ struct sim_link *sim_client_link(struct sim_client *client)
     struct sim_clients *clients = client->clients;
     uint32_t node = client->preferred_node;
     if (client->link != NULL && client->link->is_closing) {
-        client->link = NULL; /* it comes to its end by itself */
+        client->link = NULL; /* the closing link frees itself later */
     }
     if (client->link != NULL) {
         return client->link;
@@ -80,7 +80,8 @@ struct sim_link *sim_client_link(struct sim_client *client)
         return NULL;
     }
     if (chance(client, client->is_basic ? 40 : 90)) {
-        if (!client->is_basic && client->number % 4 != 0) { /* the others are of release 0.2.0 */
+        /* the remaining clients behave like release 0.2.0 */
+        if (!client->is_basic && client->number % 4 != 0) {
             sim_link_probe(client->link, LQ_PROBE_3_NONCE);
         }
         sim_link_probe(client->link, LQ_PROBE_NONCE);
@@ -92,7 +93,7 @@ struct sim_link *sim_client_link(struct sim_client *client)
     return client->link;
 }
 
-/* ---- Doings. Each gathers; the caller flushes. */
+/* ---- Actions. Each queues its requests, and the caller flushes them. */
 
 static uint32_t hot_key(struct sim_client *client)
 {
@@ -128,7 +129,7 @@ static void burst(struct sim_client *client)
     }
 }
 
-/* Leases that end at almost the same time: of several holders of one key, or of many keys. */
+/* Acquires many leases that expire at almost the same time, on one shared key or on many keys. */
 static void herd(struct sim_client *client)
 {
     uint64_t n = 2 + below(client, chance(client, 15) ? HERD_MAX - 1 : 4);
@@ -172,7 +173,7 @@ static void ping(struct sim_client *client)
                                                          .owner = ++client->clients->last_owner});
 }
 
-/* A token that holds nothing any more, or never did. */
+/* Sends a release or renewal with a stale token, or with one that was never granted. */
 static void use_old_token(struct sim_client *client)
 {
     struct sim_pending request = {.op = chance(client, 50) ? LQ_OP_RELEASE : LQ_OP_RENEW,
@@ -279,7 +280,7 @@ void sim_client_repeat_acquire(struct sim_client *client)
     }
 }
 
-/* ---- The end. */
+/* ---- Shutdown. */
 
 void sim_client_wind_down(struct sim_client *client)
 {

@@ -1,23 +1,25 @@
-/* A client with a lock: it counts the end of its lease as the client library does (from the send of
- * its acquire, or of its latest answered renewal, less 2 %; after a long wait only from a
- * renewal's), writes to the store with its token, renews, releases, on whatever connection it has;
- * or is dead, as far as others can tell. */
+/* The behavior of a client that holds a lock. It writes to the fenced store with its token, and
+ * renews and releases on any connection, or it dies while holding the lock.
+ *
+ * Like the client library, it measures the lease from when it sent the acquire or the last
+ * successful renewal, minus 2%. After a long wait, it must renew before it can rely on the lease.
+ */
 #include "lq_frame.h"
 #include "lq_mem.h"
 #include "sim_client_impl.h"
 
-/* A client that dies with the lock in its hand. */
+/* Chance that a client dies while holding a lock. */
 #define DEAD_PERCENT 12
 
-/* A client that renews in the last moment, so that it meets its own expiry; only of short leases,
- * whose end by the leader's clock can be guessed. */
+/* Some renewals are sent at the last moment, to race with expiry. This applies only to short
+ * leases, whose expiry on the leader's clock is predictable. */
 #define LATE_RENEW_MS      2000
 #define LATE_RENEW_PERCENT 30
 
-/* Writes that take long: the reason for tokens. */
+/* Chance that a write is delayed by up to 10 s. Fencing tokens exist to handle this case. */
 #define SLOW_WRITE_PERCENT 10
 
-/* True time until which a lease is certain that was asked for at `sent_us`. */
+/* Returns the real time until which a lease requested at `sent_us` is certain to be valid. */
 static uint64_t certain_until(const struct sim_client *client, uint64_t sent_us, uint32_t lease_ms)
 {
     return sent_us + (uint64_t)lease_ms * 980 * 1000000 / client->rate_ppm;
@@ -28,7 +30,7 @@ static void drop(struct sim_client *client, size_t at)
     client->holds[at] = client->holds[--client->n_holds];
 }
 
-/* It does not hold that any more; it may use the token again all the same. */
+/* Removes a held lock, but remembers its token so that the client can reuse it as a stale token. */
 static void forget(struct sim_client *client, size_t at)
 {
     const struct sim_hold *hold = &client->holds[at];
@@ -48,7 +50,7 @@ static struct sim_hold *find(struct sim_client *client, uint64_t acquire)
     return NULL;
 }
 
-/* ---- The store. */
+/* ---- The fenced store. */
 
 static void write_arrives(struct sim *sim, void *argument)
 {
@@ -59,7 +61,7 @@ static void write_arrives(struct sim *sim, void *argument)
     lq_free(write);
 }
 
-/* A client that believes to hold the key writes; how long that takes is nobody's promise. */
+/* Sends a write if the client is certain that it holds the key. The write may outlive the lease. */
 static void write_to_store(struct sim_client *client, const struct sim_hold *hold)
 {
     struct sim_clients *clients = client->clients;
@@ -106,7 +108,7 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
     struct sim_hold *hold = find(client, request->acquire);
     uint64_t until_us;
     if (hold == NULL) {
-        return; /* released in the meantime */
+        return; /* the lock was released in the meantime */
     }
     hold->is_renewing = false;
     if (!is_renewed) {
@@ -148,7 +150,8 @@ static void plan(struct sim_clients *clients, const struct sim_pending *request,
         bool renews = sim_client_chance(clients, 30);
         hold->renew_us = renews ? last_us : UINT64_MAX;
         hold->release_us = last_us + (renews ? 200 * SIM_MS : 0);
-    } else if (request->may_exceed_max_lease) { /* its renewal may meet another leader */
+        /* its renewal may reach a leader with a lower maximum */
+    } else if (request->may_exceed_max_lease) {
         hold->renew_us = now_us + sim_client_below(clients, lease_us * 9 / 10);
         hold->release_us = hold->renew_us + 300 * SIM_MS;
     } else if (sim_client_chance(clients, 30)) {
@@ -189,7 +192,7 @@ void sim_client_granted(struct sim_client *client, const struct sim_pending *req
     }
 }
 
-/* Whoever has the token may release, on any connection. */
+/* Picks a connection for a release, sometimes another client's: only the token is required. */
 static struct sim_link *link_for_release(struct sim_client *client)
 {
     struct sim_clients *clients = client->clients;
@@ -218,7 +221,7 @@ static bool release(struct sim_client *client, size_t at)
     sim_checks_certain(clients->checks, hold->acquire, sim_now(clients->sim));
     sim_link_request(link, &request);
     if (sim_client_chance(clients, 3)) {
-        sim_link_request(link, &request); /* once more: N */
+        sim_link_request(link, &request); /* a duplicate release must get NOT_HELD */
     }
     sim_link_flush(link);
     forget(client, at);
@@ -233,7 +236,7 @@ uint64_t sim_client_service_holds(struct sim_client *client, bool is_last)
         struct sim_hold *hold = &client->holds[i];
         if (hold->release_us <= now_us || is_last) {
             if (release(client, i)) {
-                continue; /* another one is in its place */
+                continue; /* another lock has moved into position `i` */
             }
             hold->release_us = now_us + 200 * SIM_MS;
         } else if (hold->renew_us <= now_us) {

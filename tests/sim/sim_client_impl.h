@@ -1,5 +1,4 @@
-/* Inside of the simulated clients: what sim_clients.c, sim_client_actions.c, sim_client_hold.c and
- * sim_client_probe.c share. */
+/* Internals of the simulated clients, shared by sim_clients.c and sim_client_*.c. */
 #ifndef SIM_CLIENT_IMPL_H
 #define SIM_CLIENT_IMPL_H
 
@@ -7,49 +6,49 @@
 #include "sim_client_link.h"
 #include "sim_clients.h"
 
-/* Keys 0 to HOT - 1 are fought over; the last ones belong to the probes, one to each node. */
+/* The first SIM_HOT_KEYS keys are heavily contended. The last SIM_PROBE_KEYS keys are reserved for
+ * the liveness probes, one per node. */
 #define SIM_HOT_KEYS   4
 #define SIM_PROBE_KEYS 32
 
-/* The number of a probe in the timeline, and its node's id added. */
+/* In the trace, a liveness probe's client number is this value plus its node's id. */
 #define SIM_PROBE_NUMBER 1000
 
-/* A lock in the hands of a client. */
+/* A lock that a client holds. */
 struct sim_hold {
-    uint64_t acquire; /* id of the request */
+    uint64_t acquire; /* id of the acquire request */
     uint64_t token;
     uint32_t key;
-    uint32_t lease_ms;    /* the longest that was asked for */
-    uint32_t shortest_ms; /* and the shortest */
-    bool was_renewed;     /* a renewal was sent */
-    bool extends_only;    /* all its renewals are X */
-    bool is_renewing;     /* a K awaits its answer */
-    bool is_unsure;       /* the latest one was not done: the lease may have another length */
-    uint64_t certain_us;  /* true time until which it is certain to be held, as far as the client
-                            knows */
-    uint64_t release_us;  /* when it lets go */
-    uint64_t renew_us;    /* when it renews next; UINT64_MAX: never */
+    uint32_t lease_ms;    /* longest lease requested so far */
+    uint32_t shortest_ms; /* shortest lease requested so far */
+    bool was_renewed;     /* a renewal has been sent */
+    bool extends_only;    /* all its renewals are extend-only */
+    bool is_renewing;     /* a renewal is outstanding */
+    bool is_unsure;       /* the last renewal failed, so the lease length is uncertain */
+    uint64_t certain_us;  /* real time until which the client is certain to hold the lock */
+    uint64_t release_us;  /* when the client will release it */
+    uint64_t renew_us;    /* when the client will next renew it; UINT64_MAX for never */
 };
 
 struct sim_client {
     struct sim_clients *clients;
     unsigned number;
-    uint32_t rate_ppm;       /* its clock beside true time, in millionths */
-    bool is_basic;           /* it knows only A, K and R */
-    uint32_t preferred_node; /* the node it likes best */
+    uint32_t rate_ppm;       /* its clock rate relative to real time, in parts per million */
+    bool is_basic;           /* it uses only the original ACQUIRE, RENEW and RELEASE frames */
+    uint32_t preferred_node; /* the node it usually connects to */
     uint64_t event;
-    uint64_t next_us;   /* its next doing */
-    uint64_t resume_us; /* it reads again; 0: it does read */
+    uint64_t next_us;   /* time of its next action */
+    uint64_t resume_us; /* when it resumes reading; 0 if it is reading */
     struct sim_link *link;
-    struct lq_list links; /* all, the present one and those that end */
+    struct lq_list links; /* the current connection and any that are still closing */
     struct sim_hold *holds;
     size_t n_holds, cap_holds;
-    uint64_t old_tokens[4]; /* of locks it had */
+    uint64_t old_tokens[4]; /* tokens of locks that it held earlier */
     uint32_t old_keys[4];
     unsigned n_old;
 };
 
-/* A write that is on its way to the fenced store. */
+/* A write in flight to the fenced store. */
 struct sim_write {
     struct lq_list in_clients;
     struct sim_clients *clients;
@@ -59,7 +58,7 @@ struct sim_write {
 struct sim_probe {
     struct sim_clients *clients;
     uint32_t node;
-    struct sim_link *link; /* NULL: not under way */
+    struct sim_link *link; /* NULL unless the probe is running */
     uint64_t event, token;
     bool is_done;
 };
@@ -69,7 +68,7 @@ struct sim_clients {
     struct sim_checks *checks;
     struct lq_rand rand;
     uint64_t last_owner;
-    uint64_t think_us; /* between two doings of a client, in the mean */
+    uint64_t think_us; /* mean time between two actions of a client */
     unsigned n;
     struct sim_client *items;
     struct lq_list writes;
@@ -82,57 +81,58 @@ struct sim_clients {
 uint64_t sim_client_below(struct sim_clients *clients, uint64_t n);
 bool sim_client_chance(struct sim_clients *clients, unsigned percent);
 
-/* ---- sim_client_actions.c: what a client does of its own accord. */
+/* ---- sim_client_actions.c: actions that a client initiates. */
 
-/* One doing. */
+/* Performs one random action. */
 void sim_client_act(struct sim_client *client);
 
-/* If a brief acquire has had no answer for its whole lease, sends another acquire of that key. The
- * first one may be in the log already, uncommitted, with a lease that is over. */
+/* If a short-lease acquire has had no response for its whole lease, sends another acquire for the
+ * same key. The first may already be in the log, uncommitted, with an expired lease. */
 void sim_client_repeat_acquire(struct sim_client *client);
 
-/* In the calm part: towards the end. */
+/* Takes one step toward shutting the client down, in the fault-free phase. */
 void sim_client_wind_down(struct sim_client *client);
 
-/* A connection to send on, new or old; NULL: none to be had now. */
+/* Returns the client's connection, opening one if necessary, or NULL if the node refuses. */
 struct sim_link *sim_client_link(struct sim_client *client);
 
-/* ---- sim_client_requests.c: requests in the frames that the client and its server know. */
+/* ---- sim_client_requests.c: builds requests from frames that the client and server support. */
 
-/* Whether it may ask for S, L and W on that link. */
+/* Returns whether to use the level 2 frames (SHARE, EXTEND, WHO) on this connection. */
 bool sim_client_uses_level_2(struct sim_client *client, const struct sim_link *link);
 
-/* Gathers an acquire on its link, for as many holders and as long as the key is used for. */
+/* Queues an acquire with a random lease and a holder limit that suits the key. */
 void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s);
 
-/* Gathers an acquire of about the shortest lease, shared if possible. The client will release or renew
- * it at about the moment at which it ends. */
+/* Queues an acquire with a near-minimum lease, shared if possible. The client will release or renew
+ * the lock at about the time the lease expires. */
 void sim_client_acquire_briefly(struct sim_client *client, uint32_t key);
 
-/* Gathers an acquire of the shortest lease, and waiters behind it whose waits end around the same
- * millisecond as that lease. */
+/* Queues an acquire with the minimum lease, followed by waiters that time out within a few
+ * milliseconds of that lease's expiry. */
 void sim_client_race_expiry(struct sim_client *client, uint32_t key);
 
-/* Gathers a renewal of what it holds; false if the link does not allow the frame that this takes. */
+/* Queues a renewal of `hold`. Returns false if the connection does not support the needed frame. */
 bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 
-/* Gathers the question who holds the key, if it knows that. */
+/* Queues a WHO query for `key`, if the client uses level 2 frames on its connection. */
 void sim_client_query_who(struct sim_client *client, uint32_t key);
 
-/* ---- sim_client_hold.c: what it does with the locks it has. */
+/* ---- sim_client_hold.c: management of held locks. */
 
-/* An acquire was granted. */
+/* Handles a grant. */
 void sim_client_granted(struct sim_client *client, const struct sim_pending *request,
                         uint64_t token);
 
-/* A renewal was answered. */
+/* Handles the response to a renewal. */
 void sim_client_renewed(struct sim_client *client, const struct sim_pending *request,
                         bool is_renewed);
 
-/* A K or R was not done: it is asked for again some time, or never. */
+/* Handles a FAILED response to a request other than an acquire. Only a renewal is retried. */
 void sim_client_request_failed(struct sim_client *client, const struct sim_pending *request);
 
-/* Does what is due with them, all of them at once if `is_last`; says when more will be. */
+/* Sends the renewals and releases that are due, or releases every lock if `is_last` is set. Returns
+ * the time at which the next one is due. */
 uint64_t sim_client_service_holds(struct sim_client *client, bool is_last);
 
 /* ---- sim_client_probe.c */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Every so many keys have a long name. */
+/* One key in LONG_EVERY has a long name. */
 #define LONG_EVERY 8
 #define LONG_TAIL  ", a lock with a name as long as people give them"
 

@@ -1,5 +1,5 @@
-/* The keys of the simulated clients: numbers, which have names on the wire. A few are hot, many are
- * cold, some have long names. */
+/* Maps the key numbers that simulated clients use to names on the wire. A few keys are hot, most
+ * are cold, and some have long names. */
 #ifndef SIM_CLIENT_KEYS_H
 #define SIM_CLIENT_KEYS_H
 
@@ -8,16 +8,16 @@
 
 #define SIM_KEYS        256
 #define SIM_KEY_UNKNOWN UINT32_MAX
-#define SIM_KEY_NAME    1024 /* bytes enough for any name */
+#define SIM_KEY_NAME    1024 /* buffer size that fits any key name */
 
 /* Keys in this range have the longest names that the protocol allows. */
 #define SIM_LONGEST_FIRST 208
 #define SIM_LONGEST_KEYS  16
 
-/* Writes the name of a key below SIM_KEYS; returns its length. */
+/* Writes the name of `key`, which must be less than SIM_KEYS, and returns its length. */
 size_t sim_key_name(uint32_t key, uint8_t ret_name[SIM_KEY_NAME]);
 
-/* The key of that name, or SIM_KEY_UNKNOWN. */
+/* Returns the key number for a name, or SIM_KEY_UNKNOWN. */
 uint32_t sim_key_of(const uint8_t *name, size_t len);
 
 #endif

@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* A node may hold releases and renewals back, by not reading on, while so many requests of a
- * connection are open; what comes then may take as long as those. */
+/* A node may stop reading from a connection that has this many outstanding requests. Later requests
+ * may then be delayed until the earlier ones complete. */
 #define BACKPRESSURE_AT 4
 
 static void free_link(struct sim_link *link)
@@ -25,7 +25,7 @@ static void free_link(struct sim_link *link)
     lq_free(link);
 }
 
-/* ---- Answers. */
+/* ---- Responses. */
 
 static uint8_t frame_op(const struct sim_pending *request)
 {
@@ -50,14 +50,15 @@ static bool is_response_to(const struct sim_pending *request, const struct lq_fr
         return frame->op == LQ_OP_PING && request->owner == frame->owner;
     case LQ_OP_WHO:
         return frame->op == LQ_OP_WHO && request->index == frame->index && request->key == key;
-    default: /* R and K of one token are answered in their order */
+    default: /* releases and renewals of the same token get their responses in order */
         return (frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW ||
                 frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_NOT_HELD) &&
                request->token == frame->token && request->key == key;
     }
 }
 
-/* What E leaves unanswered was not done, and never will be. */
+/* Fails all outstanding requests. After an ERROR frame, they have not taken effect and never will.
+ */
 static void end_pending(struct sim_link *link)
 {
     while (link->n_pending > 0 && !sim_has_failed(link->sim)) {
@@ -70,7 +71,8 @@ static void end_pending(struct sim_link *link)
     }
 }
 
-/* What E says: fine if the client asked for it, or the node is stopping or without a leader. */
+/* Checks an ERROR frame. It is legitimate only if the client provoked it, the node is stopping, or
+ * the node has no leader and the client did not send a protocol probe. */
 static void on_error(struct sim_link *link, const struct lq_frame *frame)
 {
     bool is_fair = frame->code == LQ_WIRE_SHUTTING_DOWN ||
@@ -106,7 +108,7 @@ static void check_level(struct sim_link *link, uint8_t level)
     }
 }
 
-/* Whether the frame is one for those who have probed, and no answer to a request. */
+/* Handles notifications and responses to protocol probes. Returns false for any other frame. */
 static bool handle_notification(struct sim_link *link, const struct lq_frame *frame)
 {
     if ((frame->op == LQ_OP_INFO || frame->op == LQ_OP_FAILED) && !link->has_probed) {
@@ -195,7 +197,7 @@ static void on_bytes(void *argument, const uint8_t *bytes, size_t len)
     link->in.len -= at;
 }
 
-/* ---- The end. */
+/* ---- End of the connection. */
 
 static void end(struct sim_link *link, bool is_reset)
 {
@@ -340,7 +342,7 @@ void sim_link_cancel(struct sim_link *link, struct sim_pending *request)
                                          .key = name});
 }
 
-/* Whatever waits is answered T now, or not at all. */
+/* Marks the link as closing. Waiting acquires now get TIMEOUT or no response at all. */
 static void mark_closing(struct sim_link *link)
 {
     link->is_closing = true;

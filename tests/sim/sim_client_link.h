@@ -1,9 +1,7 @@
-/* One connection of a simulated client, from its first to its last byte: encodes requests, decodes
- * answers, finds the request that each belongs to, tells the checks. Its user hears of answers and
- * of the end.
- *
- * A link lives until its end was told (by the node, or by a reset), or until it is closed, vanishes
- * or is freed by its user. */
+/* The protocol side of a simulated client's connection. A link encodes requests, decodes responses,
+ * matches them to their requests, and reports both to the checker. Callbacks pass on responses and
+ * the end of the connection. A link is freed when the node closes or resets the connection, or by
+ * sim_link_close or sim_link_vanish. */
 #ifndef SIM_CLIENT_LINK_H
 #define SIM_CLIENT_LINK_H
 
@@ -11,88 +9,89 @@
 #include "lq_list.h"
 #include "sim_checks.h"
 
-/* A request that awaits its answer. */
+/* An outstanding request. */
 struct sim_pending {
-    uint64_t id;               /* the checks' */
-    uint8_t op;                /* A, R, K, W or P */
-    uint8_t frame_op;          /* S in place of A, L or X of K; 0: the same */
-    bool keeps_lease;          /* L, X: for as long as the lease it has, at least `lease_ms` */
-    bool is_invalid;           /* a number in it is out of range */
-    bool may_exceed_max_lease; /* its lease is above the max_lease of some nodes */
-    bool was_repeated;         /* A: see sim_client_repeat_acquire */
-    bool is_brief;             /* A: see sim_client_acquire_briefly */
-    uint16_t limit;            /* A */
-    uint16_t index;            /* W */
+    uint64_t id;      /* assigned by the checker */
+    uint8_t op;       /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
+    uint8_t frame_op; /* SHARE, EXTEND or EXTEND_ONLY to send instead of `op`, or 0 */
+    bool keeps_lease; /* renew for the current lease length, which is at least `lease_ms` */
+    bool is_invalid;  /* a field is out of range */
+    bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
+    bool was_repeated;         /* acquire: see sim_client_repeat_acquire */
+    bool is_brief;             /* acquire: see sim_client_acquire_briefly */
+    uint16_t limit;            /* acquire: the holder limit */
+    uint16_t index;            /* WHO: index of the holder to report */
     uint32_t wait_ms, lease_ms;
     bool is_cancelled;
     uint32_t key;
     uint64_t owner, token;
-    uint64_t acquire; /* R, K: id of the acquire whose grant it is about; 0: of none */
+    uint64_t acquire; /* release, renewal: id of the acquire that got the grant, or 0 */
     uint64_t sent_us;
 };
 
 struct sim_link;
 
 struct sim_link_user {
-    /* `token`: that of an A. */
+    /* Called for each response. `token` is the token of a grant. */
     void (*on_response)(struct sim_link *link, const struct sim_pending *request, uint8_t op,
                         uint64_t token);
-    /* The connection is over, and the link is gone when this returns. */
+    /* Called when the node ends the connection. The link is freed after this returns. */
     void (*on_closed)(struct sim_link *link);
 };
 
 struct sim_link {
-    struct lq_list in_list; /* the user's */
+    struct lq_list in_list; /* list node for the caller's use */
     struct sim *sim;
     struct sim_checks *checks;
     const struct sim_link_user *user;
-    void *owner; /* the user's */
+    void *owner; /* the caller's context */
     struct sim_conn *conn;
     uint32_t node;
-    unsigned number; /* of the client, for the timeline */
+    unsigned number; /* client number, for the trace */
     uint64_t since_us;
-    bool is_closing;   /* its client sent the eof, or bytes that make the node end it */
-    bool is_slow;      /* its client does not read all the time */
-    bool has_probed;   /* and so hears whether the node can decide, and what was not done */
-    bool has_probed_3; /* and hears the instance id, and levels above 2 */
+    bool is_closing;   /* the client sent EOF, or garbage that makes the node close */
+    bool is_slow;      /* the client has paused reading at some point */
+    bool has_probed;   /* sent a protocol probe, so it receives INFO and FAILED frames */
+    bool has_probed_3; /* sent the level 3 probe, so it gets INSTANCE and levels above 2 */
     bool has_instance;
-    uint64_t instance; /* as the node said last */
-    bool is_ready;     /* the node, as it said last */
-    uint8_t level;     /* the cluster's, as it said last; 0: it said nothing */
+    uint64_t instance; /* instance id that the node last reported */
+    bool is_ready;     /* readiness that the node last reported */
+    uint8_t level;     /* feature level that the node last reported; 0 if none */
     struct lq_buffer in, out;
-    struct sim_pending *pending; /* in the order sent */
+    struct sim_pending *pending; /* oldest first */
     size_t n_pending, cap_pending;
 };
 
-/* Connects; NULL: refused. */
+/* Connects to `node`. Returns NULL if the connection is refused. */
 struct sim_link *sim_link_open(struct sim *sim, struct sim_checks *checks, uint32_t node,
                                const struct sim_link_user *user, void *owner, unsigned number);
 
-/* Gathers a request; id, is_cancelled and sent_us are the link's. Returns its id. Nothing is gathered on a link that is ending. */
+/* Queues a request and returns its id. The link sets `id` and `sent_us`. Must not be called on a
+ * link that is closing. */
 uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *request);
 
-/* Gathers the probe with that nonce; before anything else, or at any time. */
+/* Queues a protocol probe (a ping with a reserved nonce). It may be sent at any time. */
 void sim_link_probe(struct sim_link *link, uint64_t nonce);
 
-/* Gathers a name of `len` bytes, at most LQ_KEY_MAX, that no other client has. */
+/* Queues a client name of `len` bytes (at most LQ_KEY_MAX) that is unique to this client. */
 void sim_link_name(struct sim_link *link, size_t len);
 
-/* Gathers the cancel of a pending acquire. */
+/* Queues a cancel for an outstanding acquire. */
 void sim_link_cancel(struct sim_link *link, struct sim_pending *request);
 
-/* Gathers bytes that are no frame. */
+/* Queues bytes that are not a valid frame. */
 void sim_link_garbage(struct sim_link *link);
 
-/* Sends what was gathered. */
+/* Sends everything that is queued. */
 void sim_link_flush(struct sim_link *link);
 
-/* The client says that it will send no more. */
+/* Flushes the link and sends EOF. */
 void sim_link_half_close(struct sim_link *link);
 
-/* The client reads `bytes` more, or UINT64_MAX: always. */
+/* Pauses reading, with buffer space for `bytes` more bytes. UINT64_MAX resumes reading. */
 void sim_link_window(struct sim_link *link, uint64_t bytes);
 
-/* The client closes hard, or its host vanishes; the link is freed. */
+/* Abort the connection, or simulate the loss of the client's host. Both free the link. */
 void sim_link_close(struct sim_link *link);
 void sim_link_vanish(struct sim_link *link);
 

@@ -1,8 +1,8 @@
-/* Probes: once faults have stopped, a fresh client asks each node for a lock and gives it back. */
+/* Liveness probes. After faults stop, a new client acquires and releases a lock on each node. */
 #include "lq_frame.h"
 #include "sim_client_impl.h"
 
-/* So long after the last fault each node must serve again within that time. */
+/* Time limit for a probe to complete. */
 #define PROBE_LIMIT_US (UINT64_C(5) * SIM_S)
 
 static void finish(struct sim_probe *probe)

@@ -1,14 +1,15 @@
-/* What clients ask for, and in which frames. Some know only A, K and R; the others take S, L and W
- * where the cluster knows them: several holders, odd and long times. Both kinds meet at the same
- * keys. */
+/* Builds client requests. Basic clients use only ACQUIRE, RENEW and RELEASE. The rest also use
+ * SHARE, EXTEND and WHO when the cluster supports them, which allows shared locks, millisecond
+ * precision and long leases. Both kinds of client compete for the same keys. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "sim_client_impl.h"
 
-/* Asked for in S and L, now and then; those of A and K stay whole seconds. */
+/* Range of the occasional long lease in SHARE. ACQUIRE and RENEW can only carry whole seconds. */
 #define LONG_LEASE_MS 90000
 
-/* Whoever knows S asks for it even where the cluster does not know it: that is answered, too. */
+/* How often a client sends a level 2 frame before the cluster supports it. It must get a response.
+ */
 #define TOO_EARLY_PERCENT 3
 
 #define INVALID_PERCENT 1
@@ -31,8 +32,7 @@ bool sim_client_uses_level_2(struct sim_client *client, const struct sim_link *l
            (link->level >= 2 || chance(client, TOO_EARLY_PERCENT));
 }
 
-/* Keys are used in some way: for one holder, for readers and writers, for at most so many, or for
- * anything. */
+/* Picks a holder limit. Each key is used as a mutex, a read-write lock, a semaphore, or a mix. */
 static uint16_t draw_limit(struct sim_client *client, uint32_t key)
 {
     switch (key % 4) {
@@ -62,7 +62,7 @@ static uint32_t draw_lease(struct sim_client *client, uint32_t key, uint32_t lea
                                 : lease_ms;
 }
 
-/* A number that the protocol does not allow. */
+/* Sets one field of the request to a value that the protocol does not allow. */
 static void make_invalid(struct sim_client *client, struct sim_pending *request)
 {
     request->is_invalid = true;
@@ -139,8 +139,8 @@ void sim_client_race_expiry(struct sim_client *client, uint32_t key)
     }
 }
 
-/* K or L. Never for less than before: a renewal that was lost with its connection may come true later
- * than the next one, and would cut that short. */
+/* Builds a RENEW or EXTEND request. The lease never shrinks, because a renewal from a lost
+ * connection may commit after the next one and would then shorten it. */
 static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
                          struct sim_hold *hold, struct sim_pending *request)
 {
@@ -150,7 +150,7 @@ static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
         request->keeps_lease = !hold->is_unsure && chance(client, 30);
         hold->lease_ms += request->keeps_lease ? 0 : (uint32_t)below(client, 1000 * more_s + 1);
     } else if (may_exceed_max_lease(client, hold->lease_ms)) {
-        return false; /* a K above the cap may end the connection */
+        return false; /* a RENEW above the maximum lease may close the connection */
     } else {
         hold->lease_ms = (hold->lease_ms + 999) / 1000 * 1000;
         hold->lease_ms += 1000 * (uint32_t)below(client, more_s + 1);
@@ -159,7 +159,8 @@ static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
     return true;
 }
 
-/* X, of any length: neither it nor a late copy of an earlier one can cut the lease short. */
+/* Builds an EXTEND_ONLY request. Any length is safe, since even a delayed one cannot shorten the
+ * lease. Returns whether the connection supports the frame. */
 static bool draw_extension(struct sim_client *client, const struct sim_link *link,
                            struct sim_hold *hold, struct sim_pending *request)
 {

@@ -3,13 +3,15 @@
 #include "lq_mem.h"
 #include "sim_client_impl.h"
 
-/* What one doing leads to in requests, in the mean: releases and renewals follow from grants. */
+/* Mean number of requests per 100 actions, including the renewals and releases that follow grants.
+ */
 #define REQUESTS_PER_ACTION_PERCENT 200
 
-/* In the calm part a client looks after its affairs so often. */
+/* Maximum interval between client ticks, and the fixed interval in the fault-free phase. */
 #define TICK_MAX_US (UINT64_C(300) * SIM_MS)
 
-/* Probes begin so long after the last fault, and so long before the end of the run. */
+/* Liveness probes start PROBE_AFTER_US after faults stop, but at least PROBE_BEFORE_US before the
+ * run ends. */
 #define PROBE_AFTER_US  (UINT64_C(12) * SIM_S)
 #define PROBE_BEFORE_US (UINT64_C(8) * SIM_S)
 
@@ -23,7 +25,7 @@ bool sim_client_chance(struct sim_clients *clients, unsigned percent)
     return sim_client_below(clients, 100) < percent;
 }
 
-/* Times between doings: mostly short, some long. */
+/* Returns a random delay until a client's next action. Most delays are short. */
 static uint64_t draw_think(struct sim_clients *clients)
 {
     uint64_t mean_us = clients->think_us;
@@ -52,9 +54,9 @@ static void tick(struct sim *sim, void *argument)
         next_us = next_us > now_us ? next_us : now_us + 1;
     }
     if (is_calm && lq_list_is_empty(&client->links) && client->n_holds == 0) {
-        return; /* its end */
+        return; /* the client has finished */
     }
-    /* Grants change what comes next, so it looks again soon. */
+    /* A grant may arrive and add work before `next_us`, so tick again soon. */
     if (next_us > now_us + TICK_MAX_US) {
         next_us = now_us + TICK_MAX_US;
     }
@@ -74,7 +76,8 @@ static void start_client(struct sim_clients *clients, unsigned number)
     client->event = sim_at(clients->sim, client->next_us, tick, client);
 }
 
-/* Probes come late enough for the cluster to be well, and early enough to be judged. */
+/* Returns when the probes start: after the cluster has recovered, but in time for them to finish.
+ */
 static uint64_t probe_us(const struct sim *sim)
 {
     uint64_t us = sim_calm_us(sim) + PROBE_AFTER_US;

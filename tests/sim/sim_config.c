@@ -9,7 +9,7 @@
 #define EXTREME_PERCENT   15
 #define MAX_LEASE_PERCENT 15
 
-/* Above every lease of the clients that know only A and K. */
+/* This is longer than any lease that a basic (ACQUIRE and RENEW only) client requests. */
 #define LOW_MAX_LEASE_MS 25000
 
 static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *options)
@@ -23,7 +23,7 @@ static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *optio
     options->caps.waiters = sim_percent(sim, 10) ? 1 : LQ_WAITERS_DEFAULT;
 }
 
-/* Small, so that segments, snapshots and compactions come often. */
+/* Sizes are small so that new segments, snapshots and compactions are frequent. */
 void sim_config_init(struct sim *sim)
 {
     struct lq_replica_options *options = &sim->replica;

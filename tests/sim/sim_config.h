@@ -1,20 +1,21 @@
-/* The nodes' options. Most seeds use moderate ones, the same at all nodes. Others take them from the
- * ends of their ranges, and may give a node different ones at each start. */
+/* Random node configuration. Most seeds use moderate options that are the same on all nodes. The
+ * remaining seeds use the extremes of each range, and may change a node's options each time it
+ * starts. */
 #ifndef SIM_CONFIG_H
 #define SIM_CONFIG_H
 
 #include "sim.h"
 
 struct sim_config {
-    bool is_extreme;       /* sizes of options and requests are at the ends of their ranges */
-    bool is_mixed;         /* extreme, and each start of a node draws its own sizes */
-    bool varies_max_lease; /* each start of a node draws a high or a low one */
+    bool is_extreme;       /* option values and request sizes are at their extremes */
+    bool is_mixed;         /* extreme, and each node picks new sizes at every start */
+    bool varies_max_lease; /* each node picks a high or low max_lease at every start */
 };
 
-/* Draws what all nodes have in common. */
+/* Picks the options that all nodes share. */
 void sim_config_init(struct sim *sim);
 
-/* Changes the common options for one start of a node. */
+/* Adjusts a copy of the shared options for one start of a node. */
 void sim_config_vary(struct sim *sim, struct lq_replica_options *options);
 
 #endif

@@ -1,10 +1,10 @@
-/* A client's connection: two streams of bytes, each with its latency, and at the server's end what
- * the kernel and the loop do there. The session is asked and told exactly as by a real shell:
- * written means taken by the kernel, whether the client ever reads it or not.
+/* A simulated client connection: two byte streams with latency, plus the server's kernel and event
+ * loop. The session is driven exactly as the real I/O layer drives it. Data counts as written once
+ * the kernel accepts it, even if the client never reads it.
  *
- * It ends for each side by itself: for the client when it closes, vanishes, or was told; for the
- * server when its session is closed, or the process died. Then, and with nothing on its way any
- * more, it is freed. */
+ * The two sides end independently. The client side ends when the client closes, vanishes, or
+ * receives EOF or a reset. The server side ends when the session closes or the process dies. The
+ * connection is freed when both have ended and nothing is in flight. */
 #include "sim_conn.h"
 
 #include "lq_buffer.h"
@@ -18,7 +18,7 @@ enum direction { TO_SERVER, TO_CLIENT, N_DIRECTIONS };
 
 enum kind { BYTES, END, RESET };
 
-/* Something on its way. */
+/* Data, an EOF or a reset in flight. */
 struct chunk {
     struct lq_list in_conn;
     struct sim_conn *conn;
@@ -34,22 +34,22 @@ struct sim_conn {
     struct lq_list in_world, in_node, in_ready;
     struct lq_list chunks;
     uint64_t latency_us, last_us[N_DIRECTIONS];
-    /* the client's end */
+    /* Client side. */
     const struct sim_conn_events *events;
     void *client;
     bool is_client_done;
     bool is_reading;
-    uint64_t window;       /* while it does not read: what the kernel still takes */
-    struct lq_buffer held; /* taken, and not yet read */
+    uint64_t window;       /* bytes the kernel still accepts while the client is not reading */
+    struct lq_buffer held; /* bytes received but not yet read by the client */
     bool holds_end;
-    bool is_resuming; /* it reads again as soon as it has taken what is held */
-    /* the server's end */
+    bool is_resuming; /* reading resumes once `held` has been delivered */
+    /* Server side. */
     struct lq_session *session;
     bool is_server_done;
-    struct lq_buffer in; /* arrived, from `in_at` on not yet read */
+    struct lq_buffer in; /* received bytes; those from `in_at` on are unread */
     size_t in_at;
     bool has_end, reported_eof, has_reset;
-    bool is_blocked; /* the kernel took only a part, and will take more in a moment */
+    bool is_blocked; /* the last write was short, and the socket will be writable soon */
 };
 
 static void free_conn(struct sim_conn *conn)
@@ -81,7 +81,7 @@ void sim_conn_free_all(struct sim *sim)
     }
 }
 
-/* ---- The way between. */
+/* ---- Transport. */
 
 static void on_chunk(struct sim *sim, void *argument);
 
@@ -130,7 +130,8 @@ static void arrive_at_server(struct sim_conn *conn, const struct chunk *chunk)
 {
     if (conn->is_server_done) {
         if (!conn->is_client_done && (conn->node->is_up || !conn->node->is_silent)) {
-            send(conn, TO_CLIENT, RESET, NULL, 0); /* of a life before, or closed */
+            /* the connection is closed or from an earlier boot */
+            send(conn, TO_CLIENT, RESET, NULL, 0);
         }
         return;
     }
@@ -174,7 +175,7 @@ static void on_chunk(struct sim *sim, void *argument)
     free_if_over(conn);
 }
 
-/* ---- The client's end. */
+/* ---- Client side. */
 
 struct sim_conn *sim_connect(struct sim *sim, uint32_t node, const struct sim_conn_events *events,
                              void *client)
@@ -196,7 +197,8 @@ struct sim_conn *sim_connect(struct sim *sim, uint32_t node, const struct sim_co
     lq_buffer_init(&conn->in);
     lq_list_append(&sim->conns, &conn->in_world);
     lq_list_append(&conn->node->conns, &conn->in_node);
-    send(conn, TO_SERVER, BYTES, NULL, 0); /* that it is there */
+    /* an empty chunk makes the server accept the connection */
+    send(conn, TO_SERVER, BYTES, NULL, 0);
     return conn;
 }
 
@@ -210,7 +212,7 @@ void sim_conn_send_eof(struct sim_conn *conn)
     send(conn, TO_SERVER, END, NULL, 0);
 }
 
-/* What was held comes before whatever is on its way. */
+/* Resumes reading, and delivers buffered data before anything that is still in flight. */
 static void on_resume(struct sim *sim, void *argument)
 {
     struct chunk *chunk = argument;
@@ -271,7 +273,7 @@ void sim_conn_vanish(struct sim_conn *conn)
     send_after(conn, TO_SERVER, RESET, LQ_DEAD_CLIENT_MS * SIM_MS);
 }
 
-/* ---- The server's end. */
+/* ---- Server side. */
 
 static void close_server(struct sim_conn *conn, enum kind kind)
 {
@@ -283,7 +285,7 @@ static void close_server(struct sim_conn *conn, enum kind kind)
     send(conn, TO_CLIENT, kind, NULL, 0);
 }
 
-/* One read, as large as the loop's buffer or smaller. */
+/* Passes up to LQ_READ_BYTES to the session, with an occasional short read. */
 static void read_once(struct sim_conn *conn)
 {
     size_t len = conn->in.len - conn->in_at;
@@ -344,7 +346,7 @@ static void on_writable(struct sim *sim, void *argument)
     free_if_over(conn);
 }
 
-/* Now and then the kernel has room for a part only. */
+/* Returns how many bytes the kernel accepts now. Occasionally forces a short write. */
 static size_t room_of(struct sim_conn *conn)
 {
     struct chunk *chunk;
@@ -366,7 +368,7 @@ static size_t room_of(struct sim_conn *conn)
     return (size_t)sim_between(conn->sim, 0, 30);
 }
 
-/* Writes what the kernel takes; tells whether anything is left. */
+/* Writes as much as the kernel accepts. Returns whether any output remains. */
 static bool write_conn(struct sim_conn *conn)
 {
     struct lq_view view;

@@ -1,23 +1,23 @@
-/* The server's side of the connections of clients. */
+/* The server side of simulated client connections. */
 #ifndef SIM_CONN_H
 #define SIM_CONN_H
 
 #include "sim_node.h"
 
-/* In a turn of the node: gives its sessions what came in, before the hub's turn. */
+/* Passes received data to the node's sessions. Call before lq_hub_turn in each iteration. */
 void sim_conn_read_all(struct sim_node *node);
 
-/* After the hub's turn: writes what the touched sessions have, closes what they wish closed. */
+/* Writes pending session output and closes finished sessions. Call after lq_hub_turn. */
 void sim_conn_serve_all(struct sim_node *node);
 
-/* The node is about to be paused: what the kernel would have taken a moment later, it takes now. */
+/* Flushes output that a short write left behind. Call before pausing the node. */
 void sim_conn_flush_all(struct sim_node *node);
 
-/* The process of the node is gone: its sessions die with the hub, which is not asked any more.
- * Clients are told, or not, by the kind of death. */
+/* Drops the connections of a dead node without calling its hub. Clients see a reset promptly if
+ * only the process died, or after a timeout if the machine died. */
 void sim_conn_node_died(struct sim_node *node, enum sim_death death);
 
-/* Frees all connections, at the end of the run. */
+/* Frees all connections at the end of the run. */
 void sim_conn_free_all(struct sim *sim);
 
 #endif

@@ -32,9 +32,9 @@ void sim_disk_init(struct sim_disk *disk, struct sim_node *node)
     }
 }
 
-/* ---- Writes, whole and in part. */
+/* ---- Complete and torn writes. */
 
-/* Which sectors of a write arrive. */
+/* Which sectors of a write reach the disk. */
 enum extent { ALL, NONE, PREFIX, SOME };
 
 static enum extent draw_extent(struct sim *sim)
@@ -57,7 +57,8 @@ static void write_sectors(struct sim_disk *disk, struct sim_file *file,
     }
 }
 
-/* A write of the journal, whose file must be there and long enough. */
+/* Returns the file that a journal write targets. Fails the run and returns NULL if the file is
+ * missing or the write is misaligned or out of bounds. */
 static struct sim_file *target(struct sim_disk *disk, const struct lq_journal_write *write,
                                enum sim_file_kind kind)
 {
@@ -80,7 +81,8 @@ static void do_write(struct sim_disk *disk, const struct sim_op *op, bool is_cra
     write_sectors(disk, target(disk, &op->write, SIM_FILE_SEGMENT), &op->write, extent);
 }
 
-/* Header, rename, seal: each is durable before the next begins. A crash comes in one of them. */
+/* Starts a segment in three steps: write the header, rename the file, seal the previous segment.
+ * Each step is durable before the next begins. A crash interrupts a random step. */
 static void do_segment(struct sim_disk *disk, const struct sim_op *op, bool is_crash)
 {
     unsigned step = is_crash ? (unsigned)sim_between(world(disk), 0, 2) : 3;
@@ -144,7 +146,7 @@ static void do_snapshot_finish(struct sim_disk *disk, const struct sim_op *op, b
 {
     struct sim_file *part = sim_disk_find_part(disk, &op->snapshot);
     if (is_crash && disk->has_failed[op->snapshot.is_incoming]) {
-        return; /* there was no room for it */
+        return; /* the snapshot already failed for lack of space */
     }
     if (part == NULL) {
         sim_fail(world(disk), "node %u finishes a snapshot at %" PRIu64 " that was never written",
@@ -152,11 +154,11 @@ static void do_snapshot_finish(struct sim_disk *disk, const struct sim_op *op, b
         return;
     }
     if (is_crash && sim_percent(world(disk), 50)) {
-        return; /* the rename is lost */
+        return; /* the crash loses the rename */
     }
     sim_disk_remove(disk,
                     sim_disk_find(disk, SIM_FILE_SNAPSHOT, op->snapshot.index, op->snapshot.term));
-    part = sim_disk_find_part(disk, &op->snapshot); /* the removal may have moved it */
+    part = sim_disk_find_part(disk, &op->snapshot); /* the removal may have moved the file */
     LQ_CHECK(part != NULL);
     part->kind = SIM_FILE_SNAPSHOT;
     part->is_incoming = false;
@@ -190,7 +192,7 @@ static void complete_read(struct sim_disk *disk, const struct sim_op *op)
     sim_node_input(disk->node, input);
 }
 
-/* ---- Lanes. */
+/* ---- I/O workers. */
 
 static void complete(struct sim_disk *disk, const struct sim_op *op, bool has_failed)
 {
@@ -201,7 +203,8 @@ static void complete(struct sim_disk *disk, const struct sim_op *op, bool has_fa
     sim_node_input(disk->node, input);
 }
 
-/* A snapshot for which there is no room: told once, and the rest of it is ignored. */
+/* Returns whether the snapshot has run out of space. The failure is reported once, and the
+ * remaining requests for that snapshot are ignored. */
 static bool snapshot_fails(struct sim_disk *disk, const struct sim_op *op)
 {
     bool *has_failed = &disk->has_failed[op->snapshot.is_incoming];
@@ -276,10 +279,10 @@ static void execute_partially(struct sim_disk *disk, const struct sim_op *op)
 
 static void on_done(struct sim *sim, void *argument);
 
-/* Slower than this is a stall, which is a fault of its own. */
+/* Upper bound on a latency outlier. Longer delays are injected separately, as stalls. */
 #define OUTLIER_MAX_US (200 * SIM_MS)
 
-/* The time of one request: usually about the same, now and then much longer. */
+/* Returns a random latency for one request, with an occasional tenfold outlier. */
 static uint64_t draw_latency(struct sim_disk *disk)
 {
     uint64_t us =
@@ -373,7 +376,7 @@ void sim_disk_submit(struct sim_disk *disk, const struct lq_effect *effect)
     begin(worker);
 }
 
-/* ---- Ends and beginnings. */
+/* ---- Crash and cleanup. */
 
 static void drop_ops(struct sim_disk *disk, bool is_crash)
 {

@@ -1,8 +1,7 @@
-/* The disk of a node: its files and what was asked of it but has not happened yet. Requests are
- * carried out in four lanes, as by four threads, each in order; every one takes its time. When the
- * process or its machine dies, the request at the head of each lane happens in part: any of the
- * sectors of a write may have arrived, a rename or a removal may be lost. What was answered is
- * safe. */
+/* A node's simulated disk: its files and its pending requests. Four I/O workers run independently,
+ * like threads, and each handles its requests in order with a random latency. In a crash, each
+ * worker's current request completes only in part: any subset of a write's sectors may be stored,
+ * and a rename or deletion may be lost. A request that was reported complete is durable. */
 #ifndef SIM_DISK_H
 #define SIM_DISK_H
 
@@ -11,10 +10,10 @@
 #include "sim.h"
 
 enum sim_file_kind {
-    SIM_FILE_SPARE,    /* allocated, not yet a segment */
-    SIM_FILE_SEGMENT,  /* number */
-    SIM_FILE_PART,     /* snapshot being written: number (its index), term, is_incoming */
-    SIM_FILE_SNAPSHOT, /* number (its index), term */
+    SIM_FILE_SPARE,    /* preallocated file that is not yet a segment */
+    SIM_FILE_SEGMENT,  /* journal (write-ahead log) segment, identified by `number` */
+    SIM_FILE_PART,     /* unfinished snapshot: `number` (its index), `term`, `is_incoming` */
+    SIM_FILE_SNAPSHOT, /* complete snapshot: `number` (its index), `term` */
 };
 
 struct sim_file {
@@ -38,48 +37,49 @@ struct sim_node;
 struct sim_io_worker {
     struct sim_disk *disk;
     struct lq_list ops;
-    uint64_t event; /* when the first one is done; 0: none */
+    uint64_t event; /* completion event of the first request; 0 if idle */
 };
 
 struct sim_disk {
     struct sim_node *node;
     struct sim_file *files;
     size_t n_files, cap_files;
-    struct sim_file *saved; /* by sim_disk_save */
+    struct sim_file *saved; /* the copy made by sim_disk_save */
     size_t n_saved;
     struct sim_io_worker workers[SIM_N_WORKERS];
-    uint32_t latency_us; /* of a write, usually */
+    uint32_t latency_us; /* typical latency of a write */
     uint64_t stalled_until_us;
     bool is_full;
-    bool has_failed[2]; /* the snapshot being written, own and incoming: for want of room */
+    bool has_failed[2]; /* the local [0] or incoming [1] snapshot ran out of space */
 };
 
 void sim_disk_init(struct sim_disk *disk, struct sim_node *node);
 void sim_disk_done(struct sim_disk *disk);
 
-/* Takes a request of the replica, one of the effects that concern the disk. Its answer comes as an
- * input of the node. */
+/* Queues a disk effect from the replica. Its completion is delivered as an input to the node. */
 void sim_disk_submit(struct sim_disk *disk, const struct lq_effect *effect);
 
-/* Nothing moves before that time; now or in the past: a stall is over. */
+/* Stalls all requests until `until_us`. A time that is not in the future ends a stall. */
 void sim_disk_stall(struct sim_disk *disk, uint64_t until_us);
 
-/* The process is gone: what was in progress may have happened in part, nothing is answered. Called
- * while the bytes of the replica are still there. */
+/* Simulates a crash: requests in progress complete partially, and no completion is reported. Call
+ * before freeing the replica, which owns the data being written. */
 void sim_disk_crash(struct sim_disk *disk);
 
-/* Everything on it is lost. */
+/* Deletes all files. */
 void sim_disk_wipe(struct sim_disk *disk);
 
-/* Copies the files of a node that is down; puts that copy in place of the files; or discards it. */
+/* Save a copy of a stopped node's files, replace the files with that copy, or discard the copy. */
 void sim_disk_save(struct sim_disk *disk);
 void sim_disk_restore(struct sim_disk *disk);
 void sim_disk_drop_saved(struct sim_disk *disk);
 
-/* Flips a random bit of a random durable file; false when there is none. */
+/* Flips a random bit in a random file. Returns false, changing nothing, unless the chosen file is a
+ * nonempty segment or snapshot. */
 bool sim_disk_flip(struct sim_disk *disk);
 
-/* Reads everything for a start; the verdict is that of lq_recovery_end. */
+/* Runs startup recovery on the files. `ret_verdict` receives the result of lq_recovery_end. The
+ * caller frees the returned object. */
 struct lq_recovery *sim_disk_recover(struct sim_disk *disk, const uint8_t secret[16],
                                      enum lq_recovery_verdict *ret_verdict);
 

@@ -1,4 +1,4 @@
-/* The files of a disk: finding, adding, removing, damaging them, and reading them for a start. */
+/* The files on a simulated disk: lookup, creation, deletion, corruption and startup recovery. */
 #include "lq_mem.h"
 #include "sim_disk_impl.h"
 #include "sim_world.h"
@@ -130,7 +130,8 @@ static void remove_temporary(struct sim_disk *disk)
     }
 }
 
-/* The file of that kind whose (number, term) is the next above (`*number`, `*term`), or below. */
+/* Returns the file of this kind that follows `after` in (number, term) order, or NULL if there is
+ * none. If `after` is NULL, returns the first file. `is_descending` reverses the order. */
 static const struct sim_file *next_file(const struct sim_disk *disk, enum sim_file_kind kind,
                                         const struct sim_file *after, bool is_descending)
 {

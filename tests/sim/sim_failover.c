@@ -1,5 +1,6 @@
-/* Failover of three nodes on links of 1 ms: the time from the loss of a leader under load to the
- * next grant. Each survivor has a client that asks for a new key every few milliseconds. */
+/* Failover benchmark for three nodes with 1 ms links. It measures the time from the loss of the
+ * leader under load to the next grant. Each node has a client that acquires a new key every 2 ms.
+ */
 #include "sim_main.h"
 
 #include "lq_frame.h"
@@ -14,7 +15,7 @@
 
 #define NODES               3
 #define ACQUIRE_INTERVAL_US (2 * SIM_MS)
-#define LOSS_US             (4 * SIM_S) /* earliest */
+#define LOSS_US             (4 * SIM_S) /* earliest time to kill the leader */
 #define TIMEOUT_US          (30 * SIM_S)
 #define LATENCY_US          1000
 #define DISK_US             300
@@ -29,10 +30,10 @@ struct load {
 struct measurement {
     struct sim *sim;
     struct load loads[NODES];
-    uint32_t lost; /* the leader, once it is gone */
+    uint32_t lost; /* id of the killed leader; 0 until it is killed */
     uint64_t lost_us, term;
-    uint64_t n_granted[NODES + 1]; /* by survivors, before a new leader was known there */
-    uint64_t us;                   /* the result */
+    uint64_t n_granted[NODES + 1]; /* grants by each survivor before it saw a new term */
+    uint64_t us;                   /* the measured failover time */
 };
 
 static void on_bytes(void *client, const uint8_t *bytes, size_t len)
@@ -84,7 +85,8 @@ static void lose_leader(struct measurement *measurement, enum sim_death death)
     measurement->lost_us = sim->now_us;
 }
 
-/* A grant counts only where a later term is known: those of the lost leader are still arriving. */
+/* Returns whether a survivor has granted a lock in a later term. Grants in the old term do not
+ * count, because the dead leader's messages may still be arriving. */
 static bool has_granted(struct measurement *measurement)
 {
     struct sim *sim = measurement->sim;
@@ -127,7 +129,7 @@ static struct sim *new_world(uint64_t seed, bool is_verbose)
     return sim;
 }
 
-/* Returns the time in us, or UINT64_MAX when it lasts for ever. */
+/* Returns the failover time in microseconds, or UINT64_MAX if the cluster did not recover. */
 static uint64_t measure(uint64_t seed, enum sim_death death, bool is_verbose)
 {
     struct measurement measurement = {.sim = new_world(seed, is_verbose), .us = UINT64_MAX};

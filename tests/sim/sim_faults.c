@@ -7,14 +7,14 @@
 
 typedef void inject_fn(struct sim *sim);
 
-/* ---- Drawing. */
+/* ---- Random choices. */
 
 static uint64_t draw_gap(struct sim *sim, uint64_t mean_us)
 {
     return sim_between(sim, mean_us / 8, 2 * mean_us - mean_us / 8);
 }
 
-/* Mostly short, now and then long: each doubling between the two is as likely as any other. */
+/* Returns a roughly log-uniform duration between the bounds, so short durations are most common. */
 static uint64_t draw_duration_us(struct sim *sim, uint64_t low_ms, uint64_t high_ms)
 {
     uint64_t doublings = 0, low;
@@ -25,7 +25,7 @@ static uint64_t draw_duration_us(struct sim *sim, uint64_t low_ms, uint64_t high
     return sim_between(sim, low, 2 * low < high_ms ? 2 * low : high_ms) * SIM_MS;
 }
 
-/* A random node that is up, or NULL. */
+/* Returns a random running node, or NULL. */
 static struct sim_node *draw_up(struct sim *sim)
 {
     uint32_t start = (uint32_t)sim_between(sim, 1, sim->n_nodes);
@@ -38,7 +38,7 @@ static struct sim_node *draw_up(struct sim *sim)
     return NULL;
 }
 
-/* Often the leader: that is where it hurts. */
+/* Picks a running node, or NULL. Half the time it picks the leader, where faults matter most. */
 static struct sim_node *draw_victim(struct sim *sim)
 {
     uint32_t leader = sim_percent(sim, 50) ? sim_leader(sim) : 0;
@@ -71,7 +71,7 @@ static void inject_crash(struct sim *sim)
     default:
         sim_node_crash(node, SIM_DEATH_PROCESS);
         sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 1, 8000));
-        node->dies_writing = sim_percent(sim, 30); /* when it catches up */
+        node->dies_writing = sim_percent(sim, 30); /* crash again while catching up */
         break;
     }
 }
@@ -164,7 +164,8 @@ static void inject_partition(struct sim *sim)
         return;
     }
     begin_partition(sim);
-    for (uint32_t id = 1; id <= SIM_NODES_MAX; id++) { /* later nodes are on one side, too */
+    /* also assign a side to nodes that are added later */
+    for (uint32_t id = 1; id <= SIM_NODES_MAX; id++) {
         is_cut[id] = sim_percent(sim, 35);
     }
     is_minority = sim_operator_is_minority(sim, is_cut);
@@ -203,7 +204,7 @@ static void inject_one_way(struct sim *sim)
     }
 }
 
-/* Nothing strikes here, the network is like this all the time; the checks are told so. */
+/* Only notifies the checker. The network itself is flaky throughout the fault phase. */
 static void inject_flaky(struct sim *sim)
 {
     for (uint32_t id = 1; id <= sim->n_nodes && sim->checks != NULL; id++) {
@@ -219,8 +220,9 @@ static void begin_flaky(struct sim *sim)
     sim->network.damage = sim_percent(sim, 50) ? (unsigned)sim_between(sim, 1, 200) : 0;
 }
 
-/* The leader is lost and two of the others cannot hear each other: both may ask for votes in the
- * same term, and those who vote lose what was not durable. */
+/* Crashes a node, often the leader, and partitions two nodes from each other, so that both may
+ * campaign in the same term. Nodes crash right after voting and lose any state that is not durable.
+ */
 static void inject_voter(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim), *one = draw_up(sim), *other = draw_up(sim);
@@ -242,7 +244,7 @@ static void inject_voter(struct sim *sim)
     sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 10, 4000));
 }
 
-/* One node is up to 150 ms away from all others, with timings that allow for it. */
+/* Places one node up to 150 ms from all others, and lengthens the Raft timeouts to match. */
 static void begin_far(struct sim *sim)
 {
     uint32_t far = (uint32_t)sim_between(sim, 1, sim->n_nodes);
@@ -293,9 +295,9 @@ static void inject_full(struct sim *sim)
     }
 }
 
-/* Whether a node that lost its disk may be started again under its id. If all the first members
- * came back blank, they would take themselves for a new cluster: nobody could tell them otherwise.
- * So at most one of them does, of at least two. */
+/* Returns whether a node that lost its disk may restart with the same id. If all initial members
+ * came back empty, they would form a new cluster. So at most one initial member may return empty,
+ * and only if there are at least two. */
 static bool may_come_back(const struct sim *sim, const struct sim_node *node)
 {
     if (node->is_added) {
@@ -346,8 +348,8 @@ static void inject_flip(struct sim *sim)
 
 /* ---- Memory. */
 
-/* Slips an origin into the state that no entry has opened and closed. It does no harm by itself,
- * but states at the same index differ from now on, and whoever is alone with that must stop. */
+/* Corrupts a node's state by adding a closed origin that is not in the log. The origin is harmless,
+ * but the node's digest now differs from its peers', so the node must stop. */
 static void inject_corrupt_state(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
@@ -370,7 +372,7 @@ static void inject_corrupt_state(struct sim *sim)
     lq_outcomes_done(&outcomes);
 }
 
-/* ---- Members. */
+/* ---- Membership. */
 
 static void inject_members(struct sim *sim)
 {
@@ -395,7 +397,7 @@ static void inject_transfer(struct sim *sim)
 static const struct {
     const char *name;
     inject_fn *inject;
-    uint64_t gap_ms; /* mean, usually */
+    uint64_t gap_ms; /* typical mean time between faults */
 } kinds[SIM_N_FAULTS] = {
     [SIM_FAULT_CRASH] = {"crash", inject_crash, 4000},
     [SIM_FAULT_POWER] = {"power", inject_power, 8000},
@@ -454,8 +456,9 @@ static void enable_mix(struct sim *sim)
 {
     for (uint64_t n = sim_between(sim, 2, 6); n > 0; n--) {
         unsigned kind = (unsigned)sim_between(sim, 0, SIM_N_FAULTS - 1);
-        /* A damaged state comes alone: while others are down it could have the majority, or give
-         * its snapshot to one that comes back. So does a distance, as all timings are others. */
+        /* Two faults are never mixed with others. While other nodes are down, a corrupted state
+         * could win the majority or spread through a snapshot. A distant node changes all timeouts.
+         */
         enable(sim,
                kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_FAR ? SIM_FAULT_CRASH : kind);
     }

@@ -1,5 +1,5 @@
-/* loquet_sim: whole clusters in one process, each run from one seed. docs/testing.md tells how to
- * read what it prints. */
+/* loquet_sim simulates whole clusters in one process, one deterministic run per seed.
+ * docs/testing.md explains its output. */
 #include "sim_main.h"
 
 #include "lq_planted.h"
@@ -23,8 +23,8 @@
 #define SECONDS_MAX     3600
 #define ALARM_S         10
 
-/* Of the C library's allocator, in bytes. */
-#define MMAP_THRESHOLD (32 << 20) /* it refuses more */
+/* Tuning for the C library's allocator, in bytes. */
+#define MMAP_THRESHOLD (32 << 20) /* the largest value that mallopt accepts */
 #define TRIM_THRESHOLD (1 << 30)
 #define TOP_PAD        (16 << 20)
 
@@ -57,7 +57,7 @@ static void print_usage(void)
     (void)fputs(usage_end, stderr);
 }
 
-/* ---- One seed. */
+/* ---- Running one seed. */
 
 void sim_main_print_replay(const struct sim_arguments *arguments, uint64_t seed)
 {
@@ -78,10 +78,9 @@ void sim_main_print_replay(const struct sim_arguments *arguments, uint64_t seed)
     (void)printf("\n");
 }
 
-/* A check of the code itself failed while a timeline was kept, or a seed hangs: the timeline
- * explains how it came to that. What is called here need not be safe in a handler: an abort comes
- * out of our own code, and if a late alarm hits the C library while it holds a lock, the next one
- * ends it. */
+/* Prints the trace when an assertion fails, the process crashes or a seed hangs. The calls here
+ * need not be async-signal-safe: an abort comes from our own code, and if SIGALRM interrupts the C
+ * library while it holds a lock, a second alarm kills the process. */
 static void on_abort(int signal_number)
 {
     (void)signal(signal_number, SIG_DFL);
@@ -105,7 +104,8 @@ static void watch_signals(void)
     struct sigaction action = {.sa_handler = on_abort, .sa_flags = SA_NODEFER};
     (void)sigaction(SIGABRT, &action, NULL);
     (void)sigaction(SIGALRM, &action, NULL);
-#ifndef LOQUET_FREES_ALL /* the sanitizers tell more, then abort */
+/* in sanitizer builds, let the sanitizer report the crash and then abort */
+#ifndef LOQUET_FREES_ALL
     (void)sigaction(SIGSEGV, &action, NULL);
 #endif
 }
@@ -143,7 +143,7 @@ bool sim_main_run(const struct sim_arguments *arguments, uint64_t seed)
     }
     if (options.is_silent) {
         options.is_silent = false;
-        options.is_traced = true; /* once more, with the timeline */
+        options.is_traced = true; /* rerun with tracing */
         if (!sim_run(&options).has_failed) {
             (void)printf("FAILED: only at the first of two runs\n");
         }
@@ -159,7 +159,7 @@ int sim_main_run_one(struct sim_arguments *arguments)
     if (arguments->options.is_traced) {
         watch_signals();
     }
-    /* A good run prints nothing, so its timeline is kept only for a failure. */
+    /* The trace is printed only if the run fails. */
     is_good = sim_main_run(arguments, arguments->options.seed);
     (void)printf("%d seeds passed, %d failed\n", is_good, !is_good);
     return is_good ? SIM_EXIT_GOOD : SIM_EXIT_FAILED;
@@ -281,8 +281,8 @@ static uint64_t seed_from_clock(void)
     return ((uint64_t)now.tv_sec << 20 ^ (uint64_t)now.tv_nsec >> 10) % 1000000000000 * 10000;
 }
 
-/* A seed frees all it had and the next one wants as much again: let the process keep it, instead of
- * giving it back to the kernel and asking anew, which clears each page. */
+/* Stops malloc from returning freed memory to the kernel. Each seed frees everything and the next
+ * needs about as much, so the kernel would otherwise zero the same pages repeatedly. */
 static void keep_freed_memory(void)
 {
     (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD);

@@ -1,4 +1,4 @@
-/* The program around the runs: options, sharing of seeds between processes, measurements. */
+/* The loquet_sim program: options, worker processes and the failover benchmark. */
 #ifndef SIM_MAIN_H
 #define SIM_MAIN_H
 
@@ -6,32 +6,34 @@
 
 struct sim_arguments {
     struct sim_options options;
-    bool has_seed; /* one seed, in this very process */
+    bool has_seed; /* run a single seed in this process */
     bool until_fail;
     bool is_repeat_check;
-    bool is_quick; /* no timeline of failures, only their seeds */
+    bool is_quick; /* report failed seeds without their traces */
     uint64_t first, n_seeds;
     unsigned jobs;
     int plant;
     const char *failover; /* NULL, "closed" or "silent" */
 };
 
-/* Exit status: 0 all is well, 1 something failed, 2 wrong options. */
+/* Exit statuses: 0 for success, 1 for a failure, 2 for a usage error. */
 enum { SIM_EXIT_GOOD, SIM_EXIT_FAILED, SIM_EXIT_USAGE };
 
-/* Runs one seed; a failure is told with its timeline. Returns whether all was well. */
+/* Runs one seed and returns whether it passed. Prints the trace of a failure. */
 bool sim_main_run(const struct sim_arguments *arguments, uint64_t seed);
 
-/* Runs the seed of the options alone; what aborts it leaves its timeline, too. Exit status. */
+/* Runs the seed given by --seed, printing the trace even if the run aborts. Returns the exit
+ * status. */
 int sim_main_run_one(struct sim_arguments *arguments);
 
-/* Runs all seeds in worker processes, so that one which aborts fails alone. Exit status. */
+/* Runs all seeds in worker processes, so an abort fails only one seed. Returns the exit status. */
 int sim_workers_run(const struct sim_arguments *arguments);
 
-/* Measures from the loss of a leader to the next grant. Exit status: whether the bounds hold. */
+/* Measures the time from the loss of a leader to the next grant. Returns the exit status, which is
+ * a failure if failover is too slow. */
 int sim_failover_run(const struct sim_arguments *arguments);
 
-/* The command that repeats a seed. */
+/* Prints the command line that reproduces a seed. */
 void sim_main_print_replay(const struct sim_arguments *arguments, uint64_t seed);
 
 #endif

@@ -1,5 +1,5 @@
-/* Messages between nodes: cut out of what a node sends, put on their way, lost, doubled or damaged
- * where the seed says so, and told in the timeline. */
+/* Messages between nodes. This file splits a node's output into messages, sends them with random
+ * loss, duplication and corruption, and formats them for the trace. */
 #include "lq_mem.h"
 #include "lq_message.h"
 #include "sim_world.h"
@@ -7,8 +7,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Flips a bit in an entry of an APPEND: what checksums are for. Anything else in a message is
- * beyond what a node could notice, and beyond what TCP lets through. */
+/* Flips a bit in one entry of an APPEND message, and returns whether it did. Only entries have
+ * checksums: a node could not detect corruption elsewhere in a message, and relies on TCP for that.
+ */
 static bool damage(struct sim *sim, struct sim_input *input)
 {
     struct lq_message message;
@@ -44,9 +45,10 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
     struct sim_network *network = &sim->network;
     struct sim_path *path = &network->paths[from][to];
     unsigned copies = occurs(sim, network->duplication) ? 2 : 1;
-    /* LAST_BOOT relies on TCP to arrive, and to arrive first. */
+    /* LAST_BOOT relies on TCP's reliable, ordered delivery, so it is never lost or reordered. */
     bool is_to_rolled_back = sim->nodes[to].detected_by[from];
-    /* Else it is meant for a process that is gone, of whatever release the present one is. */
+    /* Skip the check on a stale connection: the message is for a dead process, which may have run a
+     * different release. */
     if (network->paths[to][from].connection == path->connection) {
         sim_upgrade_check_message(sim, from, to, body, len);
     }
@@ -87,7 +89,7 @@ void sim_network_send(struct sim *sim, uint32_t from, uint32_t to, const uint8_t
     }
 }
 
-/* ---- The timeline. */
+/* ---- Trace formatting. */
 
 static void describe_append(const struct lq_message *message, char *ret_text, size_t cap)
 {

@@ -1,11 +1,10 @@
-/* A connection of a pair has a number, and two ends. Each end knows it for itself: one may have
- * lost it, or have a newer one, while the other still sends. What arrives for a connection that the
- * receiver does not have is answered with a reset. Dialling goes on as long as an end has none.
+/* Each connection has an id, which its two ends track independently. One end may have lost the
+ * connection, or have a newer one, while the other still sends. Data for an unknown connection
+ * triggers a reset. A node keeps dialing while it has no connection.
  *
- * TCP sends again what a blocked way swallows, so messages wait there until the way is open, or the
- * connection is given up after some 12 seconds, by each end for itself. In some runs they are lost
- * instead, but never a hello: an end that does not get it would have no link, and the other one
- * would never learn of that. */
+ * As with TCP retransmission, messages on a blocked path wait until the path reopens or each end
+ * times out after about 12 s. Some runs drop these messages instead, except for HELLO: its receiver
+ * would never consider the link up, and the sender would never find out. */
 #include "sim_network.h"
 
 #include "lq_mem.h"
@@ -18,8 +17,8 @@
 #include <string.h>
 
 #define TICK_US  (50 * SIM_MS)
-#define GIVE_UP  (12 * SIM_S) /* of a connection through which nothing gets */
-#define FULL     (256 * 1024) /* bytes on one way before its sender is told */
+#define GIVE_UP  (12 * SIM_S) /* timeout of a connection that delivers nothing */
+#define FULL     (256 * 1024) /* queued bytes on a path before the sender is notified */
 #define NOT_FULL (64 * 1024)
 
 static void on_tick(struct sim *sim, void *argument);
@@ -81,7 +80,7 @@ static uint64_t draw_latency(struct sim *sim, const struct sim_path *path)
     return us;
 }
 
-/* ---- Inputs on their way. */
+/* ---- Inputs in flight. */
 
 static void on_arrival(struct sim *sim, void *argument);
 
@@ -109,7 +108,7 @@ static struct sim_input *new_input(enum sim_input_kind kind, uint32_t from, uint
     return input;
 }
 
-/* The kernel of `node` has lost the connection that it had with `peer`. */
+/* Drops `node`'s end of its connection to `peer` and notifies the node's process. */
 static void break_end(struct sim *sim, uint32_t node, uint32_t peer)
 {
     struct sim_path *path = path_of(sim, node, peer);
@@ -126,7 +125,7 @@ static void break_end(struct sim *sim, uint32_t node, uint32_t peer)
     sim_node_input(&sim->nodes[node], input);
 }
 
-/* Tells the other end that a connection is no more: it learns it if the way is open. */
+/* Sends a reset for `connection`, unless the path is blocked. */
 static void send_reset(struct sim *sim, uint32_t from, uint32_t to, uint64_t connection)
 {
     if (connection != 0 && !path_of(sim, from, to)->is_blocked) {
@@ -159,7 +158,7 @@ void sim_network_leave(struct sim *sim, const struct sim_input *input)
 
 static void dial(struct sim *sim, uint32_t from, uint32_t to);
 
-/* Nobody takes it: says so, if there is a kernel that can. */
+/* Discards an input for an unknown connection, and replies with a reset if the machine is up. */
 static void bounce(struct sim *sim, struct sim_input *input)
 {
     const struct sim_node *node = &sim->nodes[input->to];
@@ -213,21 +212,22 @@ static void on_arrival(struct sim *sim, void *argument)
 
 /* ---- Connections. */
 
-/* Whether a pair uses the first form although both know the second. loquetd falls back only while
- * the log is at level 1. An old copy can't be told by that form, so it never uses it here. */
+/* Returns whether two nodes use version 1 of HELLO although both support version 2. loquetd falls
+ * back only while the log is at feature level 1. Version 1 cannot reveal a disk rollback, so a
+ * rolled-back node never uses it here. */
 static bool falls_back(const struct sim_node *a, const struct sim_node *b)
 {
     return (a->falls_back || b->falls_back) && !a->is_wiped && !b->is_wiped &&
            lq_replica_peer_level(a->replica) == 1 && lq_replica_peer_level(b->replica) == 1;
 }
 
-/* The hello of one end goes to the other. */
+/* Sends one end's HELLO on a new connection. */
 static void send_hello(struct sim *sim, uint32_t from, uint32_t to, uint64_t connection)
 {
     struct sim_input *input = new_input(SIM_INPUT_LINK_UP, from, to, connection);
     struct sim_path *path = path_of(sim, from, to);
     input->hello = lq_replica_hello(sim->nodes[from].replica, to);
-    if (sim->nodes[to].level == 1 || /* it would refuse the other form */
+    if (sim->nodes[to].level == 1 || /* a level 1 node would reject version 2 */
         falls_back(&sim->nodes[from], &sim->nodes[to])) {
         input->hello = lq_hello_to_v1(&input->hello);
     }
@@ -247,11 +247,11 @@ static bool knows(struct sim *sim, uint32_t node, uint32_t peer)
     return lq_members_find(lq_replica_members(sim->nodes[node].replica), peer) != NULL;
 }
 
-/* The answer to a dial, one round trip later: `input` goes from the dialled node to the dialler. */
+/* Completes a dial after one round trip. The input goes from the dialed node to the dialer. */
 static void on_dialed(struct sim *sim, void *argument)
 {
     struct sim_input *input = argument;
-    uint32_t from = input->from, to = input->to; /* from: the dialled one */
+    uint32_t from = input->from, to = input->to; /* `from` is the dialed node */
     struct sim_path *path = path_of(sim, to, from);
     lq_list_remove(&input->in_list);
     if (path->connection != 0 || !has_listener(sim, to) || !is_open(sim, to, from) ||
@@ -299,7 +299,7 @@ static void dial(struct sim *sim, uint32_t from, uint32_t to)
                  on_dialed, input);
 }
 
-/* Through such a connection nothing gets, and nobody says so. */
+/* Returns whether `a` has a connection to `b` that silently delivers nothing. */
 static bool is_broken(struct sim *sim, uint32_t a, uint32_t b)
 {
     struct sim_path *path = path_of(sim, a, b);
@@ -333,7 +333,7 @@ static void on_tick(struct sim *sim, void *argument)
     (void)sim_at(sim, sim->now_us + TICK_US, on_tick, NULL);
 }
 
-/* A node that is no member any more gets told, then the connection is closed. */
+/* Sends REMOVED to a peer that is no longer a member, before its connection is closed. */
 static void send_removed(struct sim *sim, struct sim_node *node, uint32_t peer, uint64_t connection)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
@@ -347,7 +347,7 @@ static void send_removed(struct sim *sim, struct sim_node *node, uint32_t peer, 
     lq_buffer_done(&buffer);
 }
 
-/* The peer is told why, before the connection is closed. */
+/* Sends the reason for a refusal to the peer, before its connection is closed. */
 static void send_refusal(struct sim *sim, uint32_t node, const struct sim_input *hello,
                          enum lq_link_verdict verdict)
 {
@@ -366,7 +366,7 @@ void sim_network_link_up(struct sim *sim, struct sim_node *node, const struct si
     struct sim_path *path = path_of(sim, node->id, input->peer);
     enum lq_link_verdict verdict;
     if (path->connection != input->connection) {
-        return; /* broken meanwhile */
+        return; /* the connection broke in the meantime */
     }
     path->is_full = false;
     node->has_met_survivor |= !input->hello.is_blank && !input->hello.is_fresh;
@@ -391,7 +391,7 @@ void sim_network_close(struct sim *sim, uint32_t node, uint32_t peer)
     struct sim_path *path = path_of(sim, node, peer);
     send_reset(sim, node, peer, path->connection);
     path->connection = path->linked = 0;
-    path->was_refused = true; /* it was not the peer's end */
+    path->was_refused = true; /* closed locally, so do not report a refusal by the peer */
     path->broken_since_us = 0;
 }
 
@@ -416,7 +416,7 @@ void sim_network_block(struct sim *sim, uint32_t from, uint32_t to, bool is_bloc
     if (is_blocked) {
         return;
     }
-    /* What was held is sent again, in order, once the kernel's timer tries. */
+    /* Retransmit the held messages in order, after a random retransmission delay. */
     if (!lq_list_is_empty(&path->held)) {
         uint64_t again_us = sim->now_us + sim_between(sim, 0, 300) * SIM_MS;
         path->last_us = path->last_us > again_us ? path->last_us : again_us;

@@ -1,67 +1,68 @@
-/* The network between nodes: one connection per pair, as each of its ends sees it, messages on
- * their way, directions that are blocked, and what goes wrong beyond that. */
+/* The simulated network between nodes. It models one connection per pair as seen from each end,
+ * messages in flight, blocked paths, and message faults. */
 #ifndef SIM_NETWORK_H
 #define SIM_NETWORK_H
 
 #include "sim_node.h"
 
-/* What node `a` has of node `b`, and the way from a to b. */
+/* For paths[a][b]: node a's view of its connection to node b, and the path from a to b. */
 struct sim_path {
-    uint64_t connection;      /* as the kernel of a sees it; 0: none */
-    uint64_t linked;          /* the connection that the process of a was told of and accepted */
-    bool was_refused;         /* told since the latest break */
-    bool may_refuse;          /* there was a connection, so a refusal means something */
+    uint64_t connection;      /* connection id as a's kernel sees it; 0 if none */
+    uint64_t linked;          /* id of the connection that a's process has accepted */
+    bool was_refused;         /* a refusal was reported since the connection last broke */
+    bool may_refuse;          /* a connection existed before, so a refusal is worth reporting */
     bool is_blocked;          /* nothing gets through from a to b */
-    bool is_full;             /* the process of a was told so */
-    uint64_t broken_since_us; /* the connection is of no use since then; 0: it is fine */
-    uint64_t last_us;         /* arrival of the latest message: none overtakes it */
+    bool is_full;             /* a's process was notified that the send buffer is full */
+    uint64_t broken_since_us; /* when the connection stopped working; 0 if it works */
+    uint64_t last_us;         /* arrival time of the latest message, to keep delivery in order */
     uint64_t queued_bytes;
     uint32_t latency_us;
-    struct lq_list held; /* messages that wait for the way to be open */
+    struct lq_list held; /* messages waiting for the path to be unblocked */
 };
 
 struct sim_network {
     struct sim_path paths[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1];
     uint64_t n_connections;
-    struct lq_list moving; /* all inputs on their way */
+    struct lq_list moving; /* all inputs in flight */
     uint32_t jitter_us;
-    uint32_t far_us; /* one way to a node that is far away; 0: there is none */
-    /* beyond what a TCP connection does, in hundredths of a percent */
+    uint32_t far_us; /* one-way latency to the distant node; 0 if there is none */
+    /* Rates of message faults that TCP would normally prevent, in hundredths of a percent. */
     unsigned loss, duplication, reordering, damage;
-    bool drops_blocked; /* what meets a blocked way is lost rather than sent again */
+    bool drops_blocked; /* a blocked path drops messages instead of retransmitting them */
 };
 
 void sim_network_init(struct sim_network *network, struct sim *sim);
 void sim_network_done(struct sim_network *network);
 
-/* Sends whole messages; dropped when there is no link. */
+/* Sends one or more complete messages. They are dropped if the nodes are not connected. */
 void sim_network_send(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *bytes,
                       size_t len);
 
-/* The process of `node` heard of a connection: its verdict decides. */
+/* Passes a peer's HELLO to the node's replica, which accepts or refuses the connection. */
 void sim_network_link_up(struct sim *sim, struct sim_node *node, const struct sim_input *input);
 
-/* The process of `node` closes its link to `peer`. */
+/* Closes the connection from `node` to `peer`, as the node's process would. */
 void sim_network_close(struct sim *sim, uint32_t node, uint32_t peer);
 
-/* The process of `node` is gone; the others are told unless its machine is gone too. */
+/* Drops the connections of a dead node. Peers get a reset unless the whole machine died. */
 void sim_network_died(struct sim *sim, uint32_t node, enum sim_death death);
 
 void sim_network_block(struct sim *sim, uint32_t from, uint32_t to, bool is_blocked);
 
-/* The connection between two nodes, if there is one, is reset at both ends. */
+/* Resets both ends of the connection between two nodes, if there is one. */
 void sim_network_break(struct sim *sim, uint32_t a, uint32_t b);
 
-/* Moves a node to that zone, and breaks its connections with the nodes outside of it. */
+/* Moves a node to `zone` and breaks its connections to nodes outside that zone. */
 void sim_network_set_zone(struct sim *sim, uint32_t node, enum sim_zone zone);
 
-/* Puts an input on its way, from `from` to `to`, to arrive in order or at a time of its own. */
+/* Schedules delivery of `input` from `input->from` to `input->to`, and takes ownership of it.
+ * Unless `is_in_order` is set, it may overtake earlier inputs. */
 void sim_network_move(struct sim *sim, struct sim_input *input, bool is_in_order);
 
-/* A message was taken or lost: the bytes on its way are fewer. Does nothing for other inputs. */
+/* Subtracts a delivered or lost message from its path's queued bytes. Ignores other inputs. */
 void sim_network_leave(struct sim *sim, const struct sim_input *input);
 
-/* For the timeline: what a message says, when it is worth a line; else returns false. */
+/* Formats a message for the trace. Returns false if the message is too routine to trace. */
 bool sim_network_describe(const uint8_t *body, size_t len, char *ret_text, size_t cap);
 
 #endif

@@ -9,20 +9,21 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* Turns at the same time without any input, before the replica is said to spin. */
+/* A node is considered to be busy-looping after this many idle iterations without sleeping. */
 #define IDLE_MAX 2000
 
-/* An orderly stop takes no longer than this, and clients have their last answers in this time, or
- * never. */
+/* Time limits for a graceful stop as a whole, and for sending the final responses to clients. */
 #define LEAVE_MAX_US   (5 * SIM_S)
 #define RESPOND_MAX_US (2 * SIM_S)
 
-/* ---- Time. A node reads its clocks as loquetd does. The hardware's rate is within 1 %, and the
- * system corrects its own clock all the time, as fast as chrony does. */
+/* ---- Time.
+ *
+ * A node reads its clocks as loquetd does. The hardware clock drifts by up to 1%, and the system
+ * clock is constantly slewed at chrony's maximum rate. */
 
 #define SLEW_PPM 83333
 
-/* Far enough ahead to tell a clock's rate. */
+/* An interval long enough to measure a clock's rate. */
 #define FAR_US (1000 * SIM_S)
 
 struct moment {
@@ -44,7 +45,7 @@ static int64_t read_clock(void *context, enum lq_lease_clock_source clock)
 
 static uint64_t clock_us(const struct sim_node *node, uint64_t real_us)
 {
-    struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT; /* no machine sleeps here */
+    struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT; /* simulated machines never suspend */
     struct moment moment = {.node = node, .real_us = real_us};
     return lq_lease_clock_us(&steady, read_clock, &moment);
 }
@@ -69,7 +70,7 @@ uint64_t sim_node_real_us(const struct sim_node *node, uint64_t clock_ms)
     return real_us;
 }
 
-/* ---- Life. */
+/* ---- Lifecycle. */
 
 void sim_node_init(struct sim_node *node, struct sim *sim, uint32_t id)
 {
@@ -147,8 +148,8 @@ static struct lq_replica_options options_of(struct sim_node *node)
     sim_config_vary(node->sim, &options);
     options.node = node->id;
     options.level_max = node->level;
-    /* The only first member has nobody to ask whether the cluster exists: an operator names it as
-     * such once, not again after its disk was lost. */
+    /* A sole initial member cannot ask a peer whether the cluster already exists. An operator would
+     * set `bootstrap` for its first start, but not again after losing its disk. */
     if (node->is_added || (options.bootstrap.n == 1 && node->sim->faults.n_lost > 0)) {
         options.bootstrap.n = 0;
     }
@@ -167,7 +168,8 @@ static struct lq_hub *new_hub(struct sim_node *node)
     return lq_hub_new(&options, lq_replica_backend(node->replica));
 }
 
-/* A start that is refused is the end of the node under this id, if damage explains it. */
+/* Retires a node that refuses to start. Fails the run unless its disk was deliberately corrupted.
+ */
 static void refuse(struct sim_node *node, const char *text)
 {
     sim_trace(node->sim, "%u   refuses to start: %s", node->id, text);
@@ -189,7 +191,7 @@ void sim_node_start(struct sim_node *node)
     if (node->is_up || node->is_gone || node->is_corrupted) {
         return;
     }
-    if (node->is_silent) { /* a machine that boots has a new clock */
+    if (node->is_silent) { /* a reboot resets the machine's clock */
         node->clock_offset_us = sim_between(sim, 1, 100000) * SIM_S;
         node->is_silent = false;
     }
@@ -269,7 +271,7 @@ void sim_node_end_leave(struct sim_node *node)
     sim_node_start_at(node, node->sim->now_us + sim_between(node->sim, 10, 3000) * SIM_MS);
 }
 
-/* ---- When turns are due. */
+/* ---- Scheduling event loop iterations. */
 
 static void on_turn(struct sim *sim, void *argument)
 {
@@ -316,7 +318,7 @@ void sim_node_sleep(struct sim_node *node)
     turn_at(node, us);
 }
 
-/* ---- What others ask. */
+/* ---- Accessors. */
 
 unsigned sim_n_nodes(const struct sim *sim)
 {

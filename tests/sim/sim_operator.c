@@ -1,5 +1,5 @@
-/* The operator of the cluster: adds, removes, demotes, promotes and replaces nodes, by asking
- * whoever leads, again and again until it is so. */
+/* The simulated operator adds, removes, demotes, promotes and replaces nodes. It repeats each
+ * request to the current leader until the change takes effect or times out. */
 #include "sim_checks.h"
 #include "sim_faults.h"
 #include "sim_world.h"
@@ -65,16 +65,16 @@ static const struct lq_members *members_of_leader(struct sim *sim)
 
 /* ---- Goals. */
 
-/* In half of the seeds members are replaced in one request. The seed says so by itself, so that
- * nothing else is drawn otherwise than in a run without. */
+/* Returns whether this seed replaces members with a single request, as half of all seeds do. A
+ * separate generator is used, so the run's other random choices are unaffected. */
 static bool replaces_at_once(const struct sim *sim)
 {
     struct lq_rand rand = lq_rand_of(sim->options.seed, UINT64_C(0x7265706C616365));
     return lq_rand_below(&rand, 2) == 0;
 }
 
-/* Whether the next two goals are such a request. A node whose state is damaged goes first all the
- * same: it must not hand its state to the new one. */
+/* Returns whether the next two goals should be combined into one replace request. A corrupted node
+ * is always removed first, so that it cannot pass its state to its replacement. */
 static bool is_replacement(const struct sim *sim)
 {
     const struct sim_goal *goals = sim->faults.goals;
@@ -82,7 +82,7 @@ static bool is_replacement(const struct sim *sim)
            goals[1].kind == SIM_GOAL_VOTER && !sim->nodes[goals[0].node].is_corrupted;
 }
 
-/* By whose number the new one's address goes: in half of these seeds by the old one's. */
+/* Returns the number to use in the new node's address. Half of the seeds reuse the old address. */
 static uint32_t place_of(struct sim *sim, uint32_t old_node, uint32_t new_node)
 {
     struct lq_rand rand = lq_rand_of(sim->options.seed, UINT64_C(0x706C616365));
@@ -93,7 +93,8 @@ static uint32_t place_of(struct sim *sim, uint32_t old_node, uint32_t new_node)
     return sim->nodes[new_node].place;
 }
 
-/* Asks the leader, in a process that runs. True once it is so. */
+/* Sends the replace request to the leader, unless it is paused. Returns true once it is complete.
+ */
 static bool step_of_replacement(struct sim *sim)
 {
     static const char *const results[] = {"done", "started", "busy", "not leader", "invalid"};
@@ -111,7 +112,7 @@ static bool step_of_replacement(struct sim *sim)
     return result == LQ_CHANGE_DONE;
 }
 
-/* One step towards it; true when it is reached. */
+/* Takes one step toward `goal`. Returns true once the goal is reached. */
 static bool step_towards(struct sim *sim, const struct sim_goal *goal)
 {
     const struct lq_members *members = members_of_leader(sim);
@@ -193,7 +194,8 @@ static void want(struct sim *sim, enum sim_goal_kind kind, uint32_t node)
     sim_operator_want(sim, &goal);
 }
 
-/* A new node, blank and up, that nobody has asked to join yet; 0: there were enough. */
+/* Creates an empty node that is not yet a member, and schedules its start. Returns its id, or 0 if
+ * no ids are left. */
 static uint32_t new_node(struct sim *sim)
 {
     struct sim_node *node;
@@ -214,7 +216,7 @@ static bool is_lost(const struct sim_node *node)
     return node->is_wiped || node->is_flipped || node->is_corrupted || node->is_gone;
 }
 
-/* Whether one of the members will never come back, and is still listed. */
+/* Returns whether `members` still lists a node that is permanently lost. */
 static bool has_lost(struct sim *sim, const struct lq_members *members)
 {
     for (size_t i = 0; i < members->n; i++) {
@@ -225,8 +227,8 @@ static bool has_lost(struct sim *sim, const struct lq_members *members)
     return false;
 }
 
-/* Whether all other voters are up and have stored all that this one has: entries that were
- * committed through its word must not be left on too few disks. */
+/* Returns whether all other voters are running and have stored every entry that `node` has.
+ * Otherwise, losing its disk could leave a committed entry on too few disks. */
 static bool others_have_log_of(struct sim *sim, const struct lq_members *members, uint32_t node)
 {
     uint64_t index = lq_replica_status(sim->nodes[node].replica).durable_index;
@@ -241,8 +243,8 @@ static bool others_have_log_of(struct sim *sim, const struct lq_members *members
     return true;
 }
 
-/* What is committed is on a majority of the voters. One of them may lose its disk if no other has,
- * and if the cluster has begun to work, so that a blank node is told from a new one. */
+/* Committed entries are on a quorum of voters. One voter may lose its disk if no other has, and if
+ * the cluster has made enough progress to distinguish a wiped node from a new one. */
 bool sim_operator_can_lose(struct sim *sim, uint32_t node)
 {
     const struct lq_members *members = members_of_leader(sim);
@@ -259,7 +261,7 @@ bool sim_operator_can_lose(struct sim *sim, uint32_t node)
         const struct sim_node *other = &sim->nodes[id];
         if (other->is_up && !is_lost(other) && !other->is_removed &&
             lq_replica_members(other->replica)->n != members->n) {
-            return false; /* a change is still on its way */
+            return false; /* a membership change is still propagating */
         }
     }
     return others_have_log_of(sim, members, node);
@@ -274,7 +276,7 @@ void sim_operator_replace(struct sim *sim, uint32_t node)
     }
 }
 
-/* ---- Changes. */
+/* ---- Membership changes. */
 
 void sim_operator_grow(struct sim *sim)
 {
@@ -299,7 +301,7 @@ void sim_operator_change(struct sim *sim)
     if (draw < 40 && members->n < 7) {
         sim_operator_grow(sim);
     } else if (has_lost(sim, members)) {
-        return; /* fewer others must not make it the majority */
+        return; /* shrinking the cluster could leave it dependent on the lost node */
     } else if (draw < 65 && lq_members_n_voters(members) > 2 && replaces_at_once(sim)) {
         sim_operator_replace(sim, member->node);
     } else if (draw < 65 && lq_members_n_voters(members) > 2) {

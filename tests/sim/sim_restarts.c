@@ -1,5 +1,5 @@
-/* Restart loops, and hellos that fall back to the first form. No disk is harmed here, so no node may
- * be refused or stop. */
+/* Restart loops, and fallback to version 1 of HELLO. These faults damage no disk, so no node may be
+ * refused or stop itself. */
 #include "sim_checks.h"
 #include "sim_world.h"
 
@@ -23,7 +23,7 @@ static void on_restart(struct sim *sim, void *argument)
     }
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_node_start(node);
-    /* Most lives make their boot number durable; some last long enough to link and to vote. */
+    /* Most boots last long enough to persist their boot number, and a few to connect and vote. */
     (void)sim_at(sim,
                  sim->now_us + sim_between(sim, write_us, 6 * write_us) +
                      (sim_percent(sim, 5) ? sim_between(sim, 0, 100 * SIM_MS) : 0),
@@ -40,7 +40,7 @@ void sim_restarts_begin(struct sim_node *node, unsigned count, uint64_t boot_max
     }
 }
 
-/* A random node that is up and that no mistake or loop is busy with, or NULL. */
+/* Picks a random node. Returns NULL if it is down, corrupted, or busy with another scenario. */
 static struct sim_node *draw_free(struct sim *sim)
 {
     struct sim_node *node = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
@@ -66,7 +66,7 @@ void sim_restarts_inject(struct sim *sim)
     }
 }
 
-/* ---- The first form of the hello. */
+/* ---- Fallback to version 1 of HELLO. */
 
 static void break_links(struct sim *sim, const struct sim_node *node)
 {
@@ -75,7 +75,8 @@ static void break_links(struct sim *sim, const struct sim_node *node)
     }
 }
 
-/* As in loquetd, the node finds that its peers know the second form, and makes the links again. */
+/* Ends the fallback. Like loquetd, the node reconnects once it learns that its peers support
+ * version 2. */
 static void on_fallback_over(struct sim *sim, void *argument)
 {
     struct sim_node *node = argument;

@@ -1,9 +1,11 @@
-/* The operator copies a node's disk, runs the node again, and later puts the copy back. A supervisor
- * restarts the copy many times while it reaches nobody, or only a peer that missed the later start.
- * Then it meets the others, and must not take part.
+/* The disk rollback scenario. The operator copies a node's disk, restarts the node, and later
+ * restores the copy. A supervisor restarts the rolled-back node many times while it is isolated, or
+ * can reach only a peer that missed its later boot. The node then reconnects to the cluster and
+ * must not participate.
  *
- * The scenario stays within what docs/operations.md promises: all nodes run this release, and the
- * copy and the peers that cannot detect it have no quorum. */
+ * The scenario stays within the guarantees of docs/operations.md: all nodes run the current
+ * release, and the rolled-back node cannot form a quorum with peers that are unable to detect the
+ * rollback. */
 #include "lq_feature_level.h"
 #include "sim_checks.h"
 #include "sim_world.h"
@@ -12,7 +14,7 @@
 #define GIVE_UP_US   (15 * SIM_S)
 #define RESTARTS_MAX 400
 
-/* A hello lists this many boot numbers below its own. */
+/* A HELLO message covers this many boot numbers before the current one. */
 #define NEAR_BOOTS 64
 
 /* ---- Checks. */
@@ -60,7 +62,8 @@ static void finish(struct sim *sim)
     }
 }
 
-/* With five voters or more, one may miss the later start: it has no quorum with the copy. */
+/* Partitions a random peer so that it misses the later boot. This needs at least five voters, so
+ * that the peer and the rolled-back node do not form a quorum. */
 static void set_one_apart(struct sim *sim, const struct sim_node *node, size_t n_voters)
 {
     struct sim_node *other = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
@@ -92,7 +95,8 @@ static bool has_index(const struct sim_node *node, uint64_t applied, uint64_t du
            status.durable_index >= durable;
 }
 
-/* Whether the voters in reach have the later start, and all that the node has acknowledged. */
+/* Returns whether all reachable voters have recorded the node's later boot and stored every entry
+ * that the node has acknowledged. */
 static bool is_later_start_known(struct sim *sim, const struct sim_node *node)
 {
     struct sim_rollback *rollback = &sim->scenarios.rollback;
@@ -127,7 +131,7 @@ static void roll_back(struct sim *sim, struct sim_node *node)
         node->detected_by[id] = has_index(&sim->nodes[id], rollback->open_index, 0);
     }
     sim_network_set_zone(sim, node->id, SIM_ZONE_APART);
-    if (sim_percent(sim, 70)) { /* until its boot number has left the later one behind */
+    if (sim_percent(sim, 70)) { /* restart until the erased boot is too old to appear in HELLO */
         sim_restarts_begin(node, RESTARTS_MAX, rollback->later_boot + NEAR_BOOTS);
     } else {
         sim_restarts_begin(node, (unsigned)sim_between(sim, 1, 20), UINT64_MAX);
@@ -135,7 +139,8 @@ static void roll_back(struct sim *sim, struct sim_node *node)
     rollback->step = SIM_ROLLBACK_RESTARTING;
 }
 
-/* Some of the others are restarted first, so that only their logs can tell. */
+/* Reconnects the rolled-back node. Some peers restart first, so that they must detect the rollback
+ * from their logs alone. */
 static void rejoin(struct sim *sim, const struct sim_node *node)
 {
     struct sim_rollback *rollback = &sim->scenarios.rollback;
@@ -187,12 +192,12 @@ void sim_rollback_inject(struct sim *sim)
         !sim_operator_can_lose(sim, node->id)) {
         return;
     }
-    sim->upgrade.is_raising = true; /* no node goes back to an earlier release from now on */
+    sim->upgrade.is_raising = true; /* prevents downgrades from now on */
     sim->scenarios = (struct sim_scenarios){.is_running = true,
                                             .rollback = {.step = SIM_ROLLBACK_COPYING,
                                                          .node = node->id,
                                                          .end_us = sim->now_us + GIVE_UP_US}};
-    if (sim_percent(sim, 30)) { /* the copy ends with a life that reached nobody */
+    if (sim_percent(sim, 30)) { /* make the last boot on the copy one that no peer has seen */
         sim_restarts_alone(node, 2);
     }
     on_step(sim, node);

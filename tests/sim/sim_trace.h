@@ -1,4 +1,4 @@
-/* The timeline of a run, the first failure of a check, and the fingerprint of everything. */
+/* A run's trace, its first failure, and the hash that identifies its behavior. */
 #ifndef SIM_TRACE_H
 #define SIM_TRACE_H
 
@@ -14,17 +14,17 @@ struct sim_trace {
     bool has_failed;
     uint64_t hash;
     uint64_t n_lines;
-    char (*lines)[SIM_LINE_MAX]; /* a ring */
+    char (*lines)[SIM_LINE_MAX]; /* ring buffer of the most recent lines */
     char failure[512];
 };
 
 void sim_trace_init(struct sim_trace *trace, bool is_on, bool is_verbose);
 void sim_trace_done(struct sim_trace *trace);
 
-/* Prints the latest lines and the failure. Also called when the program aborts. */
+/* Prints the most recent lines and the failure. Also called when the program aborts. */
 void sim_trace_print(const struct sim_trace *trace);
 
-/* The trace of the run in progress, or NULL: for the handler of an abort. */
+/* The trace of the current run, or NULL. Used by the signal handler. */
 extern struct sim_trace *sim_trace_running;
 
 #endif

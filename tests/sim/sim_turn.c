@@ -1,4 +1,5 @@
-/* A turn of a node, as lq_replica.h has it: timers, events, sessions, one batch, effects. */
+/* One iteration of a node's event loop, in the order that lq_replica.h specifies: timers, events,
+ * sessions, one batch, effects. */
 #include "sim_checks.h"
 #include "sim_conn.h"
 #include "sim_world.h"
@@ -127,8 +128,8 @@ static void handle_input(struct sim_node *node, const struct sim_input *input)
     }
 }
 
-/* An orderly stop, as loquetd does it: leadership is handed over and what waits is taken back, then
- * the origin is closed. */
+/* Advances a graceful stop as loquetd does: transfer leadership, cancel waiting requests, and then
+ * close the node's origin. */
 static void continue_leaving(struct sim_node *node)
 {
     if (!node->began_stop) {
@@ -191,7 +192,8 @@ static void trace_note(struct sim_node *node, const struct lq_effect *effect)
     }
 }
 
-/* The replica has given up. That is right only after something was done to it. */
+/* Handles a replica that stops itself. Fails the run unless an injected fault or a removal explains
+ * the stop. */
 static void stop(struct sim_node *node, const char *text)
 {
     bool is_explained =
@@ -207,7 +209,7 @@ static void stop(struct sim_node *node, const char *text)
     sim_node_crash(node, SIM_DEATH_PROCESS);
 }
 
-/* Whether a crash can leave it half done. */
+/* Returns whether a crash can leave this effect partially complete. */
 static bool is_large(const struct lq_effect *effect)
 {
     return (effect->kind == LQ_EFFECT_WRITE && effect->write.len > LQ_SECTOR) ||
@@ -215,7 +217,7 @@ static bool is_large(const struct lq_effect *effect)
            effect->kind == LQ_EFFECT_SNAPSHOT_FINISH;
 }
 
-/* Whether among the messages is a vote for somebody. */
+/* Returns whether the effect's messages include a granted vote (not a pre-vote). */
 static bool has_vote(const struct lq_effect *effect)
 {
     const uint8_t *bytes = effect->bytes, *body;
@@ -250,11 +252,11 @@ static void on_death(struct sim *sim, void *argument)
     if (node->is_up) {
         sim_node_crash(node, sim_percent(sim, 70) ? SIM_DEATH_PROCESS : SIM_DEATH_MACHINE);
         sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 3000) * SIM_MS);
-        node->dies_writing = sim_percent(sim, 40); /* again, when it catches up */
+        node->dies_writing = sim_percent(sim, 40); /* crash again while catching up */
     }
 }
 
-/* Returns false when the process has ended. */
+/* Executes one effect. Returns false if the process has exited. */
 static bool execute(struct sim_node *node, const struct lq_effect *effect)
 {
     switch (effect->kind) {
@@ -314,10 +316,10 @@ static bool execute_all(struct sim_node *node)
     return true;
 }
 
-/* ---- The turn. */
+/* ---- The iteration. */
 
-/* Some turns take long, or are interrupted: their first look at the clock was a while ago when
- * messages are read that were sent since. */
+/* Returns the clock reading at the start of the iteration. Some iterations are slow or preempted,
+ * so they process messages that were sent after this reading. */
 static uint64_t began_ms(const struct sim_node *node, uint64_t now_ms)
 {
     bool is_long = sim_between(node->sim, 0, 7) == 0;

@@ -1,6 +1,7 @@
-/* Nodes of different releases. In half of the seeds the first nodes know only level 1 or 2, like the
- * releases 0.1.0 and 0.2.0. An operator upgrades one after the other, rolls some back as long as the
- * level is not raised, and raises it once all are upgraded; in some runs never. */
+/* Mixed-version clusters. In half of the seeds, initial members support only feature level 1 or 2,
+ * like releases 0.1.0 and 0.2.0. An operator upgrades them one at a time, and downgrades some while
+ * the level has not been raised. In most runs, the operator raises the level once all nodes are
+ * upgraded. */
 #include "sim_checks.h"
 #include "sim_world.h"
 
@@ -12,7 +13,7 @@
 
 #define STEP_US (500 * SIM_MS)
 
-/* Nodes that are added or come back later are old standbys now and then. */
+/* Chance that a node added during the run has the earlier release. */
 #define LATE_PERCENT 15
 
 uint8_t sim_upgrade_draw(struct sim *sim, bool is_added)
@@ -32,7 +33,8 @@ static bool is_raised(struct sim *sim)
            lq_replica_status(sim->nodes[leader].replica).level > sim->upgrade.old_level;
 }
 
-/* Going back works until the level is raised; a new cluster raises it by itself if it can. */
+/* Returns whether a node may be downgraded. That is possible only until the feature level is
+ * raised, which a new cluster does automatically if it can. */
 static bool may_downgrade(struct sim *sim)
 {
     uint32_t leader = sim_leader(sim);
@@ -41,7 +43,7 @@ static bool may_downgrade(struct sim *sim)
            lq_replica_peer_level(sim->nodes[leader].replica) <= sim->upgrade.old_level;
 }
 
-/* The node's program is exchanged: it stops, mostly in order, and starts with the other one. */
+/* Restarts the node, usually gracefully, with a release that supports feature level `level`. */
 static void switch_release(struct sim *sim, struct sim_node *node, uint8_t level)
 {
     sim_trace(sim, "%u   gets a program of level %u", node->id, level);
@@ -78,7 +80,7 @@ static void raise_level(struct sim *sim)
     if (leader == 0 || sim->nodes[leader].is_paused) {
         return;
     }
-    sim->upgrade.is_raising = true; /* nobody is taken back from now on */
+    sim->upgrade.is_raising = true; /* prevents downgrades from now on */
     result = lq_replica_raise_level(sim->nodes[leader].replica);
     sim_trace(sim, "%u   asked to raise the level: %s", leader, results[result]);
     sim_node_wake(&sim->nodes[leader]);
@@ -100,7 +102,7 @@ static void on_step(struct sim *sim, void *argument)
 {
     (void)argument;
     if (sim->is_calm && is_raised(sim)) {
-        struct sim_node *old = find_old(sim); /* it can't take part any more */
+        struct sim_node *old = find_old(sim); /* an old node can no longer participate */
         if (old != NULL) {
             switch_release(sim, old, LQ_LEVEL_MAX);
         }
@@ -124,7 +126,7 @@ void sim_upgrade_init(struct sim *sim)
     }
 }
 
-/* ---- What an old node is sent. */
+/* ---- Checks on messages to old nodes. */
 
 static bool is_readable(struct lq_commands *commands, uint8_t level)
 {

@@ -1,29 +1,31 @@
-/* Nodes of different releases, the operator who upgrades them, and what old ones must never get. */
+/* Mixed-version clusters: rolling upgrades, and checks that old nodes never get data they cannot
+ * read. */
 #ifndef SIM_UPGRADE_H
 #define SIM_UPGRADE_H
 
 #include "sim_node.h"
 
 struct sim_upgrade {
-    bool is_mixed;        /* some nodes begin with an earlier release */
-    bool will_raise;      /* the operator raises the level once all nodes know it */
-    bool is_raising;      /* and has begun to: nobody is taken back any more */
-    uint8_t old_level;    /* the highest that the earlier release knows */
-    unsigned old_percent; /* of the first nodes */
-    uint64_t next_us;     /* the next step */
+    bool is_mixed;        /* some nodes start with an earlier release */
+    bool will_raise;      /* the operator raises the level once all nodes support it */
+    bool is_raising;      /* raising has begun, so nodes are no longer downgraded */
+    uint8_t old_level;    /* highest feature level of the earlier release */
+    unsigned old_percent; /* share of initial members that run the earlier release */
+    uint64_t next_us;     /* time of the operator's next step */
 };
 
-/* Draws what will happen, and schedules it; before there are nodes. */
+/* Picks and schedules a random upgrade plan. Call before creating the nodes. */
 void sim_upgrade_init(struct sim *sim);
 
-/* The highest level that a new node knows; `is_added`: it comes later. */
+/* Picks the highest feature level that a new node supports. `is_added` is false for initial
+ * members. */
 uint8_t sim_upgrade_draw(struct sim *sim, bool is_added);
 
-/* Fails the run if that node can't read the message. */
+/* Fails the run if node `to` is too old to read the message. */
 void sim_upgrade_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,
                                size_t len);
 
-/* The same for the state that a node has, after a turn. */
+/* Fails the run if the node's state has a higher feature level than the node supports. */
 void sim_upgrade_check_state(struct sim *sim, const struct sim_node *node);
 
 #endif

@@ -1,5 +1,5 @@
-/* Seeds shared between processes. A worker that aborts, or hangs, takes only its seed with it: that
- * one runs again in a process that keeps a timeline, and another worker goes on. */
+/* Distributes seeds among worker processes. If a worker aborts or hangs, only its current seed
+ * fails. That seed is rerun with tracing in a separate process, and a new worker continues. */
 #include "sim_main.h"
 
 #include "lq_check.h"
@@ -14,7 +14,7 @@
 
 #define WORKERS_MAX 64
 
-/* A seed that takes so long hangs; the usual one takes a small part of a second. */
+/* A seed that takes this long is considered hung. A typical seed takes well under a second. */
 #define SEED_MAX_S 300
 
 struct worker {
@@ -66,7 +66,7 @@ static void start(const struct sim_arguments *arguments, struct shared *shared,
     worker->pid = pid;
 }
 
-/* Runs the seed alone, as with --seed, so that it tells how it came to its end. */
+/* Reports a dead worker, and reruns its seed as with --seed to print the trace. */
 static void report_death(const struct sim_arguments *arguments, uint64_t seed)
 {
     (void)printf("seed %" PRIu64 ": the process died\n", seed);
@@ -112,7 +112,7 @@ static void wait_for_all(const struct sim_arguments *arguments, struct shared *s
             report_death(arguments, worker->seed);
             start(arguments, shared, worker);
         } else {
-            shared->failed += status != 0; /* leaks, as the sanitizers tell at the end */
+            shared->failed += status != 0; /* sanitizers report leaks in the exit status */
             n_left--;
         }
     }

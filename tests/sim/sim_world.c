@@ -7,14 +7,14 @@
 
 #include <string.h>
 
-/* The calm part is at most this long. */
+/* Maximum length of the fault-free phase. */
 #define CALM_US (30 * SIM_S)
 
-/* More events than any sensible run has: something runs away. */
+/* Event limits that detect a runaway simulation: per run, and per instant of simulated time. */
 #define EVENTS_MAX      UINT64_C(30000000)
 #define EVENTS_HERE_MAX UINT64_C(200000)
 
-/* ---- Time and chance. */
+/* ---- Time and randomness. */
 
 uint64_t sim_now(const struct sim *sim)
 {
@@ -108,7 +108,7 @@ void sim_run_until(struct sim *sim, uint64_t us)
     }
 }
 
-/* ---- A world. */
+/* ---- Creating and freeing a world. */
 
 static unsigned draw_n_nodes(struct sim *sim)
 {
@@ -130,9 +130,9 @@ struct sim *sim_new(const struct sim_options *options)
     sim->n_initial = options->n_nodes != 0 ? options->n_nodes : draw_n_nodes(sim);
     sim->load_per_minute = (unsigned)sim_between(sim, 200, 1000);
     sim_config_init(sim);
-    if (sim->config.is_extreme) { /* a new segment for every few entries overloads a slow disk */
+    if (sim->config.is_extreme) { /* tiny segments would overload a slow disk */
         sim->disk_latency_us = 50U << sim_between(sim, 0, 5);
-    } else if (sim_percent(sim, 15)) { /* so slow that much happens between a write and its end */
+    } else if (sim_percent(sim, 15)) { /* disks so slow that many events happen during one write */
         sim->disk_latency_us = 5000U << sim_between(sim, 0, 3);
     }
     sim_network_init(&sim->network, sim);
@@ -158,7 +158,7 @@ void sim_free(struct sim *sim)
     lq_free(sim);
 }
 
-/* ---- A run. */
+/* ---- Running a seed. */
 
 static void run_calm(struct sim *sim)
 {

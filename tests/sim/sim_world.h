@@ -1,4 +1,4 @@
-/* The world from inside: what its own parts (nodes, disks, network, connections, faults) share. */
+/* Internals of the simulated world, shared by nodes, disks, network, connections and faults. */
 #ifndef SIM_WORLD_H
 #define SIM_WORLD_H
 
@@ -14,61 +14,62 @@
 #include "sim_trace.h"
 #include "sim_upgrade.h"
 
-/* What a run is made of; the rest follows from the seed. */
+/* The parameters of a run. Everything else is derived from the seed. */
 struct sim_options {
-    bool is_uniform; /* all nodes are of the latest release from the start */
+    bool is_uniform; /* all nodes run the latest release, with identical moderate options */
     uint64_t seed;
-    unsigned n_nodes;    /* 0: drawn */
-    unsigned seconds;    /* with faults, before the calm part */
-    const char *profile; /* of faults; NULL: drawn */
+    unsigned n_nodes;    /* 0 picks a random size */
+    unsigned seconds;    /* length of the phase with faults */
+    const char *profile; /* fault profile; NULL picks a random one */
     bool is_traced;
-    bool is_silent;  /* a failure is not printed: the seed will run again */
-    bool is_verbose; /* the timeline is printed as it comes */
+    bool is_silent;  /* do not print a failure, because the seed will be rerun */
+    bool is_verbose; /* print each trace line immediately */
 };
 
 struct sim {
     struct sim_options options;
     uint64_t now_us, calm_us, end_us;
-    uint64_t n_events, n_events_here; /* in all, and at this very time */
-    struct lq_rand rand;              /* for whoever asks */
+    uint64_t n_events, n_events_here; /* events in total, and at the current instant */
+    struct lq_rand rand;              /* the shared random generator */
     struct sim_queue queue;
     struct sim_trace trace;
     bool is_calm;
 
-    struct lq_replica_options replica; /* what all nodes have in common */
+    struct lq_replica_options replica; /* options shared by all nodes */
     struct sim_config config;
     unsigned load_per_minute;
-    uint32_t disk_latency_us;                 /* of all disks; 0: each has its own */
-    unsigned n_nodes, n_initial;              /* nodes so far; those that the cluster began with */
-    struct sim_node nodes[SIM_NODES_MAX + 1]; /* by id */
+    uint32_t disk_latency_us;    /* latency of every disk; 0 if each disk picks its own */
+    unsigned n_nodes, n_initial; /* nodes created so far, and initial members */
+    struct sim_node nodes[SIM_NODES_MAX + 1]; /* indexed by node id */
     struct sim_network network;
     struct sim_faults faults;
     struct sim_scenarios scenarios;
     struct sim_upgrade upgrade;
-    struct lq_list conns; /* of clients, with the server's side */
+    struct lq_list conns; /* all client connections */
 
-    struct sim_checks *checks; /* NULL: the run has no checks and no clients */
+    struct sim_checks *checks; /* NULL if the run has no checker and no clients */
     struct sim_clients *clients;
 };
 
-/* How a run ended. */
+/* The result of a run. */
 struct sim_result {
     bool has_failed;
-    uint64_t hash; /* of all that happened */
+    uint64_t hash; /* hash of the run's behavior (see sim_note_hash) */
     uint64_t n_events;
 };
 
-/* Runs one seed from the beginning to the end and frees all of it. */
+/* Runs one seed to completion and frees all its resources. */
 struct sim_result sim_run(const struct sim_options *options);
 
-/* A world with its nodes, at time 0, not yet running; for sim_run and measurements. */
+/* Creates a world and its nodes at time 0, without running it. Free it with sim_free. */
 struct sim *sim_new(const struct sim_options *options);
 void sim_free(struct sim *sim);
 
-/* Lets events happen until that time, or until a check fails. */
+/* Processes events until time `us`, or until a check fails. */
 void sim_run_until(struct sim *sim, uint64_t us);
 
-/* Draws: a number from low to high, both included; and whether something of that chance happens. */
+/* sim_between returns a random number from `low` to `high` inclusive. sim_percent returns true with
+ * the given probability. */
 uint64_t sim_between(struct sim *sim, uint64_t low, uint64_t high);
 bool sim_percent(struct sim *sim, unsigned percent);
 

@@ -5,10 +5,10 @@
 
 #include <stdio.h>
 
-#define N_NODES     4 /* nodes 1 to 4 */
+#define N_NODES     4 /* node ids are 1 to 4 */
 #define WAITERS_MAX 60
 
-/* Keys of the model (sim_client_keys.h): some begin alike, two are long. */
+/* The model keys to use (sim_client_keys.h). Some share a prefix, and some have long names. */
 static const uint32_t keys[TABLE_GEN_KEYS] = {1, 2, 10, 100, 101, 7, 15, 255};
 
 void table_gen_init(struct table_gen *gen, uint64_t seed)
@@ -83,14 +83,14 @@ static void draw_time(struct table_gen *gen)
     if (what < 20) {
         *now_ms += below(gen, 50);
     } else if (what < 30 && next_ms != LQ_NEVER && next_ms + 1 > *now_ms) {
-        next_ms += below(gen, 3); /* one before, at, or one after */
+        next_ms += below(gen, 3); /* land 1 ms before, on, or 1 ms after the deadline */
         *now_ms = next_ms - 1 > *now_ms ? next_ms - 1 : *now_ms;
     } else if (what < 31) {
         *now_ms += below(gen, 4000);
     }
 }
 
-/* Most of the time one that may take effect. */
+/* Picks the command's origin and sequence number, which are usually valid. */
 static void draw_origin(struct table_gen *gen, struct lq_command *command)
 {
     const struct sim_model_node *node;
@@ -112,7 +112,7 @@ static void draw_origin(struct table_gen *gen, struct lq_command *command)
     }
 }
 
-/* The token of the holder, or one near it. */
+/* Returns the token of one of the lock's holders, or a recently issued token. */
 static uint64_t draw_token(struct table_gen *gen, const struct sim_model_lock *lock)
 {
     return lock->n_holders > 0 && table_gen_chance(gen, 80)
@@ -120,7 +120,7 @@ static uint64_t draw_token(struct table_gen *gen, const struct sim_model_lock *l
                : gen->model.last_token - below(gen, 5);
 }
 
-/* The seq of some waiter of this origin, or any seq. */
+/* Returns a cancel target: the sequence number of one of the origin's waiters, or a random one. */
 static uint64_t draw_target(struct table_gen *gen, const struct lq_command *command)
 {
     for (int tries = 0; tries < 8; tries++) {
@@ -135,7 +135,7 @@ static uint64_t draw_target(struct table_gen *gen, const struct lq_command *comm
     return below(gen, gen->model.nodes[command->origin.node].last_seq + 3);
 }
 
-/* LOOK and ADMIT need level 2, EXTEND_ONLY level 3. */
+/* Picks a command type. LOOK and ADMIT need feature level 2, and EXTEND_ONLY needs level 3. */
 static enum lq_command_type draw_type(struct table_gen *gen)
 {
     static const uint8_t shares[] = {
@@ -151,7 +151,7 @@ static enum lq_command_type draw_type(struct table_gen *gen)
     return (enum lq_command_type)type;
 }
 
-/* A name of few, in most cases. */
+/* Picks a client name, usually from a small set. */
 static void draw_name(struct table_gen *gen, struct lq_command *command)
 {
     uint64_t number = table_gen_chance(gen, 95) ? below(gen, 6) : below(gen, 2000);
@@ -167,7 +167,7 @@ static uint32_t draw_lease(struct table_gen *gen)
     return 1000 * (uint32_t)(table_gen_chance(gen, 90) ? 1 + below(gen, 3) : 1 + below(gen, 255));
 }
 
-/* What only the long forms of level 2 can hold. */
+/* Fills in the fields that only the long command encodings of feature level 2 can carry. */
 static void draw_long_form(struct table_gen *gen, struct lq_command *command)
 {
     static const uint16_t limits[] = {1, 2, 3, 3, 3, 5, 20, 65535, 65535, 65535, 65535};

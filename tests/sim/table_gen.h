@@ -1,6 +1,6 @@
-/* Random commands for a lock table, drawn with a look at the state that it should have, so that most
- * of them do something: few keys and origins, times around deadlines, caps that are hit, tokens and
- * waiters that are there. */
+/* A generator of random lock table commands. It consults the reference model so that most commands
+ * have an effect: it uses few keys and origins, times near deadlines, limits that are reached, and
+ * tokens and waiters that exist. */
 #ifndef TABLE_GEN_H
 #define TABLE_GEN_H
 
@@ -11,32 +11,34 @@
 
 struct table_gen {
     struct lq_rand rand;
-    struct sim_model model; /* the caller applies to it what was drawn */
-    struct lq_stamp stamp;  /* of the next command */
+    struct sim_model model; /* the caller must apply each generated command to this model */
+    struct lq_stamp stamp;  /* timestamp and limits for the next command */
     uint8_t keys[TABLE_GEN_KEYS][SIM_KEY_NAME];
     size_t key_len[TABLE_GEN_KEYS];
-    size_t n_keys; /* in use */
+    size_t n_keys; /* number of keys in use */
     uint32_t n_nodes;
-    char name[32]; /* of the latest command */
+    char name[32]; /* client name of the latest command */
 };
 
-/* Begins with an empty state at level 1. */
+/* Initializes the generator with an empty model at feature level 1. */
 void table_gen_init(struct table_gen *gen, uint64_t seed);
 
 bool table_gen_chance(struct table_gen *gen, uint64_t percent);
 
-/* The state of a key, by its place in `keys`. */
+/* Returns the model's lock for an index into `keys`. */
 const struct sim_model_lock *table_gen_lock(const struct table_gen *gen, size_t key);
 
-/* The earliest end of all leases, or of those that somebody waits for; LQ_NEVER when there is none. */
+/* Returns the earliest lease expiry, or LQ_NEVER if there is none. With `only_contended`, only
+ * locks that have waiters count. */
 uint64_t table_gen_deadline(const struct table_gen *gen, bool only_contended);
 
-/* Other keys, origins and caps from now on; or only other caps. */
+/* table_gen_episode picks new key and origin counts and new limits; table_gen_limits, only limits.
+ */
 void table_gen_episode(struct table_gen *gen);
 void table_gen_limits(struct table_gen *gen);
 
-/* Draws the stamp of the next command, and the command; its key is at `ret_key`. It is valid until the
- * next call. */
+/* Generates the next command and its timestamp, and stores the key's index in `ret_key`. The
+ * command is valid until the next call. */
 struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key);
 
 #endif

@@ -1,5 +1,5 @@
-/* The checks of the simulator, with histories made by hand: what is right passes, and each kind of
- * wrong is called by its name. */
+/* Tests the simulator's checker with handwritten histories. Valid histories must pass, and each
+ * kind of violation must be reported by the right check. */
 #include "test_sim_rig.h"
 
 /* ---- Log and model. */
@@ -19,7 +19,7 @@ START_TEST(valid_history_passes)
     sim_checks_response(checks, second, LQ_OP_ACQUIRE, 2);
     sim_checks_certain(checks, second, sim.now_us + 9 * SIM_S);
     sim_checks_store_write(checks, second, 2);
-    sim_checks_store_write(checks, first, 1); /* late, and refused */
+    sim_checks_store_write(checks, first, 1); /* the store rejects this late write */
     sim.now_us += 10100 * SIM_MS;
     apply(expire_of(2));
     sim_checks_end(checks);
@@ -72,7 +72,7 @@ START_TEST(detects_diverging_state)
     struct lq_stamp stamp = stamp_now();
     struct lq_outcomes outcomes;
     lq_outcomes_init(&outcomes);
-    lq_table_apply(replicas[2].table, &command, &stamp, &outcomes); /* behind the log's back */
+    lq_table_apply(replicas[2].table, &command, &stamp, &outcomes); /* bypasses the log */
     lq_outcomes_done(&outcomes);
     open_origin();
     fails("digest: node 2");
@@ -118,7 +118,7 @@ START_TEST(detects_two_instance_ids)
 }
 END_TEST
 
-/* One entry with several commands, as the first node applies it. */
+/* Applies several commands as a single entry on node 1. */
 static void apply_together(const struct lq_command *commands, size_t n)
 {
     struct lq_stamp stamp = stamp_now();
@@ -136,8 +136,8 @@ static void apply_together(const struct lq_command *commands, size_t n)
     lq_outcomes_done(&outcomes);
 }
 
-/* The lease ends, and the waiter's cancel stands behind that; with `has_acquire`, so does an acquire that
- * would have met the lease. */
+/* Applies an entry in which a lease expires and then its waiter is canceled. If `has_acquire` is
+ * set, an acquire that would have triggered the expiry comes between them. */
 static void hand_over(bool has_acquire)
 {
     struct lq_command commands[3];
@@ -201,7 +201,7 @@ START_TEST(detects_early_expiry)
     struct lq_command command;
     (void)hold(1);
     sim.now_us += 9800 * SIM_MS;
-    stamp.time_ms += 10010; /* a leader whose clock ran ahead */
+    stamp.time_ms += 10010; /* simulates a leader with a fast clock */
     command = expire_of(1);
     apply_on(1, ++last_index, &command, &stamp, NULL);
     fails("leases: that of token 1");
@@ -228,7 +228,8 @@ START_TEST(detects_missing_expiry)
 }
 END_TEST
 
-/* An entry takes 2 s to commit. That excuses a lease only if the entry was a full batch. */
+/* An entry takes 2 s to commit. The delay excuses a late expiry only if that entry was a full batch
+ * of EXPIRE commands. */
 START_TEST(allows_late_expiry_only_after_full_batch)
 {
     struct lq_command other;
@@ -333,7 +334,8 @@ END_TEST
 START_TEST(allows_grant_fresh_in_cluster_time)
 {
     uint64_t id = hold(1);
-    replicas[1].status.cluster_ms = stamp_now().time_ms; /* nobody led since */
+    /* no leader since then, so cluster time has stopped */
+    replicas[1].status.cluster_ms = stamp_now().time_ms;
     sim.now_us += 700 * SIM_MS;
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     passes();
@@ -367,7 +369,7 @@ START_TEST(detects_unrequested_release)
 }
 END_TEST
 
-/* ---- Store and service. */
+/* ---- Fenced store. */
 
 static const char *certain(struct sim_store *store, uint32_t key, struct sim_claim claim,
                            uint64_t now_us)
@@ -380,12 +382,16 @@ START_TEST(detects_overlapping_exclusive_claims)
     struct sim_store store = {0};
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 200}, 100));
     ck_assert_ptr_null(certain(&store, 4, (struct sim_claim){2, 2, 1, 200}, 100));
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 300}, 150)); /* renewed */
+    /* the holder renews */
+    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 300}, 150));
     ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 299}, 299)); /* released */
+    /* the holder releases */
+    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 299}, 299));
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 3, 1, 600}, 500));    /* too late */
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){4, 3, 1, 900}, 800)); /* again */
+    /* renewed after its claim lapsed */
+    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 3, 1, 600}, 500));
+    /* reuses a token */
+    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){4, 3, 1, 900}, 800));
     sim_store_done(&store);
 }
 END_TEST
@@ -394,13 +400,16 @@ START_TEST(checks_shared_claims)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 5, 3, 200}, 100));
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){2, 4, 2, 300}, 100)); /* hears late */
+    /* receives its grant late */
+    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){2, 4, 2, 300}, 100));
     ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){3, 6, 3, 300}, 100));
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 6, 3, 300}, 200));
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){4, 7, 1, 500}, 299)); /* a writer */
+    /* a writer overlaps shared holders */
+    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){4, 7, 1, 500}, 299));
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){4, 7, 1, 500}, 300));
     ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){5, 8, 9, 500}, 400));
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){6, 3, 9, 700}, 600)); /* too old */
+    /* stale token */
+    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){6, 3, 9, 700}, 600));
     sim_store_done(&store);
 }
 END_TEST
@@ -423,7 +432,8 @@ START_TEST(store_rejects_stale_tokens)
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){2, 4, 1, 200}, 100));
     ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 4, 1, 0}, 150, false));
     ck_assert_ptr_null(
-        store_write(&store, (struct sim_claim){3, 9, 5, 0}, 300, true)); /* a reader */
+        /* a reader's write does not raise the fence */
+        store_write(&store, (struct sim_claim){3, 9, 5, 0}, 300, true));
     ck_assert_ptr_null(store_write(&store, (struct sim_claim){4, 8, 5, 0}, 300, true));
     sim_store_done(&store);
 }
@@ -496,14 +506,15 @@ START_TEST(allows_close_during_outage)
 }
 END_TEST
 
-/* Nothing is committed for `first_us`, then something for `works_us`, then nothing again. */
+/* Simulates `first_us` without commits, `works_us` with commits, and `second_us` without. Then the
+ * node resets a connection that has an outstanding release. */
 static void two_outages(uint64_t first_us, uint64_t works_us, uint64_t second_us)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_RELEASE, 0, 1);
     sim.now_us += first_us;
     for (uint64_t us = 0; us <= works_us; us += 100 * SIM_MS) {
-        open_origin(); /* what it does is of no interest here */
+        open_origin(); /* any command will do */
         sim.now_us += 100 * SIM_MS;
     }
     sim.now_us += second_us;
@@ -517,7 +528,7 @@ START_TEST(allows_close_during_briefly_interrupted_outage)
 }
 END_TEST
 
-/* A leader leaves, and the next one is gone at once. */
+/* One leader steps down, and its successor fails immediately. */
 START_TEST(allows_close_when_short_pause_precedes_outage)
 {
     two_outages(400 * SIM_MS, 0, 4500 * SIM_MS);

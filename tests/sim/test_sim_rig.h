@@ -1,5 +1,6 @@
-/* A world and three replicas that are stubs, for the tests of the checks: a clock that the test
- * sets, and lock tables that are told to their observers as replicas do it. For one program only. */
+/* Fixture for testing the checker: a stub world whose clock the test sets, and three stub replicas
+ * whose lock tables notify observers as real replicas do. It defines symbols, so only one file per
+ * program may include it. */
 #ifndef TEST_SIM_RIG_H
 #define TEST_SIM_RIG_H
 
@@ -14,14 +15,14 @@
 #include <string.h>
 
 #ifdef LOQUET_PLANTED
-int lq_planted; /* none */
+int lq_planted; /* no mutant is enabled */
 #endif
 
-/* ---- A stub of the world. */
+/* ---- Stub world. */
 
 struct sim {
     uint64_t now_us;
-    char fault[300]; /* of the first check that failed, else "" */
+    char fault[300]; /* message of the first failed check, or "" */
 };
 
 uint64_t sim_now(const struct sim *sim)
@@ -58,7 +59,7 @@ uint64_t sim_lag_us(const struct sim *sim, uint32_t node)
     return 0;
 }
 
-/* One EXPIRE fills a batch. */
+/* Returns options under which a single EXPIRE command fills a batch. */
 const struct lq_replica_options *sim_replica_options(const struct sim *sim)
 {
     static const struct lq_replica_options options = {.segment_bytes = 1 << 20,
@@ -93,13 +94,13 @@ bool sim_node_is_expected(const struct sim *sim, uint32_t node)
     return true;
 }
 
-/* It looks inside of a replica, which there is none of here. */
+/* The real check inspects replica internals, which the stubs do not have. */
 void sim_nodes_check_durability(const struct sim_observed *node)
 {
     (void)node;
 }
 
-/* ---- Stubs of replicas. */
+/* ---- Stub replicas. */
 
 struct lq_replica {
     struct lq_table *table;
@@ -136,7 +137,7 @@ void lq_replica_defaults(struct lq_replica_options *options)
     *options = (struct lq_replica_options){.outbox_bytes = 1000};
 }
 
-/* ---- A cluster of three, with node 1 as its leader. */
+/* ---- A three-node cluster with node 1 as the leader. */
 
 #define N_NODES 3
 
@@ -188,7 +189,7 @@ static void fails(const char *name)
     ck_assert_msg(strstr(sim.fault, name) != NULL, "\"%s\" instead of \"%s\"", sim.fault, name);
 }
 
-/* ---- Making entries. */
+/* ---- Building log entries. */
 
 static struct lq_stamp stamp_now(void)
 {
@@ -197,7 +198,8 @@ static struct lq_stamp stamp_now(void)
         .limits = {.keys = 100, .waiters_per_key = 100, .waiters = 100, .state_bytes = 1 << 20}};
 }
 
-/* What a node does with the entry at the next index; `change` may spoil the outcomes. */
+/* Applies a command on one node at `index`. If `change` is not NULL, it alters the first outcome.
+ */
 static void apply_on(uint32_t id, uint64_t index, const struct lq_command *command,
                      const struct lq_stamp *stamp, void (*change)(struct lq_outcome *outcome))
 {
@@ -213,7 +215,7 @@ static void apply_on(uint32_t id, uint64_t index, const struct lq_command *comma
     lq_outcomes_done(&outcomes);
 }
 
-/* All nodes apply it, at this moment. */
+/* Applies a command on all nodes at the current time. */
 static void apply(struct lq_command command)
 {
     struct lq_stamp stamp = stamp_now();
@@ -265,7 +267,7 @@ static uint64_t send(uint8_t op, uint64_t owner, uint64_t token)
                                                          .token = token});
 }
 
-/* An acquire by `owner` that is granted at once. */
+/* Sends and commits an acquire by `owner` that is granted immediately. Returns the request id. */
 static uint64_t hold(uint64_t owner)
 {
     uint64_t id = send(LQ_OP_ACQUIRE, owner, 0);

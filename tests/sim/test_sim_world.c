@@ -1,10 +1,11 @@
-/* The simulated world, where it must be like a real one: else nodes would be blamed for its faults. */
+/* Tests that the simulated world is realistic, so that simulator bugs are not blamed on the nodes.
+ */
 #include "lq_planted.h"
 #include "lq_test.h"
 #include "sim_world.h"
 
 #ifdef LOQUET_PLANTED
-int lq_planted; /* none */
+int lq_planted; /* no mutant is enabled */
 #endif
 
 static struct sim *sim;
@@ -20,9 +21,9 @@ static void teardown(void)
     sim_free(sim);
 }
 
-/* ---- Links. */
+/* ---- Peer connections. */
 
-/* Whether the processes of both ends know the same connection. */
+/* Returns whether both nodes have accepted the same connection. */
 static bool are_linked(uint32_t a, uint32_t b)
 {
     const struct sim_path *there = &sim->network.paths[a][b], *back = &sim->network.paths[b][a];
@@ -39,7 +40,8 @@ static void run_until_linked(uint32_t a, uint32_t b)
     }
 }
 
-/* Breaks the link of the two, and stops when their new one is made but not heard of. */
+/* Closes the connection between two nodes, and runs until a new one is established but its HELLO
+ * messages have not arrived. */
 static void run_until_redialed(uint32_t a, uint32_t b)
 {
     uint64_t latest_us = sim->now_us + 30 * SIM_S, old;
@@ -53,7 +55,7 @@ static void run_until_redialed(uint32_t a, uint32_t b)
     ck_assert(!are_linked(a, b));
 }
 
-/* One end had its link then, the other had none, and none of them ever tried again. */
+/* If a HELLO were lost, only one end would consider the link up, and neither would redial. */
 START_TEST(hello_on_blocked_path_is_delayed_not_lost)
 {
     for (int round = 0; round < 4; round++) {

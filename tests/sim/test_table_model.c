@@ -1,11 +1,12 @@
-/* The lock table against the simulator's naive model of it (sim_check_model.h): long random histories
- * of all commands (table_gen.h), each of which begins at level 1 and is raised to 2, then 3, on its way.
- * After each command every outcome, count, holder and deadline must be equal. Two tables with different
- * secrets are fed alike and must have equal digests; now and then the second is made anew of a snapshot
- * of the first. At the end every kind of outcome, and every cap, must have been met: else the test
- * proves nothing.
+/* Compares the lock table with the simulator's reference model (sim_check_model.h) over long random
+ * histories of all commands (table_gen.h). Each history starts at feature level 1 and is raised to
+ * 2 and then 3. After each command, every outcome, count, holder and deadline must match.
  *
- * LQ_OPS: how many commands. LQ_SEED: the seed. */
+ * Two tables with different hash secrets get the same commands and must have equal digests. The
+ * second is periodically rebuilt from a snapshot of the first. To be meaningful, the run must
+ * produce every kind of outcome and reach every limit.
+ *
+ * LQ_OPS sets the number of commands, and LQ_SEED sets the seed. */
 #include "hot_assert.h"
 #include "lq_heap.h"
 #include "lq_snapshot.h"
@@ -25,8 +26,8 @@
 #define OPS_DEFAULT 1000000
 #endif
 
-/* Commands of a history; between two changes of character; between two recomputations of the digest;
- * between two snapshots. */
+/* Numbers of commands: per history, between workload changes, between digest recomputations, and
+ * between snapshot restores. */
 #define HISTORY   20000
 #define EPISODE   500
 #define RECOMPUTE 64
@@ -42,10 +43,10 @@ struct run {
     struct lq_outcomes outcomes[2];
     uint64_t seen[LQ_OUTCOME_UNCHANGED + 1];
     uint64_t limits_hit[N_LIMITS];
-    uint64_t n_shared; /* commands that left more than one holder */
+    uint64_t n_shared; /* commands that left their key with more than one holder */
 };
 
-/* ---- Comparing. */
+/* ---- Comparisons. */
 
 static void check_outcomes(const struct run *run, const struct lq_outcomes *outcomes)
 {
@@ -74,7 +75,7 @@ static void check_counts(const struct run *run, const struct lq_table *table)
     LQ_HOT_ASSERT(actual.time_ms == run->gen.stamp.time_ms);
 }
 
-/* The place of a key as the table has it. */
+/* Returns the index of the command's key in the generator's key list. */
 static size_t key_at(const struct run *run, const struct lq_command *command)
 {
     size_t key = 0;
@@ -87,7 +88,7 @@ static size_t key_at(const struct run *run, const struct lq_command *command)
     return key;
 }
 
-/* The grant that is told to be due is one of those that are due first. */
+/* Checks that the grant which the table reports as due has the earliest deadline. */
 static void check_due(const struct run *run, const struct lq_table *table, enum lq_which which)
 {
     uint64_t next_ms = table_gen_deadline(&run->gen, which == LQ_WHICH_CONTENDED);
@@ -106,7 +107,7 @@ static void check_due(const struct run *run, const struct lq_table *table, enum 
     LQ_HOT_ASSERT(lock->n_waiters > 0 || which == LQ_WHICH_ALL);
 }
 
-/* What the visits of due grants add up to. */
+/* The number of expired grants and the sum of their tokens. */
 struct dues {
     uint64_t n, tokens;
 };
@@ -165,7 +166,7 @@ static void check_all_due(const struct run *run, const struct lq_table *table)
     LQ_HOT_ASSERT(actual.n == expected.n && actual.tokens == expected.tokens);
 }
 
-/* Whoever holds a key, at each place and behind the last. */
+/* Checks the key's holder at every index, and that there is none past the last. */
 static void check_holders(const struct run *run, const struct lq_table *table, size_t key)
 {
     const struct sim_model_lock *lock = table_gen_lock(&run->gen, key);
@@ -192,7 +193,7 @@ static void count_admit(void *context, const struct lq_command *admit)
     *(size_t *)context += admit->type == LQ_COMMAND_ADMIT;
 }
 
-/* The table has an ADMIT to propose if and only if somebody could be let in. */
+/* Checks that the table has an ADMIT to propose if and only if a waiter could be granted. */
 static void check_admit(const struct run *run, const struct lq_table *table)
 {
     struct lq_command admit;
@@ -225,7 +226,7 @@ static void check_all(const struct run *run, size_t key, uint64_t op)
     }
 }
 
-/* ---- The run. */
+/* ---- Running histories. */
 
 static void count_seen(struct run *run, size_t key)
 {
@@ -244,7 +245,7 @@ static void new_secret(struct run *run, uint8_t ret_secret[16])
     lq_rand_fill(&run->gen.rand, ret_secret, 16);
 }
 
-/* The second table goes on as a copy of the first. */
+/* Replaces the second table with one restored from a snapshot of the first. */
 static void restore(struct run *run)
 {
     struct lq_buffer bytes = {0};
@@ -292,7 +293,7 @@ static void step(struct run *run, uint64_t op)
     }
 }
 
-/* One life of a table, from empty to full of what was drawn. */
+/* Runs one history of `n_ops` commands, starting from empty tables. */
 static void run_history(struct run *run, uint64_t n_ops)
 {
     uint64_t raised_at = 1000 + lq_rand_below(&run->gen.rand, HISTORY / 2);
@@ -352,7 +353,7 @@ static Suite *table_model_suite(void)
 {
     Suite *suite = suite_create("table_model");
     TCase *tcase = tcase_create("model");
-    tcase_set_timeout(tcase, 0); /* as long as LQ_OPS asks for */
+    tcase_set_timeout(tcase, 0); /* no timeout, because the run time depends on LQ_OPS */
     tcase_add_test(tcase, equals_its_model);
     suite_add_tcase(suite, tcase);
     return suite;
