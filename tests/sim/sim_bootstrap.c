@@ -54,7 +54,7 @@ static void on_step(struct sim *sim, void *argument)
     for (uint32_t id = 1; id <= sim->n_initial; id++) {
         struct sim_node *node = &sim->nodes[id];
         if (node->is_unmounted && node->is_up && !lq_replica_hello(node->replica, 0).is_blank) {
-            sim_fail(sim, "founders: node %u creates a second cluster on an empty disk", id);
+            sim_fail(sim, "bootstrap: node %u created a second cluster on an empty disk", id);
         }
         if (node->is_unmounted && is_over) {
             mount(sim, node);

@@ -50,8 +50,8 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
         if (handover->seq == command->target && handover->origin.node == command->origin.node &&
             handover->origin.incarnation == command->origin.incarnation) {
             sim_fail(checks->sim,
-                     "dead waiters: entry %" PRIu64 " hands a key to %u #%" PRIu64
-                     ", whose cancel it has",
+                     "dead waiters: entry %" PRIu64 " grants a key to waiter %u #%" PRIu64
+                     ", then cancels that waiter",
                      index, command->origin.node, command->target);
         }
     }

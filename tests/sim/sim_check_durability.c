@@ -14,9 +14,9 @@ void sim_nodes_check_durability(const struct sim_observed *node)
         const struct lq_replaced *replaced = &store->replaced[i];
         if (replaced->position > store->n_durable && replaced->index <= reported) {
             sim_fail(node->checks->sim,
-                     "reports: node %u says that entry %" PRIu64
+                     "durability: node %u reports that entry %" PRIu64
                      " is durable, but entries from %" PRIu64
-                     " on were replaced since they were written",
+                     " on were replaced after they were written",
                      node->node, reported, replaced->index);
             return;
         }

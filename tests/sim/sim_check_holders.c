@@ -35,7 +35,7 @@ static void check_holder_limits(struct sim_checks *checks, const struct sim_fact
     for (size_t i = 0; i < holders->n; i++) {
         if (holders->n > holders->items[i].limit) {
             sim_fail(checks->sim,
-                     "holders: key %u has %zu with the grant of token %" PRIu64
+                     "holders: key %u has %zu holders after the grant of token %" PRIu64
                      ", but token %" PRIu64 " allows only %u",
                      fact->key, holders->n, fact->token, holders->items[i].number,
                      holders->items[i].limit);

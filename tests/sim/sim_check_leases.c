@@ -53,13 +53,14 @@ static void end_lease(struct sim_checks *checks, const struct sim_fact *fact)
     uint64_t now_us = sim_now(checks->sim);
     if (now_us < grant->lower_us + SHORT_US(grant->lease_ms)) {
         sim_fail(checks->sim,
-                 "leases: that of token %" PRIu64 ", %u ms, ends %" PRIu64 " ms after it began",
+                 "leases: the lease of token %" PRIu64 ", %u ms, expired only %" PRIu64
+                 " ms after it began",
                  fact->token, grant->lease_ms, (now_us - grant->lower_us) / SIM_MS);
     } else if (now_us > grant->upper_us + LONG_US(grant->lease_ms) + LATE_US &&
                was_quiet_since(checks, grant->upper_us)) {
         sim_fail(checks->sim,
-                 "dead holders: the lease of token %" PRIu64 ", %u ms, ends only %" PRIu64
-                 " ms after it began",
+                 "dead holders: the lease of token %" PRIu64
+                 ", %u ms, did not expire until %" PRIu64 " ms after it began",
                  fact->token, grant->lease_ms, (now_us - grant->upper_us) / SIM_MS);
     }
 }
@@ -82,10 +83,10 @@ void sim_leases_command(struct sim_checks *checks, const struct lq_command *comm
         const struct sim_model_holder *holder = &checks->model.locks[key].holders[i];
         if (holder->end_ms <= stamp->time_ms) {
             sim_fail(checks->sim,
-                     "expired holders: %s on key %u at table time %" PRIu64 " meets token %" PRIu64
-                     ", whose lease ended at %" PRIu64,
+                     "expired holders: %s on key %u at cluster time %" PRIu64
+                     " sees the holder with token %" PRIu64 ", whose lease ended at %" PRIu64,
                      command->type == LQ_COMMAND_ACQUIRE ? "an acquire"
-                     : command->type == LQ_COMMAND_LOOK  ? "a W"
+                     : command->type == LQ_COMMAND_LOOK  ? "a WHO query"
                                                          : "a release",
                      key, stamp->time_ms, holder->token, holder->end_ms);
             return;
@@ -140,7 +141,7 @@ static void check_overdue(struct sim_checks *checks, const struct sim_entry *ent
             if (is_overdue(checks, &lock->holders[i], entry->stamp_ms)) {
                 sim_fail(checks->sim,
                          "dead holders: key %u, token %" PRIu64
-                         " is still held at table time %" PRIu64
+                         " is still held at cluster time %" PRIu64
                          " although its lease ended at %" PRIu64,
                          key, lock->holders[i].token, entry->stamp_ms, lock->holders[i].end_ms);
                 return;
@@ -181,10 +182,10 @@ void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry)
     uint64_t now_ms = entry->first_us / SIM_MS;
     if (entry->stamp_ms > now_ms + now_ms / 98 + 5) {
         sim_fail(checks->sim,
-                 "table time: an entry is stamped %" PRIu64 " ms, ahead of the real %" PRIu64,
+                 "cluster time: an entry has timestamp %" PRIu64 " ms, ahead of real time %" PRIu64,
                  entry->stamp_ms, now_ms);
     } else if (entry->stamp_ms < checks->last_stamp_ms) {
-        sim_fail(checks->sim, "table time: goes back from %" PRIu64 " to %" PRIu64 " ms",
+        sim_fail(checks->sim, "cluster time: went backward from %" PRIu64 " to %" PRIu64 " ms",
                  checks->last_stamp_ms, entry->stamp_ms);
     } else if (checks->term != 0) {
         find_first_of_term(checks, entry);

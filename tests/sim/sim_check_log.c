@@ -103,7 +103,7 @@ static void format_outcome(char *text, size_t size, const struct lq_outcome *out
                            size_t at)
 {
     if (at >= n) {
-        (void)snprintf(text, size, "nothing more");
+        (void)snprintf(text, size, "no further outcome");
         return;
     }
     const struct lq_outcome *outcome = &outcomes[at];
@@ -128,7 +128,7 @@ static void compare_model(struct sim_checks *checks, uint64_t index,
     }
     format_outcome(real, sizeof real, outcomes, n_outcomes, i);
     format_outcome(expected, sizeof expected, model->outcomes, model->n_outcomes, i);
-    sim_fail(checks->sim, "model: entry %" PRIu64 ": %s led to %s, should be %s", index,
+    sim_fail(checks->sim, "model: entry %" PRIu64 ": %s produced %s, expected %s", index,
              command_name(command->type), real, expected);
 }
 
@@ -145,7 +145,7 @@ static void define(struct sim_checks *checks, uint64_t index, const struct lq_st
     }
     fault = sim_model_apply(model, command, stamp);
     if (fault != NULL) {
-        sim_fail(checks->sim, "model: entry %" PRIu64 ": %s with %s", index,
+        sim_fail(checks->sim, "model: entry %" PRIu64 ": invalid %s: %s", index,
                  command_name(command->type), fault);
         return;
     }
@@ -182,7 +182,7 @@ static bool begin_entry(struct sim_observed *node, uint64_t index)
     if (index > checks->last_index && checks->n_entries > 0 &&
         entry_at(checks, checks->n_entries - 1)->is_known &&
         !entry_at(checks, checks->n_entries - 1)->is_complete && index != checks->n_entries - 1) {
-        sim_fail(checks->sim, "log: node %u applies entry %" PRIu64 ", but entry %zu has no end",
+        sim_fail(checks->sim, "log: node %u applies entry %" PRIu64 ", but entry %zu is incomplete",
                  node->node, index, checks->n_entries - 1);
         return false;
     }
@@ -201,7 +201,8 @@ static void apply_command(struct sim_observed *node, struct sim_entry *entry,
     write_item(item, stamp, command, outcomes, n_outcomes);
     if (!entry->is_known && node->index < checks->last_index) {
         sim_fail(checks->sim,
-                 "log: node %u applies %s at entry %" PRIu64 ", where others had nothing",
+                 "log: node %u applies %s at entry %" PRIu64
+                 ", where other nodes applied no command",
                  node->node, command_name(command->type), node->index);
         return;
     }
@@ -220,7 +221,7 @@ static void apply_command(struct sim_observed *node, struct sim_entry *entry,
         memcmp(checks->applied.bytes + entry->at + node->at, item->bytes, item->len) != 0) {
         sim_fail(checks->sim,
                  "log: node %u applies %s (token %" PRIu64 ", owner %" PRIu64 ") -> %s at entry "
-                 "%" PRIu64 ", where another one, or itself earlier, applied something else",
+                 "%" PRIu64 ", which differs from what was applied there before",
                  node->node, command_name(command->type), command->token, command->owner,
                  n_outcomes > 0 ? outcome_name(outcomes[0].kind) : "?", node->index);
         return;
@@ -245,7 +246,7 @@ static void compare_digest(const struct sim_observed *node, struct sim_entry *en
         entry->has_digest = true;
         entry->digest = digest;
     } else if (entry->digest != digest) {
-        sim_fail(node->checks->sim, "digest: node %u has another state after entry %" PRIu64,
+        sim_fail(node->checks->sim, "digest: node %u has a different state after entry %" PRIu64,
                  node->node, node->index);
     }
 }
@@ -259,7 +260,8 @@ static void follow_level(const struct sim_observed *node)
     if (lq_table_level(table) > 1 + model->is_level_2 + model->is_level_3) {
         if (last_token < SIM_WALL_US) {
             sim_fail(node->checks->sim,
-                     "tokens: the level is raised, and the last one stays %" PRIu64, last_token);
+                     "tokens: the feature level was raised, but the last token is still %" PRIu64,
+                     last_token);
         }
         sim_model_raise(model, lq_table_level(table), last_token);
     }
@@ -270,7 +272,8 @@ static void end_entry(struct sim_observed *node, struct sim_entry *entry)
     struct sim_checks *checks = node->checks;
     node->is_entry_done = true;
     if (entry->is_complete && node->at != entry->len) {
-        sim_fail(checks->sim, "log: node %u applies less at entry %" PRIu64 " than another one",
+        sim_fail(checks->sim,
+                 "log: node %u applies fewer commands at entry %" PRIu64 " than another node",
                  node->node, node->index);
         return;
     }
@@ -366,13 +369,13 @@ static const char *state_error(const struct sim_checks *checks, uint64_t index,
     struct lq_table *table = lq_snapshot_restore(state->bytes, state->len, secret);
     const char *fault = NULL;
     if (table == NULL) {
-        return "no table can be made of it";
+        return "cannot restore a table from the snapshot";
     }
     if (lq_table_digest(table) != lq_table_digest_recomputed(table)) {
-        fault = "its digest is not that of its state";
+        fault = "the digest does not match the snapshot's state";
     } else if (index < checks->n_entries && checks->entries[index].has_digest &&
                lq_table_digest(table) != checks->entries[index].digest) {
-        fault = "it is not the state at its index";
+        fault = "the state differs from the one applied at that index";
     }
     lq_table_free(table);
     return fault;
@@ -391,7 +394,7 @@ void sim_checks_snapshot(struct sim_checks *checks, uint32_t node, const uint8_t
     }
     lq_buffer_init(&state);
     if (lq_snapfile_read(bytes, len, STATE_MAX, &head, &state, &check) != LQ_SNAPFILE_OK) {
-        sim_fail(checks->sim, "snapshot: that of node %u can't be read", node);
+        sim_fail(checks->sim, "snapshot: cannot read the snapshot of node %u", node);
         lq_buffer_done(&state);
         return;
     }

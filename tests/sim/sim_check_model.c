@@ -41,7 +41,7 @@ static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
     uint64_t bytes =
         sim_model_holder_bytes(waiter->limit) + sim_model_name_bytes(model, waiter->name);
     if (lock->n_holders > 0) {
-        if (!fits(model, "bytes of a sharer", model->bytes, bytes, limits->state_bytes)) {
+        if (!fits(model, "bytes of a shared holder", model->bytes, bytes, limits->state_bytes)) {
             return false;
         }
     } else if (!fits(model, "keys", model->n_keys, 1, limits->keys) ||
@@ -300,17 +300,17 @@ const char *sim_model_apply(struct sim_model *model, const struct lq_command *co
     model->n_outcomes = model->n_facts = 0;
     model->busy = NULL;
     if (stamp->time_ms < model->time_ms) {
-        return "table time went back";
+        return "cluster time went backward";
     }
     model->time_ms = stamp->time_ms;
     if (command->key_len > 0) {
         key = sim_key_of(command->key, command->key_len);
     }
     if (key == SIM_KEY_UNKNOWN) {
-        return "a key that no client asked for";
+        return "unknown key";
     }
     if (command->origin.node >= SIM_MODEL_NODES) {
-        return "a node that was never there";
+        return "unknown origin node";
     }
     if (command->type == LQ_COMMAND_EXPIRE) {
         expire(model, &model->locks[key], command);

@@ -59,7 +59,8 @@ static void check_clock(struct sim_observed *node, const struct lq_replica_statu
     } else if (status->cluster_ms < node->lead_cluster_ms || passed_ms > RATE_HIGH(passed_us) ||
                passed_ms + RATE_SLACK_MS < RATE_LOW(passed_us)) {
         sim_fail(checks->sim,
-                 "table time: goes on by %" PRIu64 " ms at leader %u, true time by %" PRIu64 " ms",
+                 "cluster time: advanced by %" PRIu64 " ms at leader %u, but real time by %" PRIu64
+                 " ms",
                  passed_ms, node->node, passed_us / SIM_MS);
     }
 }
@@ -82,7 +83,8 @@ static void check_digest(const struct sim_observed *node)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
     if (lq_table_digest(table) != lq_table_digest_recomputed(table)) {
-        sim_fail(node->checks->sim, "digest: that of node %u is not that of its state", node->node);
+        sim_fail(node->checks->sim, "digest: the digest of node %u does not match its state",
+                 node->node);
     }
 }
 
@@ -163,6 +165,6 @@ void sim_nodes_committed(struct sim_observed *node, uint64_t index)
         }
     }
     sim_fail(checks->sim,
-             "commit: node %u applies entry %" PRIu64 ", which is not on the disks of a majority",
+             "commit: node %u applies entry %" PRIu64 ", which is not durable on a quorum",
              node->node, index);
 }

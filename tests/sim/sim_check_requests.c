@@ -54,7 +54,8 @@ static void command_acquire(struct sim_checks *checks, const struct lq_command *
 {
     struct sim_request *request = find_owner(checks, command->owner);
     if (request == NULL) {
-        sim_fail(checks->sim, "requests: an acquire of owner %" PRIu64 ", which nobody sent",
+        sim_fail(checks->sim,
+                 "requests: committed an acquire of owner %" PRIu64 ", which no client sent",
                  command->owner);
         return;
     }
@@ -63,11 +64,12 @@ static void command_acquire(struct sim_checks *checks, const struct lq_command *
                  command->owner);
     } else if (request->response != 0) {
         sim_fail(checks->sim,
-                 "requests: owner %" PRIu64 " was told %c, then its acquire is committed",
+                 "requests: owner %" PRIu64
+                 " received response '%c' before its acquire was committed",
                  command->owner, request->response);
     } else if (request->key != sim_key_of(command->key, command->key_len) ||
                request->lease_ms != command->lease_ms) {
-        sim_fail(checks->sim, "requests: the acquire of owner %" PRIu64 " is not what was sent",
+        sim_fail(checks->sim, "requests: the acquire of owner %" PRIu64 " differs from the request",
                  command->owner);
     }
     sim_leases_request_logged(checks, request->sent_us);
@@ -97,14 +99,15 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
     struct sim_request *request = find_owner(checks, fact->owner);
     struct sim_acquire *acquire;
     if (request == NULL) {
-        sim_fail(checks->sim, "requests: owner %" PRIu64 " is %s, but sent nothing", fact->owner,
+        sim_fail(checks->sim, "requests: owner %" PRIu64 " is %s, but sent no request", fact->owner,
                  sim_fact_name(fact->kind));
         return;
     }
     acquire = sim_requests_acquire(checks, request);
     if (request->response != 0) {
-        sim_fail(checks->sim, "requests: owner %" PRIu64 " was told %c, then it is %s", fact->owner,
-                 request->response, sim_fact_name(fact->kind));
+        sim_fail(checks->sim,
+                 "requests: owner %" PRIu64 " received response '%c', but was later %s",
+                 fact->owner, request->response, sim_fact_name(fact->kind));
     }
     if (acquire->fact != 0 && acquire->fact != SIM_FACT_QUEUED) {
         sim_fail(checks->sim, "fifo: owner %" PRIu64 " is %s, then %s", fact->owner,
@@ -115,7 +118,7 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
     if (fact->kind == SIM_FACT_GRANTED) {
         struct sim_grant *grant = sim_requests_grant(checks, fact->token);
         if (grant->acquire != 0) {
-            sim_fail(checks->sim, "tokens: %" PRIu64 " is given a second time", fact->token);
+            sim_fail(checks->sim, "tokens: %" PRIu64 " was granted a second time", fact->token);
         }
         grant->acquire = request->id;
         grant->key = fact->key;
@@ -138,7 +141,8 @@ static void fact_of_end(struct sim_checks *checks, const struct sim_fact *fact)
                  sim_fact_name(grant->end), sim_fact_name(fact->kind));
     }
     if (fact->kind == SIM_FACT_RELEASED && grant->n_releases == 0 && grant->is_delivered) {
-        sim_fail(checks->sim, "requests: the grant %" PRIu64 " is released, but nobody asked",
+        sim_fail(checks->sim,
+                 "requests: the grant %" PRIu64 " was released without a release request",
                  fact->token);
     }
     if (fact->kind == SIM_FACT_EXPIRED && grant->is_unwanted) {
@@ -147,7 +151,7 @@ static void fact_of_end(struct sim_checks *checks, const struct sim_fact *fact)
             sim_service_is_required(checks, request->node, request->sent_us)) {
             sim_fail(checks->sim,
                      "dead holders: key %u was kept for a whole lease by owner %" PRIu64
-                     ", who had ended its connection",
+                     ", whose client had closed its connection",
                      grant->key, request->owner);
         }
     }

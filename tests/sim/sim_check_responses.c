@@ -19,8 +19,9 @@ static void fail_response(struct sim_checks *checks, const struct sim_request *r
                           const char *what)
 {
     sim_fail(checks->sim,
-             "requests: %c to the %c of %s %" PRIu64 " on key %u at node %u: %s (log: %s)", op,
-             request->op, request->op == LQ_OP_ACQUIRE ? "owner" : "token",
+             "requests: response '%c' to request '%c' with %s %" PRIu64
+             " on key %u at node %u: %s (log: %s)",
+             op, request->op, request->op == LQ_OP_ACQUIRE ? "owner" : "token",
              request->op == LQ_OP_ACQUIRE ? request->owner : request->token, request->key,
              request->node, what, sim_fact_name(sim_requests_acquire(checks, request)->fact));
 }
@@ -87,14 +88,15 @@ static void check_granted(struct sim_checks *checks, const struct sim_request *r
         return;
     }
     if (acquire->token != token) {
-        fail_response(checks, request, LQ_OP_ACQUIRE, "with another token than was committed");
+        fail_response(checks, request, LQ_OP_ACQUIRE, "the token differs from the committed one");
         return;
     }
     grant = sim_requests_grant(checks, token);
     if (grant->end == SIM_FACT_RELEASED && grant->n_releases == 0) {
-        fail_response(checks, request, LQ_OP_ACQUIRE, "the node had taken it back");
+        fail_response(checks, request, LQ_OP_ACQUIRE, "the node had already released the grant");
     } else if (!is_fresh(checks, request, grant)) {
-        fail_response(checks, request, LQ_OP_ACQUIRE, "stale: the grant is too old to be news");
+        fail_response(checks, request, LQ_OP_ACQUIRE,
+                      "stale: the grant is too old to be delivered");
     }
     grant->is_delivered = true;
 }
@@ -107,16 +109,16 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
         sim_requests_grant(checks, sim_requests_acquire(checks, request)->token)->is_unwanted =
             true;
     } else if (fact == SIM_FACT_GRANTED) {
-        fail_response(checks, request, op, "but it was granted");
+        fail_response(checks, request, op, "the acquire was granted");
     } else if (fact == SIM_FACT_QUEUED) {
-        fail_response(checks, request, op, "but it is still in the queue");
+        fail_response(checks, request, op, "the acquire is still queued");
     } else if (is_busy && fact != 0 && fact != SIM_FACT_BUSY && fact != SIM_FACT_CANCELLED) {
-        fail_response(checks, request, op, "the log says something else");
+        fail_response(checks, request, op, "the log has a different outcome");
     } else if (!is_busy && fact == SIM_FACT_BUSY) {
-        fail_response(checks, request, op, "the log says something else");
+        fail_response(checks, request, op, "the log has a different outcome");
     } else if (!is_busy && request->wait_ms > 0 && !request->is_cancelled &&
                sim_now(checks->sim) < request->sent_us + EARLY_US(request->wait_ms)) {
-        fail_response(checks, request, op, "before its wait was over");
+        fail_response(checks, request, op, "the wait has not timed out yet");
     }
 }
 
@@ -127,12 +129,12 @@ static void check_not_done(struct sim_checks *checks, const struct sim_request *
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;
     if (request->op == LQ_OP_ACQUIRE) {
         if (fact == SIM_FACT_GRANTED || fact == SIM_FACT_QUEUED) {
-            fail_response(checks, request, LQ_OP_FAILED, "but it was done");
+            fail_response(checks, request, LQ_OP_FAILED, "the request took effect");
         }
     } else if (request->op == LQ_OP_RELEASE) {
         struct sim_grant *grant = sim_requests_grant(checks, request->token);
         if (--grant->n_releases == 0 && grant->end == SIM_FACT_RELEASED) {
-            fail_response(checks, request, LQ_OP_FAILED, "but it was done");
+            fail_response(checks, request, LQ_OP_FAILED, "the request took effect");
         }
     }
 }
@@ -142,13 +144,13 @@ static void check_released(struct sim_checks *checks, const struct sim_request *
     struct sim_grant *grant = sim_requests_grant(checks, request->token);
     if (op == LQ_OP_RELEASE) {
         if (grant->end != SIM_FACT_RELEASED || grant->end_us < request->sent_us) {
-            fail_response(checks, request, op, "no release was committed meanwhile");
+            fail_response(checks, request, op, "no release was committed during the request");
         } else if (grant->is_release_acked) {
-            fail_response(checks, request, op, "told twice for one token");
+            fail_response(checks, request, op, "the release of this token was acknowledged twice");
         }
         grant->is_release_acked = true;
     } else if (grant->not_released_us < request->sent_us || grant->not_released_us == 0) {
-        fail_response(checks, request, op, "no such outcome was committed meanwhile");
+        fail_response(checks, request, op, "no such outcome was committed during the request");
     }
 }
 
@@ -159,7 +161,7 @@ static void check_renewed(struct sim_checks *checks, const struct sim_request *r
                   : op == LQ_OP_EXTEND_ONLY ? grant->unchanged_us
                                             : grant->not_renewed_us;
     if (us == 0 || us < request->sent_us) {
-        fail_response(checks, request, op, "no such outcome was committed meanwhile");
+        fail_response(checks, request, op, "no such outcome was committed during the request");
     }
 }
 
@@ -168,22 +170,26 @@ void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t re
     const struct sim_request *request = sim_requests_at(checks, id);
     const struct sim_observed *node = &checks->nodes[request->node];
     if (reason == LQ_REASON_RANGE && !request->is_invalid && !request->may_exceed_max_lease) {
-        fail_response(checks, request, LQ_OP_FAILED, "out of range, it says");
+        fail_response(checks, request, LQ_OP_FAILED,
+                      "a valid request was rejected as out of range");
     } else if (reason == LQ_REASON_LEVEL &&
                (request->frame_op == request->op && request->op != LQ_OP_WHO)) {
-        fail_response(checks, request, LQ_OP_FAILED, "all servers know that request");
+        fail_response(checks, request, LQ_OP_FAILED,
+                      "the request is supported at every feature level");
     } else if (reason == LQ_REASON_LEVEL && request->frame_op == LQ_OP_EXTEND_ONLY) {
-        fail_response(checks, request, LQ_OP_FAILED, "the node had reported level 3");
+        fail_response(checks, request, LQ_OP_FAILED,
+                      "the node had already reported feature level 3");
     } else if (reason == LQ_REASON_LEVEL && node->level_us != 0 &&
                node->level_us < request->sent_us) {
-        fail_response(checks, request, LQ_OP_FAILED, "the level was raised before");
+        fail_response(checks, request, LQ_OP_FAILED, "the feature level had already been raised");
     }
 }
 
 void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t instance)
 {
     if (instance != 0 && checks->instance != 0 && instance != checks->instance) {
-        sim_fail(checks->sim, "instance: node %u reports %016" PRIx64 ", but it was %016" PRIx64,
+        sim_fail(checks->sim,
+                 "instance: node %u reports %016" PRIx64 ", but the id was previously %016" PRIx64,
                  node, instance, checks->instance);
     } else if (instance != 0) {
         checks->instance = instance;
@@ -195,7 +201,7 @@ void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uin
     struct sim_request *request = sim_requests_at(checks, id);
     bool is_possible = false;
     if (request->response != 0 || request->is_abandoned) {
-        fail_response(checks, request, op, "answered twice");
+        fail_response(checks, request, op, "duplicate response");
         return;
     }
     if (op == LQ_OP_FAILED) {
@@ -211,7 +217,7 @@ void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uin
                       (op == LQ_OP_EXTEND_ONLY && request->frame_op == op);
     }
     if (!is_possible) {
-        fail_response(checks, request, op, "no answer to this");
+        fail_response(checks, request, op, "invalid response to this request");
     } else if (op == LQ_OP_FAILED) {
         check_not_done(checks, request);
     } else if (op == LQ_OP_ACQUIRE) {

@@ -117,9 +117,9 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
         return;
     }
     sim_fail(checks->sim,
-             "service: node %u, which is well, %s a connection with %zu open requests (the oldest "
+             "service: healthy node %u %s a connection with %zu open requests (the oldest "
              "%" PRIu64 " ms old) after %" PRIu64 " ms",
-             node, is_reset ? "breaks" : "closes", n_open, (now_us - oldest_us) / SIM_MS,
+             node, is_reset ? "reset" : "closed", n_open, (now_us - oldest_us) / SIM_MS,
              (now_us - since_us) / SIM_MS);
 }
 
@@ -149,8 +149,7 @@ void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t sin
     if (now_us > NOT_READY_US && sim_service_is_required(checks, node, since_us) &&
         paused_since(checks, now_us - NOT_READY_US) < ELECTION_US) {
         sim_fail(checks->sim,
-                 "service: node %u, which is well, turns its clients away though the cluster "
-                 "commits",
+                 "service: healthy node %u reports not ready while the cluster is committing",
                  node);
     }
 }
@@ -179,7 +178,7 @@ void sim_requests_check_overdue(struct sim_checks *checks)
             continue;
         }
         sim_fail(checks->sim,
-                 "service: node %u, which is well, neither answered the %c of %s %" PRIu64
+                 "service: healthy node %u neither responded to request '%c' with %s %" PRIu64
                  " on key %u for %" PRIu64 " ms nor closed the connection",
                  request->node, request->op, request->op == LQ_OP_ACQUIRE ? "owner" : "token",
                  request->op == LQ_OP_ACQUIRE ? request->owner : request->token, request->key,

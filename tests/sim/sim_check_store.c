@@ -84,7 +84,7 @@ const char *sim_store_certain(struct sim_store *store, uint32_t key, const struc
         return "more clients are certain to hold the key than one of them allows";
     }
     if (is_old(claims, claim)) {
-        return "the token of a holder is not above that of an earlier one";
+        return "a holder's token is not greater than an earlier holder's";
     }
     add(claims, claim);
     return NULL;
@@ -97,11 +97,11 @@ const char *sim_store_write(struct sim_store *store, uint32_t key, const struct 
     *ret_is_accepted = claim->token >= claims->written;
     if (!*ret_is_accepted) {
         return find(claims, claim->acquire, now_us) != NULL
-                   ? "a client that is certain to hold the key is refused by the store"
+                   ? "a client that is certain to hold the key was rejected by the store"
                    : NULL;
     }
     if (claim->token == claims->written && claims->written_by != claim->acquire) {
-        return "the store sees one token from two holders";
+        return "two holders wrote to the store with the same token";
     }
     if (claim->limit == 1) {
         claims->written = claim->token;

@@ -69,8 +69,8 @@ void sim_checks_who_response(struct sim_checks *checks, uint64_t id,
         }
     }
     sim_fail(checks->sim,
-             "requests: node %u says that key %u has %u holders (limit %u) and %u waiters, its "
-             "holder %u %" PRIu64 " ms old with %u ms left: that was not so",
+             "requests: node %u reports that key %u has %u holders (limit %u) and %u waiters, its "
+             "holder %u %" PRIu64 " ms old with %u ms left, which matches no committed state",
              request->node, request->key, response->holders, response->limit, response->waiters,
              response->index, response->held_ms, response->lease_ms);
 }

@@ -109,7 +109,7 @@ bool sim_checks_must_serve(const struct sim_checks *checks, uint32_t node)
 
 void sim_checks_probe_failed(struct sim_checks *checks, uint32_t node, const char *what)
 {
-    sim_fail(checks->sim, "liveness: faults have stopped, but node %u does not serve: %s", node,
+    sim_fail(checks->sim, "liveness: faults have stopped, but node %u is not serving: %s", node,
              what);
 }
 
@@ -137,8 +137,8 @@ void sim_checks_end(struct sim_checks *checks)
     if (checks->n_open > 0) {
         const struct sim_request *request = sim_requests_at(checks, checks->open[0]);
         sim_fail(checks->sim,
-                 "liveness: at the end the %c of owner %" PRIu64 ", token %" PRIu64
-                 " at node %u is not answered",
+                 "liveness: request '%c' with owner %" PRIu64 ", token %" PRIu64
+                 " at node %u never got a response",
                  request->op, request->owner, request->token, request->node);
         return;
     }

@@ -78,8 +78,8 @@ static void on_error(struct sim_link *link, const struct lq_frame *frame)
     bool is_fair = frame->code == LQ_WIRE_SHUTTING_DOWN ||
                    (frame->code == LQ_WIRE_NO_LEADER && !link->has_probed);
     if (!is_fair && !link->is_closing) {
-        sim_fail(link->sim, "frames: node %u answers E %u to a client that kept the rules",
-                 link->node, frame->code);
+        sim_fail(link->sim, "frames: node %u sent ERROR %u to a well-behaved client", link->node,
+                 frame->code);
     }
     link->is_closing = true;
     end_pending(link);
@@ -88,10 +88,10 @@ static void on_error(struct sim_link *link, const struct lq_frame *frame)
 static void on_instance(struct sim_link *link, uint64_t instance)
 {
     if (!link->has_probed_3) {
-        sim_fail(link->sim, "frames: node %u sends D to a client that does not know it",
+        sim_fail(link->sim, "frames: node %u sent INSTANCE to a client without the level 3 probe",
                  link->node);
     } else if (link->instance != 0 && instance == 0) {
-        sim_fail(link->sim, "instance: node %u takes its id back", link->node);
+        sim_fail(link->sim, "instance: node %u reset its instance id to 0", link->node);
     }
     link->has_instance = true;
     link->instance = instance;
@@ -101,10 +101,12 @@ static void on_instance(struct sim_link *link, uint64_t instance)
 static void check_level(struct sim_link *link, uint8_t level)
 {
     if (level > 2 && !link->has_probed_3) {
-        sim_fail(link->sim, "frames: node %u reports level %u to a client that knows 2", link->node,
-                 level);
+        sim_fail(link->sim,
+                 "frames: node %u reports level %u to a client that supports only level 2",
+                 link->node, level);
     } else if (link->has_probed_3 && (level > 2 ? link->instance == 0 : !link->has_instance)) {
-        sim_fail(link->sim, "instance: node %u reports level %u before its id", link->node, level);
+        sim_fail(link->sim, "instance: node %u reports level %u before its instance id", link->node,
+                 level);
     }
 }
 
@@ -112,8 +114,8 @@ static void check_level(struct sim_link *link, uint8_t level)
 static bool handle_notification(struct sim_link *link, const struct lq_frame *frame)
 {
     if ((frame->op == LQ_OP_INFO || frame->op == LQ_OP_FAILED) && !link->has_probed) {
-        sim_fail(link->sim, "frames: node %u sends %c to a client that has not probed", link->node,
-                 frame->op);
+        sim_fail(link->sim, "frames: node %u sent frame '%c' to a client that sent no probe",
+                 link->node, frame->op);
     }
     if (frame->op == LQ_OP_INSTANCE) {
         on_instance(link, frame->owner);
@@ -169,8 +171,8 @@ static void on_frame(struct sim_link *link, const struct lq_frame *frame)
         return;
     }
     sim_fail(link->sim,
-             "frames: node %u answers %c owner %" PRIu64 " token %" PRIu64
-             " key %u, which nothing awaits",
+             "frames: node %u sent response '%c' for owner %" PRIu64 " token %" PRIu64
+             " key %u, which matches no request",
              link->node, frame->op, frame->owner, frame->token, key);
 }
 
@@ -187,7 +189,7 @@ static void on_bytes(void *argument, const uint8_t *bytes, size_t len)
             break;
         }
         if (decoded == LQ_DECODED_BAD) {
-            sim_fail(link->sim, "frames: node %u sends what is no answer", link->node);
+            sim_fail(link->sim, "frames: node %u sent an invalid response frame", link->node);
             return;
         }
         on_frame(link, &frame);
@@ -203,7 +205,7 @@ static void end(struct sim_link *link, bool is_reset)
 {
     uint64_t *open = lq_calloc(link->n_pending + 1, sizeof *open);
     sim_trace(link->sim, "    client %u: connection to node %u %s with %zu open requests",
-              link->number, link->node, is_reset ? "is broken" : "was closed", link->n_pending);
+              link->number, link->node, is_reset ? "was reset" : "was closed", link->n_pending);
     for (size_t i = 0; i < link->n_pending; i++) {
         open[i] = link->pending[i].id;
     }
@@ -369,7 +371,8 @@ void sim_link_flush(struct sim_link *link)
 
 void sim_link_half_close(struct sim_link *link)
 {
-    sim_trace(link->sim, "    client %u: half-closes to node %u with %zu open requests",
+    sim_trace(link->sim,
+              "    client %u: half-closes its connection to node %u with %zu open requests",
               link->number, link->node, link->n_pending);
     sim_link_flush(link);
     mark_closing(link);
@@ -389,8 +392,8 @@ void sim_link_window(struct sim_link *link, uint64_t bytes)
 
 void sim_link_close(struct sim_link *link)
 {
-    sim_trace(link->sim, "    client %u: closes to node %u with %zu open requests", link->number,
-              link->node, link->n_pending);
+    sim_trace(link->sim, "    client %u: aborts its connection to node %u with %zu open requests",
+              link->number, link->node, link->n_pending);
     sim_conn_close(link->conn);
     free_link(link);
 }

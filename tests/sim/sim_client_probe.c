@@ -27,8 +27,8 @@ static void on_response(struct sim_link *link, const struct sim_pending *request
         sim_link_half_close(link);
     } else {
         sim_checks_probe_failed(probe->clients->checks, probe->node,
-                                request->op == LQ_OP_ACQUIRE ? "it does not grant a free lock"
-                                                             : "it does not take a lock back");
+                                request->op == LQ_OP_ACQUIRE ? "it did not grant a free lock"
+                                                             : "it did not release a lock");
     }
 }
 
@@ -37,7 +37,7 @@ static void on_closed(struct sim_link *link)
     struct sim_probe *probe = link->owner;
     probe->link = NULL;
     if (!probe->is_done) {
-        sim_checks_probe_failed(probe->clients->checks, probe->node, "it ends the connection");
+        sim_checks_probe_failed(probe->clients->checks, probe->node, "it closed the connection");
     }
 }
 
@@ -46,7 +46,7 @@ static void on_late(struct sim *sim, void *argument)
     struct sim_probe *probe = argument;
     (void)sim;
     probe->event = 0;
-    sim_checks_probe_failed(probe->clients->checks, probe->node, "it does not answer within 5 s");
+    sim_checks_probe_failed(probe->clients->checks, probe->node, "it did not respond within 5 s");
 }
 
 static void start(struct sim_clients *clients, uint32_t node)
@@ -57,7 +57,7 @@ static void start(struct sim_clients *clients, uint32_t node)
     probe->link =
         sim_link_open(clients->sim, clients->checks, node, &user, probe, SIM_PROBE_NUMBER + node);
     if (probe->link == NULL) {
-        sim_checks_probe_failed(clients->checks, node, "it refuses connections");
+        sim_checks_probe_failed(clients->checks, node, "it refused the connection");
         return;
     }
     clients->n_probes++;
@@ -82,7 +82,7 @@ void sim_clients_probe(struct sim *sim, void *of_clients)
         }
     }
     if (clients->n_probes == 0) {
-        sim_checks_probe_failed(clients->checks, 0, "no node leads");
+        sim_checks_probe_failed(clients->checks, 0, "no running member to probe");
     }
 }
 

@@ -68,7 +68,7 @@ static struct sim_file *target(struct sim_disk *disk, const struct lq_journal_wr
         write->offset > file->len || write->len > file->len - write->offset) {
         sim_fail(world(disk),
                  "node %u writes %zu bytes at %" PRIu64 " of segment %" PRIu64
-                 ", which has no such place",
+                 ": missing file or invalid range",
                  disk->node->id, write->len, write->offset, write->number);
         return NULL;
     }
@@ -113,7 +113,7 @@ static void do_delete(struct sim_disk *disk, const struct sim_op *op, bool is_cr
 {
     struct sim_file *file = sim_disk_find(disk, SIM_FILE_SEGMENT, op->number, 0);
     if (file == NULL) {
-        sim_fail(world(disk), "node %u deletes segment %" PRIu64 ", which is not there",
+        sim_fail(world(disk), "node %u deletes segment %" PRIu64 ", which does not exist",
                  disk->node->id, op->number);
     } else if (!is_crash || sim_percent(world(disk), 50)) {
         sim_trace(world(disk), "%u   segment %" PRIu64 " is removed", disk->node->id, op->number);
@@ -265,7 +265,7 @@ static void execute_partially(struct sim_disk *disk, const struct sim_op *op)
     if (op->kind == LQ_EFFECT_SEGMENT) {
         do_segment(disk, op, true);
     } else if (op->kind == LQ_EFFECT_WRITE) {
-        sim_trace(world(disk), "%u   a write of %zu sectors is cut short", disk->node->id,
+        sim_trace(world(disk), "%u   a write of %zu sectors is torn", disk->node->id,
                   op->write.len / LQ_SECTOR);
         do_write(disk, op, true);
     } else if (op->kind == LQ_EFFECT_DELETE) {
@@ -354,7 +354,7 @@ static enum sim_io_worker_kind worker_of(enum lq_effect_kind kind)
     case LQ_EFFECT_STOP:
         break;
     }
-    LQ_BUG("no request of a disk");
+    LQ_BUG("not a disk effect");
 }
 
 void sim_disk_submit(struct sim_disk *disk, const struct lq_effect *effect)

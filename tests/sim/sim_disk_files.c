@@ -165,7 +165,7 @@ struct lq_recovery *sim_disk_recover(struct sim_disk *disk, const uint8_t secret
         if (lq_recovery_snapshot(recovery, file->bytes, file->len)) {
             break;
         }
-        sim_trace(disk->node->sim, "%u   snapshot %" PRIu64 " is not good", disk->node->id,
+        sim_trace(disk->node->sim, "%u   snapshot %" PRIu64 " is invalid", disk->node->id,
                   file->number);
     }
     file = NULL;

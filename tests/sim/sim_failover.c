@@ -182,7 +182,7 @@ int sim_failover_run(const struct sim_arguments *arguments)
                         arguments->options.is_verbose);
         if (us[i] == UINT64_MAX) {
             n_lost++;
-            (void)printf("FAILED: no grant any more\n"
+            (void)printf("FAILED: no grant after the loss of the leader\n"
                          "replay: %s --failover %s --seeds 1 --first %" PRIu64 " --verbose\n",
                          program_invocation_name, arguments->failover, arguments->first + i);
         }

@@ -101,7 +101,7 @@ static void on_resume(struct sim *sim, void *argument)
     struct sim_node *node = argument;
     if (node->is_paused) {
         sim_node_resume(node);
-        report_fault(sim, node, "goes on");
+        report_fault(sim, node, "resumed");
     }
 }
 
@@ -119,7 +119,7 @@ static void inject_leave(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
     if (node != NULL && !node->is_paused) {
-        report_fault(sim, node, "stopped in order");
+        report_fault(sim, node, "graceful stop");
         sim_node_leave(node);
     }
 }
@@ -131,14 +131,14 @@ static void heal(struct sim *sim)
     if (!sim->faults.is_partitioned) {
         return;
     }
-    sim_trace(sim, "    the network is whole again");
+    sim_trace(sim, "    the partition heals");
     sim->faults.is_partitioned = false;
     for (uint32_t a = 1; a <= SIM_NODES_MAX; a++) {
         for (uint32_t b = 1; b <= SIM_NODES_MAX; b++) {
             if (sim->network.paths[a][b].is_blocked) {
                 sim_network_block(sim, a, b, false);
                 if (sim->checks != NULL && a <= sim->n_nodes) {
-                    sim_checks_node_fault(sim->checks, a, "whole network");
+                    sim_checks_node_fault(sim->checks, a, "partition healed");
                 }
             }
         }
@@ -177,7 +177,8 @@ static void inject_partition(struct sim *sim)
             }
         }
         if (is_fault && a <= sim->n_nodes) {
-            report_fault(sim, &sim->nodes[a], is_cut[a] ? "cut off" : "cut off, other side");
+            report_fault(sim, &sim->nodes[a],
+                         is_cut[a] ? "partitioned" : "partitioned, other side");
         }
     }
 }
@@ -194,10 +195,10 @@ static void inject_one_way(struct sim *sim)
         if (a == b) {
             continue;
         }
-        sim_trace(sim, "    nothing gets from %u to %u", a, b);
+        sim_trace(sim, "    the path from %u to %u is blocked", a, b);
         sim_network_block(sim, a, b, true);
-        report_fault(sim, &sim->nodes[a], "a way is blocked");
-        report_fault(sim, &sim->nodes[b], "a way is blocked");
+        report_fault(sim, &sim->nodes[a], "a path is blocked");
+        report_fault(sim, &sim->nodes[b], "a path is blocked");
         if (sim_percent(sim, 30)) {
             sim_network_block(sim, b, a, true);
         }
@@ -231,12 +232,12 @@ static void inject_voter(struct sim *sim)
     }
     begin_partition(sim);
     if (one != other) {
-        sim_trace(sim, "    nothing gets between %u and %u", one->id, other->id);
+        sim_trace(sim, "    the paths between %u and %u are blocked", one->id, other->id);
         sim_network_block(sim, one->id, other->id, true);
         sim_network_block(sim, other->id, one->id, true);
     }
-    report_fault(sim, one, "a way is blocked");
-    report_fault(sim, other, "a way is blocked");
+    report_fault(sim, one, "a path is blocked");
+    report_fault(sim, other, "a path is blocked");
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         sim->nodes[id].dies_voting = 1 + sim_percent(sim, 30);
     }
@@ -262,7 +263,7 @@ static void begin_far(struct sim *sim)
 
 static void on_stall_over(struct sim *sim, void *argument)
 {
-    report_fault(sim, argument, "disk moves again");
+    report_fault(sim, argument, "disk stall ended");
 }
 
 static void inject_stall(struct sim *sim)
@@ -281,7 +282,7 @@ static void on_room(struct sim *sim, void *argument)
     struct sim_node *node = argument;
     if (node->disk.is_full) {
         node->disk.is_full = false;
-        report_fault(sim, node, "disk has room again");
+        report_fault(sim, node, "disk has space again");
     }
 }
 
@@ -361,7 +362,7 @@ static void inject_corrupt_state(struct sim *sim)
     if (node == NULL || !sim_operator_can_lose(sim, node->id)) {
         return;
     }
-    report_fault(sim, node, "its state is damaged");
+    report_fault(sim, node, "its state is corrupted");
     sim->faults.n_lost++;
     node->is_corrupted = true;
     table = (struct lq_table *)(uintptr_t)lq_replica_table(node->replica);
@@ -497,7 +498,7 @@ bool sim_faults_init(struct sim *sim, const char *profile)
 
 void sim_faults_end(struct sim *sim)
 {
-    sim_trace(sim, "    faults are over");
+    sim_trace(sim, "    fault injection stops");
     sim->is_calm = true;
     heal(sim);
     sim->network.loss = sim->network.duplication = sim->network.reordering = 0;

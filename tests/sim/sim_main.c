@@ -30,23 +30,23 @@
 
 static const char *const usage =
     "usage: loquet_sim [options]\n"
-    "  --seed N          one seed, in this process, with its timeline if it fails\n"
-    "  --seeds N         so many seeds (default 100), in other processes\n"
-    "  --first N         the first of them (default: from the clock)\n"
-    "  --jobs N          processes that share them (default 1)\n"
-    "  --until-fail      stop at the first that fails; without --seeds, go on until then\n"
+    "  --seed N          run one seed in this process; print its timeline if it fails\n"
+    "  --seeds N         run N seeds in worker processes (default 100)\n"
+    "  --first N         start at seed N (default: derived from the clock)\n"
+    "  --jobs N          use N worker processes (default 1)\n"
+    "  --until-fail      stop at the first failure; without --seeds, run until then\n"
     "  --quick           do not print the timelines of failures\n"
-    "  --nodes N         1 to 7 nodes (default: drawn)\n"
-    "  --seconds N       simulated time with faults (default 60)\n"
-    "  --profile NAME    faults: none, mix, or one kind (default: drawn):\n"
+    "  --nodes N         cluster size, 1 to 7 (default: random)\n"
+    "  --seconds N       simulated seconds of fault injection (default 60)\n"
+    "  --profile NAME    faults to inject (default: random): none, mix, or one of\n"
     "                   ";
 
 static const char *const usage_end =
     "\n"
-    "  --verbose         print the timeline as it comes\n"
-    "  --repeat-check    run each seed twice and compare\n"
-    "  --plant N         a fault of lq_planted.h (in builds with LOQUET_PLANTED)\n"
-    "  --failover KIND   measure failover of three nodes: closed or silent\n";
+    "  --verbose         print the whole timeline during the run\n"
+    "  --repeat-check    run each seed twice and verify that the runs are identical\n"
+    "  --plant N         enable mutant N of lq_planted.h (needs a LOQUET_PLANTED build)\n"
+    "  --failover KIND   measure failover of three nodes; KIND is closed or silent\n";
 
 static void print_usage(void)
 {
@@ -87,7 +87,7 @@ static void on_abort(int signal_number)
     (void)signal(SIGALRM, SIG_DFL);
     (void)alarm(ALARM_S);
     if (sim_trace_running != NULL) {
-        const char *what = signal_number == SIGALRM   ? "takes too long"
+        const char *what = signal_number == SIGALRM   ? "timed out"
                            : signal_number == SIGSEGV ? "bad memory access"
                                                       : "aborted";
         /* NOLINTBEGIN(bugprone-signal-handler,cert-sig30-c) */
@@ -145,7 +145,7 @@ bool sim_main_run(const struct sim_arguments *arguments, uint64_t seed)
         options.is_silent = false;
         options.is_traced = true; /* rerun with tracing */
         if (!sim_run(&options).has_failed) {
-            (void)printf("FAILED: only at the first of two runs\n");
+            (void)printf("FAILED: the failure did not recur when the seed was rerun\n");
         }
     }
     sim_main_print_replay(arguments, seed);

@@ -62,7 +62,7 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
         input->to = to;
         input->connection = path->connection;
         if (occurs(sim, network->damage) && damage(sim, input)) {
-            sim_trace(sim, "%u -> %u  a message is damaged", from, to);
+            sim_trace(sim, "%u -> %u  a message is corrupted", from, to);
         }
         path->queued_bytes += len;
         sim_network_move(sim, input, is_to_rolled_back || !occurs(sim, network->reordering));
@@ -80,7 +80,7 @@ void sim_network_send(struct sim *sim, uint32_t from, uint32_t to, const uint8_t
     while (len > 0) {
         if (lq_message_unframe(bytes, len, LQ_MESSAGE_MAX, &body, &body_len, &used) !=
             LQ_FRAMED_ONE) {
-            sim_fail(sim, "node %u sends what is no whole message", from);
+            sim_fail(sim, "node %u sent an incomplete or invalid message", from);
             return;
         }
         send_one(sim, from, to, body, body_len);

@@ -361,8 +361,9 @@ static void send_refusal(struct sim *sim, uint32_t node, const struct sim_input 
 
 void sim_network_link_up(struct sim *sim, struct sim_node *node, const struct sim_input *input)
 {
-    static const char *const verdicts[] = {"ok",        "wrong cluster", "wrong node", "no member",
-                                           "lost disk", "old disk",      "old life",   "old level"};
+    static const char *const verdicts[] = {"ok",           "wrong cluster", "wrong node",
+                                           "not a member", "lost disk",     "old disk",
+                                           "old boot",     "old level"};
     struct sim_path *path = path_of(sim, node->id, input->peer);
     enum lq_link_verdict verdict;
     if (path->connection != input->connection) {
@@ -445,7 +446,7 @@ void sim_network_break(struct sim *sim, uint32_t a, uint32_t b)
 
 void sim_network_set_zone(struct sim *sim, uint32_t node, enum sim_zone zone)
 {
-    static const char *const names[] = {"with the others", "apart", "alone"};
+    static const char *const names[] = {"reconnected", "partitioned", "isolated"};
     sim_trace(sim, "%u   is %s", node, names[zone]);
     report_fault(sim, node, names[zone]);
     sim->nodes[node].zone = zone;

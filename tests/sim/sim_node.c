@@ -181,7 +181,7 @@ static void refuse(struct sim_node *node, const char *text)
 
 void sim_node_start(struct sim_node *node)
 {
-    static const char *const verdicts[] = {"blank", "good", "torn", "corrupt", "later"};
+    static const char *const verdicts[] = {"blank", "good", "torn", "corrupt", "too new"};
     struct sim *sim = node->sim;
     struct lq_replica_options options;
     struct lq_recovery *recovery;
@@ -244,7 +244,7 @@ void sim_node_pause(struct sim_node *node)
 void sim_node_resume(struct sim_node *node)
 {
     if (node->is_paused) {
-        sim_trace(node->sim, "%u   goes on", node->id);
+        sim_trace(node->sim, "%u   resumes", node->id);
         node->is_paused = false;
         sim_node_wake(node);
     }
@@ -253,7 +253,7 @@ void sim_node_resume(struct sim_node *node)
 void sim_node_leave(struct sim_node *node)
 {
     if (node->is_up && !node->is_leaving) {
-        sim_trace(node->sim, "%u   is told to stop", node->id);
+        sim_trace(node->sim, "%u   begins a graceful stop", node->id);
         node->is_leaving = true;
         node->respond_by_us = node->sim->now_us + RESPOND_MAX_US;
         node->stop_by_us = node->sim->now_us + LEAVE_MAX_US;
@@ -310,7 +310,8 @@ void sim_node_sleep(struct sim_node *node)
     if (us <= node->sim->now_us) {
         us = node->sim->now_us + 1;
         if (++node->n_idle > IDLE_MAX) {
-            sim_fail(node->sim, "node %u spins: its deadline is always over", node->id);
+            sim_fail(node->sim, "node %u is busy-looping: its deadline is always in the past",
+                     node->id);
         }
     } else {
         node->n_idle = 0;

@@ -107,7 +107,7 @@ static bool step_of_replacement(struct sim *sim)
     }
     (void)snprintf(address, sizeof address, "node%u:1", place_of(sim, old_node, new_node));
     result = lq_replica_replace(sim->nodes[leader].replica, old_node, new_node, address);
-    sim_trace(sim, "%u   asked to replace %u by %u: %s", leader, old_node, new_node,
+    sim_trace(sim, "%u   asked to replace %u with %u: %s", leader, old_node, new_node,
               results[result]);
     return result == LQ_CHANGE_DONE;
 }
@@ -174,7 +174,7 @@ void sim_operator_start(struct sim *sim)
 void sim_operator_want(struct sim *sim, const struct sim_goal *goal)
 {
     struct sim_faults *faults = &sim->faults;
-    static const char *const kinds[] = {"a voter", "no member", "a standby"};
+    static const char *const kinds[] = {"a voter", "a non-member", "a standby"};
     if (faults->n_goals < SIM_GOALS_MAX) {
         sim_trace(sim, "    the operator wants %u to become %s", goal->node, kinds[goal->kind]);
         faults->goals[faults->n_goals] = *goal;

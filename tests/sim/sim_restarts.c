@@ -94,7 +94,7 @@ void sim_restarts_inject_fallback(struct sim *sim)
         sim_restarts_alone(node, (unsigned)sim_between(sim, 1, 3));
         return;
     }
-    sim_trace(sim, "%u   its links fall back to the first form of the hello", node->id);
+    sim_trace(sim, "%u   its links fall back to version 1 of HELLO", node->id);
     node->falls_back = true;
     break_links(sim, node);
     (void)sim_at(sim, sim->now_us + 2 * SIM_S, on_fallback_over, node);

@@ -31,8 +31,10 @@ void sim_rollback_check_message(struct sim *sim, uint32_t from, uint32_t to, con
     if (sim->nodes[from].detected_by[to] && !is_damaged(&sim->nodes[to]) &&
         lq_message_decode(body, len, &message) &&
         (message.kind == LQ_MESSAGE_VOTE_RESULT || message.kind == LQ_MESSAGE_APPEND_RESULT)) {
-        sim_fail(sim, "old copy: node %u answers node %u, whose log has a start that it lacks",
-                 from, to);
+        sim_fail(
+            sim,
+            "rollback: node %u responded to node %u, whose log has a boot that the rollback erased",
+            from, to);
     }
 }
 
@@ -40,7 +42,7 @@ void sim_rollback_check_refusal(struct sim *sim, uint32_t refuser, const struct 
 {
     const struct sim_node *node = &sim->nodes[hello->from];
     if (node->is_up && !is_damaged(node) && lq_replica_status(node->replica).boot == hello->boot) {
-        sim_fail(sim, "old copy: node %u refuses node %u, whose disk was never rolled back",
+        sim_fail(sim, "rollback: node %u refused node %u, whose disk was never rolled back",
                  refuser, node->id);
     }
 }

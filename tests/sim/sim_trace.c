@@ -29,7 +29,8 @@ void sim_trace_print(const struct sim_trace *trace)
     uint64_t first = trace->n_lines > SIM_LINES_MAX ? trace->n_lines - SIM_LINES_MAX : 0;
     if (trace->is_on && !trace->is_verbose) {
         if (first > 0) {
-            (void)printf("... %" PRIu64 " lines before (all of them: --verbose)\n", first);
+            (void)printf("... %" PRIu64 " earlier lines omitted (use --verbose to see all)\n",
+                         first);
         }
         for (uint64_t i = first; i < trace->n_lines; i++) {
             (void)printf("%s\n", trace->lines[i % SIM_LINES_MAX]);

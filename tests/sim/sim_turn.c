@@ -68,11 +68,12 @@ static void handle_message(struct sim_node *node, const struct sim_input *input)
     }
     if (sim_is_traced(sim) && sim_network_describe(input->bytes, input->len, text, sizeof text)) {
         sim_trace(sim, "%u <- %u  %s%s", node->id, input->peer, text,
-                  input->flag ? " (damaged)" : "");
+                  input->flag ? " (corrupted)" : "");
     }
     if (!lq_replica_receive(node->replica, input->peer, input->bytes, input->len, node->now_ms)) {
         if (!input->flag) {
-            sim_fail(sim, "node %u takes a message of node %u for none", node->id, input->peer);
+            sim_fail(sim, "node %u rejected an uncorrupted message from node %u", node->id,
+                     input->peer);
         }
         sim_network_close(sim, node->id, input->peer);
         lq_replica_link_down(node->replica, input->peer, false);
@@ -170,13 +171,13 @@ static void trace_note(struct sim_node *node, const struct lq_effect *effect)
         [LQ_NOTE_LEADER] = {"LEADER in term", true},
         [LQ_NOTE_SERVING] = {"serves clients, incarnation", true},
         [LQ_NOTE_CLOSED] = {"its own origin is closed, incarnation", true},
-        [LQ_NOTE_MEMBERS] = {"other members from entry", true},
+        [LQ_NOTE_MEMBERS] = {"membership changed at entry", true},
         [LQ_NOTE_SNAPSHOT] = {"snapshot taken at entry", true},
         [LQ_NOTE_INSTALLED] = {"snapshot installed at entry", true},
         [LQ_NOTE_ORIGIN_DEAD] = {"closes the origin of node", true},
         [LQ_NOTE_DISK_FULL] = {"disk full", false},
-        [LQ_NOTE_DISK_HAS_SPACE] = {"disk has room again", false},
-        [LQ_NOTE_FAST_ELECTION] = {"nobody leads: skips the timeout", false},
+        [LQ_NOTE_DISK_HAS_SPACE] = {"disk has space again", false},
+        [LQ_NOTE_FAST_ELECTION] = {"no leader: skips the election timeout", false},
     };
     sim_add_to_hash(node->sim, (uint64_t)effect->note << 32 ^ effect->a << 8 ^ effect->b);
     if (effect->note < 1 || (size_t)effect->note >= sizeof notes / sizeof notes[0]) {

@@ -46,13 +46,13 @@ static bool may_downgrade(struct sim *sim)
 /* Restarts the node, usually gracefully, with a release that supports feature level `level`. */
 static void switch_release(struct sim *sim, struct sim_node *node, uint8_t level)
 {
-    sim_trace(sim, "%u   gets a program of level %u", node->id, level);
+    sim_trace(sim, "%u   switches to a release of feature level %u", node->id, level);
     node->next_level = level;
     if (!node->is_up) {
         return;
     }
     if (sim->checks != NULL) {
-        sim_checks_node_fault(sim->checks, node->id, "exchanged");
+        sim_checks_node_fault(sim->checks, node->id, "release changed");
     }
     if (sim_percent(sim, 80) && !node->is_paused) {
         sim_node_leave(node);
@@ -173,15 +173,15 @@ void sim_upgrade_check_message(struct sim *sim, uint32_t from, uint32_t to, cons
     }
     fault = level_violation(&message, sim->nodes[to].level);
     if (fault != NULL) {
-        sim_fail(sim, "levels: node %u sends %s to node %u, which knows only level %u", from, fault,
-                 to, sim->nodes[to].level);
+        sim_fail(sim, "levels: node %u sends %s to node %u, which supports only level %u", from,
+                 fault, to, sim->nodes[to].level);
     }
 }
 
 void sim_upgrade_check_state(struct sim *sim, const struct sim_node *node)
 {
     if (lq_table_level(lq_replica_table(node->replica)) > node->level) {
-        sim_fail(sim, "levels: node %u knows only level %u, and has a state of a higher one",
+        sim_fail(sim, "levels: node %u supports only level %u, but its state has a higher level",
                  node->id, node->level);
     }
 }

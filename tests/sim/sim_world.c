@@ -92,7 +92,7 @@ static void count_event(struct sim *sim, uint64_t us)
     sim->now_us = us;
     sim->n_events++;
     if (sim->n_events > EVENTS_MAX || sim->n_events_here > EVENTS_HERE_MAX) {
-        sim_fail(sim, "too many events: something runs away");
+        sim_fail(sim, "too many events: runaway simulation");
     }
 }
 
@@ -174,7 +174,7 @@ struct sim_result sim_run(const struct sim_options *options)
     struct sim_result result;
     sim->checks = sim_checks_new(sim);
     if (!sim_faults_init(sim, options->profile)) {
-        sim_fail(sim, "there is no profile of that name");
+        sim_fail(sim, "unknown fault profile (see --help)");
     }
     sim->clients = sim_clients_start(sim, sim->checks);
     sim_run_until(sim, sim->calm_us);

@@ -92,7 +92,7 @@ START_TEST(detects_outcome_unlike_model)
     open_origin();
     command = command_of(LQ_COMMAND_ACQUIRE, 1, 0);
     apply_on(1, ++last_index, &command, &stamp, reuse_token);
-    fails("model: entry 2: ACQUIRE led to GRANTED for 2.1 #1 token 0");
+    fails("model: entry 2: ACQUIRE produced GRANTED for 2.1 #1 token 0");
 }
 END_TEST
 
@@ -204,7 +204,7 @@ START_TEST(detects_early_expiry)
     stamp.time_ms += 10010; /* simulates a leader with a fast clock */
     command = expire_of(1);
     apply_on(1, ++last_index, &command, &stamp, NULL);
-    fails("leases: that of token 1");
+    fails("leases: the lease of token 1");
 }
 END_TEST
 
@@ -245,7 +245,7 @@ START_TEST(allows_late_expiry_only_after_full_batch)
     other = _i == 0 ? expire_of(99) : other;
     apply_on(1, ++last_index, &other, &stamp, NULL);
     apply(expire_of(98));
-    _i == 0 ? passes() : fails("is still held at table time");
+    _i == 0 ? passes() : fails("is still held at cluster time");
 }
 END_TEST
 
@@ -254,7 +254,7 @@ START_TEST(detects_stalled_cluster_time)
     sim.now_us += SIM_S;
     replicas[1].status.cluster_ms += 900;
     sim_checks_node_turn(checks, 1);
-    fails("table time: goes on by 900 ms at leader 1, true time by 11000 ms");
+    fails("cluster time: advanced by 900 ms at leader 1, but real time by 11000 ms");
 }
 END_TEST
 
@@ -279,7 +279,7 @@ END_TEST
 START_TEST(detects_wrong_token)
 {
     sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 2);
-    fails("another token");
+    fails("token differs from the committed one");
 }
 END_TEST
 
@@ -289,14 +289,14 @@ START_TEST(detects_duplicate_response)
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     passes();
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
-    fails("answered twice");
+    fails("duplicate response");
 }
 END_TEST
 
 START_TEST(detects_timeout_after_grant)
 {
     sim_checks_response(checks, hold(1), LQ_OP_TIMEOUT, 0);
-    fails("but it was granted");
+    fails("the acquire was granted");
 }
 END_TEST
 
@@ -308,7 +308,7 @@ START_TEST(detects_grant_after_timeout)
     sim_checks_response(checks, id, LQ_OP_TIMEOUT, 0);
     passes();
     apply(command_of(LQ_COMMAND_ACQUIRE, 1, 0));
-    fails("was told T");
+    fails("received response 'T'");
 }
 END_TEST
 
@@ -317,7 +317,7 @@ START_TEST(detects_early_timeout)
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
     sim.now_us += 4900 * SIM_MS;
     sim_checks_response(checks, id, LQ_OP_TIMEOUT, 0);
-    fails("before its wait was over");
+    fails("the wait has not timed out yet");
 }
 END_TEST
 
@@ -365,7 +365,7 @@ START_TEST(detects_unrequested_release)
 {
     sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 1);
     apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
-    fails("nobody asked");
+    fails("without a release request");
 }
 END_TEST
 
@@ -481,7 +481,7 @@ START_TEST(detects_close_by_healthy_node)
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
     sim.now_us += SIM_S;
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
-    fails("service: node 2, which is well, breaks");
+    fails("service: healthy node 2 reset");
 }
 END_TEST
 
@@ -545,14 +545,14 @@ START_TEST(detects_close_after_only_short_pauses)
         open_origin();
     }
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
-    fails("service: node 2, which is well, breaks");
+    fails("service: healthy node 2 reset");
 }
 END_TEST
 
 START_TEST(detects_close_after_outage_ended)
 {
     two_outages(4 * SIM_S, SIM_S, 2 * SIM_S);
-    fails("service: node 2, which is well, breaks");
+    fails("service: healthy node 2 reset");
 }
 END_TEST
 
@@ -566,13 +566,13 @@ START_TEST(detects_missing_response)
     sim.now_us += 2 * SIM_S;
     replicas[1].status.cluster_ms += 2000;
     sim_checks_node_turn(checks, 1);
-    fails("service: node 2, which is well, neither answered");
+    fails("service: healthy node 2 neither responded");
 }
 END_TEST
 
 static Suite *suite_of_checks(void)
 {
-    Suite *suite = suite_create("checks of the simulator");
+    Suite *suite = suite_create("simulator checks");
     TCase *tcase = tcase_create("histories");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, valid_history_passes);

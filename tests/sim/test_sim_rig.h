@@ -186,7 +186,7 @@ static void passes(void)
 
 static void fails(const char *name)
 {
-    ck_assert_msg(strstr(sim.fault, name) != NULL, "\"%s\" instead of \"%s\"", sim.fault, name);
+    ck_assert_msg(strstr(sim.fault, name) != NULL, "got \"%s\", expected \"%s\"", sim.fault, name);
 }
 
 /* ---- Building log entries. */

@@ -73,7 +73,7 @@ END_TEST
 
 static Suite *suite_of_world(void)
 {
-    Suite *suite = suite_create("world of the simulator");
+    Suite *suite = suite_create("simulated world");
     TCase *tcase = tcase_create("links");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, hello_on_blocked_path_is_delayed_not_lost);

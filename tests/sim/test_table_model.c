@@ -33,8 +33,9 @@
 #define RECOMPUTE 64
 #define RESTORE   701
 
-static const char *const limit_names[] = {"keys",    "bytes of a key",    "waiters of a key",
-                                          "waiters", "bytes of a waiter", "bytes of a sharer"};
+static const char *const limit_names[] = {
+    "keys",    "bytes of a key",    "waiters of a key",
+    "waiters", "bytes of a waiter", "bytes of a shared holder"};
 #define N_LIMITS (sizeof limit_names / sizeof *limit_names)
 
 struct run {
@@ -339,10 +340,10 @@ START_TEST(equals_its_model)
     }
     print_coverage(&run, n_ops);
     for (size_t kind = 1; kind <= LQ_OUTCOME_UNCHANGED && n_ops >= OPS_DEFAULT / 10; kind++) {
-        ck_assert_msg(run.seen[kind] > 0, "outcome %zu was never met", kind);
+        ck_assert_msg(run.seen[kind] > 0, "outcome %zu never occurred", kind);
     }
     for (size_t i = 0; i < N_LIMITS && n_ops >= OPS_DEFAULT / 10; i++) {
-        ck_assert_msg(run.limits_hit[i] > 0, "the cap on %s was never met", limit_names[i]);
+        ck_assert_msg(run.limits_hit[i] > 0, "the limit on %s was never reached", limit_names[i]);
     }
     lq_outcomes_done(&run.outcomes[0]);
     lq_outcomes_done(&run.outcomes[1]);
