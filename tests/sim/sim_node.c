@@ -45,9 +45,9 @@ static int64_t read_clock(void *context, enum lq_lease_clock_source clock)
 
 static uint64_t clock_us(const struct sim_node *node, uint64_t real_us)
 {
-    struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT; /* simulated machines never suspend */
+    struct lq_lease_clock lease_clock = LQ_LEASE_CLOCK_INIT; /* simulated machines never suspend */
     struct moment moment = {.node = node, .real_us = real_us};
-    return lq_lease_clock_us(&steady, read_clock, &moment);
+    return lq_lease_clock_us(&lease_clock, read_clock, &moment);
 }
 
 static uint64_t clock_ms(const struct sim_node *node)

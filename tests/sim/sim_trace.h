@@ -1,4 +1,4 @@
-/* A run's trace, its first failure, and the hash that identifies its behavior. */
+/* A run's trace (its timeline), its first failure, and the hash that identifies its behavior. */
 #ifndef SIM_TRACE_H
 #define SIM_TRACE_H
 
