@@ -2,17 +2,17 @@
 set(include_folders ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/base)
 
 # The syntax of configuration files and durations, for loquetd and loquet.
-add_library(lq_conf STATIC base/lq_conf.c base/lq_duration.c)
+add_library(lq_conf STATIC base/lq_conf_syntax.c base/lq_duration.c)
 target_include_directories(lq_conf PUBLIC ${include_folders})
 target_link_libraries(lq_conf PUBLIC lq_strict)
 
 set(common base/lq_buffer.c base/lq_check.c base/lq_heap.c base/lq_lease_clock.c base/lq_mem.c lq_frame.c lq_key.c)
 if(LOQUET_PLANTED)
-    list(APPEND common base/lq_planted.c)
+    list(APPEND common base/lq_planted_faults.c)
 endif()
 
 add_library(lq_protocol STATIC ${common} base/lq_map.c base/lq_pool.c
-    lq_entry.c lq_feature_level.c lq_message.c lq_message_hello.c lq_name.c)
+    lq_entry.c lq_feature_level.c lq_message.c lq_message_hello.c lq_holder_name.c)
 target_include_directories(lq_protocol PUBLIC ${include_folders})
 target_link_libraries(lq_protocol PUBLIC lq_strict lq_conf PRIVATE lq_unistring)
 

@@ -73,7 +73,7 @@ struct lq_command {
     uint64_t token;             /* RELEASE, RENEW, EXTEND_ONLY, EXPIRE, FORCE_RELEASE */
     uint64_t target;            /* CANCEL: `seq` of the acquire to cancel */
     const uint8_t *key;         /* not owned */
-    /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE: the client's name (lq_name.h); not owned. */
+    /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE: the client's name (lq_holder_name.h); not owned. */
     const uint8_t *name;
     const uint8_t *reason; /* FORCE_RELEASE: the operator's explanation; not owned */
 };

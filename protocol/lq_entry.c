@@ -336,7 +336,7 @@ static void read_key(struct lq_reader *reader, struct lq_command *command)
     }
 }
 
-/* Reads a client name, which must be valid UTF-8 (see lq_name.h). */
+/* Reads a client name, which must be valid UTF-8 (see lq_holder_name.h). */
 static void read_name(struct lq_commands *commands, struct lq_reader *reader,
                       struct lq_command *command)
 {

@@ -102,7 +102,8 @@ struct lq_frame {
     /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY and the ACQUIRE response.
      */
     uint64_t token;
-    const uint8_t *name; /* WHO response: the holder's name (lq_name.h); not owned, like `key` */
+    const uint8_t
+        *name; /* WHO response: the holder's name (lq_holder_name.h); not owned, like `key` */
     /* Not owned: points into the decoded bytes or to the caller's memory. ERROR and INFO frames
      * carry their text here. */
     const uint8_t *key;

@@ -87,7 +87,7 @@ struct lq_hello {
     uint64_t cluster;
     uint32_t from, to;
     uint64_t boot; /* number of the current boot */
-    /* The last active boot before this one (lq_boot.h), or 0 if none. At feature level 2: the last
+    /* The last active boot before this one (lq_boot_number.h), or 0 if none. At feature level 2: the last
      * boot that wrote more than its boot number to the disk. */
     uint64_t before;
     uint64_t since; /* the first boot after `before` */

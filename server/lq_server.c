@@ -26,7 +26,7 @@
 
 static void close_lingering(struct lq_server *server, uint64_t now_ms)
 {
-    while (!lq_list_is_empty(&server->lingering) && server->n_calls < LQ_TURN_CALLS) {
+    while (!lq_list_is_empty(&server->lingering) && server->n_calls < LQ_ITERATION_CALLS) {
         struct lq_client_conn *conn =
             LQ_CONTAINER(server->lingering.next, struct lq_client_conn, in_lingering);
         if (conn->linger_until_ms > now_ms) {
@@ -76,7 +76,7 @@ static void work(struct lq_server *server, uint64_t now_ms)
     if (server->node != NULL) {
         lq_node_begin(server->node, now_ms);
     }
-    lq_hub_turn(server->hub, now_ms);
+    lq_hub_iterate(server->hub, now_ms);
     if (server->node != NULL) {
         lq_node_end(server->node);
     }
@@ -84,7 +84,7 @@ static void work(struct lq_server *server, uint64_t now_ms)
         lq_token_reserve_refill(server->reserve, server->backend, now_ms);
     }
     server->n_calls = 0;
-    while (server->n_calls < LQ_TURN_CALLS && !has_failed(server) &&
+    while (server->n_calls < LQ_ITERATION_CALLS && !has_failed(server) &&
            (session = lq_hub_take_touched(server->hub)) != NULL) {
         lq_client_conn_serve(lq_session_link(session));
     }
@@ -112,7 +112,8 @@ static void turn(struct lq_server *server)
 
 void lq_server_flush_if_full(struct lq_server *server)
 {
-    if (lq_hub_input_work(server->hub) + server->n_calls * LQ_TURN_CALL_COST >= LQ_TURN_WORK) {
+    if (lq_hub_input_work(server->hub) + server->n_calls * LQ_ITERATION_CALL_COST >=
+        LQ_ITERATION_WORK) {
         turn(server);
     }
 }
@@ -186,7 +187,7 @@ static void on_watch(uv_timer_t *timer)
     struct lq_server *server = LQ_CONTAINER(timer, struct lq_server, watch);
     uint64_t now_ms = uv_now(&server->loop);
     unsigned n_checks = 0;
-    while (!lq_list_is_empty(&server->watched) && n_checks < LQ_TURN_CALLS) {
+    while (!lq_list_is_empty(&server->watched) && n_checks < LQ_ITERATION_CALLS) {
         struct lq_client_conn *conn =
             LQ_CONTAINER(server->watched.next, struct lq_client_conn, in_watched);
         if (now_ms < conn->checked_at_ms + WATCH_MS) {
@@ -203,7 +204,7 @@ static void on_watch(uv_timer_t *timer)
         }
     }
     if (!lq_list_is_empty(&server->watched)) {
-        watch_again(server, n_checks == LQ_TURN_CALLS ? 1 : WATCH_MS);
+        watch_again(server, n_checks == LQ_ITERATION_CALLS ? 1 : WATCH_MS);
     }
 }
 

@@ -2,12 +2,12 @@
 #ifndef LQ_SERVER_IMPL_H
 #define LQ_SERVER_IMPL_H
 
-#include "lq_client_log.h"
 #include "lq_clock_drift.h"
 #include "lq_handshaker.h"
 #include "lq_hub.h"
 #include "lq_limits.h"
 #include "lq_list.h"
+#include "lq_log_rate_limit.h"
 #include "lq_loop_stats.h"
 #include "lq_node.h"
 #include "lq_sd_notify.h"
@@ -30,7 +30,7 @@ struct lq_listener {
 };
 
 /* Maximum system calls for responses per iteration. The rest are deferred to the next one. */
-#define LQ_TURN_CALLS (LQ_TURN_WORK / LQ_TURN_CALL_COST)
+#define LQ_ITERATION_CALLS (LQ_ITERATION_WORK / LQ_ITERATION_CALL_COST)
 
 /* The phases of a graceful shutdown; see lq_server_stop.c. */
 enum lq_stop_step {
@@ -127,7 +127,7 @@ void lq_server_stop(struct lq_server *server, int signum);
  */
 void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms);
 
-/* ---- lq_server_security.c */
+/* ---- lq_server_tls_reload.c */
 
 /* Sets up TLS if a certificate is configured. Logs an error and returns false if the files are
  * unusable. */

@@ -80,7 +80,7 @@ void lq_server_stop(struct lq_server *server, int signum)
 /* Closes as many connections as one iteration allows. Returns true when none is left. */
 static bool close_conns(struct lq_server *server)
 {
-    while (!lq_list_is_empty(&server->conns) && server->n_calls < LQ_TURN_CALLS) {
+    while (!lq_list_is_empty(&server->conns) && server->n_calls < LQ_ITERATION_CALLS) {
         lq_client_conn_close(LQ_CONTAINER(server->conns.next, struct lq_client_conn, in_conns));
     }
     return lq_list_is_empty(&server->conns);

@@ -1,7 +1,7 @@
 #include "lq_test_hooks.h"
 
 #include "lq_clock.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "lq_config.h"
 #include "lq_log.h"
-#include "lq_offline.h"
+#include "lq_offline_commands.h"
 #include "lq_privileges.h"
 #include "lq_server.h"
 #include "lq_test_hooks.h"

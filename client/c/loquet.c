@@ -1,13 +1,13 @@
 /* The functions of loquet.h that operate on a client. Those that operate on a ticket are in
- * lq_ticket.c. lq_client.h explains how threads share a client. */
+ * lq_lock_ticket.c. lq_client.h explains how threads share a client. */
 #include "loquet.h"
 
 #include "lq_api_args.h"
 #include "lq_check.h"
 #include "lq_dns_refresh.h"
 #include "lq_holder.h"
+#include "lq_lock_ticket.h"
 #include "lq_mem.h"
-#include "lq_ticket.h"
 #include "lq_time.h"
 
 #include <errno.h>
@@ -184,7 +184,7 @@ static void shut(struct loquet_client *client)
     client->close_by_ms = now_ms + LQ_CLOSE_MS;
     lq_ticket_stop_all_renewals(client);
     lq_core_shut(client->driver.cluster.core, now_ms);
-    lq_client_turn(client);
+    lq_client_iterate(client);
     lq_client_wake_worker(client);
 }
 
@@ -239,7 +239,7 @@ static bool is_late(struct loquet_client *client, const struct lq_request_params
         return false;
     }
     lq_core_release_grant(client->driver.cluster.core, acquire, outcome->token, now_ms);
-    lq_client_turn(client);
+    lq_client_iterate(client);
     outcome->result = LOQUET_INDETERMINATE;
     outcome->why = LQ_WHY_LATE;
     lq_cluster_explain(&client->driver.cluster, outcome, ret_why);

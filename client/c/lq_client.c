@@ -4,8 +4,8 @@
 #include "lq_api_args.h"
 #include "lq_check.h"
 #include "lq_dns_refresh.h"
+#include "lq_lock_ticket.h"
 #include "lq_mem.h"
-#include "lq_ticket.h"
 #include "lq_time.h"
 
 #include <signal.h>
@@ -159,7 +159,7 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
     }
 }
 
-void lq_client_turn(struct loquet_client *client)
+void lq_client_iterate(struct loquet_client *client)
 {
     struct lq_driver *driver = &client->driver;
     struct lq_core *core = driver->cluster.core;
@@ -169,7 +169,7 @@ void lq_client_turn(struct loquet_client *client)
     int rounds = 0;
 
     do {
-        lq_driver_turn(driver);
+        lq_driver_iterate(driver);
         while (lq_driver_take(driver, &outcome)) {
             deliver(client, &outcome);
         }
@@ -199,7 +199,7 @@ void lq_client_poll(struct loquet_client *client)
     client->polling = true;
     client->polled_changes = client->driver.changes;
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
-    (void)poll(pollfds, n, -1); /* errors are harmless: lq_client_turn checks the state again */
+    (void)poll(pollfds, n, -1); /* errors are harmless: lq_client_iterate checks the state again */
     lq_client_lock(client);
     client->polling = false;
     if (client->woken) {
@@ -210,7 +210,7 @@ void lq_client_poll(struct loquet_client *client)
         client->alarm_ms = 0; /* the alarm has fired, so set_alarm must rearm it */
     }
     lq_driver_polled(&client->driver, 2, n);
-    lq_client_turn(client);
+    lq_client_iterate(client);
 }
 
 /* ---- Calls. */
@@ -276,7 +276,7 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request
     }
     lq_client_enter(client);
     attach_caller(client, &caller, call);
-    lq_client_turn(client);
+    lq_client_iterate(client);
     wait_for(client, &caller);
     (void)pthread_cond_destroy(&caller.outcome_came);
     lq_client_leave(client);
@@ -310,7 +310,7 @@ void loquet_cancel_fire(struct loquet_cancel *cancel)
         struct lq_caller *caller = LQ_CONTAINER(at, struct lq_caller, in_cancel);
         lq_core_give_up(client->driver.cluster.core, caller->request, now_ms);
     }
-    lq_client_turn(client);
+    lq_client_iterate(client);
     lq_client_unlock(client);
 }
 

@@ -13,7 +13,7 @@
  *        | another thread polls  | worker is busy              |
  *        '--------------------> sleeps ------------------------'
  *
- * The worker is the client's background thread (lq_worker.c). It is idle while nothing is pending
+ * The worker is the client's background thread (lq_background_thread.c). It is idle while nothing is pending
  * or a caller is polling. It polls on behalf of sleeping callers, automatic renewals and cleanup
  * releases. It also runs callbacks, without holding the mutex, and a caller polls in its place
  * meanwhile. Host names are resolved again in a separate thread (lq_dns_refresh.h), because that
@@ -24,9 +24,9 @@
 #ifndef LQ_CLIENT_H
 #define LQ_CLIENT_H
 
-#include "lq_driver.h"
 #include "lq_fork.h"
 #include "lq_list.h"
+#include "lq_poll_driver.h"
 
 #include <pthread.h>
 
@@ -99,9 +99,9 @@ void lq_client_unlock(struct loquet_client *client);
 
 /* Does all work that is possible without blocking. It runs the driver, delivers outcomes to their
  * callers, and marks tickets whose leases were lost. */
-void lq_client_turn(struct loquet_client *client);
+void lq_client_iterate(struct loquet_client *client);
 
-/* Polls once, with the mutex released, and then calls lq_client_turn. No other thread may be
+/* Polls once, with the mutex released, and then calls lq_client_iterate. No other thread may be
  * polling. */
 void lq_client_poll(struct loquet_client *client);
 
@@ -127,7 +127,7 @@ void lq_client_wake_worker(struct loquet_client *client);
  * Returns the result of pthread_create. */
 int lq_client_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *argument);
 
-/* The worker thread's main function (lq_worker.c). `argument` is the client. */
+/* The worker thread's main function (lq_background_thread.c). `argument` is the client. */
 void *lq_worker_main(void *argument);
 
 #endif

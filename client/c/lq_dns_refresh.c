@@ -30,7 +30,7 @@ static void deliver_result(struct lq_dns_refresh *lookup, bool found)
     client->lookup = NULL;
     if (found && !client->closing) {
         lq_driver_resolved(&client->driver, &lookup->endpoints);
-        lq_client_turn(client);
+        lq_client_iterate(client);
     }
     lq_client_unlock(client);
 }

@@ -101,7 +101,7 @@ void lq_socket_receive(struct lq_core *core, struct lq_channel *channel, int fd)
     size_t cap;
     ssize_t n;
 
-    for (int i = 0; i < LQ_READS_PER_TURN && lq_core_is_open(channel); i++) {
+    for (int i = 0; i < LQ_READS_PER_ITERATION && lq_core_is_open(channel); i++) {
         uint8_t *space = lq_core_space(core, channel, &cap);
         n = recv(fd, space, cap, 0);
         if (n > 0) {

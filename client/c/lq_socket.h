@@ -23,7 +23,7 @@ bool lq_socket_is_temporary(int code);
  * still in progress or has failed. */
 bool lq_socket_finish_dial(struct lq_core *core, struct lq_channel *channel, int fd);
 
-/* Reads the available bytes of an open channel, up to LQ_READS_PER_TURN reads. */
+/* Reads the available bytes of an open channel, up to LQ_READS_PER_ITERATION reads. */
 void lq_socket_receive(struct lq_core *core, struct lq_channel *channel, int fd);
 
 /* Writes an open channel's output until it is empty or the socket's send buffer is full. */

@@ -1,7 +1,7 @@
 # The command line. main.c has the command table, and commands/ has one file per command. Code that needs no process,
 # socket or terminal is built as a separate library, so that unit tests can link it.
 add_library(lq_cli_core STATIC
-    lq_latency.c lq_number.c
+    lq_latency_histogram.c lq_number.c
     admin/lq_health.c admin/lq_init_plan.c admin/lq_locks_json.c admin/lq_query.c admin/lq_security_report.c
     admin/lq_status_json.c
     backup/lq_backup_verify.c
@@ -21,7 +21,7 @@ add_executable(loquet
     commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c commands/cmd_run.c
     commands/cmd_show.c commands/cmd_snapshot.c commands/cmd_status.c commands/cmd_top.c commands/cmd_version.c
     commands/cmd_who.c commands/cmd_why.c
-    output/lq_failure.c output/lq_output.c output/lq_report.c output/lq_screen.c
+    output/lq_failure.c output/lq_output.c output/lq_inspection_report.c output/lq_screen.c
     run/lq_descendants.c run/lq_frontend.c run/lq_process_group.c run/lq_run.c run/lq_supervisor.c
     run/lq_supervisor_lock.c run/lq_tty.c)
 target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)

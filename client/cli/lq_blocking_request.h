@@ -4,8 +4,8 @@
 #define LQ_BLOCKING_REQUEST_H
 
 #include "lq_cli.h"
-#include "lq_driver.h"
 #include "lq_held_lock.h"
+#include "lq_poll_driver.h"
 #include "lq_signals.h"
 
 /* Sets the driver's endpoints from the options and the environment. May block on DNS. Returns

@@ -3,8 +3,8 @@
 #define LQ_SINGLE_REQUEST_H
 
 #include "lq_cli.h"
-#include "lq_driver.h"
 #include "lq_held_lock.h"
+#include "lq_poll_driver.h"
 
 struct lq_single_request_response {
     struct lq_operation_outcome outcome;

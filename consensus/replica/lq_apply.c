@@ -2,7 +2,7 @@
  * delivers outcomes to its own origin. The leader also sends outcomes to the origins of other
  * nodes. */
 #include "lq_check.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 #include <inttypes.h>
@@ -257,6 +257,6 @@ void lq_apply(struct lq_replica *replica)
 
 void lq_apply_reset_budget(struct lq_replica *replica)
 {
-    replica->turn_commands = replica->n_commands + LQ_TURN_COMMANDS;
-    replica->turn_applied = replica->applied + LQ_TURN_COMMANDS;
+    replica->turn_commands = replica->n_commands + LQ_ITERATION_COMMANDS;
+    replica->turn_applied = replica->applied + LQ_ITERATION_COMMANDS;
 }

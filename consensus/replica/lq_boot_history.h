@@ -1,5 +1,5 @@
 /* A node's own boot history, as recorded in its journal (the write-ahead log): the latest boot and
- * the recent active boots (lq_boot.h).
+ * the recent active boots (lq_boot_number.h).
  *
  * Releases 0.1.0 and 0.2.0 must be able to read the journal after a downgrade. The history is
  * therefore encoded in two record patterns that those releases accept and that have no effect on
@@ -13,7 +13,7 @@
 #ifndef LQ_BOOT_HISTORY_H
 #define LQ_BOOT_HISTORY_H
 
-#include "lq_boot.h"
+#include "lq_boot_number.h"
 #include "lq_journal.h"
 
 #define LQ_BOOT_HISTORY_KEPT 64

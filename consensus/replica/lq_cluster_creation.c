@@ -1,7 +1,7 @@
 #include "lq_cluster_creation.h"
 
 #include "lq_check.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_quarantine.h"
 #include "lq_replica_impl.h"
 

@@ -7,8 +7,8 @@
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_quarantine.h"
-#include "lq_recovery_impl.h"
 #include "lq_snapshot.h"
+#include "lq_startup_recovery_impl.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -34,7 +34,7 @@
 #define LQ_DISASTER_RECOVERY_H
 
 #include "lq_buffer.h"
-#include "lq_recovery.h"
+#include "lq_startup_recovery.h"
 
 #include <stdbool.h>
 #include <stddef.h>

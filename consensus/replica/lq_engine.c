@@ -4,7 +4,7 @@
 #include "lq_engine_impl.h"
 #include "lq_journal.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 
 #include <stdio.h>
 #include <string.h>

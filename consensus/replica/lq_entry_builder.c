@@ -14,7 +14,7 @@
 #include "lq_expiry.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 
 /* ---- Size limits. */
 
@@ -149,7 +149,7 @@ static void add_expired(struct draft *draft)
         return;
     }
     draft->has_expired = lq_table_due_all(draft->replica->table, lead->expire_at_ms,
-                                          LQ_TURN_EXPIRES, visit_expired, &segment) > 0;
+                                          LQ_ITERATION_EXPIRES, visit_expired, &segment) > 0;
     if (!lead->is_reserved) {
         lead->expire_at_ms = 0;
     }
@@ -374,7 +374,7 @@ void lq_lead_flush(struct lq_replica *replica)
     if (!lead->is_leading) {
         return;
     }
-    lq_peer_rtt_turn(replica);
+    lq_peer_rtt_iterate(replica);
     do {
         before = lead->proposed;
         if (lead->is_ready && lq_lead_next_proposal_ms(replica) <= replica->now_ms &&

@@ -2,7 +2,7 @@
 
 #include "lq_heap.h"
 #include "lq_limits.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* Returns the timestamp of the oldest unapplied entry that has commands, or LQ_NEVER. */

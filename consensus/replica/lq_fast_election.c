@@ -59,7 +59,7 @@ void lq_fast_election_end(struct lq_replica *replica)
     replica->fast_election.dead_leader = 0;
 }
 
-void lq_fast_election_turn(struct lq_replica *replica)
+void lq_fast_election_iterate(struct lq_replica *replica)
 {
     struct lq_fast_election *fast_election = &replica->fast_election;
     if (fast_election->is_starting && lq_peers_has_quorum(replica, lq_replica_members(replica))) {

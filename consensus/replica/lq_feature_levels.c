@@ -200,7 +200,7 @@ static uint8_t highest_supported(struct lq_replica *replica)
 
 /* Needs no deadline of its own, because the proposer's retries to open its origin keep the event
  * loop running. */
-void lq_levels_turn(struct lq_replica *replica)
+void lq_levels_iterate(struct lq_replica *replica)
 {
     struct lq_levels *levels = &replica->levels;
     enum lq_level_blocker blocker;

@@ -6,7 +6,7 @@
 
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 
 /* While a lock is held or a quarantine is active, an idle leader logs an empty entry at this
  * interval. The entry persists cluster time, so a restart of all nodes loses at most this much of
@@ -349,13 +349,13 @@ static uint64_t own_time_of(const struct lq_replica *replica, uint64_t cluster_m
     return cluster_ms > now ? replica->now_ms + (cluster_ms - now) : replica->now_ms;
 }
 
-void lq_lead_turn(struct lq_replica *replica)
+void lq_lead_iterate(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
     if (lead->is_leading && lead->first_index == 0) {
         lq_lead_propose(replica);
     }
-    lq_levels_turn(replica);
+    lq_levels_iterate(replica);
 }
 
 uint64_t lq_lead_deadline(const struct lq_replica *replica)

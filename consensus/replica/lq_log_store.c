@@ -3,7 +3,7 @@
 #include "lq_check.h"
 #include "lq_heap.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 
 #include <string.h>
 

@@ -344,7 +344,7 @@ static bool is_disk_bad(const struct lq_replica *replica)
            (since_ms != LQ_NEVER && replica->now_ms >= since_ms + long_ms);
 }
 
-void lq_change_turn(struct lq_replica *replica)
+void lq_change_iterate(struct lq_replica *replica)
 {
     if (replica->removed_ms != 0 && replica->now_ms >= replica->removed_ms + REMOVED_MS) {
         lq_replica_stop(replica,

@@ -6,7 +6,7 @@
 
 /* Advances the changes in progress, and starts a leadership transfer if the disk is full or stalled
  * or the node is shutting down. */
-void lq_change_turn(struct lq_replica *replica);
+void lq_change_iterate(struct lq_replica *replica);
 uint64_t lq_change_deadline(const struct lq_replica *replica);
 
 /* Returns whether the leader must not propose now, because it is transferring leadership or its

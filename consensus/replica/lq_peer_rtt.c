@@ -146,7 +146,7 @@ void lq_peer_rtt_begin(struct lq_replica *replica)
     replica->lead.pause_ms = 0;
 }
 
-void lq_peer_rtt_turn(struct lq_replica *replica)
+void lq_peer_rtt_iterate(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
     size_t n_keeping_up = lq_members_is_voter(members, replica->options.node);

@@ -2,7 +2,7 @@
  */
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* The leader closes a peer's origin this long after a connection to the peer was refused. */
@@ -321,7 +321,7 @@ static void recheck_peer(struct lq_replica *replica, struct lq_peer *peer)
     }
 }
 
-void lq_peers_turn(struct lq_replica *replica)
+void lq_peers_iterate(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];

@@ -8,7 +8,7 @@
  * is first. */
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* Interval between requests to open or close the origin. */
@@ -351,12 +351,12 @@ static void watch_leader(struct lq_replica *replica)
     }
 }
 
-void lq_proposer_turn(struct lq_replica *replica)
+void lq_proposer_iterate(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
     watch_leader(replica);
     lq_proposer_check_ready(replica);
-    lq_rollback_turn(replica);
+    lq_rollback_iterate(replica);
     request_origin_change(replica);
     proposer->retry_ms = 2 * lq_peer_rtt_commit_ms(replica);
     proposer->retry_ms = proposer->retry_ms > RETRY_MS ? proposer->retry_ms : RETRY_MS;

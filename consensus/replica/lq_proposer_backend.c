@@ -2,7 +2,7 @@
  * times out requests, and returns responses. */
 #include "lq_check.h"
 #include "lq_frame.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_proposer_impl.h"
 
 /* Limit on the requests that are numbered, rejected or timed out per iteration. */
@@ -158,7 +158,7 @@ static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
 
 static void backend_end(struct lq_backend *backend)
 {
-    (void)backend; /* lq_replica_flush sends the batch after lq_hub_turn */
+    (void)backend; /* lq_replica_flush sends the batch after lq_hub_iterate */
 }
 
 static bool backend_take(struct lq_backend *backend, struct lq_answer *ret_answer)

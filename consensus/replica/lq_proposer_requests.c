@@ -10,7 +10,7 @@
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_proposer_impl.h"
 
 #include <stdlib.h>

@@ -207,7 +207,7 @@ static void log_change(struct lq_replica *replica)
     }
 }
 
-void lq_quarantine_turn(struct lq_replica *replica)
+void lq_quarantine_iterate(struct lq_replica *replica)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;
     log_change(replica);

@@ -1,6 +1,6 @@
 /* Validates messages from peers and dispatches them to the parts of the replica. */
 #include "lq_check.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* The most that a peer's term may be ahead of this node's. */
@@ -241,7 +241,7 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     }
     if (lq_rollback_lost_disk(replica, peer) ||
         (peer->needs_boot_check && lq_rollback_is_stale(replica, peer))) {
-        return true; /* ignore the message; lq_peers_turn closes the link */
+        return true; /* ignore the message; lq_peers_iterate closes the link */
     }
     if (!peer->has_received) {
         peer->has_received = true;

@@ -92,7 +92,7 @@ void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms)
 {
     uint64_t elapsed_ms = now_ms - replica->now_ms;
     LQ_CHECK(now_ms >= replica->now_ms);
-    replica->now_ms = now_ms; /* updated even after a stop, because lq_hub_turn still runs */
+    replica->now_ms = now_ms; /* updated even after a stop, because lq_hub_iterate still runs */
     if (replica->stop != NULL) {
         return;
     }
@@ -100,7 +100,7 @@ void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms)
     lq_engine_set_time(replica->engine, now_ms);
 }
 
-void lq_replica_turn(struct lq_replica *replica)
+void lq_replica_iterate(struct lq_replica *replica)
 {
     if (replica->stop != NULL) {
         return;
@@ -108,15 +108,15 @@ void lq_replica_turn(struct lq_replica *replica)
     lq_creation_try(replica);
     lq_engine_tick(replica->engine);
     lq_replica_watch_role(replica);
-    lq_fast_election_turn(replica);
-    lq_peers_turn(replica);
+    lq_fast_election_iterate(replica);
+    lq_peers_iterate(replica);
     lq_apply(replica);
-    lq_change_turn(replica);
-    lq_lead_turn(replica);
-    lq_quarantine_turn(replica);
-    lq_proposer_turn(replica);
-    lq_snapshotter_turn(replica);
-    lq_transfer_turn(replica);
+    lq_change_iterate(replica);
+    lq_lead_iterate(replica);
+    lq_quarantine_iterate(replica);
+    lq_proposer_iterate(replica);
+    lq_snapshotter_iterate(replica);
+    lq_transfer_iterate(replica);
 }
 
 void lq_replica_write(struct lq_replica *replica)

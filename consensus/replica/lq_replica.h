@@ -4,7 +4,7 @@
  *
  * Terms used in this directory:
  *   journal        the write-ahead log on disk
- *   boot           one run of a node's process (lq_boot.h)
+ *   boot           one run of a node's process (lq_boot_number.h)
  *   origin         a node incarnation that may submit commands; opened and closed through the log
  *   link           a connection to a peer that has completed the HELLO handshake
  *   cluster time   the replicated clock that measures leases (lq_cluster_clock.h)
@@ -12,8 +12,8 @@
  * One event loop iteration:
  *   1. lq_replica_wake(now)      sets the time; each message also carries its arrival time
  *   2. events                    links, messages, completed writes, requests
- *   3. lq_replica_turn           runs timers, after the input that arrived during any pause
- *   4. lq_hub_turn(now)          runs the sessions, whose backend is lq_replica_backend
+ *   3. lq_replica_iterate           runs timers, after the input that arrived during any pause
+ *   4. lq_hub_iterate(now)          runs the sessions, whose backend is lq_replica_backend
  *   5. lq_replica_flush          emits the iteration's output as one batch
  *   6. lq_replica_next_effect           returns the effects; call it until it returns false
  *
@@ -33,10 +33,10 @@
 #include "lq_journal.h"
 #include "lq_members.h"
 #include "lq_message.h"
-#include "lq_monitor.h"
-#include "lq_recovery.h"
 #include "lq_snapshot_load.h"
+#include "lq_startup_recovery.h"
 #include "lq_table.h"
+#include "lq_table_stats.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -104,7 +104,7 @@ void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms);
 void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us);
 
 /* Runs the timers that are due. Call this after the iteration's events. */
-void lq_replica_turn(struct lq_replica *replica);
+void lq_replica_iterate(struct lq_replica *replica);
 
 enum lq_link_verdict {
     LQ_LINK_OK,

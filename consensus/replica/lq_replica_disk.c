@@ -1,6 +1,6 @@
 /* Disk completions, accessors and graceful shutdown. */
 #include "lq_check.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* ---- The journal. */

@@ -55,7 +55,7 @@ void lq_peers_release(struct lq_replica *replica);
 
 /* Sends pings, rechecks linked peers, and closes the origins of dead nodes. Runs in every
  * iteration. */
-void lq_peers_turn(struct lq_replica *replica);
+void lq_peers_iterate(struct lq_replica *replica);
 uint64_t lq_peers_deadline(const struct lq_replica *replica);
 
 void lq_peers_free(struct lq_replica *replica);
@@ -79,8 +79,8 @@ void lq_rollback_check_own(struct lq_replica *replica);
 /* Stops this node because `node` reported that this node's disk was rolled back. */
 void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node);
 
-/* Records in the journal that this boot is active (lq_boot.h), as soon as there is a leader. */
-void lq_rollback_turn(struct lq_replica *replica);
+/* Records in the journal that this boot is active (lq_boot_number.h), as soon as there is a leader. */
+void lq_rollback_iterate(struct lq_replica *replica);
 
 /* Returns whether the record that marks this boot as active is durable. The origin may be opened
  * only after that. */
@@ -126,7 +126,7 @@ uint64_t lq_peer_rtt_usual_commit_ms(struct lq_replica *replica);
 /* Resets (begin) and updates (turn) the leader's record of follower lag, and the resulting pause
  * between entries. */
 void lq_peer_rtt_begin(struct lq_replica *replica);
-void lq_peer_rtt_turn(struct lq_replica *replica);
+void lq_peer_rtt_iterate(struct lq_replica *replica);
 
 /* ---- lq_feature_levels.c */
 
@@ -152,7 +152,7 @@ bool lq_levels_is_unused(const struct lq_replica *replica);
 bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica);
 
 /* Raises the feature level of a new cluster, on its leader. */
-void lq_levels_turn(struct lq_replica *replica);
+void lq_levels_iterate(struct lq_replica *replica);
 
 /* ---- lq_cluster_creation.c */
 
@@ -188,7 +188,7 @@ bool lq_quarantine_is_active(const struct lq_replica *replica);
 /* Returns whether the leader may open origins. */
 bool lq_quarantine_may_open(const struct lq_replica *replica);
 
-void lq_quarantine_turn(struct lq_replica *replica);
+void lq_quarantine_iterate(struct lq_replica *replica);
 uint64_t lq_quarantine_deadline(const struct lq_replica *replica);
 
 /* ---- lq_fast_election.c */
@@ -202,7 +202,7 @@ void lq_fast_election_start(struct lq_replica *replica, uint64_t vote);
 /* Cancels the fast election because a leader is known. */
 void lq_fast_election_end(struct lq_replica *replica);
 
-void lq_fast_election_turn(struct lq_replica *replica);
+void lq_fast_election_iterate(struct lq_replica *replica);
 uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
 
 /* ---- lq_apply.c */
@@ -251,7 +251,7 @@ void lq_proposer_snapshot_installed(struct lq_replica *replica);
 
 /* Runs the proposer's timers: checks readiness, opens or closes the origin, and schedules resends.
  */
-void lq_proposer_turn(struct lq_replica *replica);
+void lq_proposer_iterate(struct lq_replica *replica);
 void lq_proposer_flush(struct lq_replica *replica);
 uint64_t lq_proposer_deadline(const struct lq_replica *replica);
 
@@ -288,7 +288,7 @@ void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id);
 /* Queues a quarantine command. Returns false if it is already queued or cannot be queued now. */
 bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
 void lq_lead_applied(struct lq_replica *replica);
-void lq_lead_turn(struct lq_replica *replica);
+void lq_lead_iterate(struct lq_replica *replica);
 void lq_lead_flush(struct lq_replica *replica);
 uint64_t lq_lead_deadline(const struct lq_replica *replica);
 /* Proposes an entry now, even if it has no commands. */
@@ -300,7 +300,7 @@ void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *
 /* ---- lq_snapshotter.c */
 
 void lq_snapshotter_done(struct lq_replica *replica);
-void lq_snapshotter_turn(struct lq_replica *replica);
+void lq_snapshotter_iterate(struct lq_replica *replica);
 uint64_t lq_snapshotter_deadline(const struct lq_replica *replica);
 
 /* Returns whether a snapshot should have started by now: the log has grown to twice the snapshot
@@ -323,7 +323,7 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
 void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct lq_message *chunk);
 void lq_transfer_result(struct lq_replica *replica, uint32_t node,
                         const struct lq_message *message);
-void lq_transfer_turn(struct lq_replica *replica);
+void lq_transfer_iterate(struct lq_replica *replica);
 void lq_transfer_finished(struct lq_replica *replica);
 void lq_transfer_failed(struct lq_replica *replica);
 bool lq_transfer_is_pinned(const struct lq_replica *replica);

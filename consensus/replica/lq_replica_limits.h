@@ -7,7 +7,7 @@
 #include "lq_members.h"
 
 /* Commands applied per event loop iteration. The rest wait for the next iteration. */
-#define LQ_TURN_COMMANDS 1024
+#define LQ_ITERATION_COMMANDS 1024
 
 /* Limit on entries that are proposed but not yet applied. At the limit, commands are batched. When
  * commits are slow, the leader may exceed it by one entry per LQ_INFLIGHT_PAUSE_MS, up to

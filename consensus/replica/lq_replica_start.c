@@ -3,9 +3,9 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
-#include "lq_recovery_impl.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
+#include "lq_startup_recovery_impl.h"
 
 /* Size limit for the entries in one message. */
 #define MESSAGE_BYTES (UINT32_C(256) << 10)

@@ -2,6 +2,7 @@
 #ifndef LQ_REPLICA_STATE_H
 #define LQ_REPLICA_STATE_H
 
+#include "lq_apply_entry.h"
 #include "lq_boot_history.h"
 #include "lq_cluster_clock.h"
 #include "lq_effects.h"
@@ -12,7 +13,6 @@
 #include "lq_map.h"
 #include "lq_membership_change.h"
 #include "lq_raftlog.h"
-#include "lq_replay.h"
 #include "lq_replica.h"
 #include "lq_replica_limits.h"
 #include "lq_snapshot.h"

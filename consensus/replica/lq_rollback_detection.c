@@ -8,7 +8,7 @@
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 #define ROLLED_BACK                                                                                \
@@ -46,7 +46,7 @@ void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, ui
 
 /* This does not wait until the node knows that it is a member. By then a backlog of entries could
  * be queued before the record, which would delay serving. */
-void lq_rollback_turn(struct lq_replica *replica)
+void lq_rollback_iterate(struct lq_replica *replica)
 {
     const struct lq_journal_record repeated = {
         .kind = LQ_JOURNAL_TERM, .term = replica->boots.term, .vote = replica->boots.vote};

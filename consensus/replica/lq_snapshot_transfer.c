@@ -114,7 +114,7 @@ static bool is_complete(const struct lq_sending *sending)
     return sending->wanted == sending->total;
 }
 
-void lq_transfer_turn(struct lq_replica *replica)
+void lq_transfer_iterate(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];

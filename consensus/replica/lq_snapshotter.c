@@ -205,7 +205,7 @@ uint64_t lq_snapshotter_deadline(const struct lq_replica *replica)
     return is_taking(replica) ? replica->snapshots.taking.batch_ms : LQ_NEVER;
 }
 
-void lq_snapshotter_turn(struct lq_replica *replica)
+void lq_snapshotter_iterate(struct lq_replica *replica)
 {
     if (may_begin(replica) && (is_due(replica) || is_wanted(replica))) {
         begin(replica);

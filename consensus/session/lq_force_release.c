@@ -1,9 +1,9 @@
 #include "lq_force_release.h"
 
 #include "lq_check.h"
+#include "lq_holder_name.h"
 #include "lq_hub_impl.h"
 #include "lq_mem.h"
-#include "lq_name.h"
 
 #include <string.h>
 

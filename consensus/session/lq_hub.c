@@ -124,7 +124,7 @@ static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 static void progress_sessions(struct lq_hub *hub, uint64_t budget)
 {
     struct lq_list *member;
-    while (budget > 0 && hub->n_fresh < LQ_TURN_CLOSE_WORK &&
+    while (budget > 0 && hub->n_fresh < LQ_ITERATION_CLOSE_WORK &&
            (member = lq_list_take(&hub->progress)) != NULL) {
         budget = lq_session_progress(LQ_CONTAINER(member, struct lq_session, in_progress), budget);
     }
@@ -159,18 +159,19 @@ static void start_stall_timers(struct lq_hub *hub)
 
 static void abort_stalled(struct lq_hub *hub)
 {
-    for (int i = 0; i < LQ_TURN_CLOSE_WORK && lq_heap_first_ms(&hub->stalls) <= hub->now_ms; i++) {
+    for (int i = 0; i < LQ_ITERATION_CLOSE_WORK && lq_heap_first_ms(&hub->stalls) <= hub->now_ms;
+         i++) {
         lq_session_abort(LQ_CONTAINER(lq_heap_first(&hub->stalls), struct lq_session, by_stall));
     }
 }
 
-void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms)
+void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
 {
     uint64_t budget;
     LQ_CHECK(now_ms >= hub->now_ms);
     hub->now_ms = hub->backend->now_ms = now_ms;
     hub->input_work = 0;
-    budget = cancel_ended_waits(hub, LQ_TURN_CLOSE_WORK);
+    budget = cancel_ended_waits(hub, LQ_ITERATION_CLOSE_WORK);
     hub->backend->ops->begin(hub->backend, now_ms);
     lq_hub_notify_status(hub);
     lq_requests_take_answers(hub);
@@ -236,7 +237,7 @@ uint64_t lq_hub_n_sessions(const struct lq_hub *hub)
 bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce)
 {
     const struct lq_list *at = hub->sessions.prev;
-    for (int i = 0; i < LQ_TURN_SEARCHED && at != &hub->sessions; i++, at = at->prev) {
+    for (int i = 0; i < LQ_ITERATION_SEARCHED && at != &hub->sessions; i++, at = at->prev) {
         const struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
         if (session->state == LQ_SESSION_OPEN && session->last_nonce == nonce) {
             return true;

@@ -58,14 +58,14 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl);
 
 /* Runs one iteration at `now_ms`, which must never decrease. The caller must then drain
  * lq_hub_take_touched. */
-void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms);
+void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms);
 
 /* Returns the next session that has output to write or whose lq_session_action may have changed, or
  * NULL if none is left. */
 struct lq_session *lq_hub_take_touched(struct lq_hub *hub);
 
 /* Returns the amount of input, measured in frames, received since the last iteration. The I/O layer
- * runs an iteration early when this approaches LQ_TURN_WORK. */
+ * runs an iteration early when this approaches LQ_ITERATION_WORK. */
 uint64_t lq_hub_input_work(const struct lq_hub *hub);
 
 /* Returns when the next iteration is due if no event arrives: a time in ms, 0 for immediately, or
@@ -91,7 +91,7 @@ bool lq_hub_is_empty(const struct lq_hub *hub);
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub);
 
 /* Returns true if `nonce` is that of the latest PING on some open session. Only the newest
- * LQ_TURN_SEARCHED sessions are searched. */
+ * LQ_ITERATION_SEARCHED sessions are searched. */
 bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce);
 
 struct lq_hub_counters lq_hub_counters(const struct lq_hub *hub);

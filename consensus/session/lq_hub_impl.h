@@ -2,7 +2,7 @@
 #ifndef LQ_HUB_IMPL_H
 #define LQ_HUB_IMPL_H
 
-#include "lq_caller.h"
+#include "lq_caller_name.h"
 #include "lq_hub.h"
 #include "lq_limits.h"
 

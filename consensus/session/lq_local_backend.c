@@ -262,7 +262,7 @@ static void end_quarantine(struct lq_local *local)
     if (!in_quarantine(local) || local->backend.now_ms < local->quarantine_end_ms) {
         return;
     }
-    for (int i = 0; i < LQ_TURN_EXPIRES && !lq_list_is_empty(&local->held); i++) {
+    for (int i = 0; i < LQ_ITERATION_EXPIRES && !lq_list_is_empty(&local->held); i++) {
         execute(local, take_held(local, local->held.next));
     }
     if (lq_list_is_empty(&local->held)) {
@@ -278,7 +278,7 @@ static bool expire_due(struct lq_local *local, enum lq_which which)
 {
     struct lq_command expire;
     size_t n = 0;
-    while (n < LQ_TURN_EXPIRES) {
+    while (n < LQ_ITERATION_EXPIRES) {
         size_t n_outcomes;
         if (!lq_table_due(local->table, which, local->backend.now_ms, &expire)) {
             return false;
@@ -295,7 +295,7 @@ static void admit(struct lq_local *local)
 {
     struct lq_command admit;
     size_t n = 0;
-    while (n < LQ_TURN_ADMITS && lq_table_admit(local->table, &admit)) {
+    while (n < LQ_ITERATION_ADMITS && lq_table_admit(local->table, &admit)) {
         n += apply(local, &admit, NULL);
     }
 }
@@ -305,7 +305,7 @@ static void admit(struct lq_local *local)
  * that they cannot accumulate. */
 static uint64_t sweep_at_ms(const struct lq_local *local)
 {
-    bool has_many_holders = lq_table_counts(local->table).sharers > LQ_TURN_EXPIRES;
+    bool has_many_holders = lq_table_counts(local->table).sharers > LQ_ITERATION_EXPIRES;
     return has_many_holders ? lq_table_next_deadline(local->table, LQ_WHICH_ALL)
                             : local->next_sweep_ms;
 }

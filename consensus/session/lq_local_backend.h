@@ -5,8 +5,8 @@
 #define LQ_LOCAL_BACKEND_H
 
 #include "lq_backend.h"
-#include "lq_monitor.h"
 #include "lq_table.h"
+#include "lq_table_stats.h"
 
 #include <stdint.h>
 

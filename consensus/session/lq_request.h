@@ -4,7 +4,7 @@
 #ifndef LQ_REQUEST_H
 #define LQ_REQUEST_H
 
-#include "lq_caller.h"
+#include "lq_caller_name.h"
 #include "lq_command.h"
 #include "lq_deadlines.h"
 #include "lq_force_release.h"

@@ -6,7 +6,7 @@
 #include "lq_check.h"
 #include "lq_hub_impl.h"
 #include "lq_limits.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_request.h"
 
 #include <sodium/crypto_shorthash.h>
@@ -479,7 +479,7 @@ void lq_requests_submit(struct lq_hub *hub)
 
 void lq_requests_time_out(struct lq_hub *hub)
 {
-    for (int i = 0; i < LQ_TURN_TIMEOUTS && lq_deadlines_first_ms(&hub->waits) <= hub->now_ms;
+    for (int i = 0; i < LQ_ITERATION_TIMEOUTS && lq_deadlines_first_ms(&hub->waits) <= hub->now_ms;
          i++) {
         lq_requests_cancel(hub,
                            LQ_CONTAINER(lq_deadlines_first(&hub->waits), struct lq_request, wait));

@@ -3,8 +3,8 @@
  * them. Older clients get the closest equivalent in the original protocol. */
 #include "lq_backend.h"
 #include "lq_check.h"
+#include "lq_holder_name.h"
 #include "lq_hub_impl.h"
-#include "lq_name.h"
 #include "lq_request.h"
 
 #include <string.h>

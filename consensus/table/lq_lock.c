@@ -4,7 +4,7 @@
  * consistent. */
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_table_impl.h"
 
 #include <sodium/crypto_shorthash.h>

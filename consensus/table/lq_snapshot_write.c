@@ -6,7 +6,7 @@
  * and each lock is copied at most once per snapshot. */
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_snapshot_impl.h"
 
 /* The encoded state that a lock had when the snapshot started. */

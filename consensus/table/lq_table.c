@@ -6,7 +6,7 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_table_impl.h"
 
 #include <string.h>

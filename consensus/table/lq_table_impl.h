@@ -375,7 +375,7 @@ void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first);
 
 struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_grant *grant);
 
-/* ---- lq_monitor.c: these hooks do nothing if the table has no monitor. */
+/* ---- lq_table_stats.c: these hooks do nothing if the table has no monitor. */
 
 /* These hooks report an acquire, a grant and a refused renewal. */
 void lq_monitor_acquire(const struct lq_apply *apply);
@@ -421,7 +421,7 @@ static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *loc
     }
 }
 
-/* ---- lq_origin.c */
+/* ---- lq_origin_registry.c */
 
 /* Adds an origin from a snapshot. Returns false unless its node id is above all existing ones. */
 bool lq_origin_restore(struct lq_table *table, struct lq_origin_id id, bool is_open,

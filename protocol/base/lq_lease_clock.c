@@ -1,6 +1,6 @@
 #include "lq_lease_clock.h"
 
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 
 /* Maximum number of attempts to sample the suspended time without being preempted. */
 #define SAMPLE_ATTEMPTS 4

@@ -75,10 +75,10 @@
 
 /* Units of input that an iteration accepts before it processes them. A frame counts as one unit:
  * most frames cost less, and a queued acquire costs up to 4 microseconds. */
-#define LQ_TURN_WORK 1024
+#define LQ_ITERATION_WORK 1024
 
 /* Units of work charged for a system call (read, write, accept or close). */
-#define LQ_TURN_CALL_COST 8
+#define LQ_ITERATION_CALL_COST 8
 
 /* Maximum number of bytes per read from a connection. One read holds at most 819 requests, so an
  * iteration can exceed its budget by that many. */
@@ -86,20 +86,20 @@
 
 /* Maximum number of expired locks that one iteration removes or passes to a waiter. The next
  * iteration handles the remainder before any new requests. */
-#define LQ_TURN_EXPIRES 512
+#define LQ_ITERATION_EXPIRES 512
 
 /* Maximum number of waiters that one iteration admits as additional shared holders, not counting
  * those admitted by a release or an expiry. The next iteration admits the remainder. Each waiter
  * may have its own connection and therefore cost a system call. */
-#define LQ_TURN_ADMITS 512
+#define LQ_ITERATION_ADMITS 512
 
 /* Maximum number of waits that time out in one iteration. The next iteration handles the remainder.
  */
-#define LQ_TURN_TIMEOUTS 512
+#define LQ_ITERATION_TIMEOUTS 512
 
 /* Maximum number of requests canceled and unsent responses inspected for closing sessions in one
  * iteration. */
-#define LQ_TURN_CLOSE_WORK 512
+#define LQ_ITERATION_CLOSE_WORK 512
 
 /* Number of hash buckets that each operation migrates while a map is being resized. At this rate a
  * doubling completes halfway to the next doubling. A bucket costs two cache misses, about 0.3 us.
@@ -108,7 +108,7 @@
 
 /* Maximum number of locks or history events that a search examines in one iteration. Each costs up
  * to two cache misses. */
-#define LQ_TURN_SEARCHED 4096
+#define LQ_ITERATION_SEARCHED 4096
 
 /* ---- Lock inspection API (docs/locks-api.md). */
 

@@ -88,7 +88,7 @@ static struct lq_admin_response continue_search(struct lq_admin_job *job,
     struct lq_admin_response response = {0};
     struct lq_event event;
     json_t *events;
-    if (history != NULL && !lq_history_search_step(&job->recall, history, LQ_TURN_SEARCHED)) {
+    if (history != NULL && !lq_history_search_step(&job->recall, history, LQ_ITERATION_SEARCHED)) {
         return response;
     }
     response = lq_admin_response_as_of(view, job->as_of);

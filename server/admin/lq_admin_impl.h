@@ -6,10 +6,10 @@
  *   lq_admin_tls_tunnel.c     TLS termination in front of libmicrohttpd
  *   lq_admin_access.c         access control
  *   lq_admin_http.c           libmicrohttpd's request and response callbacks
- *   lq_admin_host.c           validation of the Host header
+ *   lq_admin_host_header.c           validation of the Host header
  *   lq_admin_route.c          routing by method and path
- *   lq_admin_query.c          query parameters
- *   lq_admin_job.c            deferred responses
+ *   lq_admin_query_params.c          query parameters
+ *   lq_admin_async_job.c            deferred responses
  *   lq_admin_json.c           JSON values and errors
  *
  * The remaining files contain the handlers:
@@ -171,7 +171,7 @@ void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connect
 /* Restarts the connection's timeout after the client has read part of a long response. */
 void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection);
 
-/* ---- lq_admin_host.c (no I/O) */
+/* ---- lq_admin_host_header.c (no I/O) */
 
 /* Returns whether a request with this Host header may be served. The header must be absent or name
  * an IP address, localhost, `own` (this server's name) or the host of a member. This prevents DNS
@@ -244,7 +244,7 @@ bool lq_admin_allows(const struct lq_security *security, const char *names,
 
 json_t *lq_admin_security(const struct lq_node_view *view);
 
-/* ---- lq_admin_query.c */
+/* ---- lq_admin_query_params.c */
 
 struct lq_admin_query {
     const struct lq_admin_request *request;
@@ -276,7 +276,7 @@ bool lq_admin_query_end(struct lq_admin_query *query);
 /* Parses a 64-bit decimal number that consists only of digits. */
 bool lq_admin_decimal(const char *text, size_t len, uint64_t *ret_number);
 
-/* ---- lq_admin_job.c */
+/* ---- lq_admin_async_job.c */
 
 struct lq_admin_job {
     /* The handler sets these fields. `step` does one batch of work and returns status 0 until the

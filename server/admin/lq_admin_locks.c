@@ -62,7 +62,7 @@ static void parse_cursor(struct lq_admin_query *query, struct lq_query *wanted)
 static struct lq_admin_response list(struct lq_admin_job *job, const struct lq_node_view *view)
 {
     const struct lq_listing *listing =
-        lq_table_list(view->locks, &job->query, lq_admin_now(view), LQ_TURN_SEARCHED);
+        lq_table_list(view->locks, &job->query, lq_admin_now(view), LQ_ITERATION_SEARCHED);
     struct lq_admin_response response = {0};
     json_t *locks;
     size_t n = 0;

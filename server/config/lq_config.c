@@ -1,7 +1,7 @@
 /* Merges the configuration sources in order of precedence, and prints --help. */
 #include "lq_check.h"
 #include "lq_limits.h"
-#include "lq_option.h"
+#include "lq_option_parse.h"
 
 #include <getopt.h>
 #include <stdio.h>

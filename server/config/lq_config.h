@@ -1,5 +1,5 @@
 /* The configuration of loquetd. Flags override environment variables, which override the
- * configuration file. One table in lq_options.c defines all options. For example, `sweep-ms` is the
+ * configuration file. One table in lq_option_table.c defines all options. For example, `sweep-ms` is the
  * flag --sweep-ms, the variable LOQUETD_SWEEP_MS, and the key sweep_ms in the file (libconfig
  * syntax). */
 #ifndef LQ_CONFIG_H

@@ -1,6 +1,6 @@
 /* Validates the cluster options and their combinations. */
 #include "lq_address.h"
-#include "lq_option.h"
+#include "lq_option_parse.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>

@@ -12,7 +12,7 @@
  *
  * These are ignored. If the name could also be a user's mistake, the value must have the injected
  * format too. */
-#include "lq_option.h"
+#include "lq_option_parse.h"
 
 #include <ctype.h>
 #include <stdio.h>

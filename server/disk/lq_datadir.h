@@ -15,7 +15,7 @@
 #define LQ_DATADIR_H
 
 #include "lq_cluster_creation.h"
-#include "lq_recovery.h"
+#include "lq_startup_recovery.h"
 
 #include <stdbool.h>
 #include <stddef.h>

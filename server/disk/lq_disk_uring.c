@@ -15,7 +15,7 @@
 #include "lq_file.h"
 #include "lq_log.h"
 #include "lq_mem.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 
 #include <errno.h>
 #include <liburing.h>

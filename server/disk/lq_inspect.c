@@ -3,7 +3,7 @@
 #include "lq_check.h"
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
-#include "lq_offline.h"
+#include "lq_offline_commands.h"
 #include "lq_random.h"
 
 #include <inttypes.h>

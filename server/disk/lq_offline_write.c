@@ -5,7 +5,7 @@
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
-#include "lq_offline_impl.h"
+#include "lq_offline_commands_impl.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -49,16 +49,16 @@ void lq_node_begin(struct lq_node *node, uint64_t now_ms)
     lq_replica_wake(node->replica, now_ms);
     lq_replica_set_wall_clock(node->replica, lq_clock_wall_us());
     lq_node_poll_disk(node);
-    lq_replica_turn(node->replica);
+    lq_replica_iterate(node->replica);
 }
 
 void lq_node_end(struct lq_node *node)
 {
     lq_replica_flush(node->replica);
-    lq_node_record_turn(node);
+    lq_node_record_iterate(node);
     lq_node_run_effects(node);
-    lq_node_creation_turn(node);
-    lq_node_probes_turn(node);
+    lq_node_creation_iterate(node);
+    lq_node_probes_iterate(node);
     lq_links_flush(node->links);
     /* Write locally only after sending: the followers' writes also need a network round trip. */
     if (node->has_write) {

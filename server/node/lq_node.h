@@ -9,7 +9,7 @@
  *                                                      has_failed: exit         leaving -> has left
  *
  * In each event loop iteration, lq_node_wake runs at the first event, followed by lq_node_begin,
- * lq_hub_turn and lq_node_end. */
+ * lq_hub_iterate and lq_node_end. */
 #ifndef LQ_NODE_H
 #define LQ_NODE_H
 

@@ -60,7 +60,7 @@ struct lq_node {
     char not_ready[512];
 };
 
-/* ---- lq_node_creation.c */
+/* ---- lq_node_cluster_init.c */
 
 /* Determines the cluster ID for a freshly opened data directory. Logs an error and returns false if
  * the node cannot start. */
@@ -82,12 +82,12 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello);
 void lq_node_forbid_creation(struct lq_node *node, uint64_t witness);
 
 /* Clears the record of `loquet cluster init` once the log durably holds the same information. */
-void lq_node_creation_turn(struct lq_node *node);
+void lq_node_creation_iterate(struct lq_node *node);
 
-/* ---- lq_node_probes.c */
+/* ---- lq_node_quarantine_probes.c */
 
 void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
-void lq_node_probes_turn(struct lq_node *node);
+void lq_node_probes_iterate(struct lq_node *node);
 
 /* Records and logs a probe from a restored cluster, received while this node holds the state of a
  * different cluster. */
@@ -104,7 +104,7 @@ void lq_node_run_effects(struct lq_node *node);
 /* ---- lq_node_stats.c */
 
 /* Updates the leader history and the commit latencies after an iteration. */
-void lq_node_record_turn(struct lq_node *node);
+void lq_node_record_iterate(struct lq_node *node);
 
 /* Logs how `members` differs from the previous membership, and stores it. */
 void lq_node_record_members(struct lq_node *node, const struct lq_members *members);

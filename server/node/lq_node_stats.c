@@ -48,7 +48,7 @@ static void time_commits(struct lq_node *node, const struct lq_replica_status *s
     }
 }
 
-void lq_node_record_turn(struct lq_node *node)
+void lq_node_record_iterate(struct lq_node *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     record_leader(node, &status);

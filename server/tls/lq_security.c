@@ -4,7 +4,7 @@
 #include "lq_clock.h"
 #include "lq_list.h"
 #include "lq_log.h"
-#include "lq_option.h"
+#include "lq_option_parse.h"
 #include "lq_thread.h"
 
 #define DAY_S     86400

@@ -4,7 +4,7 @@
 #ifndef LQ_SECURITY_H
 #define LQ_SECURITY_H
 
-#include "lq_client_log.h"
+#include "lq_log_rate_limit.h"
 #include "lq_tls.h"
 
 #include <uv.h>

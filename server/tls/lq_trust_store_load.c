@@ -2,7 +2,7 @@
 #include "lq_address.h"
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_option.h"
+#include "lq_option_parse.h"
 #include "lq_trust_store.h"
 
 #include <errno.h>

@@ -21,7 +21,7 @@
 
 #define KEY_LEN  32
 #define NAME_LEN 40
-#define BATCH    LQ_TURN_WORK
+#define BATCH    LQ_ITERATION_WORK
 #define BLOCKS   21 /* pairs are timed in this many separate blocks */
 
 struct options {

@@ -187,12 +187,12 @@ static void turn(struct cluster_node *node)
     }
     lap(node, CLUSTER_RECEIVE);
     lq_replica_set_wall_clock(node->replica, CLUSTER_WALL_US);
-    lq_replica_turn(node->replica);
+    lq_replica_iterate(node->replica);
     lap(node, CLUSTER_BEGIN);
     if (cluster->clients_turn != NULL) {
         cluster->clients_turn(cluster->clients, node);
     } else if (node->hub != NULL) {
-        lq_hub_turn(node->hub, cluster->now_ms);
+        lq_hub_iterate(node->hub, cluster->now_ms);
     }
     lap(node, CLUSTER_CLIENTS);
     lq_replica_flush(node->replica);

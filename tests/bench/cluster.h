@@ -15,7 +15,7 @@ enum { CLUSTER_NODES = 3 };
 
 /* The phases of an event loop iteration that --profile times separately. */
 enum cluster_part {
-    CLUSTER_BEGIN,   /* lq_replica_turn */
+    CLUSTER_BEGIN,   /* lq_replica_iterate */
     CLUSTER_RECEIVE, /* lq_replica_receive: decoding, raft, applying */
     /* sessions or direct requests, from submitting commands to reading responses */
     CLUSTER_CLIENTS,

@@ -175,7 +175,7 @@ static void turn_session(struct cluster_load *load, struct cluster_clients *clie
     if (clients->session != NULL) {
         send_requests(load, clients);
     }
-    lq_hub_turn(node->hub, node->cluster->now_ms);
+    lq_hub_iterate(node->hub, node->cluster->now_ms);
     while (lq_hub_take_touched(node->hub) != NULL) {
         receive_responses(load, clients);
     }

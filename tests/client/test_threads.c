@@ -1,7 +1,7 @@
 /* Tests many threads that share one blocking client, against a real server. */
 #include "loquet.h"
+#include "lq_lock_ticket.h"
 #include "lq_test.h"
-#include "lq_ticket.h"
 #include "options.h"
 #include "server.h"
 
@@ -267,7 +267,7 @@ static struct loquet_ticket *lose_one(loquet_lost_fn *on_lost)
     lq_client_lock(client);
     ticket->on_lost = on_lost;
     lq_ticket_lose(ticket, LOQUET_LOSS_POSSIBLE);
-    lq_client_turn(client);
+    lq_client_iterate(client);
     lq_client_unlock(client);
     return ticket;
 }

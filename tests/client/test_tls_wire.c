@@ -1,8 +1,8 @@
 /* Tests the driver against a fake TLS server that runs in the same thread. Run it through
  * with_tls.py. */
-#include "lq_driver.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
+#include "lq_poll_driver.h"
 #include "lq_test.h"
 #include "lq_time.h"
 #include "options.h"
@@ -146,7 +146,7 @@ static void submit(size_t key_len)
 /* Runs the driver until a request finishes. The driver reads only the sockets that poll reports. */
 static enum loquet_result next_result(void)
 {
-    while (lq_driver_turn(&driver), !lq_driver_take(&driver, &outcome)) {
+    while (lq_driver_iterate(&driver), !lq_driver_take(&driver, &outcome)) {
         nfds_t n;
         struct pollfd *pollfds = lq_driver_pollfds(&driver, NULL, 0, &n);
         peer_step();

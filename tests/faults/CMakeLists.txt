@@ -4,7 +4,7 @@ if(LOQUET_SANITIZE)
     return()
 endif()
 add_library(lqfaults SHARED faults_control.c faults_data.c faults_hooks.c faults_names.c faults_paths.c
-                            faults_undo_log.c faults_unsupported.c faults_uring.c)
+                            faults_undo_log.c faults_untracked_calls.c faults_uring.c)
 # These flags must follow those of lq_strict. SHELL: groups them so that CMake does not remove one as a duplicate.
 add_library(lq_unfortified INTERFACE)
 target_compile_options(lq_unfortified INTERFACE "SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=0")

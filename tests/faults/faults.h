@@ -12,7 +12,7 @@
  *   faults_names.c        creating, renaming and removing files
  *   faults_hooks.c        the libc functions that are replaced
  *   faults_uring.c        writes submitted through liburing
- *   faults_unsupported.c  calls that could change a file undetected, which abort the process
+ *   faults_untracked_calls.c  calls that could change a file undetected, which abort the process
  *
  * Invariants:
  * - A record is logged before its change is applied, so a kill between the two leaves a record

@@ -129,7 +129,7 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
     for (int i = 0; i < 2; i++) {
         lq_session_input(lq_session_new(view.sessions, NULL), acquire, sizeof acquire - 1);
     }
-    lq_hub_turn(view.sessions, 1);
+    lq_hub_iterate(view.sessions, 1);
     LQ_CHECK(lq_table_counts(view.locks).waiters == 1);
     response = lq_admin_response(request);
     job = response.job;
@@ -137,7 +137,7 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
         static struct lq_admin admin = {.user.snapshot = fail_snapshot};
         job->admin = &admin;
         job->query.number = 1;
-        lq_hub_turn(view.sessions, 2);
+        lq_hub_iterate(view.sessions, 2);
         response = job->step(job, &view);
         lq_admin_job_free(job);
     }

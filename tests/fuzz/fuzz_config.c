@@ -6,7 +6,7 @@
  * and without the LOQUETD_ prefix; and the file contents, which may contain NULs. */
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_option.h"
+#include "lq_option_parse.h"
 
 #include <stdio.h>
 #include <string.h>

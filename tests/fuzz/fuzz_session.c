@@ -157,7 +157,7 @@ static void play_event(struct play *play)
         lq_rig_break(*client);
         break;
     case EVENT_TURN:
-        check(lq_watch_turn(play->watch));
+        check(lq_watch_iterate(play->watch));
         break;
     case EVENT_GO:
         check(lq_watch_go(play->watch));
@@ -173,7 +173,7 @@ static void play_event(struct play *play)
             lq_hub_deadline(play->rig->hub) != UINT64_MAX) {
             play->rig->now_ms = lq_hub_deadline(play->rig->hub);
         }
-        check(lq_watch_turn(play->watch));
+        check(lq_watch_iterate(play->watch));
         break;
     case EVENT_STOP:
         check(lq_watch_stop(play->watch));

@@ -1,5 +1,5 @@
 # Checks the golden vectors against protocol/ and against small independent encoders in Python.
-add_library(lq_golden STATIC golden.c)
+add_library(lq_golden STATIC golden_helpers.c)
 target_link_libraries(lq_golden PUBLIC lq_strict PkgConfig::JANSSON)
 add_executable(golden_frames golden_frames.c)
 target_link_libraries(golden_frames PRIVATE lq_golden lq_props)

@@ -4,7 +4,7 @@
  *   usage: golden_frames FILE...
  *
  * Prints each failure, then "N passed, N failed". */
-#include "golden.h"
+#include "golden_helpers.h"
 #include "lq_props.h"
 
 #include <stdlib.h>

@@ -4,7 +4,7 @@
  *   usage: golden_messages FILE...
  *
  * Prints each failure, then "N passed, N failed". */
-#include "golden.h"
+#include "golden_helpers.h"
 #include "lq_message.h"
 
 #include <stdlib.h>

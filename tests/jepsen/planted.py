@@ -4,7 +4,7 @@
     tests/jepsen/planted.py [--with planted | --build FOLDER] [--out FOLDER] [--limit S] [NUMBER...]
 
 A fault counts as one test. It is found when a run breaks a rule, or when a node notices by itself that something cannot be
-and ends. Prints how long that took, and by which rule. The numbers are those of protocol/base/lq_planted.h.
+and ends. Prints how long that took, and by which rule. The numbers are those of protocol/base/lq_planted_faults.h.
 """
 
 import argparse

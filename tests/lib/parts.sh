@@ -235,7 +235,7 @@ find_planted() {
     echo "$2 ($1): seed $seed: $why"
 }
 
-# Mutation testing with the simulator. Each mutant in protocol/base/lq_planted.h counts as one test.
+# Mutation testing with the simulator. Each mutant in protocol/base/lq_planted_faults.h counts as one test.
 sim_planted() {
     local fault name good=0 bad=0
     default_to SIM_SEEDS 5000 5000
@@ -245,12 +245,12 @@ sim_planted() {
         else
             bad=$((bad + 1))
         fi
-    done < <(sed -n 's/^ *LQ_PLANT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' protocol/base/lq_planted.h)
+    done < <(sed -n 's/^ *LQ_PLANT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' protocol/base/lq_planted_faults.h)
     echo "$good passed, $bad failed"
     [ $bad -eq 0 ]
 }
 
-# Mutation testing of the client core. Each mutant in client/c/core/lq_client_planted.h counts as one test. The
+# Mutation testing of the client core. Each mutant in client/c/core/lq_client_planted_faults.h counts as one test. The
 # randomized test must fail a check or an assertion with the mutant, and pass with the same seed without it.
 client_planted() {
     local fault name found seed good=0 bad=0 test=$out/planted/tests/unit/client/test_client_random
@@ -265,7 +265,7 @@ client_planted() {
             printf '%s (%s): not detected, or the seed also fails without the mutant:\n%s\n' "$name" "$fault" "$found"
             bad=$((bad + 1))
         fi
-    done < <(sed -n 's/^ *LQ_PLANT_CLIENT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' client/c/core/lq_client_planted.h)
+    done < <(sed -n 's/^ *LQ_PLANT_CLIENT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' client/c/core/lq_client_planted_faults.h)
     echo "$good passed, $bad failed"
     [ $bad -eq 0 ]
 }

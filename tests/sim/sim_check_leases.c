@@ -172,7 +172,7 @@ static bool is_batch_full(const struct sim_checks *checks)
     size_t entry_max = lq_journal_entry_max(options->segment_bytes);
     size_t next_len = LQ_SEGMENT_HEADER + LQ_EXPIRE_BYTES(LQ_KEY_MAX);
     return batch->n > 0 &&
-           (batch->n >= LQ_TURN_EXPIRES ||
+           (batch->n >= LQ_ITERATION_EXPIRES ||
             LQ_SEGMENT_HEADER + batch->len >= lq_earlier(options->entry_bytes, entry_max / 8) ||
             LQ_ENTRY_HEADER_2 + batch->entry_len + next_len > entry_max);
 }

@@ -4,10 +4,10 @@
 
 #include "sim_node.h"
 
-/* Passes received data to the node's sessions. Call before lq_hub_turn in each iteration. */
+/* Passes received data to the node's sessions. Call before lq_hub_iterate in each iteration. */
 void sim_conn_read_all(struct sim_node *node);
 
-/* Writes pending session output and closes finished sessions. Call after lq_hub_turn. */
+/* Writes pending session output and closes finished sessions. Call after lq_hub_iterate. */
 void sim_conn_serve_all(struct sim_node *node);
 
 /* Flushes output that a short write left behind. Call before pausing the node. */

@@ -6,7 +6,7 @@
 #define SIM_DISK_H
 
 #include "lq_list.h"
-#include "lq_recovery.h"
+#include "lq_startup_recovery.h"
 #include "sim.h"
 
 enum sim_file_kind {

@@ -2,7 +2,7 @@
  * docs/testing.md explains its output. */
 #include "sim_main.h"
 
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -45,7 +45,7 @@ static const char *const usage_end =
     "\n"
     "  --verbose         print the whole timeline during the run\n"
     "  --repeat-check    run each seed twice and verify that the runs are identical\n"
-    "  --plant N         enable mutant N of lq_planted.h (needs a LOQUET_PLANTED build)\n"
+    "  --plant N         enable mutant N of lq_planted_faults.h (needs a LOQUET_PLANTED build)\n"
     "  --failover KIND   measure failover of three nodes; KIND is closed or silent\n";
 
 static void print_usage(void)

@@ -123,7 +123,7 @@ uint64_t sim_node_real_us(const struct sim_node *node, uint64_t clock_ms);
 /* Ends the process once its graceful stop has completed or timed out, and schedules a restart. */
 void sim_node_end_leave(struct sim_node *node);
 
-/* Runs one event loop iteration at node time `now_ms` (sim_turn.c). The iteration ends by calling
+/* Runs one event loop iteration at node time `now_ms` (sim_node_loop.c). The iteration ends by calling
  * sim_node_sleep, unless the process exits. */
 void sim_node_turn(struct sim_node *node, uint64_t now_ms);
 

@@ -6,7 +6,7 @@
 
 #include "lq_entry.h"
 #include "lq_frame.h"
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_test.h"
 #include "sim_checks_impl.h"
 

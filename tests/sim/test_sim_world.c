@@ -1,6 +1,6 @@
 /* Tests that the simulated world is realistic, so that simulator bugs are not blamed on the nodes.
  */
-#include "lq_planted.h"
+#include "lq_planted_faults.h"
 #include "lq_test.h"
 #include "sim_world.h"
 

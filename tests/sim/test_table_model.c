@@ -7,7 +7,7 @@
  * produce every kind of outcome and reach every limit.
  *
  * LQ_OPS sets the number of commands, and LQ_SEED sets the seed. */
-#include "hot_assert.h"
+#include "fast_assert.h"
 #include "lq_heap.h"
 #include "lq_snapshot.h"
 #include "table_gen.h"
@@ -52,16 +52,16 @@ struct run {
 static void check_outcomes(const struct run *run, const struct lq_outcomes *outcomes)
 {
     const struct sim_model *model = &run->gen.model;
-    LQ_HOT_ASSERT(outcomes->count == model->n_outcomes);
+    LQ_FAST_ASSERT(outcomes->count == model->n_outcomes);
     for (size_t i = 0; i < outcomes->count; i++) {
         const struct lq_outcome *actual = &outcomes->items[i], *expected = &model->outcomes[i];
-        LQ_HOT_ASSERT(actual->kind == expected->kind);
-        LQ_HOT_ASSERT(actual->origin.node == expected->origin.node);
-        LQ_HOT_ASSERT(actual->origin.incarnation == expected->origin.incarnation);
-        LQ_HOT_ASSERT(actual->seq == expected->seq);
-        LQ_HOT_ASSERT(actual->token == expected->token);
-        LQ_HOT_ASSERT(actual->lease_ms == expected->lease_ms);
-        LQ_HOT_ASSERT(actual->stamp_ms == expected->stamp_ms);
+        LQ_FAST_ASSERT(actual->kind == expected->kind);
+        LQ_FAST_ASSERT(actual->origin.node == expected->origin.node);
+        LQ_FAST_ASSERT(actual->origin.incarnation == expected->origin.incarnation);
+        LQ_FAST_ASSERT(actual->seq == expected->seq);
+        LQ_FAST_ASSERT(actual->token == expected->token);
+        LQ_FAST_ASSERT(actual->lease_ms == expected->lease_ms);
+        LQ_FAST_ASSERT(actual->stamp_ms == expected->stamp_ms);
     }
 }
 
@@ -69,11 +69,11 @@ static void check_counts(const struct run *run, const struct lq_table *table)
 {
     const struct sim_model *model = &run->gen.model;
     struct lq_table_counts actual = lq_table_counts(table);
-    LQ_HOT_ASSERT(actual.keys == model->n_keys);
-    LQ_HOT_ASSERT(actual.waiters == model->n_waiters);
-    LQ_HOT_ASSERT(actual.state_bytes == model->bytes);
-    LQ_HOT_ASSERT(actual.last_token == model->last_token);
-    LQ_HOT_ASSERT(actual.time_ms == run->gen.stamp.time_ms);
+    LQ_FAST_ASSERT(actual.keys == model->n_keys);
+    LQ_FAST_ASSERT(actual.waiters == model->n_waiters);
+    LQ_FAST_ASSERT(actual.state_bytes == model->bytes);
+    LQ_FAST_ASSERT(actual.last_token == model->last_token);
+    LQ_FAST_ASSERT(actual.time_ms == run->gen.stamp.time_ms);
 }
 
 /* Returns the index of the command's key in the generator's key list. */
@@ -85,7 +85,7 @@ static size_t key_at(const struct run *run, const struct lq_command *command)
             memcmp(command->key, run->gen.keys[key], command->key_len) != 0)) {
         key++;
     }
-    LQ_HOT_ASSERT(key < TABLE_GEN_KEYS);
+    LQ_FAST_ASSERT(key < TABLE_GEN_KEYS);
     return key;
 }
 
@@ -96,16 +96,16 @@ static void check_due(const struct run *run, const struct lq_table *table, enum 
     const struct sim_model_lock *lock;
     const struct sim_model_holder *holder;
     struct lq_command expire;
-    LQ_HOT_ASSERT(lq_table_next_deadline(table, which) == next_ms);
+    LQ_FAST_ASSERT(lq_table_next_deadline(table, which) == next_ms);
     if (!lq_table_due(table, which, run->gen.stamp.time_ms, &expire)) {
-        LQ_HOT_ASSERT(next_ms > run->gen.stamp.time_ms);
+        LQ_FAST_ASSERT(next_ms > run->gen.stamp.time_ms);
         return;
     }
     lock = table_gen_lock(&run->gen, key_at(run, &expire));
     holder = sim_model_find(lock, expire.token);
-    LQ_HOT_ASSERT(holder != NULL && holder->end_ms == next_ms);
-    LQ_HOT_ASSERT(next_ms <= run->gen.stamp.time_ms);
-    LQ_HOT_ASSERT(lock->n_waiters > 0 || which == LQ_WHICH_ALL);
+    LQ_FAST_ASSERT(holder != NULL && holder->end_ms == next_ms);
+    LQ_FAST_ASSERT(next_ms <= run->gen.stamp.time_ms);
+    LQ_FAST_ASSERT(lock->n_waiters > 0 || which == LQ_WHICH_ALL);
 }
 
 /* The number of expired grants and the sum of their tokens. */
@@ -142,16 +142,16 @@ static void check_key_due(const struct run *run, const struct lq_table *table, s
     bool is_due = lq_table_key_due(table, name, len, now_ms, &expire);
     struct lq_expired expired;
     struct dues dues = dues_of(run, key);
-    LQ_HOT_ASSERT(is_due == (dues.n > 0));
+    LQ_FAST_ASSERT(is_due == (dues.n > 0));
     lq_table_key_expired(table, name, len, now_ms, &expired);
-    LQ_HOT_ASSERT(expired.has_more == (dues.n > LQ_EXPIRED_LISTED));
-    LQ_HOT_ASSERT(expired.n == (expired.has_more ? LQ_EXPIRED_LISTED : dues.n));
+    LQ_FAST_ASSERT(expired.has_more == (dues.n > LQ_EXPIRED_LISTED));
+    LQ_FAST_ASSERT(expired.n == (expired.has_more ? LQ_EXPIRED_LISTED : dues.n));
     for (size_t i = 0; i < expired.n; i++) {
         dues.tokens -= expired.tokens[i];
     }
-    LQ_HOT_ASSERT(expired.has_more || dues.tokens == 0);
-    LQ_HOT_ASSERT(!is_due ||
-                  sim_model_find(table_gen_lock(&run->gen, key), expire.token)->end_ms <= now_ms);
+    LQ_FAST_ASSERT(expired.has_more || dues.tokens == 0);
+    LQ_FAST_ASSERT(!is_due ||
+                   sim_model_find(table_gen_lock(&run->gen, key), expire.token)->end_ms <= now_ms);
 }
 
 static void check_all_due(const struct run *run, const struct lq_table *table)
@@ -162,9 +162,9 @@ static void check_all_due(const struct run *run, const struct lq_table *table)
         expected.n += here.n;
         expected.tokens += here.tokens;
     }
-    LQ_HOT_ASSERT(lq_table_due_all(table, run->gen.stamp.time_ms, SIZE_MAX, add_due, &actual) ==
-                  actual.n);
-    LQ_HOT_ASSERT(actual.n == expected.n && actual.tokens == expected.tokens);
+    LQ_FAST_ASSERT(lq_table_due_all(table, run->gen.stamp.time_ms, SIZE_MAX, add_due, &actual) ==
+                   actual.n);
+    LQ_FAST_ASSERT(actual.n == expected.n && actual.tokens == expected.tokens);
 }
 
 /* Checks the key's holder at every index, and that there is none past the last. */
@@ -175,18 +175,18 @@ static void check_holders(const struct run *run, const struct lq_table *table, s
     for (size_t i = 0; i < lock->n_holders; i++) {
         const struct sim_model_holder *expected = &lock->holders[i];
         const struct sim_model_name *name = &run->gen.model.names[expected->name];
-        LQ_HOT_ASSERT(
+        LQ_FAST_ASSERT(
             lq_table_holder(table, run->gen.keys[key], run->gen.key_len[key], i, &actual));
-        LQ_HOT_ASSERT(actual.limit == sim_model_limit(lock) && actual.token == expected->token);
-        LQ_HOT_ASSERT(actual.granted_ms == expected->granted_ms &&
-                      actual.end_ms == expected->end_ms);
-        LQ_HOT_ASSERT(expected->name == 0 ? actual.name_len == 0 && actual.name == NULL
-                                          : actual.name_len == name->len &&
-                                                memcmp(actual.name, name->text, name->len) == 0);
+        LQ_FAST_ASSERT(actual.limit == sim_model_limit(lock) && actual.token == expected->token);
+        LQ_FAST_ASSERT(actual.granted_ms == expected->granted_ms &&
+                       actual.end_ms == expected->end_ms);
+        LQ_FAST_ASSERT(expected->name == 0 ? actual.name_len == 0 && actual.name == NULL
+                                           : actual.name_len == name->len &&
+                                                 memcmp(actual.name, name->text, name->len) == 0);
     }
-    LQ_HOT_ASSERT(!lq_table_holder(table, run->gen.keys[key], run->gen.key_len[key],
-                                   lock->n_holders, &actual));
-    LQ_HOT_ASSERT(actual.n_holders == lock->n_holders && actual.n_waiters == lock->n_waiters);
+    LQ_FAST_ASSERT(!lq_table_holder(table, run->gen.keys[key], run->gen.key_len[key],
+                                    lock->n_holders, &actual));
+    LQ_FAST_ASSERT(actual.n_holders == lock->n_holders && actual.n_waiters == lock->n_waiters);
 }
 
 static void count_admit(void *context, const struct lq_command *admit)
@@ -202,16 +202,16 @@ static void check_admit(const struct run *run, const struct lq_table *table)
     for (size_t key = 0; key < TABLE_GEN_KEYS; key++) {
         n += sim_model_admits(table_gen_lock(&run->gen, key));
     }
-    LQ_HOT_ASSERT(lq_table_admit(table, &admit) == (n > 0));
-    LQ_HOT_ASSERT(n == 0 || sim_model_admits(table_gen_lock(&run->gen, key_at(run, &admit))));
-    LQ_HOT_ASSERT(lq_table_admit_all(table, count_admit, &n_all) == n_all && n_all <= n);
-    LQ_HOT_ASSERT(n == 0 || (n_all > 0 && run->gen.model.is_level_2));
+    LQ_FAST_ASSERT(lq_table_admit(table, &admit) == (n > 0));
+    LQ_FAST_ASSERT(n == 0 || sim_model_admits(table_gen_lock(&run->gen, key_at(run, &admit))));
+    LQ_FAST_ASSERT(lq_table_admit_all(table, count_admit, &n_all) == n_all && n_all <= n);
+    LQ_FAST_ASSERT(n == 0 || (n_all > 0 && run->gen.model.is_level_2));
 }
 
 static void check_all(const struct run *run, size_t key, uint64_t op)
 {
     uint64_t digest = lq_table_digest(run->tables[0]);
-    LQ_HOT_ASSERT(digest == lq_table_digest(run->tables[1]));
+    LQ_FAST_ASSERT(digest == lq_table_digest(run->tables[1]));
     for (int i = 0; i < 2; i++) {
         check_outcomes(run, &run->outcomes[i]);
         check_counts(run, run->tables[i]);
@@ -222,7 +222,7 @@ static void check_all(const struct run *run, size_t key, uint64_t op)
         check_admit(run, run->tables[i]);
         if (op % RECOMPUTE == 0) {
             check_all_due(run, run->tables[i]);
-            LQ_HOT_ASSERT(lq_table_digest_recomputed(run->tables[i]) == digest);
+            LQ_FAST_ASSERT(lq_table_digest_recomputed(run->tables[i]) == digest);
         }
     }
 }
@@ -252,12 +252,12 @@ static void restore(struct run *run)
     struct lq_buffer bytes = {0};
     struct lq_snapshot *snapshot = lq_snapshot_begin(run->tables[0], &bytes);
     uint8_t secret[16];
-    LQ_HOT_ASSERT(lq_snapshot_step(snapshot, UINT64_MAX, &bytes));
+    LQ_FAST_ASSERT(lq_snapshot_step(snapshot, UINT64_MAX, &bytes));
     lq_snapshot_end(snapshot);
     lq_table_free(run->tables[1]);
     new_secret(run, secret);
     run->tables[1] = lq_snapshot_restore(bytes.bytes, bytes.len, secret);
-    LQ_HOT_ASSERT(run->tables[1] != NULL);
+    LQ_FAST_ASSERT(run->tables[1] != NULL);
     lq_buffer_done(&bytes);
 }
 
@@ -268,7 +268,7 @@ static void raise(struct run *run, uint8_t level)
     for (int i = 0; i < 2; i++) {
         lq_table_raise_level(run->tables[i], &(struct lq_level_entry){
                                                  .level = level, .token = token, .instance = 1});
-        LQ_HOT_ASSERT(lq_table_level(run->tables[i]) == level);
+        LQ_FAST_ASSERT(lq_table_level(run->tables[i]) == level);
     }
 }
 
@@ -282,7 +282,7 @@ static void step(struct run *run, uint64_t op)
         table_gen_limits(&run->gen);
     }
     command = table_gen_command(&run->gen, &key);
-    LQ_HOT_ASSERT(sim_model_apply(&run->gen.model, &command, &run->gen.stamp) == NULL);
+    LQ_FAST_ASSERT(sim_model_apply(&run->gen.model, &command, &run->gen.stamp) == NULL);
     for (int i = 0; i < 2; i++) {
         run->outcomes[i].count = 0;
         lq_table_apply(run->tables[i], &command, &run->gen.stamp, &run->outcomes[i]);

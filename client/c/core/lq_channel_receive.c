@@ -1,7 +1,7 @@
 /* Runs the protocol handshake on a new connection, and dispatches the frames that the server sends.
  */
 #include "lq_channel_pool.h"
-#include "lq_client_planted.h"
+#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_instance_guard.h"
 #include "lq_tls_handshake.h"

@@ -95,7 +95,7 @@
 
 /* The maximum number of reads per socket and event loop iteration, so that a server that never
  * stops sending cannot delay deadline checks. */
-#define LQ_READS_PER_TURN 16
+#define LQ_READS_PER_ITERATION 16
 
 /* How many bytes of a key are shown in a message. This is enough to recognize the key. */
 #define LQ_KEY_SHOWN_MAX 60

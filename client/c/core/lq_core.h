@@ -47,7 +47,7 @@
  * server is not frozen and which features it supports. A channel is suspended while its server
  * reports that it is not ready, and other addresses are tried in the meantime.
  *
- * The driver (lq_driver.c, uv/lq_uv.c) must read before it writes, and before it calls
+ * The driver (lq_poll_driver.c, uv/lq_uv.c) must read before it writes, and before it calls
  * lq_core_tick. At the end of each event loop iteration it must call the following functions in
  * this order, each until it returns nothing: lq_core_next_dial, lq_core_next_output,
  * lq_core_next_closed, lq_core_take, lq_core_take_lost. */

@@ -2,7 +2,7 @@
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
-#include "lq_client_planted.h"
+#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_operation.h"
 

@@ -1,7 +1,7 @@
 /* Encodes the steps of a request as frames. */
 #include "lq_channel.h"
 #include "lq_check.h"
-#include "lq_client_planted.h"
+#include "lq_client_planted_faults.h"
 #include "lq_limits.h"
 #include "lq_operation.h"
 

@@ -134,7 +134,7 @@ static void read_socket(struct lq_client_tls_session *session)
 {
     uint8_t bytes[LQ_CHANNEL_IN_MAX];
 
-    for (int i = 0; i < LQ_READS_PER_TURN && !lq_core_is_closed(session->channel); i++) {
+    for (int i = 0; i < LQ_READS_PER_ITERATION && !lq_core_is_closed(session->channel); i++) {
         ssize_t n = recv(session->fd, bytes, sizeof bytes, 0);
         if (n > 0) {
             handle_input(session, bytes, (int)n);

@@ -250,7 +250,7 @@ static void on_check(uv_check_t *check)
         turn_in_child(client);
         return;
     }
-    lq_driver_turn(&client->driver);
+    lq_driver_iterate(&client->driver);
     deliver(client);
     if (lq_core_wants_lookup(core)) {
         lq_uv_lookup_start(client);

@@ -15,10 +15,10 @@
 
 #include "loquet_uv.h"
 
-#include "lq_driver.h"
 #include "lq_fork.h"
 #include "lq_list.h"
 #include "lq_lock_state.h"
+#include "lq_poll_driver.h"
 
 struct lq_uv_lookup; /* a DNS lookup in progress */
 

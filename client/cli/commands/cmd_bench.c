@@ -8,7 +8,7 @@
 #include "lq_blocking_request.h"
 #include "lq_cli_tls.h"
 #include "lq_error_text.h"
-#include "lq_latency.h"
+#include "lq_latency_histogram.h"
 #include "lq_mem.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"

@@ -6,8 +6,8 @@
  * shows its age. */
 #include "lq_check.h"
 #include "lq_format.h"
+#include "lq_inspection_report.h"
 #include "lq_output.h"
-#include "lq_report.h"
 #include "lq_screen.h"
 #include "lq_time.h"
 #include "lq_top_view.h"

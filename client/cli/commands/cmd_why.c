@@ -6,9 +6,9 @@
  * explanation. */
 #include "lq_check.h"
 #include "lq_format.h"
+#include "lq_inspection_report.h"
 #include "lq_loss_reason.h"
 #include "lq_output.h"
-#include "lq_report.h"
 #include "lq_single_request.h"
 
 /* Each node gets up to three history queries: recent events, losses, and the events of one grant.

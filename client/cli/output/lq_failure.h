@@ -7,7 +7,7 @@
 #define LQ_FAILURE_H
 
 #include "lq_cli.h"
-#include "lq_driver.h"
+#include "lq_poll_driver.h"
 
 /* Reports a failed acquire, naming the holder if known. If the server's response is ambiguous,
  * sends one more request to resolve it, so no other request may be in flight. */

@@ -20,9 +20,9 @@
 #define LQ_RUN_H
 
 #include "lq_cli.h"
-#include "lq_driver.h"
 #include "lq_held_lock.h"
 #include "lq_min_hold.h"
+#include "lq_poll_driver.h"
 #include "lq_signals.h"
 
 #include <sys/types.h>

@@ -1,5 +1,5 @@
 /* Tests the latency histogram of `loquet bench`. */
-#include "lq_latency.h"
+#include "lq_latency_histogram.h"
 #include "lq_test.h"
 
 #include <check.h>

@@ -1,8 +1,8 @@
 /* Tests the poll driver with real sockets. This one thread plays both the client and the server. */
-#include "lq_driver.h"
 #include "lq_frame.h"
 #include "lq_key.h"
 #include "lq_limits.h"
+#include "lq_poll_driver.h"
 #include "lq_socket.h"
 #include "lq_test.h"
 #include "lq_time.h"

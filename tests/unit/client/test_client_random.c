@@ -27,8 +27,8 @@
  * checks.
  *
  * LQ_SEEDS sets the number of rounds, in hundreds, and LQ_SEED sets the seed. In builds with
- * LOQUET_PLANTED, LQ_PLANT selects a mutant (lq_client_planted.h). */
-#include "lq_client_planted.h"
+ * LOQUET_PLANTED, LQ_PLANT selects a mutant (lq_client_planted_faults.h). */
+#include "lq_client_planted_faults.h"
 #include "lq_error_text.h"
 #include "support/client_wires.h"
 
@@ -86,8 +86,8 @@ static void take_outcomes(void)
     }
     while ((lease = lq_core_take_lost(core, model.now_ms, &loss)) != NULL) {
         const struct call *call = LQ_CONTAINER(lease, struct call, lease);
-        LQ_HOT_ASSERT(loss == LOQUET_LOSS_POSSIBLE ? model.n_faults + model.n_outages > 0
-                                                   : !is_held(call));
+        LQ_FAST_ASSERT(loss == LOQUET_LOSS_POSSIBLE ? model.n_faults + model.n_outages > 0
+                                                    : !is_held(call));
     }
 }
 
@@ -346,7 +346,7 @@ START_TEST(rounds)
         }
         MUST(lq_core_is_idle(core), "never idle");
         drain();
-        LQ_HOT_ASSERT(all_done());
+        LQ_FAST_ASSERT(all_done());
         check_given_back();
         lq_core_free(core);
     }

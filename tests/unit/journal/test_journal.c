@@ -14,11 +14,11 @@ static void check_all(const struct rig *rig)
     const struct lq_journal_tail *tail = &rig->journal.placed;
     struct reading reading;
     reading_init(&reading, &rig->files);
-    LQ_HOT_ASSERT(reading.verdict == LQ_JOURNAL_CLEAN);
-    LQ_HOT_ASSERT(reading_equals(&reading, &rig->written, rig->files.names[0], UINT64_MAX));
-    LQ_HOT_ASSERT(lq_journal_tail_equals(&reading.scan.state.tail, tail));
-    LQ_HOT_ASSERT(reading.scan.end == rig->journal.segment.end);
-    LQ_HOT_ASSERT(reading.scan.seq == rig->journal.segment.seq);
+    LQ_FAST_ASSERT(reading.verdict == LQ_JOURNAL_CLEAN);
+    LQ_FAST_ASSERT(reading_equals(&reading, &rig->written, rig->files.names[0], UINT64_MAX));
+    LQ_FAST_ASSERT(lq_journal_tail_equals(&reading.scan.state.tail, tail));
+    LQ_FAST_ASSERT(reading.scan.end == rig->journal.segment.end);
+    LQ_FAST_ASSERT(reading.scan.seq == rig->journal.segment.seq);
     reading_done(&reading);
 }
 
@@ -150,7 +150,7 @@ static void check_padding(const struct lq_journal_write *write, size_t body)
 {
     size_t in_last = body - (write->len / LQ_SECTOR - 1) * LQ_SECTOR_BODY;
     for (size_t at = in_last; at < LQ_SECTOR_BODY; at++) {
-        LQ_HOT_ASSERT(write->bytes[write->len - LQ_SECTOR + at] == 0);
+        LQ_FAST_ASSERT(write->bytes[write->len - LQ_SECTOR + at] == 0);
     }
 }
 

@@ -41,7 +41,7 @@ static void replay(struct plain_log *log, const struct trace *trace)
     for (size_t i = 0; i < trace->n; i++) {
         const struct lq_journal_record *record = &trace->items[i].record;
         if (record->kind == LQ_JOURNAL_ENTRY) {
-            LQ_HOT_ASSERT(record->index < LOG_MAX && record->index >= log->first);
+            LQ_FAST_ASSERT(record->index < LOG_MAX && record->index >= log->first);
             log->last = record->index;
             log->fingerprints[record->index] = trace->items[i].fingerprint;
         } else if (record->kind == LQ_JOURNAL_RESTART) {
@@ -63,7 +63,7 @@ static void build(void *context, const struct lq_journal_record *record,
     struct built_log *built = context;
     reading_on_record(&built->reading, record, state);
     if (record->kind == LQ_JOURNAL_ENTRY) {
-        LQ_HOT_ASSERT(record->index < LOG_MAX);
+        LQ_FAST_ASSERT(record->index < LOG_MAX);
         built->log.fingerprints[record->index] = fingerprint_of(record);
     }
     built->log.first = state->first_index;
@@ -76,10 +76,10 @@ static void check_log(const struct built_log *built, const struct trace *trace)
     const struct lq_journal_state *state = &built->reading.scan.state;
     uint64_t first = state->first_index;
     replay(&plain, trace);
-    LQ_HOT_ASSERT(state->tail.last.index == plain.last && first >= plain.first);
-    LQ_HOT_ASSERT(first <= state->tail.mark.index + 1);
+    LQ_FAST_ASSERT(state->tail.last.index == plain.last && first >= plain.first);
+    LQ_FAST_ASSERT(first <= state->tail.mark.index + 1);
     for (uint64_t i = first; i <= plain.last; i++) {
-        LQ_HOT_ASSERT(built->log.fingerprints[i] == plain.fingerprints[i]);
+        LQ_FAST_ASSERT(built->log.fingerprints[i] == plain.fingerprints[i]);
     }
 }
 
@@ -98,19 +98,19 @@ static void recover(struct crash *crash)
     *reading = (struct reading){0};
     lq_journal_scan_init(&reading->scan, CLUSTER, NODE, build, &built);
     for (size_t i = 0; i < rig->files.n; i++) {
-        LQ_HOT_ASSERT(lq_journal_scan_segment(&reading->scan, rig->files.names[i],
-                                              rig->files.bytes[i], rig->files.lens[i]));
+        LQ_FAST_ASSERT(lq_journal_scan_segment(&reading->scan, rig->files.names[i],
+                                               rig->files.bytes[i], rig->files.lens[i]));
     }
     reading->verdict = lq_journal_scan_end(&reading->scan, &reading->finding);
-    LQ_HOT_ASSERT(reading->verdict == LQ_JOURNAL_CLEAN ||
-                  (reading->verdict == LQ_JOURNAL_TORN && (crash->has_remains || was_in_flight) &&
-                   !crash->is_whole));
+    LQ_FAST_ASSERT(reading->verdict == LQ_JOURNAL_CLEAN ||
+                   (reading->verdict == LQ_JOURNAL_TORN && (crash->has_remains || was_in_flight) &&
+                    !crash->is_whole));
     crash->has_remains = reading->verdict == LQ_JOURNAL_TORN;
     crash->torn += reading->verdict == LQ_JOURNAL_TORN;
     crash->whole += crash->is_whole;
     crash->lost += rig->n_finished - n;
     rig->written.n = rig->n_finished = crash->n_durable = n;
-    LQ_HOT_ASSERT(reading_equals(reading, &rig->written, oldest, UINT64_MAX));
+    LQ_FAST_ASSERT(reading_equals(reading, &rig->written, oldest, UINT64_MAX));
     check_log(&built, &rig->written);
     lq_journal_done(&rig->journal);
     lq_journal_resume(&rig->journal, &reading->scan,
@@ -171,7 +171,7 @@ static bool flush(struct crash *crash)
         if (!begin_segment(crash)) {
             return false;
         }
-        LQ_HOT_ASSERT(lq_journal_finish(&rig->journal, &write));
+        LQ_FAST_ASSERT(lq_journal_finish(&rig->journal, &write));
     }
     for (; rig->n_finished < rig->written.n; rig->n_finished++) {
         rig->written.items[rig->n_finished].segment = write.number;
@@ -202,7 +202,7 @@ static bool delete_old(struct crash *crash)
     first = first > kept ? first - kept : 1;
     while ((number = lq_journal_deletable(&rig->journal, first)) != 0) {
         bool dies = happens(crash, 20);
-        LQ_HOT_ASSERT(number == rig->files.names[0]);
+        LQ_FAST_ASSERT(number == rig->files.names[0]);
         if (dies && happens(crash, 2)) {
             return false;
         }

@@ -29,7 +29,7 @@ static void build(struct rig *rig, uint64_t stream)
     }
     rig_append(rig, 2 * LQ_SECTOR_BODY);
     rig_flush(rig);
-    LQ_HOT_ASSERT(rig->files.n == 3);
+    LQ_FAST_ASSERT(rig->files.n == 3);
     expect(&rig->files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
 }
 
@@ -59,7 +59,7 @@ static void tear_in_all_ways(size_t n, bool is_payload_zero)
         rig_append(&rig, n * LQ_SECTOR_BODY - 60);
     }
     write = rig_finish(&rig);
-    LQ_HOT_ASSERT(write.len == n * LQ_SECTOR);
+    LQ_FAST_ASSERT(write.len == n * LQ_SECTOR);
     for (uint32_t subset = 0; subset < UINT32_C(1) << n; subset++) {
         bool is_whole = subset == (UINT32_C(1) << n) - 1;
         struct reading reading;
@@ -71,13 +71,13 @@ static void tear_in_all_ways(size_t n, bool is_payload_zero)
             }
         }
         reading_init(&reading, &rig.files);
-        LQ_HOT_ASSERT(reading.verdict ==
-                      (subset == 0 || is_whole ? LQ_JOURNAL_CLEAN : LQ_JOURNAL_TORN));
-        LQ_HOT_ASSERT(reading_equals(&reading, &rig.written, 1, before + is_whole));
+        LQ_FAST_ASSERT(reading.verdict ==
+                       (subset == 0 || is_whole ? LQ_JOURNAL_CLEAN : LQ_JOURNAL_TORN));
+        LQ_FAST_ASSERT(reading_equals(&reading, &rig.written, 1, before + is_whole));
         if (reading.verdict == LQ_JOURNAL_TORN) {
-            LQ_HOT_ASSERT(reading.finding.fault == LQ_JOURNAL_OK);
-            LQ_HOT_ASSERT(reading.finding.number == 1 && reading.finding.seq == before + 1);
-            LQ_HOT_ASSERT(reading.finding.offset == write.offset);
+            LQ_FAST_ASSERT(reading.finding.fault == LQ_JOURNAL_OK);
+            LQ_FAST_ASSERT(reading.finding.number == 1 && reading.finding.seq == before + 1);
+            LQ_FAST_ASSERT(reading.finding.offset == write.offset);
         }
         reading_done(&reading);
     }
@@ -178,16 +178,16 @@ START_TEST(a_flipped_bit_beside_a_torn_batch_changes_no_record)
         newest(&rig)[at] ^= (uint8_t)(1U << lq_rand_below(&rig.rand, 8));
         reading_init(&reading, &rig.files);
         if (reading.verdict == LQ_JOURNAL_TORN) {
-            LQ_HOT_ASSERT(at >= torn - LQ_SECTOR && at < torn + (size_t)2 * LQ_SECTOR);
-            LQ_HOT_ASSERT(reading_equals(&reading, &rig.written, 1, rig.journal.segment.seq - 1));
+            LQ_FAST_ASSERT(at >= torn - LQ_SECTOR && at < torn + (size_t)2 * LQ_SECTOR);
+            LQ_FAST_ASSERT(reading_equals(&reading, &rig.written, 1, rig.journal.segment.seq - 1));
             n_unseen++;
         } else {
-            LQ_HOT_ASSERT(reading.verdict == LQ_JOURNAL_CORRUPT);
+            LQ_FAST_ASSERT(reading.verdict == LQ_JOURNAL_CORRUPT);
         }
         reading_done(&reading);
         newest(&rig)[at] = byte;
     }
-    LQ_HOT_ASSERT(n_unseen == 2 * LQ_SECTOR_BODY - LQ_BATCH_HEAD + 8);
+    LQ_FAST_ASSERT(n_unseen == 2 * LQ_SECTOR_BODY - LQ_BATCH_HEAD + 8);
     expect(&rig.files, LQ_JOURNAL_TORN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
@@ -222,12 +222,12 @@ START_TEST(corrupt_sectors_are_found)
         }
         reading_init(&reading, &files);
         if (memcmp(files.bytes[i] + a, rig.files.bytes[i] + a, LQ_SECTOR) == 0) {
-            LQ_HOT_ASSERT(reading.verdict == LQ_JOURNAL_CLEAN);
+            LQ_FAST_ASSERT(reading.verdict == LQ_JOURNAL_CLEAN);
         } else if (lq_journal_is_zero(files.bytes[i] + a, LQ_SECTOR) && is_last && how < 3) {
-            LQ_HOT_ASSERT(reading.verdict == LQ_JOURNAL_TORN);
-            LQ_HOT_ASSERT(reading_equals(&reading, &rig.written, 1, rig.journal.segment.seq - 1));
+            LQ_FAST_ASSERT(reading.verdict == LQ_JOURNAL_TORN);
+            LQ_FAST_ASSERT(reading_equals(&reading, &rig.written, 1, rig.journal.segment.seq - 1));
         } else {
-            LQ_HOT_ASSERT(reading.verdict == LQ_JOURNAL_CORRUPT);
+            LQ_FAST_ASSERT(reading.verdict == LQ_JOURNAL_CORRUPT);
         }
         reading_done(&reading);
         files_done(&files);

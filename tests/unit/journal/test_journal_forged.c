@@ -304,8 +304,8 @@ START_TEST(bits_of_headers_and_seals)
     for (size_t bit = 0; bit < (size_t)8 * LQ_SECTOR; bit++) {
         sectors[0][bit / 8] ^= (uint8_t)(1U << bit % 8);
         sectors[1][bit / 8] ^= (uint8_t)(1U << bit % 8);
-        LQ_HOT_ASSERT(lq_journal_header_read(sectors[0], &header_read) == LQ_JOURNAL_HEADER);
-        LQ_HOT_ASSERT(!lq_journal_seal_read(sectors[1], &seal_read));
+        LQ_FAST_ASSERT(lq_journal_header_read(sectors[0], &header_read) == LQ_JOURNAL_HEADER);
+        LQ_FAST_ASSERT(!lq_journal_seal_read(sectors[1], &seal_read));
         sectors[0][bit / 8] ^= (uint8_t)(1U << bit % 8);
         sectors[1][bit / 8] ^= (uint8_t)(1U << bit % 8);
     }

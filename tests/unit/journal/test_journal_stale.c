@@ -233,7 +233,7 @@ static struct lq_journal_write build_torn(struct rig *rig, uint8_t ret_whole[4 *
     rig_flush(rig);
     rig_append(rig, 3 * LQ_SECTOR_BODY);
     write = rig_finish(rig);
-    LQ_HOT_ASSERT(write.len == (size_t)4 * LQ_SECTOR);
+    LQ_FAST_ASSERT(write.len == (size_t)4 * LQ_SECTOR);
     memcpy(ret_whole, write.bytes, write.len);
     write.bytes = ret_whole;
     memcpy(rig->files.bytes[0] + write.offset + LQ_SECTOR, ret_whole + LQ_SECTOR, LQ_SECTOR);

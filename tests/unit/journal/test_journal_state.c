@@ -102,16 +102,16 @@ static bool model_accepts(struct model *model, const struct lq_journal_record *r
 static void check_equal(const struct lq_journal_state *state, const struct model *model)
 {
     const struct lq_journal_tail *tail = &state->tail;
-    LQ_HOT_ASSERT(tail->term == model->term && tail->vote == model->vote);
-    LQ_HOT_ASSERT(tail->boot == model->boot);
-    LQ_HOT_ASSERT(tail->mark.index == model->mark.index && tail->mark.term == model->mark.term);
-    LQ_HOT_ASSERT(state->first_index == model->first && tail->last.index == model->last);
-    LQ_HOT_ASSERT(model->last == 0 || tail->last.term == model->terms[model->last]);
-    LQ_HOT_ASSERT(state->n_runs <= model->last + 1);
+    LQ_FAST_ASSERT(tail->term == model->term && tail->vote == model->vote);
+    LQ_FAST_ASSERT(tail->boot == model->boot);
+    LQ_FAST_ASSERT(tail->mark.index == model->mark.index && tail->mark.term == model->mark.term);
+    LQ_FAST_ASSERT(state->first_index == model->first && tail->last.index == model->last);
+    LQ_FAST_ASSERT(model->last == 0 || tail->last.term == model->terms[model->last]);
+    LQ_FAST_ASSERT(state->n_runs <= model->last + 1);
     for (uint64_t i = model->mark.index + 1; i <= model->last; i++) {
-        LQ_HOT_ASSERT(term_at(state, i) == model->terms[i]);
+        LQ_FAST_ASSERT(term_at(state, i) == model->terms[i]);
     }
-    LQ_HOT_ASSERT(lq_journal_tail_is_valid(tail));
+    LQ_FAST_ASSERT(lq_journal_tail_is_valid(tail));
 }
 
 /* Generates a record with arbitrary values near the current state. Most such records are invalid.
@@ -147,7 +147,7 @@ START_TEST(matches_the_model_on_random_records)
                                               ? random_unchecked_record(&rand, model)
                                               : random_record(&rand, &state, NULL, 0);
         bool is_accepted = model_accepts(model, &record);
-        LQ_HOT_ASSERT((lq_journal_state_fold(&state, &record) == LQ_JOURNAL_OK) == is_accepted);
+        LQ_FAST_ASSERT((lq_journal_state_fold(&state, &record) == LQ_JOURNAL_OK) == is_accepted);
         check_equal(&state, model);
     }
     lq_journal_state_done(&state);

@@ -4,7 +4,7 @@
 #include "lq_list.h"
 #include "lq_mem.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <stdlib.h>
 
@@ -22,13 +22,13 @@ static void insert(struct lq_heap *heap, struct item *item, uint64_t at_ms)
 {
     item->at_ms = at_ms;
     lq_heap_insert(heap, &item->node, at_ms);
-    LQ_HOT_ASSERT(lq_heap_is_linked(&item->node));
+    LQ_FAST_ASSERT(lq_heap_is_linked(&item->node));
 }
 
 static void drop(struct lq_heap *heap, struct item *item)
 {
     lq_heap_remove(heap, &item->node);
-    LQ_HOT_ASSERT(!lq_heap_is_linked(&item->node));
+    LQ_FAST_ASSERT(!lq_heap_is_linked(&item->node));
 }
 
 static struct item *new_items(size_t n)
@@ -55,11 +55,11 @@ static uint64_t smallest(const struct item *items, size_t n)
 static void check_first(const struct lq_heap *heap, const struct item *items, size_t n)
 {
     struct lq_heap_node *first = lq_heap_first(heap);
-    LQ_HOT_ASSERT(lq_heap_first_ms(heap) == smallest(items, n));
+    LQ_FAST_ASSERT(lq_heap_first_ms(heap) == smallest(items, n));
     if (heap->count == 0) {
-        LQ_HOT_ASSERT(first == NULL);
+        LQ_FAST_ASSERT(first == NULL);
     } else {
-        LQ_HOT_ASSERT(item_of(first)->at_ms == lq_heap_first_ms(heap));
+        LQ_FAST_ASSERT(item_of(first)->at_ms == lq_heap_first_ms(heap));
     }
 }
 
@@ -67,8 +67,8 @@ START_TEST(an_empty_heap_has_no_first)
 {
     struct lq_heap heap;
     lq_heap_init(&heap);
-    LQ_HOT_ASSERT(lq_heap_first(&heap) == NULL);
-    LQ_HOT_ASSERT(lq_heap_first_ms(&heap) == LQ_NEVER);
+    LQ_FAST_ASSERT(lq_heap_first(&heap) == NULL);
+    LQ_FAST_ASSERT(lq_heap_first_ms(&heap) == LQ_NEVER);
     lq_heap_done(&heap);
 }
 END_TEST
@@ -97,7 +97,7 @@ START_TEST(matches_an_array_on_random_operations)
             drop(&heap, item);
             count--;
         }
-        LQ_HOT_ASSERT(heap.count == count);
+        LQ_FAST_ASSERT(heap.count == count);
         check_first(&heap, items, n);
     }
     lq_heap_done(&heap);
@@ -124,11 +124,11 @@ START_TEST(many_come_out_in_order)
         items[i].at_ms = lq_rand_below(&rand, 2 * n);
         lq_heap_move(&heap, &items[i].node, items[i].at_ms);
     }
-    LQ_HOT_ASSERT(heap.count == n - n / 3);
+    LQ_FAST_ASSERT(heap.count == n - n / 3);
     while (heap.count > 0) {
         struct item *item = item_of(lq_heap_first(&heap));
-        LQ_HOT_ASSERT(item->at_ms >= last_ms);
-        LQ_HOT_ASSERT(item->at_ms == lq_heap_first_ms(&heap));
+        LQ_FAST_ASSERT(item->at_ms >= last_ms);
+        LQ_FAST_ASSERT(item->at_ms == lq_heap_first_ms(&heap));
         last_ms = item->at_ms;
         drop(&heap, item);
     }
@@ -148,12 +148,12 @@ START_TEST(unused_segments_are_freed)
     lq_heap_init(&heap);
     for (size_t i = 0; i < n; i++) {
         insert(&heap, &items[i], i);
-        LQ_HOT_ASSERT(heap.n_segments * segment >= heap.count);
-        LQ_HOT_ASSERT(heap.n_segments <= heap.count / segment + 2);
+        LQ_FAST_ASSERT(heap.n_segments * segment >= heap.count);
+        LQ_FAST_ASSERT(heap.n_segments <= heap.count / segment + 2);
     }
     for (size_t i = n; i-- > segment;) {
         drop(&heap, &items[i]);
-        LQ_HOT_ASSERT(heap.n_segments <= heap.count / segment + 2);
+        LQ_FAST_ASSERT(heap.n_segments <= heap.count / segment + 2);
     }
     allocations = lq_mem_allocations();
     for (int i = 0; i < 100; i++) {
@@ -164,7 +164,7 @@ START_TEST(unused_segments_are_freed)
         drop(&heap, &items[0]);
         insert(&heap, &items[0], 0);
     }
-    LQ_HOT_ASSERT(lq_mem_allocations() == allocations);
+    LQ_FAST_ASSERT(lq_mem_allocations() == allocations);
     lq_heap_done(&heap);
     free(items);
 }

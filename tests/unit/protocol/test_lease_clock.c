@@ -2,7 +2,7 @@
  * process between any two clock reads. */
 #include "lq_lease_clock.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
@@ -179,7 +179,7 @@ START_TEST(never_goes_back)
     machine.pause_ns = 900 * US;
     for (int i = 0; i < 1000000; i++) {
         int64_t us = now_us(&machine);
-        LQ_HOT_ASSERT(us >= last_us);
+        LQ_FAST_ASSERT(us >= last_us);
         last_us = us;
     }
 }
@@ -232,9 +232,9 @@ START_TEST(is_bounded_at_random)
             (LQ_LEASE_CLOCK_SAMPLE_NS + LQ_LEASE_CLOCK_SAMPLE_NS / 10 + machine.paused_ns / 10) /
                 US +
             2;
-        LQ_HOT_ASSERT(us >= last_us);
-        LQ_HOT_ASSERT(us - first_us <= (machine.true_ns - first_ns) / US + 1);
-        LQ_HOT_ASSERT(us - first_us >= (before_ns - first_ns) / US - behind_us);
+        LQ_FAST_ASSERT(us >= last_us);
+        LQ_FAST_ASSERT(us - first_us <= (machine.true_ns - first_ns) / US + 1);
+        LQ_FAST_ASSERT(us - first_us >= (before_ns - first_ns) / US - behind_us);
         last_us = us;
     }
 }

@@ -4,7 +4,7 @@
 #include "lq_list.h"
 #include "lq_map.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
@@ -76,7 +76,7 @@ static void both_done(struct both *both)
 {
     size_t freed = 0;
     lq_map_each(&both->map, free_item, &freed);
-    LQ_HOT_ASSERT(freed == both->n);
+    LQ_FAST_ASSERT(freed == both->n);
     lq_map_done(&both->map);
     free(both->items);
 }
@@ -85,15 +85,15 @@ static void both_done(struct both *both)
 static void check_step(const struct lq_map *before, const struct lq_map *after)
 {
     if (before->old == NULL) {
-        LQ_HOT_ASSERT(after->old == NULL || after->moved == 0);
+        LQ_FAST_ASSERT(after->old == NULL || after->moved == 0);
     } else if (after->old == NULL) {
-        LQ_HOT_ASSERT(before->n_old - before->moved <= LQ_MAP_STEP);
+        LQ_FAST_ASSERT(before->n_old - before->moved <= LQ_MAP_STEP);
     } else {
-        LQ_HOT_ASSERT(after->old == before->old);
-        LQ_HOT_ASSERT(after->moved - before->moved <= LQ_MAP_STEP);
+        LQ_FAST_ASSERT(after->old == before->old);
+        LQ_FAST_ASSERT(after->moved - before->moved <= LQ_MAP_STEP);
     }
-    LQ_HOT_ASSERT(after->count <= 2 * after->n_buckets);
-    LQ_HOT_ASSERT((after->n_buckets & (after->n_buckets - 1)) == 0);
+    LQ_FAST_ASSERT(after->count <= 2 * after->n_buckets);
+    LQ_FAST_ASSERT((after->n_buckets & (after->n_buckets - 1)) == 0);
 }
 
 static void both_insert(struct both *both, uint64_t key)
@@ -116,7 +116,7 @@ static void both_remove(struct both *both, size_t at)
     struct item *item = both->items[at];
     struct lq_map before = both->map;
     lq_map_remove(&both->map, &item->node);
-    LQ_HOT_ASSERT(item->node.link == NULL);
+    LQ_FAST_ASSERT(item->node.link == NULL);
     check_step(&before, &both->map);
     both->items[at] = both->items[--both->n];
     both->items[at]->at = at;
@@ -153,17 +153,17 @@ static void count_visit(struct lq_map_node *node, void *argument)
 static void check_all(struct both *both)
 {
     size_t visited = 0;
-    LQ_HOT_ASSERT(both->map.count == both->n);
+    LQ_FAST_ASSERT(both->map.count == both->n);
     lq_map_each(&both->map, count_visit, &visited);
-    LQ_HOT_ASSERT(visited == both->n);
+    LQ_FAST_ASSERT(visited == both->n);
     for (size_t i = 0; i < both->n; i++) {
         struct lq_map_node *node = lq_map_chain(&both->map, both->hash(both->items[i]->key));
-        LQ_HOT_ASSERT(both->items[i]->n_found == 1);
+        LQ_FAST_ASSERT(both->items[i]->n_found == 1);
         both->items[i]->n_found = 0;
         while (node != NULL && node != &both->items[i]->node) {
             node = node->next;
         }
-        LQ_HOT_ASSERT(node != NULL);
+        LQ_FAST_ASSERT(node != NULL);
     }
 }
 
@@ -177,7 +177,7 @@ START_TEST(grows_and_shrinks_without_losing_any)
         struct both both;
         both_init(&both, hashes[_i]);
         for (size_t key = 0; key < sizes[i]; key++) {
-            LQ_HOT_ASSERT(find(&both, key) == 0);
+            LQ_FAST_ASSERT(find(&both, key) == 0);
             both_insert(&both, key);
             check_all(&both);
         }
@@ -185,7 +185,7 @@ START_TEST(grows_and_shrinks_without_losing_any)
             both_remove(&both, both.n / 2);
             check_all(&both);
         }
-        LQ_HOT_ASSERT(find(&both, 0) == 0);
+        LQ_FAST_ASSERT(find(&both, 0) == 0);
         both_done(&both);
     }
 }
@@ -207,7 +207,7 @@ START_TEST(matches_an_array_on_random_operations)
             } else {
                 both_remove(&both, lq_rand_below(&rand, both.n));
             }
-            LQ_HOT_ASSERT(find(&both, key) == find_plainly(&both, key));
+            LQ_FAST_ASSERT(find(&both, key) == find_plainly(&both, key));
         }
         check_all(&both);
     }
@@ -222,7 +222,7 @@ START_TEST(duplicate_keys_coexist)
     for (size_t i = 0; i < 100; i++) {
         both_insert(&both, 7);
         both_insert(&both, i + 1000);
-        LQ_HOT_ASSERT(find(&both, 7) == i + 1);
+        LQ_FAST_ASSERT(find(&both, 7) == i + 1);
     }
     for (size_t i = 100; i > 0; i--) {
         size_t at = 0;
@@ -230,7 +230,7 @@ START_TEST(duplicate_keys_coexist)
             at++;
         }
         both_remove(&both, at);
-        LQ_HOT_ASSERT(find(&both, 7) == i - 1);
+        LQ_FAST_ASSERT(find(&both, 7) == i - 1);
     }
     check_all(&both);
     both_done(&both);
@@ -246,7 +246,7 @@ START_TEST(shrinks_after_removals)
         both_insert(&both, i);
     }
     most = both.map.n_buckets;
-    LQ_HOT_ASSERT(most >= 16384);
+    LQ_FAST_ASSERT(most >= 16384);
     while (both.n > 10) {
         both_remove(&both, both.n - 1);
     }
@@ -254,8 +254,8 @@ START_TEST(shrinks_after_removals)
         both_insert(&both, i);
         both_remove(&both, both.n - 1);
     }
-    LQ_HOT_ASSERT(both.map.n_buckets == 2048);
-    LQ_HOT_ASSERT(both.map.old == NULL);
+    LQ_FAST_ASSERT(both.map.n_buckets == 2048);
+    LQ_FAST_ASSERT(both.map.old == NULL);
     check_all(&both);
     both_done(&both);
 }
@@ -268,10 +268,10 @@ START_TEST(reserving_avoids_resizes)
     both_init(&both, hash_well);
     lq_map_reserve(&both.map, 20000);
     reserved = both.map.n_buckets;
-    LQ_HOT_ASSERT(reserved >= 20000 && reserved < 40000);
+    LQ_FAST_ASSERT(reserved >= 20000 && reserved < 40000);
     for (size_t i = 0; i < 20000; i++) {
         both_insert(&both, i);
-        LQ_HOT_ASSERT(both.map.n_buckets == reserved && both.map.old == NULL);
+        LQ_FAST_ASSERT(both.map.n_buckets == reserved && both.map.old == NULL);
     }
     check_all(&both);
     while (both.n > 10) {
@@ -281,7 +281,7 @@ START_TEST(reserving_avoids_resizes)
         both_insert(&both, i);
         both_remove(&both, both.n - 1);
     }
-    LQ_HOT_ASSERT(both.map.n_buckets == 2048);
+    LQ_FAST_ASSERT(both.map.n_buckets == 2048);
     both_done(&both);
 }
 END_TEST
@@ -298,7 +298,7 @@ START_TEST(chains_stay_short)
              node = node->next) {
             len++;
         }
-        LQ_HOT_ASSERT(len <= 16);
+        LQ_FAST_ASSERT(len <= 16);
     }
     both_done(&both);
 }

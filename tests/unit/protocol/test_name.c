@@ -1,6 +1,6 @@
 /* Tests of how arbitrary client input is sanitized into a client name. */
+#include "lq_holder_name.h"
 #include "lq_key.h"
-#include "lq_name.h"
 #include "lq_test.h"
 
 #include <stdlib.h>

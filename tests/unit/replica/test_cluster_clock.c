@@ -3,7 +3,7 @@
  * is in microseconds, to expose rounding errors. */
 #include "lq_cluster_clock.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -87,8 +87,8 @@ static void stamp(struct world *world, struct node *node)
     }
     entry.stamp_ms = lq_cluster_clock_now(&node->clock, own(world, node));
     lead = lead_of(entry.stamp_ms, entry.at_us);
-    LQ_HOT_ASSERT(entry.stamp_ms >= last->stamp_ms);
-    LQ_HOT_ASSERT(lead - last->least_lead <= 2 * 100000);
+    LQ_FAST_ASSERT(entry.stamp_ms >= last->stamp_ms);
+    LQ_FAST_ASSERT(lead - last->least_lead <= 2 * 100000);
     entry.least_lead = lead < last->least_lead ? lead : last->least_lead;
     node->log.entries[node->log.n++] = entry;
     lq_cluster_clock_observe(&node->clock, entry.term, entry.stamp_ms, own(world, node));
@@ -102,7 +102,7 @@ static void check_loss(const struct world *world, const struct node *node)
 {
     uint64_t silence_ms = own(world, node) - node->good_own_ms;
     uint64_t base_ms = lq_cluster_clock_now(&node->clock, own(world, node));
-    LQ_HOT_ASSERT(node->good_ms == 0 || base_ms + 2 >= node->good_ms + silence_ms * 97 / 100);
+    LQ_FAST_ASSERT(node->good_ms == 0 || base_ms + 2 >= node->good_ms + silence_ms * 97 / 100);
 }
 
 /* Checks the reported ages of the current leader's entries. An age must not be below the true age,
@@ -119,12 +119,12 @@ static void check_ages(struct world *world, struct node *node)
         }
         age_ms = lq_cluster_clock_age(&node->clock, entry->stamp_ms, own_ms);
         if (node->ping_us == 0 && !node->is_leading) {
-            LQ_HOT_ASSERT(age_ms == LQ_AGE_UNKNOWN);
+            LQ_FAST_ASSERT(age_ms == LQ_AGE_UNKNOWN);
             continue;
         }
-        LQ_HOT_ASSERT(age_ms * 1000 + 3100 >= age_us / 100 * 99);
+        LQ_FAST_ASSERT(age_ms * 1000 + 3100 >= age_us / 100 * 99);
         age_us += node->is_leading ? 0 : world->now_us - node->ping_us;
-        LQ_HOT_ASSERT(age_ms * 1000 <= age_us + age_us / 20 + 5000);
+        LQ_FAST_ASSERT(age_ms * 1000 <= age_us + age_us / 20 + 5000);
         world->n_ages++;
     }
 }
@@ -388,7 +388,7 @@ START_TEST(roundings_do_not_add_up)
         cluster_ms = lq_cluster_clock_now(clock, end_ms);
         lq_cluster_clock_follow(clock, end_ms);
         now_us += 500;
-        LQ_HOT_ASSERT(cluster_ms <= now_us / 1000);
+        LQ_FAST_ASSERT(cluster_ms <= now_us / 1000);
     }
 }
 END_TEST

@@ -79,7 +79,7 @@ static void turn(struct node *node)
     struct lq_answer answer;
     int pending;
     lq_replica_wake(node->replica, node->now_ms);
-    lq_replica_turn(node->replica);
+    lq_replica_iterate(node->replica);
     backend->ops->begin(backend, node->now_ms);
     backend->ops->end(backend);
     lq_replica_flush(node->replica);

@@ -4,7 +4,7 @@
 #include "lq_log_store.h"
 #include "lq_mem.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <string.h>
 
@@ -46,20 +46,20 @@ static bool take(void)
 
 static void takes(enum lq_effect_kind kind)
 {
-    LQ_HOT_ASSERT(take());
-    LQ_HOT_ASSERT(effect.kind == kind);
+    LQ_FAST_ASSERT(take());
+    LQ_FAST_ASSERT(effect.kind == kind);
 }
 
 static void takes_nothing(void)
 {
-    LQ_HOT_ASSERT(!take());
+    LQ_FAST_ASSERT(!take());
 }
 
 static void write_out(const struct lq_journal_write *write)
 {
     if (write->len > 0) {
-        LQ_HOT_ASSERT(write->number <= SEGMENTS_MAX && files[write->number] != NULL);
-        LQ_HOT_ASSERT(write->offset + write->len <= SEGMENT_BYTES);
+        LQ_FAST_ASSERT(write->number <= SEGMENTS_MAX && files[write->number] != NULL);
+        LQ_FAST_ASSERT(write->offset + write->len <= SEGMENT_BYTES);
         memcpy(files[write->number] + write->offset, write->bytes, write->len);
     }
 }
@@ -83,13 +83,13 @@ static void run(void)
             begin_segment();
             takes(LQ_EFFECT_WRITE);
         }
-        LQ_HOT_ASSERT(effect.kind == LQ_EFFECT_WRITE);
+        LQ_FAST_ASSERT(effect.kind == LQ_EFFECT_WRITE);
     }
 }
 
 static uint64_t finish(void)
 {
-    LQ_HOT_ASSERT(effect.kind == LQ_EFFECT_WRITE);
+    LQ_FAST_ASSERT(effect.kind == LQ_EFFECT_WRITE);
     write_out(&effect.write);
     return lq_store_written(&store);
 }
@@ -350,7 +350,7 @@ START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
     while (true) { /* until a third segment is needed */
         (void)put(++last, 1, 900);
         lq_store_run(&store, now_ms);
-        LQ_HOT_ASSERT(take());
+        LQ_FAST_ASSERT(take());
         if (effect.kind == LQ_EFFECT_ALLOCATE) {
             break;
         }
@@ -371,7 +371,7 @@ START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
     takes(LQ_EFFECT_WRITE);
     (void)finish();
     lq_store_trim(&store, last + 1);
-    LQ_HOT_ASSERT(!take() || effect.kind == LQ_EFFECT_DELETE);
+    LQ_FAST_ASSERT(!take() || effect.kind == LQ_EFFECT_DELETE);
 }
 END_TEST
 
@@ -426,9 +426,9 @@ START_TEST(exactly_the_durable_entries_are_reported)
                 expected++;
             }
             if (expected > model.base) {
-                LQ_HOT_ASSERT(reported == expected);
+                LQ_FAST_ASSERT(reported == expected);
             } else {
-                LQ_HOT_ASSERT(reported <= model.base);
+                LQ_FAST_ASSERT(reported <= model.base);
             }
         }
     }

@@ -1,7 +1,7 @@
 /* Tests the in-memory log against a plain array that is never compacted. */
 #include "lq_raftlog.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <string.h>
 
@@ -45,28 +45,28 @@ static void check_entry(const struct both *both, uint64_t index)
     const struct lq_raftlog_entry *entry = lq_raftlog_at(&both->log, index);
     uint8_t bytes[LEN_MAX];
     struct lq_raftlog_entry expected = made_of(both->seeds[index], bytes);
-    LQ_HOT_ASSERT(entry != NULL && entry->term == both->terms[index]);
-    LQ_HOT_ASSERT(entry->check == expected.check && entry->type == expected.type);
-    LQ_HOT_ASSERT(entry->len == expected.len && memcmp(entry->bytes, bytes, entry->len) == 0);
-    LQ_HOT_ASSERT(lq_raftlog_term_of(&both->log, index) == both->terms[index]);
+    LQ_FAST_ASSERT(entry != NULL && entry->term == both->terms[index]);
+    LQ_FAST_ASSERT(entry->check == expected.check && entry->type == expected.type);
+    LQ_FAST_ASSERT(entry->len == expected.len && memcmp(entry->bytes, bytes, entry->len) == 0);
+    LQ_FAST_ASSERT(lq_raftlog_term_of(&both->log, index) == both->terms[index]);
 }
 
 static void check_all(const struct both *both)
 {
     struct lq_raftlog_point last = lq_raftlog_last(&both->log);
     uint64_t bytes = 0;
-    LQ_HOT_ASSERT(last.index == both->last && last.term == both->terms[both->last]);
-    LQ_HOT_ASSERT(both->log.base.index == both->base);
-    LQ_HOT_ASSERT(lq_raftlog_term_of(&both->log, both->base) == both->terms[both->base]);
-    LQ_HOT_ASSERT(lq_raftlog_at(&both->log, both->base) == NULL);
-    LQ_HOT_ASSERT(lq_raftlog_at(&both->log, both->last + 1) == NULL);
-    LQ_HOT_ASSERT(lq_raftlog_term_of(&both->log, both->last + 1) == 0);
-    LQ_HOT_ASSERT(both->base == 0 || lq_raftlog_term_of(&both->log, both->base - 1) == 0);
+    LQ_FAST_ASSERT(last.index == both->last && last.term == both->terms[both->last]);
+    LQ_FAST_ASSERT(both->log.base.index == both->base);
+    LQ_FAST_ASSERT(lq_raftlog_term_of(&both->log, both->base) == both->terms[both->base]);
+    LQ_FAST_ASSERT(lq_raftlog_at(&both->log, both->base) == NULL);
+    LQ_FAST_ASSERT(lq_raftlog_at(&both->log, both->last + 1) == NULL);
+    LQ_FAST_ASSERT(lq_raftlog_term_of(&both->log, both->last + 1) == 0);
+    LQ_FAST_ASSERT(both->base == 0 || lq_raftlog_term_of(&both->log, both->base - 1) == 0);
     for (uint64_t index = both->base + 1; index <= both->last; index++) {
         check_entry(both, index);
         bytes += lq_raftlog_at(&both->log, index)->len;
     }
-    LQ_HOT_ASSERT(both->log.count == both->last - both->base && both->log.bytes == bytes);
+    LQ_FAST_ASSERT(both->log.count == both->last - both->base && both->log.bytes == bytes);
 }
 
 /* Performs a random operation: usually an append, sometimes a truncation or compaction, rarely a

@@ -1,9 +1,9 @@
 /* Tests recovery at startup from intact, torn and corrupt disks. */
 #include "lq_engine.h"
 #include "lq_mem.h"
-#include "lq_recovery.h"
-#include "lq_recovery_impl.h"
 #include "lq_snapshot.h"
+#include "lq_startup_recovery.h"
+#include "lq_startup_recovery_impl.h"
 #include "lq_test.h"
 
 #include <string.h>

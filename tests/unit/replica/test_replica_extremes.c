@@ -6,7 +6,7 @@
 #include "lq_force_release.h"
 #include "lq_journal.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 #include "support/replica_rig.h"
 
 #include <inttypes.h>
@@ -52,7 +52,7 @@ static enum lq_nodes_fate check_entries(uint32_t from, uint32_t to,
     (void)to;
     while (rest.kind == LQ_MESSAGE_APPEND && lq_message_next_entry(&rest, &entry)) {
         if (entry.type == LQ_ENTRY_COMMANDS && entry.term == message->term) {
-            LQ_HOT_ASSERT(entry.len <= lq_journal_entry_max(segment_bytes[from]));
+            LQ_FAST_ASSERT(entry.len <= lq_journal_entry_max(segment_bytes[from]));
         }
     }
     return LQ_NODES_PASS;
@@ -159,7 +159,7 @@ static void read_answers(void)
     struct lq_frame answer;
     for (size_t i = 0; i < N_CLIENTS; i++) {
         while (lq_rig_next(clients[i], &answer)) {
-            LQ_HOT_ASSERT(answer.op != LQ_OP_ERROR);
+            LQ_FAST_ASSERT(answer.op != LQ_OP_ERROR);
             n_open -= answer.op != LQ_OP_INFO && answer.op != LQ_OP_PING;
             if (answer.op == LQ_OP_ACQUIRE && n_grants < GRANTS_MAX) {
                 grants[n_grants++] = (struct grant){answer.token, (unsigned)answer.owner - 1};

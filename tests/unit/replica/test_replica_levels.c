@@ -4,11 +4,11 @@
 #include "support/replica_disk.h"
 #include "support/replica_rig.h"
 
+#include "lq_apply_entry.h"
 #include "lq_engine.h"
 #include "lq_entry.h"
 #include "lq_feature_level.h"
 #include "lq_journal.h"
-#include "lq_replay.h"
 
 static struct lq_nodes nodes;
 

@@ -80,7 +80,7 @@ static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t beh
                                      .moved_ms = leader->now_ms - still_ms,
                                      .mark = lq_raftlog_last(&leader->log).index,
                                      .mark_ms = leader->now_ms - behind_ms};
-    lq_peer_rtt_turn(leader);
+    lq_peer_rtt_iterate(leader);
     return leader->lead.pause_ms;
 }
 

@@ -134,7 +134,7 @@ START_TEST(not_ready_during_shutdown)
 }
 END_TEST
 
-/* The node learns of its removal, and time then advances. lq_hub_turn still runs, and must do no
+/* The node learns of its removal, and time then advances. lq_hub_iterate still runs, and must do no
  * harm. */
 START_TEST(not_ready_after_removal)
 {
@@ -149,8 +149,8 @@ START_TEST(not_ready_after_removal)
                                  bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_own_ms(&nodes, id)));
     lq_buffer_done(&bytes);
     lq_replica_wake(node->replica, later_ms);
-    lq_replica_turn(node->replica);
-    lq_hub_turn(node->hub, later_ms);
+    lq_replica_iterate(node->replica);
+    lq_hub_iterate(node->hub, later_ms);
     lq_replica_flush(node->replica);
     is_not_ready(id, "shutting down");
 }

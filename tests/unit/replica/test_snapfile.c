@@ -3,7 +3,7 @@
 #include "lq_mem.h"
 #include "lq_snapfile.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <lz4frame.h>
 #include <string.h>
@@ -79,8 +79,8 @@ static enum lq_snapfile_fault read_bytes(const uint8_t *bytes, size_t len, uint6
     memcpy(copy, bytes, len);
     fault = lq_snapfile_read(copy, len, state_max, &head, state, &check);
     lq_free(copy);
-    LQ_HOT_ASSERT(fault == LQ_SNAPFILE_OK ||
-                  (head.index == 77 && check == 5 && state->len == 0 && state->bytes == NULL));
+    LQ_FAST_ASSERT(fault == LQ_SNAPFILE_OK ||
+                   (head.index == 77 && check == 5 && state->len == 0 && state->bytes == NULL));
     return fault;
 }
 
@@ -170,8 +170,8 @@ START_TEST(a_truncated_file_is_refused)
     struct file file = write_file(&state, 100, 1);
     for (size_t len = 0; len < file.bytes.len; len++) {
         enum lq_snapfile_fault fault = fault_of(file.bytes.bytes, len, NO_LIMIT);
-        LQ_HOT_ASSERT(len >= LQ_SNAPFILE_MIN || fault == LQ_SNAPFILE_SHORT);
-        LQ_HOT_ASSERT(fault == LQ_SNAPFILE_SHORT || fault == LQ_SNAPFILE_CHECKSUM);
+        LQ_FAST_ASSERT(len >= LQ_SNAPFILE_MIN || fault == LQ_SNAPFILE_SHORT);
+        LQ_FAST_ASSERT(fault == LQ_SNAPFILE_SHORT || fault == LQ_SNAPFILE_CHECKSUM);
     }
     lq_buffer_add(&file.bytes, "\0\0\0\0\0\0\0\0", 8);
     ck_assert_int_eq(fault_of(file.bytes.bytes, file.bytes.len, NO_LIMIT), LQ_SNAPFILE_CHECKSUM);
@@ -187,7 +187,7 @@ START_TEST(every_flipped_bit_is_noticed)
     struct file file = write_file(&state, 100, 1);
     for (size_t bit = 0; bit < 8 * file.bytes.len; bit++) {
         file.bytes.bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
-        LQ_HOT_ASSERT(fault_of(file.bytes.bytes, file.bytes.len, NO_LIMIT) != LQ_SNAPFILE_OK);
+        LQ_FAST_ASSERT(fault_of(file.bytes.bytes, file.bytes.len, NO_LIMIT) != LQ_SNAPFILE_OK);
         file.bytes.bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
     }
     ck_assert_int_eq(fault_of(file.bytes.bytes, file.bytes.len, NO_LIMIT), LQ_SNAPFILE_OK);

@@ -1,5 +1,5 @@
 /* Tests the offline operations on a data directory: inspect, recover and restore. */
-#include "lq_offline.h"
+#include "lq_offline_commands.h"
 #include "support/datadir_rig.h"
 #include "support/disaster_recovery_rig.h"
 

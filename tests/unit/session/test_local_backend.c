@@ -213,7 +213,7 @@ static size_t find_due(size_t n)
  * first pass that lock to its waiter. */
 START_TEST(contended_locks_expire_in_batches)
 {
-    size_t n = LQ_TURN_EXPIRES + 7, at;
+    size_t n = LQ_ITERATION_EXPIRES + 7, at;
     struct lq_request *late;
     char key[32];
     lq_local_rig_begin(&rig, START);
@@ -225,16 +225,16 @@ START_TEST(contended_locks_expire_in_batches)
     lq_local_rig_drop_answers(&rig);
     lq_local_rig_end(&rig);
     lq_local_rig_begin(&rig, START + 2001);
-    ck_assert_uint_eq(lq_local_rig_counts(&rig).waiters, n - LQ_TURN_EXPIRES);
+    ck_assert_uint_eq(lq_local_rig_counts(&rig).waiters, n - LQ_ITERATION_EXPIRES);
     lq_local_rig_drop_answers(&rig);
     at = find_due(n);
     name_key(at, key);
     late = lq_local_rig_acquire(&rig, key, 0);
-    lq_local_rig_check(&rig, rig.requests[n + at], LQ_ANSWER_GRANTED, n + LQ_TURN_EXPIRES + 1);
+    lq_local_rig_check(&rig, rig.requests[n + at], LQ_ANSWER_GRANTED, n + LQ_ITERATION_EXPIRES + 1);
     lq_local_rig_check(&rig, late, LQ_ANSWER_TIMEOUT, 0);
     lq_local_rig_end(&rig);
     ck_assert_uint_le(lq_local_rig_deadline(&rig), rig.now_ms);
-    lq_local_rig_turn(&rig, START + 2001);
+    lq_local_rig_iterate(&rig, START + 2001);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).waiters, 0);
     ck_assert_uint_gt(lq_local_rig_deadline(&rig), rig.now_ms);
     lq_local_rig_drop_answers(&rig);
@@ -250,9 +250,9 @@ START_TEST(sweep_keeps_a_fixed_schedule)
     (void)lq_local_rig_acquire(&rig, "k", 0);
     lq_local_rig_drop_answers(&rig);
     lq_local_rig_end(&rig);
-    lq_local_rig_turn(&rig, START + SWEEP_MS - 1);
+    lq_local_rig_iterate(&rig, START + SWEEP_MS - 1);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 1);
-    lq_local_rig_turn(&rig, START + SWEEP_MS + 1234);
+    lq_local_rig_iterate(&rig, START + SWEEP_MS + 1234);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
     lq_local_rig_begin(&rig, START + SWEEP_MS + 2000);
@@ -260,9 +260,9 @@ START_TEST(sweep_keeps_a_fixed_schedule)
     lq_local_rig_drop_answers(&rig);
     lq_local_rig_end(&rig);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + 2 * SWEEP_MS);
-    lq_local_rig_turn(&rig, START + 2 * SWEEP_MS - 1);
+    lq_local_rig_iterate(&rig, START + 2 * SWEEP_MS - 1);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 1);
-    lq_local_rig_turn(&rig, START + 2 * SWEEP_MS);
+    lq_local_rig_iterate(&rig, START + 2 * SWEEP_MS);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
 }
 END_TEST
@@ -276,7 +276,7 @@ START_TEST(sweep_keeps_unexpired_locks)
     (void)lq_local_rig_acquire(&rig, "j", 0);
     lq_local_rig_end(&rig);
     lq_local_rig_drop_answers(&rig);
-    lq_local_rig_turn(&rig, START + SWEEP_MS);
+    lq_local_rig_iterate(&rig, START + SWEEP_MS);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 1);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + 2 * SWEEP_MS);
     lq_local_rig_begin(&rig, START + SWEEP_MS);
@@ -287,18 +287,19 @@ END_TEST
 
 START_TEST(sweep_runs_in_batches)
 {
-    size_t n = 3 * LQ_TURN_EXPIRES + 5;
+    size_t n = 3 * LQ_ITERATION_EXPIRES + 5;
     lq_local_rig_begin(&rig, START);
     register_many(n);
     lq_local_rig_end(&rig);
-    lq_local_rig_turn(&rig, START + SWEEP_MS);
-    for (size_t left = n - LQ_TURN_EXPIRES; left > LQ_TURN_EXPIRES; left -= LQ_TURN_EXPIRES) {
+    lq_local_rig_iterate(&rig, START + SWEEP_MS);
+    for (size_t left = n - LQ_ITERATION_EXPIRES; left > LQ_ITERATION_EXPIRES;
+         left -= LQ_ITERATION_EXPIRES) {
         ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, left);
         ck_assert_uint_eq(lq_local_rig_deadline(&rig), 0); /* 0 means immediately */
-        lq_local_rig_turn(&rig, rig.now_ms);
+        lq_local_rig_iterate(&rig, rig.now_ms);
     }
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 5);
-    lq_local_rig_turn(&rig, rig.now_ms);
+    lq_local_rig_iterate(&rig, rig.now_ms);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
 }
@@ -310,15 +311,15 @@ START_TEST(many_shared_holders_expire_on_time)
 {
     lq_local_rig_begin(&rig, START);
     rig.limit = UINT16_MAX;
-    for (size_t i = 0; i < 2 * LQ_TURN_EXPIRES; i++) {
+    for (size_t i = 0; i < 2 * LQ_ITERATION_EXPIRES; i++) {
         (void)lq_local_rig_acquire(&rig, "k", 0);
     }
     lq_local_rig_drop_answers(&rig);
     lq_local_rig_end(&rig);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + 2001);
-    lq_local_rig_turn(&rig, START + 2001);
-    ck_assert_uint_eq(lq_local_rig_counts(&rig).sharers, LQ_TURN_EXPIRES);
-    lq_local_rig_turn(&rig, START + 2001);
+    lq_local_rig_iterate(&rig, START + 2001);
+    ck_assert_uint_eq(lq_local_rig_counts(&rig).sharers, LQ_ITERATION_EXPIRES);
+    lq_local_rig_iterate(&rig, START + 2001);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
 }
 END_TEST
@@ -327,11 +328,11 @@ END_TEST
 START_TEST(sweep_of_exactly_one_batch)
 {
     lq_local_rig_begin(&rig, START);
-    register_many(LQ_TURN_EXPIRES);
+    register_many(LQ_ITERATION_EXPIRES);
     lq_local_rig_end(&rig);
-    lq_local_rig_turn(&rig, START + SWEEP_MS);
+    lq_local_rig_iterate(&rig, START + SWEEP_MS);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
-    lq_local_rig_turn(&rig, rig.now_ms);
+    lq_local_rig_iterate(&rig, rig.now_ms);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
 }
 END_TEST
@@ -339,7 +340,7 @@ END_TEST
 START_TEST(idle_backend_has_no_deadline)
 {
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
-    lq_local_rig_turn(&rig, START + 1000000);
+    lq_local_rig_iterate(&rig, START + 1000000);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
 }
 END_TEST

@@ -4,7 +4,7 @@
 #include "lq_mem.h"
 #include "lq_outbuf.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -41,7 +41,7 @@ static void model_init(struct model *model, size_t keep)
 static void model_done(struct model *model)
 {
     lq_outbuf_done(&model->out, &model->pool);
-    LQ_HOT_ASSERT(model->out.unread == 0);
+    LQ_FAST_ASSERT(model->out.unread == 0);
     lq_pool_done(&model->pool);
     free(model->bytes);
 }
@@ -50,11 +50,11 @@ static void put(struct model *model, const struct lq_frame *frame)
 {
     uint8_t encoded[LQ_FRAME_MAX];
     size_t len = lq_response_encode(frame, encoded, sizeof encoded);
-    LQ_HOT_ASSERT(model->n < FRAMES_MAX);
+    LQ_FAST_ASSERT(model->n < FRAMES_MAX);
     model->starts[model->n++] = model->len;
     memcpy(model->bytes + model->len, encoded, len);
     model->len += len;
-    LQ_HOT_ASSERT(lq_outbuf_put(&model->out, &model->pool, frame) == len);
+    LQ_FAST_ASSERT(lq_outbuf_put(&model->out, &model->pool, frame) == len);
 }
 
 static void put_size(struct model *model, size_t size)
@@ -75,16 +75,16 @@ static void check_views(const struct model *model)
     struct lq_view views[64];
     for (size_t n = 0; n <= 64; n = 2 * n + 1) {
         size_t used = lq_outbuf_views(&model->out, views, n), at = model->written;
-        LQ_HOT_ASSERT(used <= n);
+        LQ_FAST_ASSERT(used <= n);
         for (size_t i = 0; i < used; i++) {
-            LQ_HOT_ASSERT(views[i].len > 0);
-            LQ_HOT_ASSERT(views[i].len <= model->len - at);
-            LQ_HOT_ASSERT(memcmp(views[i].bytes, model->bytes + at, views[i].len) == 0);
+            LQ_FAST_ASSERT(views[i].len > 0);
+            LQ_FAST_ASSERT(views[i].len <= model->len - at);
+            LQ_FAST_ASSERT(memcmp(views[i].bytes, model->bytes + at, views[i].len) == 0);
             at += views[i].len;
         }
-        LQ_HOT_ASSERT(used == n || at == model->len);
+        LQ_FAST_ASSERT(used == n || at == model->len);
     }
-    LQ_HOT_ASSERT(model->out.unread == model->len - model->written);
+    LQ_FAST_ASSERT(model->out.unread == model->len - model->written);
 }
 
 /* Returns the index of the first grant at or after frame `next`. */
@@ -112,14 +112,14 @@ static void check_taken(struct model *model)
         while (lq_outbuf_take_grant(&model->out, &model->pool, &budget, &answer)) {
             uint8_t encoded[LQ_FRAME_MAX];
             size_t len = lq_response_encode(&answer, encoded, sizeof encoded);
-            LQ_HOT_ASSERT(next < model->n);
-            LQ_HOT_ASSERT(memcmp(encoded, model->bytes + model->starts[next], len) == 0);
+            LQ_FAST_ASSERT(next < model->n);
+            LQ_FAST_ASSERT(memcmp(encoded, model->bytes + model->starts[next], len) == 0);
             next = next_grant(model, next + 1);
         }
-        LQ_HOT_ASSERT(budget == 0 || model->out.first == NULL);
+        LQ_FAST_ASSERT(budget == 0 || model->out.first == NULL);
     }
-    LQ_HOT_ASSERT(next == model->n);
-    LQ_HOT_ASSERT(model->out.unread == 0);
+    LQ_FAST_ASSERT(next == model->n);
+    LQ_FAST_ASSERT(model->out.unread == 0);
 }
 
 START_TEST(empty_buffer_has_nothing_to_write)
@@ -153,7 +153,7 @@ START_TEST(is_written_in_pieces_of_any_size)
             wrote(&model, left < pieces[_i] ? left : pieces[_i]);
         }
         check_views(&model);
-        LQ_HOT_ASSERT(model.out.first == NULL);
+        LQ_FAST_ASSERT(model.out.first == NULL);
     }
     model_done(&model);
 }
@@ -218,17 +218,17 @@ START_TEST(pool_respects_its_cache_limit)
         memset(pieces[i], (int)i, 100);
     }
     for (size_t i = 0; i < 10; i++) {
-        LQ_HOT_ASSERT(((const uint8_t *)pieces[i])[99] == i);
+        LQ_FAST_ASSERT(((const uint8_t *)pieces[i])[99] == i);
         lq_pool_put(&pool, pieces[i]);
-        LQ_HOT_ASSERT(pool.n_idle == (i < 4 ? i + 1 : 4));
+        LQ_FAST_ASSERT(pool.n_idle == (i < 4 ? i + 1 : 4));
     }
     allocations = lq_mem_allocations();
     for (size_t i = 0; i < 4; i++) {
         pieces[i] = lq_pool_get(&pool);
     }
-    LQ_HOT_ASSERT(lq_mem_allocations() == allocations);
+    LQ_FAST_ASSERT(lq_mem_allocations() == allocations);
     pieces[4] = lq_pool_get(&pool);
-    LQ_HOT_ASSERT(lq_mem_allocations() == allocations + 1);
+    LQ_FAST_ASSERT(lq_mem_allocations() == allocations + 1);
     for (size_t i = 0; i < 5; i++) {
         lq_pool_put(&pool, pieces[i]);
     }
@@ -248,7 +248,7 @@ START_TEST(a_warm_outbuf_allocates_nothing)
         }
         wrote(&model, model.out.unread);
         allocations = round == 0 ? lq_mem_allocations() : allocations;
-        LQ_HOT_ASSERT(lq_mem_allocations() == allocations);
+        LQ_FAST_ASSERT(lq_mem_allocations() == allocations);
     }
     model_done(&model);
 }

@@ -79,7 +79,7 @@ START_TEST(a_hundred_waiters_are_served_in_order)
     for (uint64_t i = 0; i < 100; i++) {
         waiters[i] = lq_rig_connect(rig);
         lq_rig_send_text(waiters[i], "A 255 5 %llu k", (unsigned long long)(1000 - i));
-        lq_rig_turn(rig);
+        lq_rig_iterate(rig);
     }
     for (uint64_t i = 0; i < 100; i++) {
         struct lq_frame answer;
@@ -112,7 +112,7 @@ END_TEST
 START_TEST(requests_may_be_pipelined)
 {
     lq_rig_send_text(a, "A 0 5 1 k; R 1 k; A 0 5 2 k; K 5 2 k; R 2 k; K 5 2 k; R 2 k; A 0 5 3 k");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(a, "A 1 1 k; R 1 k; A 2 2 k; K 2 k; R 2 k; N 2 k; N 2 k; A 3 3 k");
 }
 END_TEST
@@ -314,13 +314,13 @@ END_TEST
 START_TEST(ping_is_answered_in_every_state)
 {
     lq_rig_send_text(a, "P 0; P 18446744073709551615; A 0 5 1 k; P 10");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(a, "P 0; P 18446744073709551615; P 10; A 1 1 k");
     lq_rig_send_text(b, "A 9 5 2 k; P 3");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(b, "P 3");
     lq_rig_send_text(b, "P 4");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(b, "P 4");
 }
 END_TEST

@@ -22,13 +22,13 @@ static void check_batches(void)
     unsigned turns = 0;
     while (lq_rig_counts(rig).waiters > 0) {
         uint64_t before = lq_rig_counts(rig).waiters;
-        lq_rig_turn(rig);
+        lq_rig_iterate(rig);
         ck_assert(lq_rig_counts(rig).waiters == 0 || lq_hub_deadline(rig->hub) <= rig->now_ms);
-        ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_TURN_CLOSE_WORK);
+        ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_ITERATION_CLOSE_WORK);
         ck_assert_uint_lt(lq_rig_counts(rig).waiters, before);
         turns++;
     }
-    ck_assert_uint_ge(turns, N_WAITERS / LQ_TURN_CLOSE_WORK / 2);
+    ck_assert_uint_ge(turns, N_WAITERS / LQ_ITERATION_CLOSE_WORK / 2);
     lq_rig_go(rig);
     lq_trio_check_idle(2);
 }
@@ -53,7 +53,7 @@ END_TEST
 /* All sessions close at shutdown, even if there are more than one iteration can close. */
 START_TEST(a_stop_with_many_clients)
 {
-    enum { N_CLIENTS = 3 * LQ_TURN_CLOSE_WORK };
+    enum { N_CLIENTS = 3 * LQ_ITERATION_CLOSE_WORK };
     for (int i = 0; i < N_CLIENTS; i++) {
         lq_rig_send_text(lq_rig_connect(rig), "A 0 255 %d k%d", i, i);
     }
@@ -73,10 +73,10 @@ END_TEST
 START_TEST(unwritten_responses_request_an_iteration)
 {
     lq_rig_send_text(a, "A 0 255 1 k");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     ck_assert_uint_gt(lq_hub_deadline(rig->hub), rig->now_ms);
     lq_session_input(a->session, (const uint8_t *)"Pnonce678\n", 10);
-    lq_hub_turn(rig->hub, rig->now_ms);
+    lq_hub_iterate(rig->hub, rig->now_ms);
     ck_assert_uint_le(lq_hub_deadline(rig->hub), rig->now_ms);
     ck_assert_ptr_eq(lq_hub_take_touched(rig->hub), a->session);
     ck_assert_uint_gt(lq_hub_deadline(rig->hub), rig->now_ms);
@@ -99,7 +99,7 @@ START_TEST(broken_between_batches)
     hold_four();
     queue_many(b);
     lq_session_eof(b->session);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     ck_assert_uint_lt(lq_rig_counts(rig).waiters, N_WAITERS);
     ck_assert_uint_gt(lq_rig_counts(rig).waiters, 0);
     lq_rig_break(b);
@@ -116,8 +116,8 @@ START_TEST(stop_with_many_waiters)
     lq_hub_stop(rig->hub);
     while (lq_rig_counts(rig).waiters > 0) {
         uint64_t before = lq_rig_counts(rig).waiters;
-        lq_rig_turn(rig);
-        ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_TURN_CLOSE_WORK);
+        lq_rig_iterate(rig);
+        ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_ITERATION_CLOSE_WORK);
     }
     lq_rig_go(rig);
     LQ_RECEIVES(a, "E 6");
@@ -140,8 +140,8 @@ START_TEST(broken_with_many_unsent_grants)
     lq_rig_break(b);
     while (lq_rig_counts(rig).keys > 0) {
         uint64_t before = lq_rig_counts(rig).keys;
-        lq_rig_turn(rig);
-        ck_assert_uint_le(before - lq_rig_counts(rig).keys, LQ_TURN_CLOSE_WORK);
+        lq_rig_iterate(rig);
+        ck_assert_uint_le(before - lq_rig_counts(rig).keys, LQ_ITERATION_CLOSE_WORK);
         ck_assert(lq_rig_counts(rig).keys == 0 || lq_hub_deadline(rig->hub) <= rig->now_ms);
     }
     lq_trio_check_idle(2);
@@ -155,7 +155,7 @@ START_TEST(others_are_served_meanwhile)
     queue_many(b);
     lq_rig_break(b);
     lq_rig_send_text(c, "A 0 5 7 free");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(c, "A 5 7 free");
 }
 END_TEST

@@ -11,7 +11,7 @@
 START_TEST(eof_after_nothing)
 {
     lq_rig_send_eof(a);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(a, "");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
     lq_trio_check_idle(2);
@@ -23,9 +23,9 @@ START_TEST(eof_after_requests)
 {
     lq_rig_send_text(a, "A 9 5 7 k; A 0 5 8 j; K 5 2 j; R 9 k; P 3");
     lq_rig_send(a, "A", 1); /* a partial frame, which is ignored */
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     lq_rig_send_eof(a);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(a, "P 3; A 1 7 k; A 2 8 j; K 2 j; N 9 k");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2); /* granted locks stay held */
@@ -39,7 +39,7 @@ START_TEST(eof_in_the_same_turn)
     lq_trio_hold();
     lq_session_input(b->session, (const uint8_t *)acquire, sizeof acquire - 1);
     lq_session_eof(b->session);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(b, "T 7 k");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_trio_check_idle(2);
@@ -120,14 +120,14 @@ END_TEST
 START_TEST(eof_with_many_waiters_during_a_release)
 {
     lq_trio_hold();
-    for (int i = 0; i < 3 * LQ_TURN_CLOSE_WORK; i++) {
+    for (int i = 0; i < 3 * LQ_ITERATION_CLOSE_WORK; i++) {
         lq_rig_send_text(b, "A 9 5 2 k");
     }
     lq_rig_go(rig);
     lq_rig_send_eof(b);
     lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
-    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), 3 * LQ_TURN_CLOSE_WORK);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), 3 * LQ_ITERATION_CLOSE_WORK);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     lq_trio_check_idle(2);
 }
@@ -196,7 +196,7 @@ END_TEST
 START_TEST(broken_while_idle)
 {
     lq_rig_break(a);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -204,9 +204,9 @@ END_TEST
 START_TEST(broken_with_half_a_frame)
 {
     lq_rig_send(a, "A\x09", 2);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     lq_rig_break(a);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -234,10 +234,10 @@ START_TEST(broken_while_waiting)
     lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_go(rig);
     lq_rig_break(b);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 1);
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(c, "A 2 4 k");
     lq_trio_check_idle(2);
 }

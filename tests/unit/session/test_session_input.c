@@ -59,7 +59,7 @@ static char *answers_to(const struct lq_rig_bytes *bytes, const uint8_t *cut, bo
             lq_session_input(client->session, bytes->at + from, at + 1 - from);
             from = at + 1;
             if (with_turns) {
-                lq_rig_turn(fresh);
+                lq_rig_iterate(fresh);
             }
         }
         if (client->session == NULL) {
@@ -208,7 +208,7 @@ START_TEST(bad_frame_gets_its_error_code)
         for (size_t at = 0; at < fault->len; at++) {
             lq_rig_send(client, fault->bytes + at, 1);
             if (i == 1) {
-                lq_rig_turn(rig);
+                lq_rig_iterate(rig);
             }
         }
         lq_rig_send_text(client, "R %d k%d; A 0 5 8 never", i + 1, i);

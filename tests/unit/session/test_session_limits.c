@@ -54,10 +54,10 @@ START_TEST(limit_counts_unsubmitted_requests)
 {
     begin_with_requests_max(2);
     lq_rig_send_text(a, "A 0 5 1 k; A 0 5 2 j; A 0 5 3 i");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(a, "B 3 i; A 1 1 k; A 2 2 j");
     lq_rig_send_text(a, "A 0 5 3 i");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(a, "A 3 3 i");
 }
 END_TEST

@@ -113,7 +113,7 @@ END_TEST
  * new acquire cannot overtake them. */
 START_TEST(many_leave_quarantine_in_order)
 {
-    unsigned n = LQ_TURN_EXPIRES + 100;
+    unsigned n = LQ_ITERATION_EXPIRES + 100;
     struct lq_frame answer;
     teardown();
     begin(100000);
@@ -123,8 +123,8 @@ START_TEST(many_leave_quarantine_in_order)
     lq_rig_go(rig);
     rig->now_ms += 3001;
     lq_rig_send_text(b, "A 9 5 1 key-%u", n - 1);
-    lq_rig_turn(rig);
-    ck_assert_uint_eq(lq_rig_counts(rig).keys, LQ_TURN_EXPIRES);
+    lq_rig_iterate(rig);
+    ck_assert_uint_eq(lq_rig_counts(rig).keys, LQ_ITERATION_EXPIRES);
     lq_rig_go(rig);
     for (unsigned i = 0; i < n; i++) {
         ck_assert(lq_rig_next(a, &answer));

@@ -185,7 +185,7 @@ static void send_in_pieces(struct run *run, struct lq_rig_client *client)
     struct lq_frame frame = draw_request(run);
     size_t len = lq_request_encode(&frame, bytes, sizeof bytes), first = 1 + below(run, len - 1);
     lq_rig_send(client, bytes, first);
-    check(run, lq_watch_turn(run->watch));
+    check(run, lq_watch_iterate(run->watch));
     lq_rig_send(client, bytes + first, len - first);
 }
 
@@ -199,7 +199,7 @@ static void pass_time(struct run *run)
     }
     if (chance(run, 20)) { /* simulate a late iteration */
         run->rig->now_ms += ms;
-        check(run, lq_watch_turn(run->watch));
+        check(run, lq_watch_iterate(run->watch));
     } else {
         check(run, lq_watch_advance(run->watch, ms));
     }
@@ -224,7 +224,7 @@ static void act(struct run *run)
     } else if (draw < 90) {
         check(run, lq_watch_go(run->watch));
     } else {
-        check(run, lq_watch_turn(run->watch));
+        check(run, lq_watch_iterate(run->watch));
     }
 }
 

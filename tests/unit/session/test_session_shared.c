@@ -47,10 +47,10 @@ START_TEST(disconnect_admits_waiters_with_a_full_lease)
     lq_rig_go(rig);
     rig->now_ms += 700; /* time passes without an iteration */
     lq_rig_break(b);
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(c, "A 2 4 j; A 3 3 k");
     lq_rig_send_text(c, "W 1 k");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(c, "W 1 2 9 0 0 1000 '' k");
 }
 END_TEST

@@ -280,7 +280,7 @@ START_TEST(aborted_session_ignores_all_events)
     lq_rig_send_text(a, "P 1");
     lq_rig_go(rig);
     lq_script_give(0, LQ_ANSWER_OVERDUE, 0);
-    lq_hub_turn(rig->hub, rig->now_ms);
+    lq_hub_iterate(rig->hub, rig->now_ms);
     ck_assert_ptr_eq(lq_hub_take_touched(rig->hub), a->session);
     ck_assert_int_eq(lq_session_action(a->session), LQ_SESSION_ACTION_ABORT);
     ck_assert(!lq_session_wants_input(a->session));

@@ -56,7 +56,7 @@ START_TEST(late_iteration_times_out_all_expired_waits)
     lq_rig_go(rig);
     LQ_RECEIVES(a, "A 1 1 k");
     rig->now_ms += 10000;
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(a, "T 2 k; T 3 k");
 }
 END_TEST
@@ -65,7 +65,7 @@ END_TEST
  */
 START_TEST(many_waits_time_out_in_batches)
 {
-    unsigned n = 3 * LQ_TURN_TIMEOUTS + 10;
+    unsigned n = 3 * LQ_ITERATION_TIMEOUTS + 10;
     struct lq_table_counts before;
     lq_rig_send_text(a, "A 0 255 1 k");
     for (unsigned i = 0; i < n; i++) {
@@ -77,8 +77,8 @@ START_TEST(many_waits_time_out_in_batches)
     do {
         before = lq_rig_counts(rig);
         ck_assert_uint_le(lq_hub_deadline(rig->hub), rig->now_ms);
-        lq_rig_turn(rig);
-        ck_assert_uint_le(before.waiters - lq_rig_counts(rig).waiters, LQ_TURN_TIMEOUTS);
+        lq_rig_iterate(rig);
+        ck_assert_uint_le(before.waiters - lq_rig_counts(rig).waiters, LQ_ITERATION_TIMEOUTS);
         ck_assert_uint_lt(lq_rig_counts(rig).waiters, before.waiters);
     } while (lq_rig_counts(rig).waiters > 0);
     ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_TIMEOUT), n);
@@ -170,7 +170,7 @@ END_TEST
 /* More contended locks expire at once than one iteration can process. */
 START_TEST(many_locks_expire_in_batches)
 {
-    unsigned n = 2 * LQ_TURN_EXPIRES + 10;
+    unsigned n = 2 * LQ_ITERATION_EXPIRES + 10;
     for (unsigned i = 0; i < n; i++) {
         lq_rig_send_text(a, "A 0 1 %u key-%u", i, i);
         lq_rig_send_text(b, "A 9 9 %u key-%u", i, i);
@@ -178,13 +178,13 @@ START_TEST(many_locks_expire_in_batches)
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_ACQUIRE), n);
     rig->now_ms += 1001;
-    lq_rig_turn(rig);
-    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), LQ_TURN_EXPIRES);
+    lq_rig_iterate(rig);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), LQ_ITERATION_EXPIRES);
     ck_assert_uint_le(lq_hub_deadline(rig->hub), rig->now_ms);
     lq_rig_send_text(c, "A 0 5 1 key-%u; A 0 5 1 key-0", n - 1);
     lq_rig_go(rig); /* c must not jump the queue in the meantime */
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_TIMEOUT), 2);
-    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), n - LQ_TURN_EXPIRES);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), n - LQ_ITERATION_EXPIRES);
 }
 END_TEST
 
@@ -208,7 +208,7 @@ START_TEST(a_release_wins_over_a_timeout)
     lq_rig_go(rig);
     rig->now_ms += 2001;
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(b, "A 2 2 k");
 }
 END_TEST
@@ -238,7 +238,7 @@ START_TEST(expiry_goes_ahead_of_requests)
     /* I has expired but is not swept yet, so its release succeeds. */
     lq_rig_send_text(a, "R 1 k; K 9 2 j; R 3 i");
     lq_rig_send_text(c, "A 0 5 3 k; A 0 5 3 j");
-    lq_rig_turn(rig);
+    lq_rig_iterate(rig);
     LQ_RECEIVES(b, "A 4 2 k");
     LQ_RECEIVES(a, "N 1 k; N 2 j; R 3 i");
     LQ_RECEIVES(c, "T 3 k; A 5 3 j");

@@ -62,7 +62,7 @@ static void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *order
         answer.due_ms = answer.due_ms > *ordered_ms ? answer.due_ms : *ordered_ms;
         *ordered_ms = answer.due_ms;
     }
-    LQ_HOT_ASSERT(conn->n_answers < MODEL_ANSWERS);
+    LQ_FAST_ASSERT(conn->n_answers < MODEL_ANSWERS);
     conn->answers[conn->n_answers++] = answer;
 }
 

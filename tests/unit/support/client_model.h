@@ -4,7 +4,7 @@
 #ifndef CLIENT_MODEL_H
 #define CLIENT_MODEL_H
 
-#include "hot_assert.h"
+#include "fast_assert.h"
 #include "lq_core_impl.h"
 #include "lq_frame.h"
 #include "lq_lease.h"
@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Like LQ_HOT_ASSERT, with a message. */
+/* Like LQ_FAST_ASSERT, with a message. */
 #define MUST(condition, text)                                                                      \
     (__builtin_expect(!(condition), 0) ? ck_abort_msg("%s", text) : (void)0)
 

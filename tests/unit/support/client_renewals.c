@@ -66,7 +66,7 @@ void check_renewal(const struct call *call, const struct lq_operation_outcome *o
     }
     MUST(!grant->has_stray || grant->stray_ms != UINT32_MAX,
          "a RENEW or EXTEND is still in transit");
-    LQ_HOT_ASSERT(outcome->ends_ms == outcome->sent_ms + lq_renewal_plan_safe_ms(lease_ms));
+    LQ_FAST_ASSERT(outcome->ends_ms == outcome->sent_ms + lq_renewal_plan_safe_ms(lease_ms));
     grant->claimed_ms = outcome->sent_ms +
                         lq_renewal_plan_safe_ms(lq_renewal_plan_shorter(lease_ms, grant->stray_ms));
     MUST(grant->ends_ms >= grant->claimed_ms, "the reported expiry is after the end of the lease");

@@ -74,7 +74,7 @@ static void check_acquired(struct call *call, const struct lq_operation_outcome 
     MUST(model.now_ms < call->deadline_ms, "a grant was delivered after its deadline");
     MUST(outcome->ends_ms - outcome->sent_ms == lq_renewal_plan_safe_ms(call->params.lease_ms),
          "the lease is shorter than requested");
-    LQ_HOT_ASSERT(model.now_ms < outcome->ends_ms);
+    LQ_FAST_ASSERT(model.now_ms < outcome->ends_ms);
 }
 
 static bool had_fault(const struct call *call)
@@ -141,8 +141,8 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
         /* a holder query may follow TIMEOUT */
         LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
 
-    LQ_HOT_ASSERT(call->may_resend || outcome->owner == call->owner);
-    LQ_HOT_ASSERT(outcome->maybe_sent == call->begun);
+    LQ_FAST_ASSERT(call->may_resend || outcome->owner == call->owner);
+    LQ_FAST_ASSERT(outcome->maybe_sent == call->begun);
     if (call->begun && call->params.wait_ms > 0 && outcome->why != LQ_WHY_SILENT &&
         model.now_ms > call->deadline_ms + late_ms && !had_fault(call)) {
         MUST(call->cancel, "no CANCEL was sent at the deadline");
@@ -183,19 +183,19 @@ void check_other_outcome(const struct call *call, const struct lq_operation_outc
     }
     switch (outcome->result) {
     case LOQUET_RELEASED:
-        LQ_HOT_ASSERT(call->of->released);
+        LQ_FAST_ASSERT(call->of->released);
         break;
     case LOQUET_RENEWED:
         break;
     case LOQUET_NOT_HELD:
-        LQ_HOT_ASSERT(!is_held(call->of));
+        LQ_FAST_ASSERT(!is_held(call->of));
         break;
     case LOQUET_ALIVE:
         MUST(call->params.goal != LQ_GOAL_WHO || call->holder.is_known, "told nothing");
         break;
     case LOQUET_DENIED:
     case LOQUET_INVALID:
-        LQ_HOT_ASSERT(!outcome->repeated);
+        LQ_FAST_ASSERT(!outcome->repeated);
         if (outcome->why != LQ_WHY_ERROR_FRAME) {
             check_refusal(outcome->why);
         }

@@ -27,7 +27,7 @@ static void check_frames(struct conn *conn, int index, const uint8_t *bytes, siz
     while (at < n) {
         struct lq_frame frame;
         size_t used;
-        LQ_HOT_ASSERT(lq_request_decode(bytes + at, len - at, &frame, &used) == LQ_DECODED_FRAME);
+        LQ_FAST_ASSERT(lq_request_decode(bytes + at, len - at, &frame, &used) == LQ_DECODED_FRAME);
         if (frame.op == LQ_OP_ACQUIRE || frame.op == LQ_OP_SHARE) {
             check_acquire(conn, index, &frame);
         } else if (frame.op == LQ_OP_INFO) {
@@ -59,7 +59,7 @@ void write_out(int index)
         return;
     }
     n = chance(3) ? 1 + below(len) : len;
-    LQ_HOT_ASSERT(n <= sizeof conn->pipe - conn->pipe_len);
+    LQ_FAST_ASSERT(n <= sizeof conn->pipe - conn->pipe_len);
     check_frames(conn, index, bytes, len, n);
     if (conn->pipe_len == 0) {
         conn->read_ms = model.now_ms + below(15);
@@ -242,7 +242,7 @@ static void open_conn(struct lq_channel *channel, size_t address)
     while (i < model.n_conns && channel_of(i) != NULL) {
         i++;
     }
-    LQ_HOT_ASSERT(i < MODEL_CONNS);
+    LQ_FAST_ASSERT(i < MODEL_CONNS);
     model.n_conns = i < model.n_conns ? model.n_conns : i + 1;
     model.conns[i] = (struct conn){.number = ++model.numbers,
                                    .channel = channel,

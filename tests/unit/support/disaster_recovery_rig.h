@@ -4,10 +4,10 @@
 #define DISASTER_RECOVERY_RIG_H
 
 #include "journal_rig.h"
+#include "lq_apply_entry.h"
 #include "lq_disaster_recovery.h"
 #include "lq_engine.h"
 #include "lq_entry.h"
-#include "lq_replay.h"
 #include "lq_snapshot.h"
 
 #define NEW_CLUSTER   UINT64_C(0xC2)

@@ -4,7 +4,7 @@
 
 uint8_t *files_add(struct files *files, uint64_t name, size_t len)
 {
-    LQ_HOT_ASSERT(files->n < FILES_MAX);
+    LQ_FAST_ASSERT(files->n < FILES_MAX);
     files->bytes[files->n] = calloc(len, 1);
     files->lens[files->n] = len;
     files->names[files->n] = name;
@@ -175,7 +175,7 @@ bool rig_try(struct rig *rig, struct lq_journal_record record)
 
 void rig_put(struct rig *rig, struct lq_journal_record record)
 {
-    LQ_HOT_ASSERT(rig_try(rig, record));
+    LQ_FAST_ASSERT(rig_try(rig, record));
 }
 
 void rig_put_term(struct rig *rig, uint64_t term, uint64_t vote)
@@ -196,7 +196,7 @@ void rig_put_boot(struct rig *rig, uint64_t boot)
 void rig_put_entry(struct rig *rig, uint64_t index, size_t len)
 {
     uint8_t bytes[4096];
-    LQ_HOT_ASSERT(len <= sizeof bytes);
+    LQ_FAST_ASSERT(len <= sizeof bytes);
     lq_rand_fill(&rig->rand, bytes, len);
     rig_put(rig, entry_of(index, rig->journal.state.tail.term, bytes, len));
 }
@@ -222,7 +222,7 @@ struct lq_journal_write rig_finish(struct rig *rig)
     struct lq_journal_write write;
     if (!lq_journal_finish(&rig->journal, &write)) {
         rig_begin_segment(rig);
-        LQ_HOT_ASSERT(lq_journal_finish(&rig->journal, &write));
+        LQ_FAST_ASSERT(lq_journal_finish(&rig->journal, &write));
     }
     for (; rig->n_finished < rig->written.n; rig->n_finished++) {
         rig->written.items[rig->n_finished].segment = write.number;
@@ -244,7 +244,7 @@ void reading_on_record(void *context, const struct lq_journal_record *record,
                        const struct lq_journal_state *state)
 {
     struct reading *reading = context;
-    LQ_HOT_ASSERT(record->kind != LQ_JOURNAL_ENTRY || state->tail.last.index == record->index);
+    LQ_FAST_ASSERT(record->kind != LQ_JOURNAL_ENTRY || state->tail.last.index == record->index);
     trace_add(&reading->trace, record);
 }
 

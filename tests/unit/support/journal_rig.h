@@ -3,7 +3,7 @@
 #ifndef JOURNAL_RIG_H
 #define JOURNAL_RIG_H
 
-#include "hot_assert.h"
+#include "fast_assert.h"
 #include "lq_journal_impl.h"
 #include "lq_test.h"
 

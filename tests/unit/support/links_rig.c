@@ -10,7 +10,7 @@ static struct events *events_of(struct node *node, uint32_t peer)
 static void user_wake(void *context)
 {
     struct node *node = context;
-    LQ_HOT_ASSERT(node->rig->inside == 0);
+    LQ_FAST_ASSERT(node->rig->inside == 0);
     node->is_woken = true;
 }
 
@@ -18,8 +18,8 @@ static void user_wake(void *context)
 static struct node *announced(void *context)
 {
     struct node *node = context;
-    LQ_HOT_ASSERT(node->rig->inside == 0);
-    LQ_HOT_ASSERT(node->is_woken);
+    LQ_FAST_ASSERT(node->rig->inside == 0);
+    LQ_FAST_ASSERT(node->is_woken);
     node->is_woken = false;
     return node;
 }
@@ -27,7 +27,7 @@ static struct node *announced(void *context)
 static bool user_can_greet(void *context)
 {
     struct node *node = context;
-    LQ_HOT_ASSERT(node->rig->inside == 0);
+    LQ_FAST_ASSERT(node->rig->inside == 0);
     return !node->withholds_hello;
 }
 
@@ -81,11 +81,11 @@ static void user_down(void *context, uint32_t peer, bool is_refused)
     struct node *node = announced(context);
     struct events *events = events_of(node, peer);
     if (is_refused) {
-        LQ_HOT_ASSERT(!events->is_linked); /* the broken link must have been reported first */
+        LQ_FAST_ASSERT(!events->is_linked); /* the broken link must have been reported first */
         events->refused_downs++;
         events->refused_down_ms = lq_clock_ms();
     } else {
-        LQ_HOT_ASSERT(events->is_linked);
+        LQ_FAST_ASSERT(events->is_linked);
         events->downs++;
         events->down_ms = lq_clock_ms();
     }
@@ -95,14 +95,14 @@ static void user_down(void *context, uint32_t peer, bool is_refused)
 static void user_full(void *context, uint32_t peer, bool is_full)
 {
     struct events *events = events_of(announced(context), peer);
-    LQ_HOT_ASSERT(events->is_linked && events->is_full != is_full);
+    LQ_FAST_ASSERT(events->is_linked && events->is_full != is_full);
     events->is_full = is_full;
 }
 
 static void user_refused(void *context, uint32_t peer, enum lq_link_verdict reason)
 {
     struct events *events = events_of(announced(context), peer);
-    LQ_HOT_ASSERT(reason != LQ_LINK_OK);
+    LQ_FAST_ASSERT(reason != LQ_LINK_OK);
     events->refusals++;
     events->refusal = reason;
 }
@@ -121,7 +121,7 @@ static bool user_message(void *context, uint32_t peer, const uint8_t *body, size
     struct node *node = announced(context);
     struct events *events = events_of(node, peer);
     uint32_t parts[2];
-    LQ_HOT_ASSERT(events->is_linked);
+    LQ_FAST_ASSERT(events->is_linked);
     if (len < sizeof parts) {
         return false;
     }
@@ -168,7 +168,7 @@ void node_start(struct node *node)
     memset(node->events, 0, sizeof node->events);
     (void)snprintf(address, sizeof address, "%s:%u", node->rig->host, node->port);
     node->links = lq_links_new(&node->rig->loop, &options, &user);
-    LQ_HOT_ASSERT(lq_links_listen(node->links, address));
+    LQ_FAST_ASSERT(lq_links_listen(node->links, address));
 }
 
 void node_stop(struct node *node)
@@ -183,7 +183,7 @@ void add_member_at(struct lq_members *members, uint32_t node, const char *host, 
 {
     char address[64];
     (void)snprintf(address, sizeof address, "%s:%u", host, port);
-    LQ_HOT_ASSERT(lq_members_add(members, node, address, LQ_ROLE_VOTER));
+    LQ_FAST_ASSERT(lq_members_add(members, node, address, LQ_ROLE_VOTER));
 }
 
 void add_member(struct lq_members *members, uint32_t node, unsigned port)
@@ -235,7 +235,7 @@ static void on_tick(uv_timer_t *timer)
 
 unsigned free_port(struct rig *rig)
 {
-    LQ_HOT_ASSERT(rig->n_port_claims < RIG_PORTS);
+    LQ_FAST_ASSERT(rig->n_port_claims < RIG_PORTS);
     for (;;) {
         struct sockaddr_in address = {.sin_family = AF_INET};
         unsigned port = 12000 + (unsigned)lq_rand_below(&rig->rand, 18000);

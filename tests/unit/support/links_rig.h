@@ -3,7 +3,7 @@
 #ifndef LINKS_RIG_H
 #define LINKS_RIG_H
 
-#include "hot_assert.h"
+#include "fast_assert.h"
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 #include "lq_test.h"

@@ -40,7 +40,7 @@ void lq_local_rig_end(struct lq_local_rig *rig)
     rig->backend->ops->end(rig->backend);
 }
 
-void lq_local_rig_turn(struct lq_local_rig *rig, uint64_t at_ms)
+void lq_local_rig_iterate(struct lq_local_rig *rig, uint64_t at_ms)
 {
     lq_local_rig_begin(rig, at_ms);
     lq_local_rig_end(rig);

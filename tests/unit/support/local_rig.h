@@ -30,7 +30,7 @@ void lq_local_rig_done(struct lq_local_rig *rig);
 
 void lq_local_rig_begin(struct lq_local_rig *rig, uint64_t at_ms);
 void lq_local_rig_end(struct lq_local_rig *rig);
-void lq_local_rig_turn(struct lq_local_rig *rig, uint64_t at_ms);
+void lq_local_rig_iterate(struct lq_local_rig *rig, uint64_t at_ms);
 
 /* Creates and submits a request with a 2 s lease. `number` is the owner for an acquire, and the
  * token otherwise. */

@@ -1,6 +1,6 @@
 #include "replica_disk.h"
 
-#include "hot_assert.h"
+#include "fast_assert.h"
 #include "lq_check.h"
 #include "lq_mem.h"
 
@@ -158,7 +158,7 @@ struct lq_recovery *lq_nodes_recover(const struct lq_nodes_node *node, uint64_t 
         }
     }
     if (newest != NULL) {
-        LQ_HOT_ASSERT(lq_recovery_snapshot(recovery, newest->bytes, newest->len));
+        LQ_FAST_ASSERT(lq_recovery_snapshot(recovery, newest->bytes, newest->len));
     }
     for (uint64_t number = 1; number < LQ_NODES_SEGMENTS; number++) {
         if (node->segments[number] != NULL) {

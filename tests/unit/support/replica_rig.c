@@ -1,6 +1,6 @@
 #include "replica_rig.h"
 
-#include "hot_assert.h"
+#include "fast_assert.h"
 #include "lq_check.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
@@ -164,7 +164,7 @@ static void send_one(struct lq_nodes *nodes, uint32_t from, uint32_t to, const u
                           .len = len};
     enum lq_nodes_fate fate = LQ_NODES_PASS;
     struct lq_message message;
-    LQ_HOT_ASSERT(lq_message_decode(body, len, &message));
+    LQ_FAST_ASSERT(lq_message_decode(body, len, &message));
     if (nodes->is_cut[from][to] || !nodes->nodes[from].is_linked[to]) {
         return;
     }
@@ -186,8 +186,8 @@ static void send_all(struct lq_nodes *nodes, uint32_t from, const struct lq_effe
     const uint8_t *at = effect->bytes, *body;
     size_t left = effect->len, len, used;
     while (left > 0) {
-        LQ_HOT_ASSERT(lq_message_unframe(at, left, LQ_MESSAGE_MAX, &body, &len, &used) ==
-                      LQ_FRAMED_ONE);
+        LQ_FAST_ASSERT(lq_message_unframe(at, left, LQ_MESSAGE_MAX, &body, &len, &used) ==
+                       LQ_FRAMED_ONE);
         send_one(nodes, from, effect->node, body, len);
         at += used;
         left -= used;
@@ -201,7 +201,7 @@ static void handshake(struct lq_nodes *nodes, struct lq_nodes_node *node, const 
     enum lq_link_verdict verdict = lq_replica_link_up(node->replica, &input->hello);
     struct lq_nodes_node *other = &nodes->nodes[input->from];
     if (verdict != LQ_LINK_OK) {
-        LQ_HOT_ASSERT(verdict == LQ_LINK_OLD_DISK && other->may_stop);
+        LQ_FAST_ASSERT(verdict == LQ_LINK_OLD_DISK && other->may_stop);
         put_input(other,
                   (struct input){.kind = INPUT_REFUSED, .from = node->id, .verdict = verdict},
                   NULL);
@@ -221,8 +221,8 @@ static void act_on(struct lq_nodes *nodes, struct lq_nodes_node *node, const str
         lq_replica_link_down(node->replica, input->from, true);
         break;
     case INPUT_MESSAGE:
-        LQ_HOT_ASSERT(lq_replica_receive(node->replica, input->from, input->bytes, input->len,
-                                         lq_nodes_own_ms(nodes, node->id)));
+        LQ_FAST_ASSERT(lq_replica_receive(node->replica, input->from, input->bytes, input->len,
+                                          lq_nodes_own_ms(nodes, node->id)));
         break;
     }
 }
@@ -378,8 +378,8 @@ static void turn(struct lq_nodes *nodes, struct lq_nodes_node *node)
     }
     act_on_all(nodes, node);
     (void)read_clients(nodes, node->id);
-    lq_replica_turn(node->replica);
-    lq_hub_turn(node->hub, lq_nodes_own_ms(nodes, node->id));
+    lq_replica_iterate(node->replica);
+    lq_hub_iterate(node->hub, lq_nodes_own_ms(nodes, node->id));
     while ((session = lq_hub_take_touched(node->hub)) != NULL) {
         serve(lq_session_link(session));
     }
@@ -408,7 +408,7 @@ static void settle(struct lq_nodes *nodes)
                 was_any = true;
             }
         }
-        LQ_HOT_ASSERT(++rounds < 1000); /* catches a deadline that is always due */
+        LQ_FAST_ASSERT(++rounds < 1000); /* catches a deadline that is always due */
     } while (was_any);
 }
 
@@ -463,7 +463,7 @@ uint32_t lq_nodes_form(struct lq_nodes *nodes, unsigned n)
     for (int i = 0; i < 3000 && !all_serve(nodes, n); i++) {
         lq_nodes_advance(nodes, 1);
     }
-    LQ_HOT_ASSERT(all_serve(nodes, n));
+    LQ_FAST_ASSERT(all_serve(nodes, n));
     return lq_nodes_leader(nodes);
 }
 
@@ -476,7 +476,7 @@ void lq_nodes_lead(struct lq_nodes *nodes, uint32_t id)
         }
         lq_nodes_advance(nodes, 1);
     }
-    LQ_HOT_ASSERT(lq_nodes_leader(nodes) == id);
+    LQ_FAST_ASSERT(lq_nodes_leader(nodes) == id);
     lq_nodes_advance(nodes, 100);
 }
 

@@ -301,11 +301,11 @@ static const char *check_iteration(struct lq_watch *watch)
     return fault != NULL ? fault : lq_grants_check(&watch->grants, watch->rig->now_ms);
 }
 
-const char *lq_watch_turn(struct lq_watch *watch)
+const char *lq_watch_iterate(struct lq_watch *watch)
 {
     find_clients(watch);
     watch->n_granted = 0;
-    lq_rig_turn(watch->rig);
+    lq_rig_iterate(watch->rig);
     return check_iteration(watch);
 }
 
@@ -350,7 +350,7 @@ const char *lq_watch_go(struct lq_watch *watch)
     const char *fault;
     int turns = 0;
     do {
-        fault = lq_watch_turn(watch);
+        fault = lq_watch_iterate(watch);
         if (++turns > 100000) {
             return "hub never becomes idle";
         }

@@ -20,7 +20,7 @@ void lq_watch_free(struct lq_watch *watch);
  * or NULL. */
 
 /* Runs one iteration. */
-const char *lq_watch_turn(struct lq_watch *watch);
+const char *lq_watch_iterate(struct lq_watch *watch);
 
 /* Runs iterations until the hub is idle, then checks that no response is overdue. */
 const char *lq_watch_go(struct lq_watch *watch);

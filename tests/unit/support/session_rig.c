@@ -203,7 +203,7 @@ static void read_once(struct lq_rig_client *client)
 static void read_all(struct lq_rig *rig)
 {
     for (size_t i = 0; i < rig->n_clients; i++) {
-        if (lq_hub_input_work(rig->hub) < LQ_TURN_WORK && is_readable(rig->clients[i])) {
+        if (lq_hub_input_work(rig->hub) < LQ_ITERATION_WORK && is_readable(rig->clients[i])) {
             read_once(rig->clients[i]);
         }
     }
@@ -219,17 +219,17 @@ static void serve_touched(struct lq_rig *rig)
     }
 }
 
-void lq_rig_turn(struct lq_rig *rig)
+void lq_rig_iterate(struct lq_rig *rig)
 {
     read_all(rig);
-    lq_hub_turn(rig->hub, rig->now_ms);
+    lq_hub_iterate(rig->hub, rig->now_ms);
     serve_touched(rig);
 }
 
 void lq_rig_stop(struct lq_rig *rig)
 {
     lq_hub_stop(rig->hub);
-    lq_hub_turn(rig->hub, rig->now_ms);
+    lq_hub_iterate(rig->hub, rig->now_ms);
     serve_touched(rig);
 }
 
@@ -247,7 +247,7 @@ void lq_rig_go(struct lq_rig *rig)
 {
     int turns = 0;
     do {
-        lq_rig_turn(rig);
+        lq_rig_iterate(rig);
         LQ_CHECK(++turns < TURNS_MAX);
     } while (lq_rig_is_busy(rig));
 }

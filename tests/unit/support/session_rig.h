@@ -86,7 +86,7 @@ void lq_rig_set_window(struct lq_rig_client *client, uint64_t len);
 
 /* Runs one iteration as the server does: reads input up to the work limit, runs the hub, and writes
  * the responses. */
-void lq_rig_turn(struct lq_rig *rig);
+void lq_rig_iterate(struct lq_rig *rig);
 
 /* Returns true if another iteration is due at the current time. */
 bool lq_rig_is_busy(const struct lq_rig *rig);

@@ -2,7 +2,7 @@
 
 #include "lq_check.h"
 #include "lq_limits.h"
-#include "words.h"
+#include "word_parser.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 #include "table_rig.h"
 
 #include "lq_check.h"
-#include "words.h"
+#include "word_parser.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * monotonic time, both must agree on which deadline expires first. */
 #include "lq_deadlines.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 
 #include <stdlib.h>
 
@@ -46,8 +46,8 @@ static void begin(struct both *both, size_t at, uint16_t length)
     item->length = length;
     item->end_ms = both->now_ms + lq_deadline_ms(length) + 1;
     lq_deadlines_begin(&both->deadlines, &item->deadline, both->now_ms, length);
-    LQ_HOT_ASSERT(item->deadline.end_ms == item->end_ms);
-    LQ_HOT_ASSERT(lq_deadline_is_running(&item->deadline));
+    LQ_FAST_ASSERT(item->deadline.end_ms == item->end_ms);
+    LQ_FAST_ASSERT(lq_deadline_is_running(&item->deadline));
 }
 
 static void begin_exact(struct both *both, size_t at, uint32_t ms)
@@ -56,8 +56,8 @@ static void begin_exact(struct both *both, size_t at, uint32_t ms)
     item->exact_ms = ms;
     item->end_ms = both->now_ms + ms + 1;
     lq_deadlines_begin_exact(&both->deadlines, &item->deadline, both->now_ms, ms);
-    LQ_HOT_ASSERT(item->deadline.end_ms == item->end_ms);
-    LQ_HOT_ASSERT(lq_deadline_is_running(&item->deadline));
+    LQ_FAST_ASSERT(item->deadline.end_ms == item->end_ms);
+    LQ_FAST_ASSERT(lq_deadline_is_running(&item->deadline));
 }
 
 static void drop(struct both *both, size_t at)
@@ -69,7 +69,7 @@ static void drop(struct both *both, size_t at)
         lq_deadlines_remove(&both->deadlines, &item->deadline, item->length);
     }
     item->exact_ms = item->length = 0;
-    LQ_HOT_ASSERT(!lq_deadline_is_running(&item->deadline));
+    LQ_FAST_ASSERT(!lq_deadline_is_running(&item->deadline));
 }
 
 /* Checks the queue's earliest deadline against a linear search. */
@@ -82,9 +82,9 @@ static void check_first(const struct both *both)
             end_ms = both->items[i].end_ms;
         }
     }
-    LQ_HOT_ASSERT(lq_deadlines_first_ms(&both->deadlines) == end_ms);
-    LQ_HOT_ASSERT((first == NULL) == (end_ms == LQ_NEVER));
-    LQ_HOT_ASSERT(first == NULL || first->end_ms == end_ms);
+    LQ_FAST_ASSERT(lq_deadlines_first_ms(&both->deadlines) == end_ms);
+    LQ_FAST_ASSERT((first == NULL) == (end_ms == LQ_NEVER));
+    LQ_FAST_ASSERT(first == NULL || first->end_ms == end_ms);
 }
 
 START_TEST(a_deadline_never_expires_early)
@@ -100,8 +100,8 @@ START_TEST(lengths_are_rounded_up)
     for (uint32_t ms = LQ_LEASE_MIN_MS; ms <= LQ_LEASE_MAX_MS; ms += 1 + ms / 3000) {
         uint16_t length = lq_deadline_length(ms);
         uint32_t is_ms = lq_deadline_ms(length);
-        LQ_HOT_ASSERT(length < LQ_DEADLINE_CLASSES && is_ms >= ms && 64 * (is_ms - ms) < ms);
-        LQ_HOT_ASSERT(lq_deadline_length(is_ms) == length);
+        LQ_FAST_ASSERT(length < LQ_DEADLINE_CLASSES && is_ms >= ms && 64 * (is_ms - ms) < ms);
+        LQ_FAST_ASSERT(lq_deadline_length(is_ms) == length);
     }
     for (uint32_t seconds = 1; seconds <= LQ_SECONDS_MAX; seconds++) {
         ck_assert_uint_eq(lq_deadline_length(1000 * seconds), seconds);

@@ -2,7 +2,7 @@
  * origins, the status of an acquire, closing an origin with many waiters, and forced recovery. */
 #include "lq_snapshot.h"
 #include "lq_test.h"
-#include "support/hot_assert.h"
+#include "support/fast_assert.h"
 #include "support/table_rig.h"
 
 #include <inttypes.h>
@@ -97,9 +97,9 @@ static void check_expiry(void *context, const struct lq_command *expire)
 {
     struct expiries *expiries = context;
     struct lq_command same;
-    LQ_HOT_ASSERT(
+    LQ_FAST_ASSERT(
         lq_table_key_due(expiries->table, expire->key, expire->key_len, expiries->time_ms, &same));
-    LQ_HOT_ASSERT(same.token == expire->token);
+    LQ_FAST_ASSERT(same.token == expire->token);
     expiries->n++;
 }
 

@@ -1,6 +1,6 @@
 /* Tests of the table monitor: the event history, the counters and the hot keys. */
 #include "lq_limits.h"
-#include "lq_monitor.h"
+#include "lq_table_stats.h"
 #include "lq_test.h"
 #include "table_rig.h"
 

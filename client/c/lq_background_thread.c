@@ -1,0 +1,81 @@
+/* The client's background thread. See lq_client.h. */
+#include "lq_check.h"
+#include "lq_client.h"
+#include "lq_lock_ticket.h"
+#include "lq_time.h"
+
+#include <sys/eventfd.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+/* Releases the mutex before running a callback, and lets another thread poll in the meantime. */
+static void begin_work(struct loquet_client *client)
+{
+    client->busy = true;
+    lq_client_unlock(client);
+}
+
+static void end_work(struct loquet_client *client)
+{
+    lq_client_lock(client);
+    client->busy = false;
+}
+
+static void run_loss_callback(struct loquet_client *client)
+{
+    struct loquet_ticket *ticket =
+        LQ_CONTAINER(lq_list_take(&client->lost), struct loquet_ticket, in_lost);
+    loquet_lost_fn *on_lost = ticket->on_lost;
+    void *context = ticket->context;
+    enum loquet_loss loss = ticket->loss;
+
+    client->in_callback = ticket;
+    begin_work(client);
+    on_lost(ticket, loss, context);
+    if (lq_client_is_inherited(client)) {
+        _exit(0); /* the callback forked, and this is the child, which has no other thread */
+    }
+    end_work(client);
+    client->in_callback = NULL;
+    (void)pthread_cond_broadcast(&client->changed);
+}
+
+/* Waits until the worker is woken or the alarm fires. */
+static void wait_idle(struct loquet_client *client)
+{
+    struct pollfd pollfds[2] = {{.fd = client->worker_fd, .events = POLLIN},
+                                {.fd = client->alarm_fd, .events = POLLIN}};
+    eventfd_t unused;
+
+    client->worker_idle = true;
+    LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
+    (void)poll(pollfds, 2, -1);
+    lq_client_lock(client);
+    client->worker_idle = false;
+    (void)eventfd_read(client->worker_fd, &unused);
+    if (pollfds[1].revents != 0 && !client->closing) {
+        client->alarm_ms = 0; /* the alarm has fired, so lq_client_iterate must rearm it */
+        lq_client_iterate(client);
+    }
+}
+
+void *lq_worker_main(void *argument)
+{
+    struct loquet_client *client = argument;
+
+    (void)prctl(PR_SET_NAME, "loquet");
+    lq_client_lock(client);
+    while (!client->closing) {
+        if (!lq_list_is_empty(&client->lost)) {
+            run_loss_callback(client);
+        } else if (!client->polling && lq_client_has_to_poll(client)) {
+            lq_client_poll(client);
+        } else {
+            wait_idle(client);
+        }
+    }
+    client->busy = true;
+    (void)pthread_cond_broadcast(&client->changed);
+    lq_client_unlock(client);
+    return NULL;
+}

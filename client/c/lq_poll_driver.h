@@ -1,0 +1,95 @@
+/* The I/O layer that connects the core to sockets, using poll(2). It has no threads or event loop
+ * of its own, and is not thread-safe. The blocking client or the CLI runs it like this:
+ *
+ *     lq_driver_submit(&driver, &params, &why);
+ *     while (lq_driver_step(&driver), !lq_driver_take(&driver, &outcome)) {
+ *         struct pollfd alarm = {.fd = alarm_fd, .events = POLLIN};
+ *
+ *         lq_alarm_set(alarm_fd, lq_driver_due_ms(&driver));
+ *         lq_driver_poll(&driver, &alarm, 1);
+ *     } */
+#ifndef LQ_POLL_DRIVER_H
+#define LQ_POLL_DRIVER_H
+
+#include "lq_server_set.h"
+
+#include <poll.h>
+
+struct lq_driver_link; /* the socket of one channel */
+
+/* Hooks that let an external event loop watch the sockets, instead of using lq_driver_pollfds. */
+struct lq_watch {
+    void *context;
+    /* Called for each new socket. Returns an opaque watcher for it. */
+    void *(*begin)(void *context, struct lq_driver_link *link, int fd);
+    /* Called when the events to watch (POLLIN, POLLOUT) change. The watcher must call
+     * lq_driver_ready when one of them occurs. */
+    void (*want)(void *watcher, short events);
+    /* Called when the socket is no longer needed. The watcher closes `fd` once it has stopped
+     * watching. */
+    void (*end)(void *watcher, int fd);
+};
+
+struct lq_driver {
+    struct lq_cluster cluster;
+    struct lq_driver_link **links;
+    size_t n_links, cap_links;
+    const struct lq_watch *watch; /* NULL if the owner uses lq_driver_pollfds */
+    struct pollfd *pollfds;       /* the array last returned by lq_driver_pollfds */
+    size_t cap_pollfds;
+    uint64_t turn;    /* number of the current event loop iteration */
+    uint64_t changes; /* incremented whenever the descriptors or events to poll change */
+};
+
+void lq_driver_init(struct lq_driver *driver);
+
+/* Closes all sockets, and frees the core and all requests in progress. Automatic renewal must be
+ * stopped for all leases first. */
+void lq_driver_done(struct lq_driver *driver);
+
+/* Closes all sockets. Requests sent on them are handled as if the connections had broken. After a
+ * fork, the child or the parent calls this to leave the connections to the other process. The
+ * driver remains usable and opens new connections. */
+void lq_driver_drop(struct lq_driver *driver);
+
+/* Parses a list of endpoints and resolves the names, which may block. Returns ALIVE on success.
+ * Returns INVALID for a malformed list or CLOSED if no name resolves, and fills in `ret_why`. */
+enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char *text,
+                                           struct loquet_why *ret_why);
+
+/* Sets or replaces the resolved endpoints. An address of length 0 stands for a name that is still
+ * being resolved. A dial to such an address waits for the next call of this function, and then
+ * restarts. */
+void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
+
+/* See lq_cluster_submit. */
+struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
+                                      struct loquet_why *ret_why);
+
+/* Do all work that is possible without blocking. lq_driver_iterate reads only the sockets that were
+ * reported ready, and lq_driver_step tries all sockets. */
+void lq_driver_iterate(struct lq_driver *driver);
+void lq_driver_step(struct lq_driver *driver);
+
+/* Returns the outcome of the next finished request, or false if there is none. See lq_core_take. */
+bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_outcome);
+
+/* Returns when the driver must run again even without socket events, or LQ_NEVER. */
+uint64_t lq_driver_due_ms(const struct lq_driver *driver);
+
+/* Marks a socket as possibly readable or writable, so that the next iteration checks it. */
+void lq_driver_ready(struct lq_driver_link *link);
+
+/* Returns the descriptors to poll: the caller's `n_own` descriptors, followed by the sockets. The
+ * driver owns the array, which is valid until the next call. */
+struct pollfd *lq_driver_pollfds(struct lq_driver *driver, const struct pollfd *own, size_t n_own,
+                                 nfds_t *ret_n);
+
+/* Processes the results of polling that array. Sockets may have been opened or closed in the
+ * meantime. */
+void lq_driver_polled(struct lq_driver *driver, size_t n_own, nfds_t n);
+
+/* Blocks until a socket or one of the caller's descriptors has an event. */
+void lq_driver_poll(struct lq_driver *driver, const struct pollfd *own, size_t n_own);
+
+#endif

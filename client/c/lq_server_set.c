@@ -1,0 +1,146 @@
+#include "lq_server_set.h"
+
+#include "lq_api_args.h"
+#include "lq_check.h"
+#include "lq_error_text.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+static uint64_t random_u64(void)
+{
+    uint64_t value = 0;
+    LQ_CHECK(getrandom(&value, sizeof value, 0) == (ssize_t)sizeof value);
+    return value;
+}
+
+void lq_cluster_init(struct lq_cluster *cluster)
+{
+    memset(cluster, 0, sizeof *cluster);
+}
+
+void lq_cluster_done(struct lq_cluster *cluster)
+{
+    lq_core_free(cluster->core);
+    lq_client_tls_close(cluster->tls);
+    cluster->core = NULL;
+    cluster->tls = NULL;
+}
+
+void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpoints)
+{
+    if (cluster->core != NULL && lq_endpoints_are_same(&cluster->endpoints, endpoints)) {
+        return;
+    }
+    cluster->endpoints = *endpoints;
+    if (cluster->core == NULL) {
+        cluster->core = lq_core_new(endpoints->n_addresses, random_u64());
+    } else {
+        lq_core_set_addresses(cluster->core, endpoints->n_addresses);
+    }
+    for (size_t i = 0; i < endpoints->n_addresses; i++) {
+        lq_core_set_endpoint(cluster->core, i, endpoints->addresses[i].endpoint);
+    }
+}
+
+void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_client_tls *tls)
+{
+    LQ_CHECK(cluster->tls == NULL);
+    cluster->tls = tls;
+}
+
+void lq_cluster_set_name(struct lq_cluster *cluster, const char *name)
+{
+    char host[HOST_NAME_MAX + 1] = "", text[1024];
+
+    if (name != NULL) {
+        (void)snprintf(text, sizeof text, "%s", name);
+    } else {
+        (void)gethostname(host, sizeof host - 1);
+        (void)snprintf(text, sizeof text, "%s/%d %s", host, getpid(),
+                       program_invocation_short_name);
+    }
+    for (char *feed = text; (feed = strchr(feed, '\n')) != NULL;) {
+        *feed = ' '; /* a newline would terminate the frame */
+    }
+    lq_core_set_name(cluster->core, text);
+}
+
+struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_request_params *params,
+                                       uint64_t now_ms, struct loquet_why *ret_why)
+{
+    const char *problem = lq_api_args_validate(params);
+
+    if (problem == NULL && cluster->core == NULL) {
+        problem = "no endpoints were set";
+    }
+    if (problem != NULL) {
+        (void)lq_api_args_refuse(problem, ret_why);
+        return NULL;
+    }
+    return lq_core_submit(cluster->core, params, now_ms);
+}
+
+/* Returns whether connecting failed because the host name did not resolve or is still being
+ * resolved. */
+static bool lacks_address(const struct lq_endpoints *endpoints,
+                          const struct lq_operation_outcome *outcome)
+{
+    return outcome->address < endpoints->n_addresses &&
+           endpoints->addresses[outcome->address].len == 0 &&
+           (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_NOT_SENT);
+}
+
+/* Writes the error message. The TLS configuration, if any, adds details that lq_error_text lacks.
+ */
+static void explain(const struct lq_client_tls *tls, const struct lq_operation_outcome *outcome,
+                    struct loquet_why *why)
+{
+    const char *where = why->endpoint[0] != '\0' ? why->endpoint : "a server";
+
+    if (tls != NULL && (outcome->why == LQ_WHY_UNTRUSTED || outcome->why == LQ_WHY_ALERT)) {
+        tls->calls->explain(tls, outcome, where, why->text, sizeof why->text);
+    } else if (tls != NULL && outcome->why == LQ_WHY_NO_PERMISSION) {
+        lq_error_text_denied(&outcome->denied, tls->name, why->text, sizeof why->text);
+    } else {
+        lq_error_text(outcome, where, why->text, sizeof why->text);
+    }
+}
+
+static void explain_conflict(const struct lq_endpoints *endpoints,
+                             const struct lq_conflict *conflict, struct loquet_why *why)
+{
+    char names[2][sizeof why->endpoint] = {"one server", "another server"};
+
+    for (size_t i = 0; i < 2; i++) {
+        if (conflict->addresses[i] < endpoints->n_addresses) {
+            lq_endpoints_text(endpoints, endpoints->addresses[conflict->addresses[i]].endpoint,
+                              names[i], sizeof names[i]);
+        }
+    }
+    lq_error_text_conflict(conflict, names[0], names[1], why->text, sizeof why->text);
+}
+
+void lq_cluster_explain(const struct lq_cluster *cluster,
+                        const struct lq_operation_outcome *outcome, struct loquet_why *ret_why)
+{
+    const struct lq_endpoints *endpoints = &cluster->endpoints;
+
+    ret_why->text[0] = ret_why->endpoint[0] = '\0';
+    if (outcome->address < endpoints->n_addresses) {
+        lq_endpoints_text(endpoints, endpoints->addresses[outcome->address].endpoint,
+                          ret_why->endpoint, sizeof ret_why->endpoint);
+    }
+    if (lacks_address(endpoints, outcome)) {
+        (void)snprintf(ret_why->text, sizeof ret_why->text, "no address is known for %.200s",
+                       ret_why->endpoint);
+    } else if (outcome->why == LQ_WHY_TWO_INSTANCES) {
+        explain_conflict(endpoints, &outcome->conflict, ret_why);
+    } else if (!lq_error_text_is_success(outcome->result)) {
+        explain(cluster->tls, outcome, ret_why);
+    }
+}

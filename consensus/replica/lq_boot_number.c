@@ -1,0 +1,87 @@
+#include "lq_boot_number.h"
+
+#include "lq_planted_faults.h"
+
+/* The highest initial boot number of a new disk, which leaves as many numbers again for later
+ * boots. An incarnation stores the boot number in 32 bits. */
+#define FIRST_MAX (UINT64_C(1) << 30)
+#define END       (UINT64_C(1) << 31)
+
+/* A step is a fraction of the remaining range, so that the range is never exhausted. At one start
+ * per second, the numbers approach the end after a month. A copy of the disk picks the same step
+ * with a probability of at most 1 in 8192. */
+#define STEP_PART (UINT64_C(1) << 17)
+
+/* The largest step after an inactive boot. It is small, so that the `near` bitmap covers several
+ * such boots. */
+#define SMALL_STEP_MAX 32
+
+/* Each start writes two BOOT records (lq_boot_history.h). */
+#define STEP_MIN 2
+
+#define NEAR_BITS 64
+
+void lq_boot_begin(struct lq_boot *info, uint64_t boot)
+{
+    uint64_t step = boot - info->boot;
+    bool is_unknown = info->boot == 0 && info->is_active; /* there were unrecorded earlier boots */
+    if (info->boot == 0 || info->is_active) {
+        *info = (struct lq_boot){
+            .boot = boot, .before = is_unknown ? boot - 1 : info->boot, .since = boot};
+        return;
+    }
+    info->near = step < NEAR_BITS ? info->near << step : 0;
+    info->near |= step <= NEAR_BITS ? UINT64_C(1) << (step - 1) : 0;
+    info->boot = boot;
+}
+
+uint64_t lq_boot_next(const struct lq_boot *info, uint64_t random)
+{
+    uint64_t step_max = SMALL_STEP_MAX;
+    if (info->boot == 0) {
+        step_max = FIRST_MAX;
+    } else if (info->is_active) {
+        step_max = info->boot < END ? (END - info->boot) / STEP_PART : 0;
+    }
+    return info->boot + STEP_MIN + (step_max > STEP_MIN ? random % (step_max - STEP_MIN + 1) : 0);
+}
+
+struct lq_boot lq_boot_of(const struct lq_hello *hello)
+{
+    if (hello->level <= 1) {
+        return (struct lq_boot){
+            .boot = hello->boot, .before = hello->boot - 1, .since = hello->boot, .level = 1};
+    }
+    return (struct lq_boot){.boot = hello->boot,
+                            .before = hello->before,
+                            .since = hello->since,
+                            .near = hello->near,
+                            .level = hello->level};
+}
+
+static bool is_near(const struct lq_boot *info, uint64_t boot)
+{
+    return boot < info->boot && info->boot - boot <= NEAR_BITS &&
+           (info->near >> (info->boot - boot - 1) & 1) != 0;
+}
+
+bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot)
+{
+    if (boot == info->boot || boot <= info->before || is_near(info, boot)) {
+        return true;
+    }
+    return boot >= info->since && boot < info->boot && info->boot - boot > NEAR_BITS;
+}
+
+bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot)
+{
+    if (info->level < LQ_BOOT_ACTIVE_LEVEL || LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)) {
+        return lq_boot_may_include(info, boot);
+    }
+    return boot == info->boot || boot <= info->before;
+}
+
+bool lq_boot_includes(const struct lq_boot *info, uint64_t boot)
+{
+    return boot == info->boot || boot == info->before || boot == info->since || is_near(info, boot);
+}

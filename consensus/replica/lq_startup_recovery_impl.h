@@ -1,0 +1,33 @@
+/* Internal state of a recovery. lq_replica_new and disaster recovery take it over. */
+#ifndef LQ_STARTUP_RECOVERY_IMPL_H
+#define LQ_STARTUP_RECOVERY_IMPL_H
+
+#include "lq_boot_history.h"
+#include "lq_raftlog.h"
+#include "lq_startup_recovery.h"
+#include "lq_table.h"
+
+struct lq_recovery {
+    uint64_t cluster;
+    uint32_t node;
+    uint8_t secret[16];
+    uint8_t level_max;
+    struct lq_journal_scan scan;
+    size_t n_segments;
+    bool is_refused; /* a segment was refused, so later segments are skipped */
+    enum lq_recovery_verdict verdict;
+    uint64_t fault_segment; /* the segment that `text` refers to; 0: none */
+    char text[512];
+    bool is_too_new; /* a snapshot has a feature level above `level_max` */
+    bool has_snapshot;
+    struct lq_snapfile_head snapshot;
+    uint64_t snapshot_total, snapshot_check;
+    struct lq_table *table; /* loaded from the snapshot, or NULL */
+    bool has_log;           /* the base of `log` has been set */
+    struct lq_raftlog log;
+    struct lq_boot_history boots;
+    uint64_t lease_ms;  /* the highest max_lease in the log; set by the replay */
+    bool needs_restart; /* the snapshot replaces the log in the journal */
+};
+
+#endif

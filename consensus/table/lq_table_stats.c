@@ -1,0 +1,223 @@
+/* Turns changes of the lock table into counters and history events. */
+#include "lq_table_stats.h"
+
+#include "lq_table_impl.h"
+
+#include <string.h>
+
+void lq_monitor_init(struct lq_monitor *monitor, size_t history_bytes)
+{
+    *monitor = (struct lq_monitor){
+        .history = history_bytes == 0 ? NULL : lq_history_new(history_bytes), .hot = lq_hot_new()};
+}
+
+void lq_monitor_done(struct lq_monitor *monitor)
+{
+    lq_history_free(monitor->history);
+    lq_hot_free(monitor->hot);
+}
+
+void lq_monitor_attach(struct lq_monitor *monitor, struct lq_table *table, struct lq_gap gap)
+{
+    table->monitor = monitor;
+    monitor->from_ms = table->time_ms;
+    monitor->old_index = gap.index;
+    memmove(monitor->gaps + 1, monitor->gaps, sizeof monitor->gaps - sizeof gap);
+    monitor->gaps[0] = gap;
+    monitor->n_gaps += monitor->n_gaps < LQ_MONITOR_GAPS;
+}
+
+static bool is_counting(const struct lq_monitor *monitor)
+{
+    return monitor != NULL && monitor->index > monitor->old_index;
+}
+
+static bool is_recording(const struct lq_monitor *monitor)
+{
+    return monitor != NULL && monitor->history != NULL;
+}
+
+/* ---- Events. */
+
+static inline void set_name(struct lq_event *event, const struct lq_table *table, uint32_t number)
+{
+    const struct lq_name *name = lq_name_of(table, number);
+    event->name = name == NULL ? NULL : name->text;
+    event->fields.name_len = name == NULL ? 0 : name->len;
+}
+
+/* Fills `ret_event` with the effect of the current command on `grant`. */
+static inline void describe(const struct lq_apply *apply, const struct lq_grant *grant,
+                            enum lq_event_kind kind, struct lq_event *ret_event)
+{
+    const struct lq_command *command = apply->command;
+    const struct lq_lock *lock = lq_grant_lock(grant);
+    ret_event->fields = (struct lq_event_fields){.index = apply->table->monitor->index,
+                                                 .time_ms = apply->table->time_ms,
+                                                 .token = grant->token,
+                                                 .since_ms = grant->granted_ms,
+                                                 .end_ms = grant->lease.end_ms,
+                                                 .lease_ms = lq_deadline_ms(grant->length),
+                                                 .node = grant->node,
+                                                 .key_len = lock->key_len,
+                                                 .by_len = command->name_len,
+                                                 .reason_len = command->reason_len,
+                                                 .kind = (uint8_t)kind};
+    ret_event->key = lock->key;
+    ret_event->by = command->name;
+    ret_event->reason = command->reason;
+    set_name(ret_event, apply->table, lq_grant_name(grant));
+}
+
+/* ---- Acquires and grants. */
+
+void lq_monitor_acquire(const struct lq_apply *apply)
+{
+    struct lq_monitor *monitor = apply->table->monitor;
+    if (is_counting(monitor)) {
+        monitor->counts.acquires++;
+        lq_hot_record(monitor->hot, apply->table->time_ms, apply->command->key,
+                      apply->command->key_len, apply->key_hash);
+    }
+}
+
+void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *grant,
+                        uint64_t queued_ms)
+{
+    struct lq_monitor *monitor = apply->table->monitor;
+    bool has_waited = apply->command->type != LQ_COMMAND_ACQUIRE;
+    struct lq_event event;
+    if (is_counting(monitor)) {
+        monitor->counts.grants++;
+        monitor->counts.handovers += has_waited;
+    }
+    if (is_recording(monitor)) {
+        bool is_hashed = apply->command->type != LQ_COMMAND_CANCEL;
+        describe(apply, grant, has_waited ? LQ_EVENT_GRANTED_AFTER_WAIT : LQ_EVENT_GRANTED, &event);
+        event.fields.since_ms = has_waited ? queued_ms : grant->granted_ms;
+        event.fields.by_len = event.fields.reason_len = 0;
+        lq_history_add(monitor->history, &event,
+                       is_hashed ? apply->key_hash
+                                 : lq_key_hash(apply->table, event.key, event.fields.key_len));
+    }
+}
+
+/* ---- Releases, expiries and cancellations. */
+
+static void count_end(struct lq_monitor_counts *counts, const struct lq_grant *grant,
+                      enum lq_event_kind kind, uint64_t now_ms)
+{
+    if (grant->granted_ms != LQ_NEVER) {
+        lq_histogram_add(&counts->hold, 1000 * (now_ms - grant->granted_ms));
+    }
+    if (kind == LQ_EVENT_RELEASED) {
+        counts->releases++;
+    } else if (kind == LQ_EVENT_FORCED) {
+        counts->forced++;
+    } else {
+        counts->expiries++;
+        if (lq_grant_lock(grant)->queue != NULL) {
+            lq_histogram_add(&counts->expiry_delay, 1000 * (now_ms - grant->lease.end_ms));
+        }
+    }
+}
+
+void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *grant)
+{
+    struct lq_monitor *monitor = apply->table->monitor;
+    uint8_t type = apply->command->type;
+    enum lq_event_kind kind = type == LQ_COMMAND_RELEASE  ? LQ_EVENT_RELEASED
+                              : type == LQ_COMMAND_EXPIRE ? LQ_EVENT_EXPIRED
+                                                          : LQ_EVENT_FORCED;
+    struct lq_event event;
+    if (is_recording(monitor)) {
+        describe(apply, grant, kind, &event);
+        lq_history_add(monitor->history, &event, apply->key_hash);
+    }
+    if (!is_counting(monitor)) {
+        return;
+    }
+    count_end(&monitor->counts, grant, kind, apply->table->time_ms);
+    if (kind != LQ_EVENT_RELEASED && monitor->on_loss != NULL) {
+        describe(apply, grant, kind, &event);
+        monitor->on_loss(monitor->context, &event);
+    }
+}
+
+void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
+                        enum lq_event_kind kind)
+{
+    const struct lq_lock *lock = waiter->lock;
+    struct lq_event event;
+    if (!is_recording(table->monitor)) {
+        return;
+    }
+    event = (struct lq_event){.fields = {.index = table->monitor->index,
+                                         .time_ms = table->time_ms,
+                                         .since_ms = waiter->queued_ms,
+                                         .lease_ms = lq_deadline_ms(waiter->length),
+                                         .node = waiter->origin->id.node,
+                                         .key_len = lock->key_len,
+                                         .kind = (uint8_t)kind},
+                              .key = lock->key};
+    set_name(&event, table, waiter->name);
+    lq_history_add(table->monitor->history, &event, lq_key_hash(table, lock->key, lock->key_len));
+}
+
+/* ---- Renewals. */
+
+static void count_renewal(struct lq_monitor_counts *counts, const struct lq_grant *grant,
+                          uint64_t now_ms)
+{
+    uint64_t used_ms = now_ms - lq_deadline_start(grant->lease.end_ms, grant->length);
+    uint64_t ppm = used_ms * 1000000 / lq_deadline_ms(grant->length);
+    counts->renewals++;
+    counts->renewed_in[ppm == 0 ? 0 : (ppm - 1) / (1000000 / LQ_MONITOR_TENTHS)]++;
+    counts->renewed_sum_ppm += ppm;
+}
+
+static bool is_by_holder(const struct lq_event *event)
+{
+    size_t len = event->fields.name_len;
+    return event->fields.by_len == len && (len == 0 || memcmp(event->by, event->name, len) == 0);
+}
+
+/* A holder's own renewals are not recorded in the history. They would evict all other events, and
+ * the lease's expiry time already implies the last renewal. */
+void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *grant,
+                         uint16_t length)
+{
+    struct lq_monitor *monitor = apply->table->monitor;
+    struct lq_event event;
+    if (is_counting(monitor)) {
+        count_renewal(&monitor->counts, grant, apply->table->time_ms);
+    }
+    if (is_recording(monitor)) {
+        describe(apply, grant, LQ_EVENT_RENEWED, &event);
+        event.fields.lease_ms = lq_deadline_ms(length);
+        if (!is_by_holder(&event)) {
+            lq_history_add(monitor->history, &event, apply->key_hash);
+        }
+    }
+}
+
+void lq_monitor_late_renewal(const struct lq_apply *apply)
+{
+    struct lq_monitor *monitor = apply->table->monitor;
+    const struct lq_command *command = apply->command;
+    if (is_counting(monitor)) {
+        monitor->counts.late_renewals++;
+    }
+    if (is_recording(monitor)) {
+        struct lq_event event = {.fields = {.index = monitor->index,
+                                            .time_ms = apply->table->time_ms,
+                                            .token = command->token,
+                                            .since_ms = LQ_NEVER,
+                                            .key_len = command->key_len,
+                                            .by_len = command->name_len,
+                                            .kind = LQ_EVENT_LATE_RENEWAL},
+                                 .key = command->key,
+                                 .by = command->name};
+        lq_history_add(monitor->history, &event, apply->key_hash);
+    }
+}

@@ -1,0 +1,57 @@
+/* Observability for the lock table: counters, hot keys and the event history. The table reports
+ * each change to the monitor but never reads from it, so the monitor cannot make replicas diverge.
+ * The monitor outlives the table, which is replaced when a snapshot is installed. */
+#ifndef LQ_TABLE_STATS_H
+#define LQ_TABLE_STATS_H
+
+#include "lq_histogram.h"
+#include "lq_history.h"
+#include "lq_hot_keys.h"
+#include "lq_table.h"
+
+#define LQ_MONITOR_GAPS   8
+#define LQ_MONITOR_TENTHS 10
+
+/* Counters behind the metrics that docs/metrics.md describes. */
+struct lq_monitor_counts {
+    uint64_t acquires, grants, handovers, releases, expiries, forced, renewals, late_renewals;
+    struct lq_histogram hold, expiry_delay;
+    /* Renewals by the tenth of the lease in which they arrived. The last element stays 0. */
+    uint64_t renewed_in[LQ_MONITOR_TENTHS + 1];
+    uint64_t renewed_sum_ppm; /* sum of the lease fractions used up at renewal, in ppm */
+};
+
+enum lq_gap_kind {
+    LQ_GAP_START,    /* process start: entries up to `index` were already in the log */
+    LQ_GAP_SNAPSHOT, /* snapshot install: entries up to `index` were skipped */
+};
+
+struct lq_gap {
+    enum lq_gap_kind kind;
+    uint64_t index, time_ms;
+};
+
+struct lq_monitor {
+    uint64_t index;     /* log index being applied, or last applied; set by the table's caller */
+    uint64_t old_index; /* entries up to this index were counted and logged by an earlier process */
+    struct lq_history *history; /* NULL if the history is disabled */
+    struct lq_hot *hot;
+    struct lq_monitor_counts counts;
+    uint64_t from_ms; /* cluster time when the table was attached; no event since was missed */
+    struct lq_gap gaps[LQ_MONITOR_GAPS]; /* gaps in the history, newest first */
+    size_t n_gaps;
+    /* Optional callback for a grant that expires or is force-released. It must not access the
+     * table. */
+    void (*on_loss)(void *context, const struct lq_event *event);
+    void *context;
+};
+
+/* Initializes a monitor. `history_bytes` is passed to lq_history_new; 0 disables the history. */
+void lq_monitor_init(struct lq_monitor *monitor, size_t history_bytes);
+void lq_monitor_done(struct lq_monitor *monitor);
+
+/* Makes `table` report its changes to `monitor`. `gap` records why earlier changes were not
+ * observed. All tables attached to one monitor must use the same hash secret. */
+void lq_monitor_attach(struct lq_monitor *monitor, struct lq_table *table, struct lq_gap gap);
+
+#endif

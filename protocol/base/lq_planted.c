@@ -1,3 +1,0 @@
-#include "lq_planted.h"
-
-int lq_planted;

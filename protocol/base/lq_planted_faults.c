@@ -1,0 +1,3 @@
+#include "lq_planted_faults.h"
+
+int lq_planted;

@@ -1,0 +1,138 @@
+#include "lq_holder_name.h"
+
+#include "lq_check.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unictype.h>
+#include <unigbrk.h>
+#include <uninorm.h>
+#include <unistr.h>
+
+/* Maximum size of the sanitized text before normalization, which bounds the cost of a name. NFC can
+ * shorten a text, but almost never by half. */
+#define CLEAN_MAX (2 * LQ_NAME_MAX)
+
+#define REPLACEMENT 0xFFFD
+
+struct clean {
+    uint8_t bytes[CLEAN_MAX];
+    size_t len;
+    ucs4_t last;   /* last character appended; 0 initially */
+    bool is_ascii; /* the text is pure ASCII and therefore already in NFC */
+};
+
+/* Returns the character that represents `character` in a name, or 0 to drop it. */
+static ucs4_t printable(ucs4_t character)
+{
+    if (uc_is_property_white_space(character)) {
+        return ' '; /* any whitespace, including line breaks */
+    }
+    if (uc_is_property_variation_selector(character)) {
+        return 0; /* only selects a glyph variant */
+    }
+    return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
+                   uc_is_property_zero_width(character) ||
+                   uc_is_property_default_ignorable_code_point(character)
+               ? REPLACEMENT
+               : character;
+}
+
+static void add(struct clean *clean, ucs4_t character)
+{
+    bool is_repeat = character == clean->last && (character == ' ' || character == REPLACEMENT);
+    if (character == 0 || is_repeat || (character == ' ' && clean->len == 0)) {
+        return;
+    }
+    clean->last = character;
+    clean->is_ascii = clean->is_ascii && character < 0x80;
+    clean->len += (size_t)u8_uctomb(clean->bytes + clean->len, character, 4);
+}
+
+static void clean_up(const uint8_t *text, size_t len, struct clean *ret_clean)
+{
+    size_t at = 0;
+    ret_clean->len = 0;
+    ret_clean->last = 0;
+    ret_clean->is_ascii = true;
+    while (at < len && ret_clean->len <= CLEAN_MAX - 4) {
+        ucs4_t character = text[at];
+        int used = 1;
+        if (character < ' ' || character > '~') {
+            used = u8_mbtoucr(&character, text + at, len - at);
+            character = used < 0 ? REPLACEMENT : printable(character);
+        }
+        add(ret_clean, character);
+        at += used < 0 ? 1 : (size_t)used;
+    }
+    ret_clean->len -= ret_clean->last == ' ';
+}
+
+/* Returns the length of the longest prefix that fits in `room` bytes and does not split a grapheme
+ * cluster. */
+static size_t truncated_len(const uint8_t *text, size_t len, size_t room)
+{
+    const uint8_t *at = text, *next;
+    if (len <= room) {
+        return len;
+    }
+    while ((next = u8_grapheme_next(at, text + len)) != NULL && (size_t)(next - text) <= room) {
+        at = next;
+    }
+    return (size_t)(at - text) - (at > text && at[-1] == ' ');
+}
+
+/* Sanitizes, normalizes and truncates `text` into `ret_bytes`. Returns the resulting length. */
+static size_t put(const uint8_t *text, size_t len, uint8_t *ret_bytes, size_t room)
+{
+    struct clean clean;
+    uint8_t *composed = NULL;
+    const uint8_t *bytes = clean.bytes;
+    size_t n;
+    clean_up(text, len, &clean);
+    n = clean.len;
+    if (!clean.is_ascii) {
+        bytes = composed = u8_normalize(UNINORM_NFC, clean.bytes, clean.len, NULL, &n);
+        LQ_CHECK(composed != NULL);
+    }
+    n = truncated_len(bytes, n, room);
+    if (n > 0) {
+        memcpy(ret_bytes, bytes, n);
+    }
+    free(composed);
+    return n;
+}
+
+size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
+                    uint8_t ret_name[LQ_NAME_MAX])
+{
+    uint8_t text[LQ_NAME_MAX];
+    size_t len = put(known, known_len, ret_name, LQ_NAME_MAX), text_len;
+    for (size_t i = 0; i < len; i++) {
+        /* the first part must be a single word */
+        ret_name[i] = ret_name[i] == ' ' ? '_' : ret_name[i];
+    }
+    text_len = put(claim, claim_len, text, len + 1 < LQ_NAME_MAX ? LQ_NAME_MAX - len - 1 : 0);
+    if (text_len == 0) {
+        return len;
+    }
+    if (len == 0) {
+        ret_name[len++] = '?'; /* the self-reported part must never be the first word */
+        text_len = truncated_len(text, text_len, LQ_NAME_MAX - 2);
+    }
+    ret_name[len] = ' ';
+    memcpy(ret_name + len + 1, text, text_len);
+    return len + 1 + text_len;
+}
+
+size_t lq_name_sanitize(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX])
+{
+    return put(text, len, ret_text, LQ_NAME_MAX);
+}
+
+size_t lq_name_known_len(const uint8_t *name, size_t len)
+{
+    const uint8_t *blank = len == 0 ? NULL : memchr(name, ' ', len);
+    return blank == NULL ? len : (size_t)(blank - name);
+}

@@ -1,0 +1,30 @@
+/* Client names, which are stored with locks and displayed to people. The first word of a name comes
+ * from the server, and is normally the client's address. It is followed by a space and the client's
+ * self-reported name, which is untrusted.
+ *
+ * A name is sanitized once, when the client sends it, so that it can be displayed like any other
+ * text. The result is a single line of valid UTF-8 in NFC, at most LQ_NAME_MAX bytes long, without
+ * control characters or characters that hide or reorder text. This module does no I/O. */
+#ifndef LQ_HOLDER_NAME_H
+#define LQ_HOLDER_NAME_H
+
+#include "lq_limits.h"
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* Builds a name from the server's part, `known`, and the client's part, `claim`. Returns its
+ * length, which is 0 if neither part has a visible character. Never fails: long names are truncated
+ * at a character boundary, runs of whitespace become one space, and U+FFFD replaces unprintable
+ * characters. */
+size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
+                    uint8_t ret_name[LQ_NAME_MAX]);
+
+/* Sanitizes free text in the same way, such as the reason for a forced release. Returns its length.
+ */
+size_t lq_name_sanitize(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX]);
+
+/* Returns the length of the name's first word, which is the part that the server supplied. */
+size_t lq_name_known_len(const uint8_t *name, size_t len);
+
+#endif

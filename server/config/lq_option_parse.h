@@ -1,0 +1,70 @@
+/* The option table and the parsing of option values. Internal to server/config. */
+#ifndef LQ_OPTION_PARSE_H
+#define LQ_OPTION_PARSE_H
+
+#include "lq_config.h"
+
+#include <stddef.h>
+
+enum lq_option_kind {
+    LQ_OPTION_ADDRESS, /* HOST:PORT, or empty */
+    LQ_OPTION_TEXT,
+    LQ_OPTION_LIST,   /* text of up to LQ_CONFIG_LIST bytes */
+    LQ_OPTION_LEVEL,  /* a log level */
+    LQ_OPTION_ID,     /* 16 hexadecimal digits, or empty */
+    LQ_OPTION_NUMBER, /* a decimal number */
+    LQ_OPTION_BYTES,  /* a decimal number with an optional K, M or G */
+    LQ_OPTION_TIME,   /* whole seconds, in the syntax of lq_duration.h */
+    LQ_OPTION_SWITCH, /* a flag without a value; true or false in files and variables */
+};
+
+/* The mode that an option applies to. --help has one section per group. */
+enum lq_option_group {
+    LQ_GROUP_BOTH,       /* standalone and cluster mode */
+    LQ_GROUP_STANDALONE, /* standalone mode only */
+    LQ_GROUP_CLUSTER,    /* cluster mode only; rejected without --node-id */
+    LQ_GROUP_OFFLINE,    /* commands that run instead of the server */
+};
+
+struct lq_option {
+    const char *name;
+    const char *argument; /* placeholder for the value in --help; NULL for a switch */
+    const char *help;
+    const char *initial; /* the default value, as text */
+    size_t offset;       /* offset of the field in struct lq_config */
+    uint64_t min, max;   /* range of a numeric option */
+    enum lq_option_kind kind;
+    enum lq_option_group group;
+    bool is_flag_only; /* cannot be set in a file or in the environment */
+};
+
+/* Returns the option table and stores its length in `ret_n`. */
+const struct lq_option *lq_options(size_t *ret_n);
+
+/* Returns the option for the configuration file key `key`, or NULL if there is none. */
+const struct lq_option *lq_option_find(const char *key);
+
+/* Parses `value` and sets the option. `where` names the source in error messages, such as
+ * "--sweep-ms" or "FILE:3: sweep_ms". */
+bool lq_option_set(struct lq_config *config, const struct lq_option *option, const char *value,
+                   const char *where, struct lq_config_error *ret_error);
+
+/* Returns true if any source has already set the option. */
+bool lq_option_is_given(const struct lq_config *config, const struct lq_option *option);
+
+/* Reads a configuration file and its includes into `config`. */
+bool lq_config_read_file(struct lq_config *config, const char *path,
+                         struct lq_config_error *ret_error);
+
+/* Reads the LOQUETD_* variables into `config`. `environment` has the format of environ(7). */
+bool lq_config_read_environment(struct lq_config *config, char *const environment[],
+                                struct lq_config_error *ret_error);
+
+/* Validates combinations of cluster options, and fills config->first_members. */
+bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *ret_error);
+
+/* Formats a message into `ret_error`. Always returns false. */
+__attribute__((format(printf, 2, 3))) bool lq_config_fail(struct lq_config_error *ret_error,
+                                                          const char *format, ...);
+
+#endif

@@ -1,0 +1,220 @@
+/* The table of all loquetd options. --help and the option reference are generated from it. */
+#include "lq_limits.h"
+#include "lq_option_parse.h"
+
+#define AT(field)   offsetof(struct lq_config, field)
+#define TO_TEXT(x)  #x
+#define TEXT_OF(x)  TO_TEXT(x)
+#define COUNT_MAX   UINT64_C(1000000000)
+#define SECONDS_MAX UINT64_C(86400)
+#define BYTES_MAX   (UINT64_C(1) << 40)
+
+#define TEXT(name, argument, kind, group, initial, field, help)                                    \
+    {                                                                                              \
+        name, argument, help, initial, AT(field), 0, 0, kind, group, false                         \
+    }
+#define NUMBER(name, argument, group, initial, min, max, field, help)                              \
+    {                                                                                              \
+        name, argument, help, initial, AT(field), min, max, LQ_OPTION_NUMBER, group, false         \
+    }
+#define BYTES(name, group, initial, min, max, field, help)                                         \
+    {                                                                                              \
+        name, "BYTES", help, initial, AT(field), min, max, LQ_OPTION_BYTES, group, false           \
+    }
+#define TIME(name, group, initial, min, max, field, help)                                          \
+    {                                                                                              \
+        name, "TIME", help, initial, AT(field), min, max, LQ_OPTION_TIME, group, false             \
+    }
+#define SWITCH(name, group, is_flag_only, field, help)                                             \
+    {                                                                                              \
+        name, NULL, help, "false", AT(field), 0, 0, LQ_OPTION_SWITCH, group, is_flag_only          \
+    }
+#define FLAG(name, argument, group, field, help)                                                   \
+    {                                                                                              \
+        name, argument, help, "", AT(field), 0, 0, LQ_OPTION_TEXT, group, true                     \
+    }
+
+static const struct lq_option options[] = {
+    TEXT("listen", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7311", listen,
+         "address for client connections; port 0 picks a free port and logs it"),
+    TEXT("admin", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7313", admin,
+         "address of the HTTP admin API, web UI and Prometheus metrics; empty disables them"),
+    TEXT("name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", name,
+         "display name of this server, shown in its status; also accepted as a host name in "
+         "requests to the admin API"),
+    FLAG("config", "FILE", LQ_GROUP_BOTH, config, "read options from this configuration file"),
+    NUMBER("max-keys", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_KEYS_DEFAULT), 1, COUNT_MAX, max_keys,
+           "maximum number of locked keys; an acquire of another key is rejected as busy"),
+    NUMBER("max-waiters-per-key", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_WAITERS_PER_KEY_DEFAULT), 1,
+           COUNT_MAX, max_waiters_per_key,
+           "maximum number of waiters on one key; further acquires are rejected as busy"),
+    NUMBER("max-waiters", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_WAITERS_DEFAULT), 1, COUNT_MAX,
+           max_waiters,
+           "maximum number of waiters on all keys; further acquires are rejected as busy"),
+    BYTES("max-state-bytes", LQ_GROUP_BOTH, "2G", 4096, BYTES_MAX, max_state_bytes,
+          "memory limit of the lock table; an acquire that would exceed it is rejected as busy"),
+    TIME("max-lease", LQ_GROUP_BOTH, "1h", 1, SECONDS_MAX, max_lease_s,
+         "maximum lease (TTL) of a lock. In a cluster the leader's value applies, so use the same "
+         "on all nodes. With --restore and --recover, specify the old cluster's value"),
+    NUMBER(
+        "max-requests", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_REQUESTS_DEFAULT), 1, COUNT_MAX,
+        max_requests,
+        "maximum number of pending requests per connection; further acquires are rejected as busy"),
+    BYTES("max-unread-bytes", LQ_GROUP_BOTH, "64M", 4096, BYTES_MAX, max_unread_bytes,
+          "stop reading a client's requests while this many bytes of responses are waiting for it "
+          "to read them"),
+    BYTES("max-unread-total-bytes", LQ_GROUP_BOTH, "1G", 4096, BYTES_MAX, max_unread_total_bytes,
+          "limit on the unread responses of all clients together; above it, every client with "
+          "unread responses is paused"),
+    TIME("unread-timeout", LQ_GROUP_BOTH, TEXT_OF(LQ_UNREAD_TIMEOUT_S_DEFAULT), 1, SECONDS_MAX,
+         unread_timeout_s,
+         "disconnect a client that has not read its pending responses for this long"),
+    NUMBER("max-connections", "N", LQ_GROUP_BOTH, "0", 0, COUNT_MAX, max_connections,
+           "maximum number of client connections; further ones wait in the listen backlog. 0 means "
+           "as many as the file descriptor limit allows"),
+    BYTES("history-bytes", LQ_GROUP_BOTH, "4M", 0, UINT64_C(1) << 30, history_bytes,
+          "memory for the history of recent lock events that `loquet why` shows; at least 64K, or "
+          "0 to disable it"),
+    TEXT("data-dir", "DIR", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", data_dir,
+         "data directory, created if missing. A cluster node stores its journal (write-ahead log) "
+         "and snapshots here. A standalone server stores only its highest fencing token, so that "
+         "tokens keep increasing even if the wall clock is set back"),
+    TEXT("user", "NAME[:GROUP]", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", user,
+         "when started as root, bind the ports and then permanently switch to this user"),
+    TEXT("log-level", "LEVEL", LQ_OPTION_LEVEL, LQ_GROUP_BOTH, "info", log_level,
+         "debug, info, warn or error"),
+    SWITCH("turn-stats", LQ_GROUP_BOTH, false, turn_stats,
+           "measure the CPU time of every event loop iteration; statistics are logged on SIGUSR1 "
+           "and at exit"),
+
+    TEXT(
+        "cert", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", cert,
+        "this server's certificate followed by its chain, in PEM format; enables TLS on all ports"),
+    TEXT("key", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", key,
+         "private key for --cert, in PEM format"),
+    TEXT("ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", ca,
+         "trusted CA certificates; enables mutual TLS (mTLS), so clients and nodes must present a "
+         "certificate issued by one of them"),
+    TEXT("peer-ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_CLUSTER, "", peer_ca,
+         "trusted CA certificates for cluster peers, if they differ from --ca"),
+    TEXT("revoked", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", revoked,
+         "revoked certificates or certificate revocation lists (CRLs), in PEM format"),
+    TEXT("rights", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", rights,
+         "access control list (ACL) with one rule per line: a permission (see, lock or admin), a "
+         "client name and a key. Without it, every valid certificate has full access"),
+    SWITCH("plain", LQ_GROUP_BOTH, false, plain,
+           "also accept plaintext connections while migrating to TLS; they are not authenticated "
+           "and have full access"),
+    TEXT("tls-min", "VERSION", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "1.3", tls_min,
+         "minimum TLS version: 1.3 or 1.2"),
+
+    TIME("quarantine", LQ_GROUP_BOTH, "0", 0, SECONDS_MAX, quarantine_s,
+         "grant no locks for this long after a standalone server starts, because a restart loses "
+         "locks that clients may still be using; set it to your clients' longest lease. A cluster "
+         "waits at least this long after it is created, restored or recovered; use the same value "
+         "on all nodes"),
+    NUMBER("sweep-ms", "MS", LQ_GROUP_STANDALONE, TEXT_OF(LQ_SWEEP_MS_DEFAULT), 1,
+           1000 * SECONDS_MAX, sweep_ms,
+           "interval at which expired locks without waiters are removed"),
+
+    NUMBER("node-id", "N", LQ_GROUP_BOTH, "0", 0, UINT32_MAX, node_id,
+           "run as node N of a Raft cluster; never reuse an ID with a different data directory. 0 "
+           "selects standalone mode"),
+    TEXT("peer", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_CLUSTER, "", peer,
+         "address that the other nodes use to reach this node"),
+    TEXT("peer-listen", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_CLUSTER, "", peer_listen,
+         "address to listen on for peer connections, if it differs from --peer (for example "
+         "0.0.0.0:7312)"),
+    TEXT("initial-cluster", "LIST", LQ_OPTION_LIST, LQ_GROUP_CLUSTER, "", initial_cluster,
+         "initial members of a new cluster and their peer addresses, as "
+         "ID=HOST:PORT,ID=HOST:PORT,...; must be the same on all of them. Nodes with an empty data "
+         "directory then wait for `loquet cluster init`"),
+    SWITCH(
+        "bootstrap", LQ_GROUP_CLUSTER, false, bootstrap,
+        "create the cluster without `loquet cluster init` whenever all initial members have an "
+        "empty data directory; for demos only, because this also happens after all disks are lost"),
+    NUMBER("create-delay-ms", "MS", LQ_GROUP_CLUSTER, "2000", 0, 600000, create_delay_ms,
+           "how long a node with an empty data directory waits for contact from an existing "
+           "cluster before it helps to create a new one"),
+    TEXT("cluster-name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_CLUSTER, "loquet", cluster_name,
+         "name that distinguishes a new cluster from others; must be the same on all initial "
+         "members"),
+    TEXT("cluster-id", "HEX", LQ_OPTION_ID, LQ_GROUP_CLUSTER, "", cluster_id,
+         "ID of the cluster to join, as shown by `loquet status`; for a node with an empty data "
+         "directory and without --bootstrap"),
+    NUMBER("heartbeat-ms", "MS", LQ_GROUP_CLUSTER, "40", 1, 60000, heartbeat_ms,
+           "Raft heartbeat interval; use the same value on all nodes"),
+    NUMBER("election-ms", "MS", LQ_GROUP_CLUSTER, "250", 3, 600000, election_ms,
+           "Raft election timeout, randomized between this value and twice this value; use the "
+           "same on all nodes"),
+    NUMBER("origin-timeout-ms", "MS", LQ_GROUP_CLUSTER, "5000", 6, 3600000, origin_timeout_ms,
+           "when a node is unreachable for this long, remove its clients from all wait queues"),
+    BYTES("segment-bytes", LQ_GROUP_CLUSTER, "8M", 4096, UINT64_C(1) << 30, segment_bytes,
+          "size of a journal (write-ahead log) segment file; must be a multiple of 512"),
+    SWITCH("disk-thread", LQ_GROUP_CLUSTER, false, disk_thread,
+           "write the journal from a thread instead of io_uring, as is done automatically where "
+           "io_uring is unavailable"),
+    BYTES(
+        "entry-bytes", LQ_GROUP_CLUSTER, "64K", 1024, UINT64_C(1) << 20, entry_bytes,
+        "maximum size of the batch of commands in one Raft log entry; the leader's value applies"),
+    NUMBER("snapshot-entries", "N", LQ_GROUP_CLUSTER, "262144", 1, COUNT_MAX, snapshot_entries,
+           "take a snapshot after this many Raft log entries"),
+    BYTES("snapshot-bytes", LQ_GROUP_CLUSTER, "64M", 4096, BYTES_MAX, snapshot_bytes,
+          "take a snapshot after this many bytes of Raft log entries, if that comes before "
+          "--snapshot-entries"),
+    NUMBER("trailing-entries", "N", LQ_GROUP_CLUSTER, "262144", 0, COUNT_MAX, trailing_entries,
+           "number of log entries retained after taking a snapshot, so that a slightly lagging "
+           "follower can catch up without one"),
+    BYTES("outbox-bytes", LQ_GROUP_CLUSTER, "16M", 4096, BYTES_MAX, outbox_bytes,
+          "maximum size of the requests in flight to the leader; above it, clients wait"),
+
+    FLAG("inspect", "DIR", LQ_GROUP_OFFLINE, inspect,
+         "print a summary of a data directory without modifying it"),
+    FLAG("recover", "DIR", LQ_GROUP_OFFLINE, recover,
+         "disaster recovery after a permanent loss of quorum: create a new single-node cluster "
+         "from a surviving node's data directory; requires --to, --node-id and --peer"),
+    FLAG("restore", "FILE", LQ_GROUP_OFFLINE, restore,
+         "like --recover, but from a backup (a saved snapshot file); - reads standard input"),
+    FLAG("to", "DIR", LQ_GROUP_OFFLINE, to, "data directory that --recover or --restore creates"),
+    SWITCH("drill", LQ_GROUP_OFFLINE, true, drill,
+           "with --restore or --recover, create a practice cluster that can serve while the old "
+           "one is still running; never connect production clients to it"),
+    SWITCH("json", LQ_GROUP_OFFLINE, true, json, "print the output of --inspect as JSON"),
+    SWITCH("check-config", LQ_GROUP_OFFLINE, true, check_config,
+           "validate the configuration and exit"),
+    SWITCH("help", LQ_GROUP_OFFLINE, true, help, "print this help and exit"),
+    SWITCH("version", LQ_GROUP_OFFLINE, true, version, "print the version and exit"),
+};
+
+const struct lq_option *lq_options(size_t *ret_n)
+{
+    *ret_n = sizeof options / sizeof *options;
+    return options;
+}
+
+/* Returns true if the configuration file key `key` is the option `name` with `_` for `-`. */
+static bool is_key_of(const char *key, const char *name)
+{
+    for (; *key != '\0' && *name != '\0'; key++, name++) {
+        if (*key != (*name == '-' ? '_' : *name)) {
+            return false;
+        }
+    }
+    return *key == *name;
+}
+
+const struct lq_option *lq_option_find(const char *key)
+{
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        if (!options[i].is_flag_only && is_key_of(key, options[i].name)) {
+            return &options[i];
+        }
+    }
+    return NULL;
+}
+
+bool lq_config_is_given(const struct lq_config *config, const char *key)
+{
+    const struct lq_option *option = lq_option_find(key);
+    return option != NULL && (config->given >> (option - options) & 1) != 0;
+}

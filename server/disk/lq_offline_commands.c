@@ -1,0 +1,251 @@
+/* Disaster recovery, from a surviving node's data directory (recover) or from a backup (restore).
+ * This file reads the old state, has lq_disaster_recovery build the new state and lq_offline_write
+ * store it, and prints the next steps for the operator. */
+#include "lq_offline_commands.h"
+
+#include "lq_address.h"
+#include "lq_check.h"
+#include "lq_clock.h"
+#include "lq_datadir.h"
+#include "lq_datadir_impl.h"
+#include "lq_disaster_recovery.h"
+#include "lq_feature_level.h"
+#include "lq_file.h"
+#include "lq_offline_commands_impl.h"
+#include "lq_random.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+static bool is_valid(const struct lq_offline_options *options, FILE *out)
+{
+    struct lq_address address;
+    if (options->node == 0) {
+        (void)fputs("the node id must not be 0\n", out);
+        return false;
+    }
+    if (options->address == NULL || !lq_address_parse(options->address, &address)) {
+        (void)fputs("the node needs an address of the form HOST:PORT, where the other nodes of the "
+                    "new cluster will reach it\n",
+                    out);
+        return false;
+    }
+    if (options->segment_bytes < LQ_JOURNAL_SEGMENT_MIN ||
+        options->segment_bytes > LQ_JOURNAL_SEGMENT_MAX ||
+        options->segment_bytes % LQ_SECTOR != 0) {
+        (void)fputs("a journal segment must be a multiple of 512 bytes, from 4 KiB to 1 GiB\n",
+                    out);
+        return false;
+    }
+    return true;
+}
+
+static struct lq_disaster_recovery_options
+recovery_options(const struct lq_offline_options *options)
+{
+    struct lq_disaster_recovery_options ret = {.cluster = lq_random_id(),
+                                               .node = options->node,
+                                               .address = options->address,
+                                               .segment_bytes = options->segment_bytes,
+                                               .salt = lq_random_id(),
+                                               .wall_us = lq_clock_wall_us(),
+                                               .max_lease_ms = 1000 * options->max_lease_s,
+                                               .quarantine_ms = 1000 * options->quarantine_s,
+                                               .is_drill = options->is_drill};
+    lq_random_fill(ret.secret, sizeof ret.secret);
+    return ret;
+}
+
+/* ---- Output for the operator. */
+
+static uint64_t seconds_of(uint64_t ms)
+{
+    return (ms + 999) / 1000;
+}
+
+static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE *out)
+{
+    (void)fprintf(out,
+                  "The new cluster is at feature level %d: releases before 0.3.0 cannot run it.\n"
+                  "It grants and renews nothing for %" PRIu64
+                  " s after its start (quarantine), since clients may hold leases of up to %" PRIu64
+                  " s that it does not know of. A higher max_lease in the node's configuration "
+                  "extends the quarantine.\n",
+                  LQ_LEVEL_MAX, seconds_of(recovered->quarantine_ms),
+                  seconds_of(recovered->lease_ms));
+    if (recovered->is_lease_assumed) {
+        (void)fputs(
+            "WARNING: this state does not record max_lease, so the default of 1h is assumed. "
+            "If the old cluster allowed longer leases, remove the new directory and repeat "
+            "this with --max-lease.\n",
+            out);
+    }
+}
+
+static void print_probes(const struct lq_offline_options *options,
+                         const struct lq_disaster_recovery *recovered, FILE *out)
+{
+    if (options->is_drill) {
+        (void)fputs("This is a drill: the new cluster will serve requests even while the old "
+                    "cluster is running. Keep real clients away from it, and give every loquet "
+                    "command its --admin address.\n",
+                    out);
+    } else if (recovered->former.n > 0) {
+        (void)fputs("The quarantine starts over whenever another cluster responds at", out);
+        for (size_t i = 0; i < recovered->former.n; i++) {
+            (void)fprintf(out, "%s %s", i == 0 ? "" : ",", recovered->former.items[i].address);
+        }
+        (void)fputs(".\n", out);
+    }
+}
+
+static void print_next_steps(const struct lq_offline_options *options,
+                             const struct lq_disaster_recovery *recovered, uint64_t cluster,
+                             FILE *out)
+{
+    print_quarantine(recovered, out);
+    print_probes(options, recovered, out);
+    (void)fprintf(
+        out,
+        "What to do next:\n"
+        "1. %s\n"
+        "2. Start node %" PRIu32
+        " with the data directory %s, which must be owned by the user that loquetd runs as, and "
+        "the peer address %s. The id of the new cluster is %016" PRIx64 ".\n"
+        "3. Do not repeat this on the other machines: each would become a cluster of its own. Add "
+        "each with an empty data directory, that cluster id and no bootstrap: loquet member add.\n"
+        "4. Wait; loquet status shows the time left. If no client can hold a lock any more, end "
+        "the quarantine early: loquet cluster end-quarantine.\n",
+        options->is_drill
+            ? "Leave the old cluster as it is."
+            : "Stop all nodes of the old cluster, and make sure that none of them restarts.",
+        options->node, options->to, options->address, cluster);
+}
+
+static void print_recovered(const struct lq_offline_options *options,
+                            const struct lq_disaster_recovery *recovered, uint64_t cluster,
+                            FILE *out)
+{
+    (void)fprintf(out, "created %s from %s: %s\n", options->to, options->from, recovered->text);
+    (void)fprintf(out,
+                  "Check that this is the right node to recover from. Among the nodes with a "
+                  "readable disk, use the one whose last log entry has the highest term and, on a "
+                  "tie, the highest index. This node has term %" PRIu64 ", index %" PRIu64
+                  "; run loquetd --inspect on the others to compare. If another node is ahead, "
+                  "remove %s and recover from that node. Never start two recovered nodes.\n",
+                  recovered->last_term, recovered->last_index, options->to);
+    print_next_steps(options, recovered, cluster, out);
+}
+
+static void print_restored(const struct lq_offline_options *options,
+                           const struct lq_disaster_recovery *recovered, uint64_t cluster,
+                           FILE *out)
+{
+    (void)fprintf(out, "created %s from %s: %s\n", options->to, options->from, recovered->text);
+    print_next_steps(options, recovered, cluster, out);
+}
+
+/* ---- Recover. */
+
+/* Reads the old directory under a shared lock, which ensures that no node is running on it. */
+static struct lq_recovery *read_survivor(const char *path, FILE *out)
+{
+    struct lq_recovery *recovery = NULL;
+    struct lq_datadir dir;
+    enum lq_recovery_verdict verdict;
+    uint8_t secret[16];
+    int hold_fd = -1;
+    lq_random_fill(secret, sizeof secret);
+    if (lq_datadir_open_read_only(&dir, path)) {
+        if (lq_datadir_lock_shared(&dir, &hold_fd)) {
+            recovery = lq_datadir_recover(&dir, secret, &verdict);
+        }
+        lq_file_close(&hold_fd);
+        lq_datadir_close(&dir);
+    }
+    if (recovery == NULL) {
+        (void)fprintf(out, "%s\n", dir.text);
+    }
+    return recovery;
+}
+
+int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
+{
+    struct lq_disaster_recovery_options wanted = recovery_options(options);
+    struct lq_disaster_recovery recovered = {0};
+    struct lq_recovery *recovery;
+    bool is_done;
+    if (!is_valid(options, out)) {
+        return 1;
+    }
+    recovery = read_survivor(options->from, out);
+    if (recovery == NULL) {
+        return 1;
+    }
+    is_done = lq_disaster_recovery_recover(recovery, &wanted, &recovered);
+    if (!is_done) {
+        (void)fprintf(out, "%s: %s\n", options->from, recovered.text);
+    }
+    is_done = is_done && lq_offline_write(options->to, &wanted, &recovered, out);
+    if (is_done) {
+        print_recovered(options, &recovered, wanted.cluster, out);
+    }
+    lq_disaster_recovery_done(&recovered);
+    lq_recovery_free(recovery);
+    return is_done ? 0 : 1;
+}
+
+/* ---- Restore. */
+
+static int read_stdin(struct lq_buffer *bytes)
+{
+    uint8_t chunk[16384];
+    size_t len = sizeof chunk;
+    while (len == sizeof chunk) {
+        len = fread(chunk, 1, sizeof chunk, stdin);
+        if (len > LQ_DATADIR_SNAPSHOT_MAX - bytes->len) {
+            return EFBIG;
+        }
+        lq_buffer_add(bytes, chunk, len);
+    }
+    return ferror(stdin) ? errno : 0;
+}
+
+static int read_file(const char *path, struct lq_buffer *bytes)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int error = fd < 0 ? errno : lq_file_read_all(fd, LQ_DATADIR_SNAPSHOT_MAX, bytes);
+    lq_file_close(&fd);
+    return error;
+}
+
+static bool read_backup(const char *path, struct lq_buffer *bytes, FILE *out)
+{
+    int error = strcmp(path, "-") == 0 ? read_stdin(bytes) : read_file(path, bytes);
+    if (error != 0) {
+        (void)fprintf(out, "%s: cannot read the snapshot file: %s\n", path, strerror(error));
+    }
+    return error == 0;
+}
+
+int lq_offline_restore(const struct lq_offline_options *options, FILE *out)
+{
+    struct lq_disaster_recovery_options wanted = recovery_options(options);
+    struct lq_disaster_recovery recovered = {0};
+    struct lq_buffer bytes = {0};
+    bool is_done = is_valid(options, out) && read_backup(options->from, &bytes, out);
+    if (is_done && !lq_disaster_recovery_restore(bytes.bytes, bytes.len, &wanted, &recovered)) {
+        (void)fprintf(out, "%s: %s\n", options->from, recovered.text);
+        is_done = false;
+    }
+    lq_buffer_done(&bytes);
+    is_done = is_done && lq_offline_write(options->to, &wanted, &recovered, out);
+    if (is_done) {
+        print_restored(options, &recovered, wanted.cluster, out);
+    }
+    lq_disaster_recovery_done(&recovered);
+    return is_done ? 0 : 1;
+}

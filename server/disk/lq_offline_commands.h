@@ -1,0 +1,42 @@
+/* Offline operations on a data directory: inspection, and disaster recovery into a new cluster
+ * (docs/decisions/0013-disaster-recovery.md). */
+#ifndef LQ_OFFLINE_COMMANDS_H
+#define LQ_OFFLINE_COMMANDS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+/* Prints the contents of a data directory, as `key: value` lines or as one JSON object. The output
+ * has the identity, the recovery verdict and its explanation, the term, vote, boot counter, first
+ * and last index, the snapshots (index, term, size, validity) and the segments (number, size). It
+ * also has the members, feature level, held keys, waiters, last token and cluster time as of the
+ * end of the log.
+ *
+ * Changes nothing, so a node may be running on the directory. The log may then appear to end in a
+ * torn write, and the output mentions this. Returns the exit status: 0, 1 if the directory cannot
+ * be read, or 2 if its contents are damaged. */
+int lq_offline_inspect(const char *path, bool as_json, FILE *out);
+
+struct lq_offline_options {
+    /* recover: the surviving node's data directory, which is not modified; restore: a snapshot file
+     */
+    const char *from;
+    const char *to;      /* the new data directory, which must be absent or empty */
+    uint32_t node;       /* recover: the surviving node's id; restore: any id */
+    const char *address; /* the node's peer address (HOST:PORT) in the new cluster */
+    uint64_t segment_bytes;
+    uint64_t max_lease_s;  /* the old cluster's max_lease; 0 if not given */
+    uint64_t quarantine_s; /* minimum length of the quarantine */
+    bool is_drill;
+};
+
+/* These functions create the data directory of a new one-node cluster. They print to `out` what was
+ * done, what was lost, the new cluster id and the next steps (the text of lq_disaster_recovery and
+ * the steps of decision 0013). No node can start on the result of an interrupted run.
+ *
+ * They return the exit status: 0, or 1 with a message on `out` and nothing changed. */
+int lq_offline_recover(const struct lq_offline_options *options, FILE *out);
+int lq_offline_restore(const struct lq_offline_options *options, FILE *out);
+
+#endif

@@ -1,0 +1,91 @@
+#include "lq_log_rate_limit.h"
+
+#include "lq_check.h"
+#include "lq_frame.h"
+#include "lq_heap.h"
+#include "lq_limits.h"
+#include "lq_list.h"
+#include "lq_log.h"
+
+static const char *const messages[LQ_NOTICE_KINDS] = {
+    [LQ_NOTICE_EXPIRED] = "a lock expired",
+    [LQ_NOTICE_FORCED] = "a lock was released by force",
+    [LQ_NOTICE_BAD_FRAME] = "a client sent a bad frame",
+    [LQ_NOTICE_REFUSED] = "refused a connection",
+    [LQ_NOTICE_DENIED] = "a client lacks a right",
+};
+
+/* Expiry is logged only at INFO, because some applications let their locks expire on purpose. */
+static enum lq_log_level level_of(enum lq_notice_kind kind)
+{
+    return kind == LQ_NOTICE_EXPIRED ? LQ_LOG_INFO : LQ_LOG_WARN;
+}
+
+static void end_window(uv_timer_t *timer)
+{
+    struct lq_client_log *client_log = LQ_CONTAINER(timer, struct lq_client_log, timer);
+    for (enum lq_notice_kind kind = 0; kind < LQ_NOTICE_KINDS; kind++) {
+        if (client_log->counts[kind] > LQ_LOG_LINES_PER_S) {
+            lq_log(level_of(kind), "lines were left out", LQ_TEXT("about", messages[kind]),
+                   LQ_NUMBER("lines", client_log->counts[kind] - LQ_LOG_LINES_PER_S));
+        }
+        client_log->counts[kind] = 0;
+    }
+}
+
+static bool may_log(struct lq_client_log *client_log, enum lq_notice_kind kind)
+{
+    if (!uv_is_active((uv_handle_t *)&client_log->timer)) {
+        LQ_CHECK(uv_timer_start(&client_log->timer, end_window, 1000, 0) == 0);
+    }
+    return ++client_log->counts[kind] <= LQ_LOG_LINES_PER_S;
+}
+
+const char *lq_client_log_admit(struct lq_client_log *client_log, enum lq_notice_kind kind)
+{
+    return may_log(client_log, kind) ? messages[kind] : NULL;
+}
+
+void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop)
+{
+    *client_log = (struct lq_client_log){0};
+    LQ_CHECK(uv_timer_init(loop, &client_log->timer) == 0);
+}
+
+void lq_client_log_close(struct lq_client_log *client_log)
+{
+    end_window(&client_log->timer);
+    uv_close((uv_handle_t *)&client_log->timer, NULL);
+}
+
+static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
+{
+    const struct lq_event_fields *facts = &event->fields;
+    struct lq_log_field end = {.key = NULL};
+    lq_log(level_of(kind), messages[kind], lq_log_bytes("key", event->key, facts->key_len),
+           LQ_NUMBER("token", facts->token), lq_log_bytes("name", event->name, facts->name_len),
+           facts->since_ms == LQ_NEVER ? LQ_TEXT("held_ms", "unknown")
+                                       : LQ_NUMBER("held_ms", facts->time_ms - facts->since_ms),
+           LQ_NUMBER("lease_ms", facts->lease_ms),
+           kind == LQ_NOTICE_EXPIRED ? end : lq_log_bytes("by", event->by, facts->by_len),
+           lq_log_bytes("reason", event->reason, facts->reason_len));
+}
+
+void lq_client_log_loss(void *context, const struct lq_event *event)
+{
+    enum lq_notice_kind kind =
+        event->fields.kind == LQ_EVENT_FORCED ? LQ_NOTICE_FORCED : LQ_NOTICE_EXPIRED;
+    if (may_log(context, kind)) {
+        log_loss(event, kind);
+    }
+}
+
+void lq_client_log_bad_frame(void *context, const struct lq_caller *caller, uint8_t error)
+{
+    if (may_log(context, LQ_NOTICE_BAD_FRAME)) {
+        lq_log(level_of(LQ_NOTICE_BAD_FRAME), messages[LQ_NOTICE_BAD_FRAME],
+               caller == NULL ? LQ_TEXT("client", "gone")
+                              : lq_log_bytes("client", caller->name, caller->len),
+               LQ_NUMBER("error", error), LQ_TEXT("reason", lq_wire_error_text(error)));
+    }
+}

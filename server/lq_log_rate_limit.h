@@ -1,0 +1,39 @@
+/* Rate-limited logging of events that clients cause: lost locks, malformed frames and rejections.
+ * Each kind is limited to LQ_LOG_LINES_PER_S lines per second, followed by a count of the
+ * suppressed lines. */
+#ifndef LQ_LOG_RATE_LIMIT_H
+#define LQ_LOG_RATE_LIMIT_H
+
+#include "lq_caller_name.h"
+#include "lq_history.h"
+
+#include <stdint.h>
+#include <uv.h>
+
+enum lq_notice_kind {
+    LQ_NOTICE_EXPIRED,
+    LQ_NOTICE_FORCED,
+    LQ_NOTICE_BAD_FRAME,
+    LQ_NOTICE_REFUSED,
+    LQ_NOTICE_DENIED,
+    LQ_NOTICE_KINDS,
+};
+
+struct lq_client_log {
+    uv_timer_t timer; /* ends the one-second window that started with the first line */
+    uint64_t counts[LQ_NOTICE_KINDS];
+};
+
+void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop);
+
+/* Logs the pending counts and closes the timer. The loop must run once more afterward. */
+void lq_client_log_close(struct lq_client_log *client_log);
+
+/* Counts an event against the rate limit. Returns the message to log, or NULL to suppress it. */
+const char *lq_client_log_admit(struct lq_client_log *client_log, enum lq_notice_kind kind);
+
+/* Callbacks for the monitor and the hub. `context` is a struct lq_client_log. */
+void lq_client_log_loss(void *context, const struct lq_event *event);
+void lq_client_log_bad_frame(void *context, const struct lq_caller *caller, uint8_t error);
+
+#endif

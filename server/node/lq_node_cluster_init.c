@@ -1,0 +1,197 @@
+/* Determines which cluster a node belongs to, from its data directory and its configuration. For an
+ * empty initial member, this file also persists the state of cluster creation
+ * (lq_cluster_creation.h). */
+#include "lq_log.h"
+#include "lq_node_impl.h"
+#include "lq_random.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define EXISTING_LOG_MS 60000
+
+static bool refuse(const char *msg, const struct lq_node *node)
+{
+    lq_log(LQ_LOG_ERROR, msg, LQ_TEXT("data_dir", node->dir.path));
+    return false;
+}
+
+static bool is_initial_member(const struct lq_node *node, const struct lq_config *config)
+{
+    return lq_members_find(&config->initial_members, node->id) != NULL;
+}
+
+/* ---- At startup. */
+
+/* Chooses the cluster ID for a data directory that has no identity yet. A creation record found
+ * there is left over from an interrupted init. */
+static bool identify_empty(struct lq_node *node, const struct lq_config *config)
+{
+    node->cluster = config->bootstrap ? node->members_hash : lq_config_cluster_id(config);
+    if (node->cluster == 0 && !is_initial_member(node, config)) {
+        return refuse("the data directory is empty. To create a cluster give --initial-cluster, "
+                      "with this node in it, and run `loquet cluster init` (or, for a demo, give "
+                      "--bootstrap); to join one, add this node there (loquet member add) and give "
+                      "its --cluster-id, which `loquet status` shows",
+                      node);
+    }
+    if (node->cluster == 0) {
+        lq_log(LQ_LOG_INFO, "waits for `loquet cluster init`", LQ_NUMBER("node", node->id));
+        return true;
+    }
+    return (lq_datadir_write_creation(&node->dir, &node->creation) &&
+            lq_datadir_write_identity(&node->dir, node->cluster, node->id)) ||
+           refuse(node->dir.text, node);
+}
+
+/* The identity in the data directory takes precedence. A configuration that contradicts it is an
+ * error. */
+bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
+{
+    char text[320];
+    uint64_t wanted = lq_config_cluster_id(config);
+    node->members_hash = config->initial_members.n == 0 ? 0 : lq_config_members_hash(config);
+    if (!node->dir.has_identity) {
+        return identify_empty(node, config);
+    }
+    node->cluster = node->dir.cluster;
+    if (node->dir.node != node->id) {
+        (void)snprintf(text, sizeof text,
+                       "the data directory is that of node %" PRIu32 ", not of node %" PRIu32
+                       ": give --node-id %" PRIu32 ", or another --data-dir. If this node replaces "
+                       "that one, empty the directory",
+                       node->dir.node, node->id, node->dir.node);
+        return refuse(text, node);
+    }
+    if (wanted != 0 && wanted != node->cluster) {
+        (void)snprintf(text, sizeof text,
+                       "the data directory belongs to cluster %016" PRIx64
+                       ", not to the one of --cluster-id. To join that cluster, empty the "
+                       "directory or give another --data-dir; else leave --cluster-id out",
+                       node->cluster);
+        return refuse(text, node);
+    }
+    return lq_datadir_read_creation(&node->dir, &node->creation) || refuse(node->dir.text, node);
+}
+
+void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
+                              struct lq_replica_options *options)
+{
+    enum lq_creation_record record = node->creation.record;
+    if (is_initial_member(node, config) &&
+        (config->bootstrap || node->cluster == 0 || record != LQ_CREATION_UNRECORDED)) {
+        options->bootstrap = config->initial_members;
+    }
+    options->configured = config->initial_members;
+    options->creation_record = record;
+    options->create_delay_ms = (uint32_t)config->create_delay_ms;
+    options->instance = record == LQ_CREATION_WAS_INITIALIZED ? node->cluster : lq_random_id();
+    options->quarantine_ms = 1000 * config->quarantine_s > node->creation.quarantine_ms
+                                 ? 1000 * config->quarantine_s
+                                 : node->creation.quarantine_ms;
+}
+
+/* Without this check, initial members could write different first log entries and never detect it.
+ */
+bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery)
+{
+    return node->creation.record != LQ_CREATION_WAS_INITIALIZED ||
+           node->creation.members_hash == node->members_hash ||
+           lq_recovery_summary(recovery).term > 0 ||
+           refuse(
+               "initial_cluster or cluster_name has changed since `loquet cluster init`, and the "
+               "cluster has not formed yet. Change it back; or empty the data directories of all "
+               "first members and run `loquet cluster init` again",
+               node);
+}
+
+/* ---- At run time. These writes block the event loop, but each happens only once, before the node
+ * serves clients. */
+
+enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_t quarantine_ms)
+{
+    struct lq_creation_status status = lq_replica_creation(lq_node_replica(node));
+    struct lq_datadir_creation creation = {.record = LQ_CREATION_WAS_INITIALIZED,
+                                           .members_hash = node->members_hash,
+                                           .quarantine_ms = quarantine_ms > status.quarantine_ms
+                                                                ? quarantine_ms
+                                                                : status.quarantine_ms};
+    char id[LQ_CONFIG_ID];
+    if (!lq_creation_allows_init(&status)) {
+        return LQ_INIT_REFUSED;
+    }
+    if (!lq_datadir_write_creation(&node->dir, &creation) ||
+        !lq_datadir_write_identity(&node->dir, cluster, node->id)) {
+        (void)refuse(node->dir.text, node);
+        return LQ_INIT_DISK_FAILED;
+    }
+    node->creation = creation;
+    node->cluster = cluster;
+    lq_links_set_cluster(node->links, cluster);
+    lq_replica_init(node->replica, cluster, creation.quarantine_ms);
+    (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
+    lq_log(LQ_LOG_INFO, "was initialized as a first member of a new cluster",
+           LQ_TEXT("cluster", id), LQ_NUMBER("quarantine_ms", creation.quarantine_ms));
+    return LQ_INIT_DONE;
+}
+
+bool lq_node_on_hello(void *context, const struct lq_hello *hello)
+{
+    struct lq_node *node = context;
+    bool may_handshake = lq_replica_observe_hello(node->replica, hello);
+    char id[LQ_CONFIG_ID];
+    if (lq_hello_is_probe(hello) && hello->cluster != node->cluster &&
+        !lq_replica_hello(node->replica, 0).is_blank) {
+        lq_node_record_probe(node, hello->cluster);
+    }
+    if (!may_handshake && !hello->is_blank && !hello->is_fresh &&
+        lq_limiter_allows(&node->other_cluster_limiter, "existing", node->now_ms,
+                          EXISTING_LOG_MS)) {
+        (void)snprintf(id, sizeof id, "%016" PRIx64, hello->cluster);
+        lq_log(LQ_LOG_ERROR, "an existing cluster contacts this empty node",
+               LQ_TEXT("its_cluster", id),
+               LQ_TEXT("advice",
+                       lq_hello_is_probe(hello)
+                           ? "the cluster was restored from a backup: start this node with the new "
+                             "cluster_id and without bootstrap, then run loquet member add"
+                           : "if this node's disk was lost or emptied, give the node a new ID with "
+                             "loquet member replace"));
+    }
+    return may_handshake;
+}
+
+void lq_node_forbid_creation(struct lq_node *node, uint64_t witness)
+{
+    lq_links_set_members(node->links, &(struct lq_members){0});
+    lq_log(
+        LQ_LOG_ERROR,
+        "will not create a cluster: it exists already, so this node's disk was lost or emptied",
+        LQ_NUMBER("reported_by", witness == LQ_PROBE_NODE ? 0 : witness),
+        LQ_TEXT(
+            "advice",
+            witness == LQ_PROBE_NODE
+                ? "the cluster was restored from a backup: empty this data directory, start this "
+                  "node with the new cluster_id and without bootstrap, then run loquet member add"
+                : "give this node a new ID with loquet member replace. If the cluster has no "
+                  "quorum, run loquetd --recover on a surviving node. To start over, stop all "
+                  "nodes and empty all data directories"));
+    node->creation = (struct lq_datadir_creation){.record = LQ_CREATION_WAS_FORBIDDEN};
+    if (!lq_datadir_write_creation(&node->dir, &node->creation)) {
+        (void)refuse(node->dir.text, node);
+    }
+}
+
+void lq_node_creation_iterate(struct lq_node *node)
+{
+    struct lq_replica_status status;
+    if (node->creation.record != LQ_CREATION_WAS_INITIALIZED) {
+        return;
+    }
+    status = lq_replica_status(node->replica);
+    if (status.level >= 3 && status.durable_index >= status.applied_index) {
+        node->creation.record = LQ_CREATION_UNRECORDED;
+        if (!lq_datadir_write_creation(&node->dir, &node->creation)) {
+            (void)refuse(node->dir.text, node);
+        }
+    }
+}

@@ -1,0 +1,102 @@
+/* After a restore, probes the former members' addresses to detect whether the old cluster is still
+ * running (lq_quarantine.h). The probes use a second, outbound-only set of peer links, which stays
+ * empty in any other cluster. */
+#include "lq_feature_level.h"
+#include "lq_log.h"
+#include "lq_node_impl.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define REFRESH_MS   250
+#define OTHER_LOG_MS 10000
+
+/* How long a received probe is shown in the status. Probes arrive about once a second. */
+#define PROBED_MS 5000
+
+static void on_wake(void *context)
+{
+    lq_node_wake(context);
+}
+
+static bool can_greet(void *context)
+{
+    return !lq_node_has_failed(context);
+}
+
+static struct lq_hello hello(void *context, uint32_t to)
+{
+    const struct lq_node *node = context;
+    (void)to;
+    return (struct lq_hello){.level = LQ_LEVEL_MAX,
+                             .cluster = node->cluster,
+                             .from = LQ_PROBE_NODE,
+                             .to = LQ_PROBE_NODE,
+                             .boot = 1,
+                             .since = 1};
+}
+
+static uint8_t level(void *context)
+{
+    (void)context;
+    return 1; /* accept nodes of any release */
+}
+
+static void on_probed(void *context, const char *address, uint64_t cluster)
+{
+    struct lq_node *node = context;
+    char id[LQ_CONFIG_ID];
+    lq_replica_probe_answered(node->replica, address, cluster);
+    if (cluster != node->cluster && lq_replica_quarantine(node->replica).other_address != NULL &&
+        lq_limiter_allows(&node->other_cluster_limiter, address, node->now_ms, OTHER_LOG_MS)) {
+        (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
+        lq_log(LQ_LOG_ERROR, "another cluster answers at the address of a former member",
+               LQ_TEXT("address", address), LQ_TEXT("its_cluster", cluster == 0 ? "unknown" : id),
+               LQ_TEXT("advice", LQ_OTHER_INSTANCE_ADVICE));
+    }
+}
+
+void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security)
+{
+    struct lq_links_user user = {.context = node,
+                                 .wake = on_wake,
+                                 .can_send_hello = can_greet,
+                                 .hello = hello,
+                                 .level = level,
+                                 .probed = on_probed};
+    struct lq_links_options options;
+    lq_links_defaults(&options);
+    options.node = LQ_PROBE_NODE;
+    options.security = security;
+    node->probes = lq_links_new(loop, &options, &user);
+}
+
+void lq_node_probes_iterate(struct lq_node *node)
+{
+    struct lq_members former;
+    if (node->probes == NULL || node->now_ms < node->probes_ms) {
+        return;
+    }
+    node->probes_ms = node->now_ms + REFRESH_MS;
+    lq_replica_to_probe(node->replica, &former);
+    lq_links_set_members(node->probes, &former);
+    if (lq_replica_quarantine(node->replica).is_probing && lq_links_has_tried_all(node->probes)) {
+        lq_replica_probed_all(node->replica);
+    }
+}
+
+void lq_node_record_probe(struct lq_node *node, uint64_t cluster)
+{
+    char id[LQ_CONFIG_ID];
+    node->probed_by = cluster;
+    node->probed_until_ms = node->now_ms + PROBED_MS;
+    if (lq_limiter_allows(&node->other_cluster_limiter, "probed", node->now_ms, OTHER_LOG_MS)) {
+        (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
+        lq_log(
+            LQ_LOG_ERROR, "a restored cluster has taken the place of this one",
+            LQ_TEXT("its_cluster", id),
+            LQ_TEXT(
+                "advice",
+                "stop one of the two clusters: both could grant the same lock at the same time"));
+    }
+}

@@ -1,0 +1,22 @@
+#include "word_parser.h"
+
+#include "lq_check.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+const char *lq_words_next(const char **at)
+{
+    const char *start = *at + strspn(*at, " ");
+    *at = start + strcspn(start, " ;");
+    LQ_CHECK(*at > start);
+    return start;
+}
+
+uint64_t lq_words_number(const char **at)
+{
+    char *end = NULL;
+    uint64_t value = strtoull(lq_words_next(at), &end, 10);
+    LQ_CHECK(end == *at);
+    return value;
+}

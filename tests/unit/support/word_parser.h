@@ -1,0 +1,14 @@
+/* Tokenizer for the test fixtures' script languages. Words are separated by spaces, and a semicolon
+ * ends a command. A syntax error is a bug in the test, so it aborts. */
+#ifndef WORD_PARSER_H
+#define WORD_PARSER_H
+
+#include <stdint.h>
+
+/* Returns the next word, which must exist, and advances `*at` past it. */
+const char *lq_words_next(const char **at);
+
+/* Parses the next word as a decimal number, and advances `*at` past it. */
+uint64_t lq_words_number(const char **at);
+
+#endif
