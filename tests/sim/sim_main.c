@@ -48,13 +48,13 @@ static const char *const usage_end =
     "  --plant N         enable mutant N of lq_planted_faults.h (needs a LOQUET_PLANTED build)\n"
     "  --failover KIND   measure failover of three nodes; KIND is closed or silent\n";
 
-static void print_usage(void)
+static void print_usage(FILE *out)
 {
-    (void)fputs(usage, stderr);
+    (void)fputs(usage, out);
     for (int fault = 0; fault < SIM_N_FAULTS; fault++) {
-        (void)fprintf(stderr, " %s", sim_faults_name((enum sim_fault)fault));
+        (void)fprintf(out, " %s", sim_faults_name((enum sim_fault)fault));
     }
-    (void)fputs(usage_end, stderr);
+    (void)fputs(usage_end, out);
 }
 
 /* ---- Running one seed. */
@@ -205,6 +205,7 @@ enum sim_option {
     OPTION_REPEAT_CHECK,
     OPTION_PLANT,
     OPTION_FAILOVER,
+    OPTION_HELP,
 };
 
 static const struct option names[] = {
@@ -221,6 +222,7 @@ static const struct option names[] = {
     {"repeat-check", no_argument, NULL, OPTION_REPEAT_CHECK},
     {"plant", required_argument, NULL, OPTION_PLANT},
     {"failover", required_argument, NULL, OPTION_FAILOVER},
+    {"help", no_argument, NULL, OPTION_HELP},
     {NULL, 0, NULL, 0},
 };
 
@@ -297,13 +299,17 @@ int main(int argc, char **argv)
     keep_freed_memory();
     arguments.first = seed_from_clock();
     while ((option = getopt_long(argc, argv, "", names, NULL)) != -1) {
+        if (option == OPTION_HELP) {
+            print_usage(stdout);
+            return 0;
+        }
         if (!parse_option(&arguments, option, optarg)) {
-            print_usage();
+            print_usage(stderr);
             return SIM_EXIT_USAGE;
         }
     }
     if (optind < argc) {
-        print_usage();
+        print_usage(stderr);
         return SIM_EXIT_USAGE;
     }
     if (arguments.n_seeds == 0) {
