@@ -124,6 +124,9 @@ void sim_nodes_turn(struct sim_observed *node)
     if (status.is_serving && node->serving_us == 0) {
         node->serving_us = sim_now(node->checks->sim);
     }
+    if (status.level >= 2 && node->level_us == 0) {
+        node->level_us = sim_now(node->checks->sim);
+    }
     check_memory(node, &status);
     sim_nodes_check_durability(node);
     if (++node->n_turns % RECOMPUTE_EVERY == 0 && !sim_log_is_corrupted(node->checks, node->node)) {

@@ -61,6 +61,7 @@ void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq
     observed->replica = replica;
     observed->started_us = sim_now(checks->sim);
     observed->serving_us = 0;
+    observed->level_us = 0;
     observed->index = 0;
     observed->at = 0;
     observed->is_entry_done = true;
