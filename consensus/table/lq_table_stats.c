@@ -205,6 +205,11 @@ void lq_monitor_late_renewal(const struct lq_apply *apply)
 {
     struct lq_monitor *monitor = apply->table->monitor;
     const struct lq_command *command = apply->command;
+    /* Clients renew token 0, which is never granted, to check a lease against `max_lease` or to
+     * detect a quarantine. No lock was lost. */
+    if (command->token == 0) {
+        return;
+    }
     if (is_counting(monitor)) {
         monitor->counts.late_renewals++;
     }

@@ -89,6 +89,14 @@ START_TEST(every_kind_of_event)
 }
 END_TEST
 
+START_TEST(a_probe_with_token_0_is_not_a_late_renewal)
+{
+    after(0, "I a; K 1 5 0 k; A 1 0 5 1 k; I b; K 1 5 0 k");
+    ck_assert_str_eq(history_text(all), "granted 1 a/; end");
+    ck_assert_uint_eq(monitor.counts.late_renewals, 0);
+}
+END_TEST
+
 START_TEST(the_first_and_last_late_renewal_are_kept)
 {
     after(0, "I a; A 1 0 5 1 k");
@@ -211,6 +219,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, every_kind_of_event);
+    tcase_add_test(tcase, a_probe_with_token_0_is_not_a_late_renewal);
     tcase_add_test(tcase, the_first_and_last_late_renewal_are_kept);
     tcase_add_test(tcase, shared_holders_are_admitted_by_a_cancel_and_expire_together);
     tcase_add_test(tcase, replayed_entries_are_recorded_but_not_counted);
