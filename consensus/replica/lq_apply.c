@@ -17,7 +17,7 @@ static struct lq_node_digests *digests_of(struct lq_replica *replica, uint32_t n
         }
     }
     if (replica->n_digests == LQ_MEMBERS_MAX) {
-        replica->n_digests = 0; /* the array is full of former members, so reset it */
+        replica->n_digests = 0; /* some slots belong to former members; clear all slots */
     }
     replica->digests[replica->n_digests] = (struct lq_node_digests){.node = node};
     return &replica->digests[replica->n_digests++];
@@ -93,8 +93,8 @@ static void route(struct lq_replica *replica, const struct lq_outcome *outcome)
     }
 }
 
-/* Schedules a progress report to the command's origin. The leader reports every applied command,
- * including an acquire that only joined a wait queue. */
+/* Schedules a message that tells the submitting node how far its commands have been applied. The
+ * leader does this for every command, even an acquire that only joined a wait queue. */
 static void record_progress(struct lq_replica *replica, const struct lq_command *command)
 {
     struct lq_peer *peer;
@@ -243,9 +243,9 @@ bool lq_apply_is_ready(const struct lq_replica *replica)
     return lq_apply_has_more(replica) && replica->stop == NULL && !must_wait_for_disk(replica);
 }
 
-/* A membership change may end this node's leadership. The role is checked only after the loop,
- * because these entries were committed while this node was the leader, and its cluster time is
- * needed to compute their age. */
+/* Applying a membership change may end this node's leadership, but the role is checked only after
+ * the loop. The remaining entries were committed while this node was the leader, and the leader's
+ * clock is needed to compute how old their outcomes are. */
 void lq_apply(struct lq_replica *replica)
 {
     while (lq_apply_is_ready(replica) && replica->n_commands < replica->turn_commands &&

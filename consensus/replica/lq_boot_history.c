@@ -22,7 +22,8 @@ void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot)
     lq_boot_begin(&boots->latest, boot);
 }
 
-/* The segments before this header were deleted, so any earlier boot may have been active. */
+/* The segments before this header were deleted, so the earlier boots are unknown. Assume that any
+ * of them may appear in a Raft log (was active). */
 static void begin_at_header(struct lq_boot_history *boots, const struct lq_journal_tail *tail)
 {
     lq_boot_begin(&boots->latest, tail->boot);
@@ -34,7 +35,7 @@ static void begin_at_header(struct lq_boot_history *boots, const struct lq_journ
 
 static void read_boot(struct lq_boot_history *boots, uint64_t boot, uint64_t batch)
 {
-    if (batch == boots->boot_batch) { /* the pair's first record was only a marker */
+    if (batch == boots->boot_batch) { /* a second BOOT record in one batch replaces the first */
         boots->latest = boots->previous;
         lq_boot_begin(&boots->latest, boot);
         return;
@@ -54,7 +55,7 @@ void lq_boot_history_read(struct lq_boot_history *boots, const struct lq_journal
     if (record->kind == LQ_JOURNAL_BOOT) {
         read_boot(boots, record->boot, scan->seq + 1);
     } else if (boots->latest.boot == 0) {
-        boots->latest.is_active = true; /* a restore or a recovery wrote this journal */
+        boots->latest.is_active = true; /* disaster recovery wrote this journal */
     }
     if (record->kind == LQ_JOURNAL_TERM) {
         boots->latest.is_active |= record->term == boots->term && record->vote == boots->vote;

@@ -1,5 +1,6 @@
-/* A node's own boot history, as recorded in its journal (the write-ahead log): the latest boot and
- * the recent active boots (lq_boot_number.h).
+/* A node's own boot history, as recorded in its journal (the write-ahead log): the latest boot (run
+ * of the process), and the recent active boots, whose numbers may appear in a Raft log
+ * (lq_boot_number.h).
  *
  * Releases 0.1.0 and 0.2.0 must be able to read the journal after a downgrade. The history is
  * therefore encoded in two record patterns that those releases accept and that have no effect on
@@ -36,11 +37,12 @@ void lq_boot_history_read(struct lq_boot_history *boots, const struct lq_journal
 /* Completes the history after the last record. */
 void lq_boot_history_end(struct lq_boot_history *boots, const struct lq_journal_scan *scan);
 
-/* Starts a new boot, which is not active yet. */
+/* Adds a new boot. It is not active yet: its number may not enter the Raft log. */
 void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot);
 
-/* Returns whether `boot` may be an active boot of this disk. Always true for actual active boots,
- * and for 0. If this returns false for a boot that a log records, the disk was rolled back. */
+/* Returns whether `boot` may be an active boot of this disk, that is, one whose number may appear
+ * in a Raft log. There are no false negatives, and 0 always matches. A false result for a boot
+ * number found in a log therefore proves that the disk was rolled back. */
 bool lq_boot_history_has_active(const struct lq_boot_history *boots, uint64_t boot);
 
 #endif

@@ -7,16 +7,16 @@
 #define FIRST_MAX (UINT64_C(1) << 30)
 #define END       (UINT64_C(1) << 31)
 
-/* A step is a fraction of the remaining range, so that the range is never exhausted. At one start
- * per second, the numbers approach the end after a month. A copy of the disk picks the same step
- * with a probability of at most 1 in 8192. */
+/* Each start raises the boot number by a random step of at most 1/STEP_PART of the remaining range,
+ * so that the range is never exhausted. At one start per second, the numbers approach the end after
+ * a month. A copy of the disk picks the same step with a probability of at most 1 in 8192. */
 #define STEP_PART (UINT64_C(1) << 17)
 
-/* The largest step after an inactive boot. It is small, so that the `near` bitmap covers several
- * such boots. */
+/* The largest increase of the boot number after an inactive boot (one that never asked to open its
+ * origin). It is small, so that the `near` bitmap covers several such boots. */
 #define SMALL_STEP_MAX 32
 
-/* Each start writes two BOOT records (lq_boot_history.h). */
+/* The smallest increase. Each start uses two numbers, one per BOOT record (lq_boot_history.h). */
 #define STEP_MIN 2
 
 #define NEAR_BITS 64

@@ -19,7 +19,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Releases that support this feature level record which boots are active (lq_boot_history.h). */
+/* From this feature level on, a release stores which of its boot numbers may appear in a Raft log
+ * (the active boots, see lq_boot_history.h). */
 #define LQ_BOOT_ACTIVE_LEVEL 3
 
 struct lq_boot {
@@ -28,7 +29,8 @@ struct lq_boot {
     uint64_t since;  /* the first boot after `before` */
     uint64_t near;   /* bitmap: bit i is set if boot - 1 - i was also a boot */
     uint8_t level;   /* feature level of the HELLO; 0: read from the journal */
-    /* Journal only. With `boot` 0, it means that there were active boots with unknown numbers. */
+    /* Whether this boot's number may appear in a Raft log. Known only from the journal, not from a
+     * HELLO. If `boot` is 0, true means that there were such boots, with unknown numbers. */
     bool is_active;
 };
 
@@ -47,8 +49,8 @@ struct lq_boot lq_boot_of(const struct lq_hello *hello);
  * May return false positives, but no false negatives. */
 bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot);
 
-/* Like lq_boot_may_include, for a boot that a log records and that was therefore active. The check
- * is stricter if the HELLO came from a release that tracks active boots. */
+/* Like lq_boot_may_include, for a boot number that was found in a Raft log. Such a boot must have
+ * been active. The check is stricter if the HELLO came from a release that tracks active boots. */
 bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot);
 
 /* Returns whether `info` explicitly lists `boot`. Unlike lq_boot_may_include, this has no false

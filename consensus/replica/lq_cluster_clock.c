@@ -64,7 +64,7 @@ void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uin
  * nodes. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms)
 {
-    lq_cluster_clock_follow(clock, own_ms); /* needed only if it led an earlier term */
+    lq_cluster_clock_follow(clock, own_ms); /* in case this node still leads an earlier term */
     clock->base_ms = estimate_at(clock, own_ms);
     clock->base_own_ms = own_ms > clock->own_ms ? own_ms : add_saturated(clock->own_ms, 1);
     clock->term = term;
@@ -94,8 +94,9 @@ void lq_cluster_clock_forget_leader(struct lq_cluster_clock *clock)
 }
 
 /* Each sample is valid on its own, so the sample that gives the tighter bound is kept. A delayed
- * message gives a looser bound than the one before it. A sample with an older echo than the stored
- * one always replaces it, which also discards an echo from the future. */
+ * message gives a looser bound than the one before it. A sample that echoes an earlier ping than
+ * the stored sample always replaces it. This ensures that a bogus ping time in the future does not
+ * stay stored. */
 void lq_cluster_clock_sample_leader(struct lq_cluster_clock *clock, uint64_t cluster_ms,
                                     uint64_t echo_own_ms)
 {

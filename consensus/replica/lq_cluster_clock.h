@@ -50,9 +50,9 @@ void lq_cluster_clock_init(struct lq_cluster_clock *clock, uint64_t last_term,
 void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uint64_t cluster_ms,
                               uint64_t own_ms);
 
-/* Makes the estimate the base of cluster time for all of `term`, in which this node was elected.
- * The caller must have just observed the last timestamp in the log, with the term of the very last
- * entry. Cluster time is then at least every timestamp in the log. */
+/* Starts the leader's clock for `term`, in which this node was elected, from the current estimate.
+ * The caller must have just passed the log's last timestamp and the term of its last entry to
+ * lq_cluster_clock_observe. Cluster time is then no earlier than any timestamp in the log. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms);
 
 /* Turns the leader's cluster time back into an estimate when it steps down. Does nothing on a

@@ -5,8 +5,8 @@
 #include "lq_quarantine.h"
 #include "lq_replica_impl.h"
 
-/* Members dial an unreachable peer at least once per second. After this long without a HELLO, they
- * are assumed to be gone. */
+/* Members dial an unreachable peer at least once per second. After this long without a HELLO, an
+ * existing cluster is assumed to have stopped. */
 #define EXISTING_MS 3000
 
 void lq_creation_start(struct lq_replica *replica)
@@ -80,8 +80,9 @@ bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello 
          lq_creation_was_linked_empty(replica, hello->from, hello->boot))) {
         return !lq_creation_blocks_writes(replica);
     }
-    /* A probe comes from a restore of the cluster that used this address. Any other HELLO with a
-     * foreign cluster id may be due to a stale address in an unrelated cluster. */
+    /* A probe means that this address belonged to a cluster that has been restored from a backup.
+     * Any other HELLO with a foreign cluster id may be due to a stale address in an unrelated
+     * cluster. */
     if (replica->options.cluster != 0 &&
         (hello->cluster == replica->options.cluster ||
          (lq_hello_is_probe(hello) && !creation->is_initialized))) {
@@ -107,9 +108,9 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
     lq_creation_try(replica);
 }
 
-/* Returns whether the peer has confirmed to this process that it is new. If all initial members
- * have, no leader was elected before this process started, so an earlier disk of this node cannot
- * have acknowledged anything.
+/* Returns whether the peer has confirmed to this process that it has no Raft history. If all
+ * initial members have, no leader was elected before this process started, so an earlier disk of
+ * this node cannot have acknowledged anything.
  *
  * A HELLO is not enough. A peer that knows of an existing cluster also reports an empty disk, and
  * refuses the link only after this node's reply. The peer's first message proves that it accepted
@@ -172,8 +173,9 @@ void lq_creation_try(struct lq_replica *replica)
     }
 }
 
-/* An initial member in state FORMING gets state only by creating the cluster. So if a process that
- * linked with an empty disk now has state, it has created the cluster. */
+/* An initial member that is waiting to create the cluster (FORMING) gets Raft state only by
+ * creating it. So if a process connected with an empty disk and now reports a non-empty one, it has
+ * created the cluster. */
 void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello)
 {

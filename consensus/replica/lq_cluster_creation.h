@@ -16,9 +16,10 @@
  * before.
  *
  * The initial members do not create the cluster at the same instant, and a link may break in
- * between. Each member therefore remembers the processes that linked with an empty disk. It does
- * not take their state for an earlier cluster, or their empty disk for a lost one. A restart in
- * that interval loses this memory, and the member that is still empty must be replaced. */
+ * between. Each member therefore remembers the processes that linked with an empty disk. If such a
+ * process later has state, that is not mistaken for an earlier cluster. If it is still empty, that
+ * is not mistaken for a lost disk. A restart in that interval loses this memory, and the member
+ * that is still empty must be replaced. */
 #ifndef LQ_CLUSTER_CREATION_H
 #define LQ_CLUSTER_CREATION_H
 

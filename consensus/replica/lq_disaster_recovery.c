@@ -158,8 +158,8 @@ static void write_segment(struct lq_disaster_recovery *result, uint64_t boot,
     lq_journal_done(&journal);
 }
 
-/* Advances the last token past those of the old cluster. Returns true if the wall clock was too far
- * behind to be used for that. */
+/* Advances the token counter past every token of the old cluster, normally to the wall clock time.
+ * Returns true if the clock was behind the counter, so that a fixed amount was added instead. */
 static bool advance_tokens(struct lq_table *table,
                            const struct lq_disaster_recovery_options *options)
 {

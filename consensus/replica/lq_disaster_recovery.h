@@ -24,8 +24,8 @@
  *   of an earlier recovery from the same state. If the clock is behind the last token, the token
  *   advances by LQ_DISASTER_RECOVERY_TOKENS instead, which does not protect against an earlier
  *   recovery.
- * - All origins are closed, which drops their waiters. The boot counter is at least that of any
- *   earlier boot with this node id, so the next boot is a new origin.
+ * - All origins are closed, which drops their waiters. The boot counter starts at or above every
+ *   earlier boot number of this node id, so the next boot is a new origin.
  * - Locks stay held, and leases resume from the time of the last entry. Downtime does not count, so
  *   leases end late rather than early.
  * - The new cluster is at feature level 3. It stays in quarantine until every lease of the old

@@ -105,7 +105,7 @@ void lq_engine_raise_term(struct lq_engine *engine)
                               engine->options.node);
 }
 
-/* ---- Steps. */
+/* ---- Calls to raft_step and their output. */
 
 /* Appends an entry that libraft accepted to the log, with its original type and checksum. libraft
  * returns the same array that it was given, so an entry outside that array is one that libraft

@@ -3,7 +3,7 @@
  * peer input may reach the library. The engine also works around the libraft pitfalls listed in
  * docs/decisions/0012-libraft-integration.md.
  *
- * Each function invokes the callbacks for its step before it returns. Times are in ms of the node's
+ * Callbacks run synchronously, inside the call that causes them. Times are in ms of the node's
  * clock. */
 #ifndef LQ_ENGINE_H
 #define LQ_ENGINE_H
@@ -120,7 +120,7 @@ bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlo
                        const struct lq_members *members, uint64_t members_index);
 void lq_engine_installed(struct lq_engine *engine);
 
-/* Starts catching up `node`, which is the first step of its promotion. */
+/* Starts bringing the log of `node` up to date, which must happen before it becomes a voter. */
 void lq_engine_catch_up(struct lq_engine *engine, uint32_t node);
 
 enum lq_catch_up {

@@ -40,8 +40,8 @@ struct lq_engine {
     struct lq_engine_peer peers[LQ_MEMBERS_MAX];
     size_t n_peers;
     uint32_t responder; /* sender of the AppendEntries response being handled, or 0 */
-    /* Set during a step: the entries passed to libraft, and the attributes that libraft does not
-     * store. */
+    /* Set during a call to raft_step: the entries passed to libraft, and the attributes that
+     * libraft does not store. */
     const struct raft_entry *step_entries;
     const uint8_t *step_types;   /* enum lq_entry_type */
     const uint64_t *step_checks; /* NULL: compute the checksums locally */
@@ -49,8 +49,8 @@ struct lq_engine {
     const void *borrowed; /* bytes of a submitted entry; not to be passed to raft_free */
 };
 
-/* Runs one libraft step, handles its output, and returns libraft's result code. An error is fatal
- * and sets `fault`, unless `is_refusable` says that libraft may refuse this event. */
+/* Passes one event to raft_step, handles its output, and returns libraft's result code. An error is
+ * fatal and sets `fault`, unless `is_refusable` says that libraft may refuse this event. */
 int lq_engine_step(struct lq_engine *engine, struct raft_event *event, bool is_refusable);
 
 /* Maps an entry type to the type that libraft sees. */
@@ -74,7 +74,7 @@ void lq_engine_send(struct lq_engine *engine, const struct raft_message *from);
 void lq_engine_forget_sent(struct lq_engine *engine);
 
 /* Sends each peer the entries that it lacks, as far as flow control allows. Call this after each
- * step. */
+ * raft_step. */
 void lq_engine_stream(struct lq_engine *engine);
 
 /* Records that `node` accepted (after libraft has handled the response) or rejected an

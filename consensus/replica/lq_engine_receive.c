@@ -204,9 +204,10 @@ static struct raft_server *own_server(struct lq_engine *engine)
     return NULL;
 }
 
-/* Standbys vote too. An entry that this node has not received yet may have made it a voter, and
- * that entry may need its vote to be committed. The candidate knows whose votes count. libraft
- * always refuses on a standby, so this node is temporarily presented to it as a voter. */
+/* Standbys vote too. An entry that this node has not received yet may have made it a voter, and the
+ * cluster may need this node's vote before it can commit that entry. The candidate knows whose
+ * votes count. libraft always refuses on a standby, so this node is temporarily presented to it as
+ * a voter. */
 static void receive_vote(struct lq_engine *engine, uint32_t node, const struct lq_message *message)
 {
     struct raft_message vote = {.type = RAFT_REQUEST_VOTE};
@@ -225,7 +226,7 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
     feed(engine, &vote, node);
     if (own != NULL) {
         own->role = role;
-        engine->members_from = NULL; /* discard any copy that has the temporary role */
+        engine->members_from = NULL; /* recopy the members, without the temporary role */
     }
 }
 

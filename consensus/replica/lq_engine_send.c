@@ -19,7 +19,8 @@
  * round trip, and it is half of a follower's disk backlog limit. */
 #define WINDOW_BYTES (UINT32_C(16) << 20)
 
-/* Bytes added to a peer's send queue at a time. A full queue is only reported afterwards. */
+/* Limit on the bytes added to a peer's send queue at once, because the I/O layer reports a full
+ * queue only afterwards. */
 #define SEND_BYTES (UINT32_C(1) << 20)
 
 struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
@@ -29,7 +30,7 @@ struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
             return &engine->peers[i];
         }
     }
-    if (engine->n_peers == LQ_MEMBERS_MAX) { /* the array is full of former members, so reset it */
+    if (engine->n_peers == LQ_MEMBERS_MAX) { /* some slots belong to former members; clear all */
         engine->n_peers = 0;
     }
     engine->peers[engine->n_peers] =
@@ -219,7 +220,7 @@ static void send_append(struct lq_engine *engine, uint32_t node,
      * Most of those are unnecessary. */
     bool must_send = engine->is_heartbeat || peer->sent_commit != append->leader_commit;
     if (peer->next != 0) {
-        peer->is_due = peer->is_due || must_send; /* lq_engine_stream sends it after the step */
+        peer->is_due = peer->is_due || must_send; /* lq_engine_stream sends it later */
     } else if (append->n_entries > 0 || must_send) {
         probe(engine, peer, append);
     }

@@ -124,10 +124,10 @@ static void visit_expired(void *context, const struct lq_command *expire)
 
 /* ---- Lease expiry. */
 
-/* Records that leases have ended. They are expired in the next iteration, after all commands that
- * have arrived by then. After a pause, input that is still in the sockets is therefore processed
- * before keys are granted again. Records nothing while earlier expiries are in flight, because
- * those would be proposed twice. */
+/* Schedules the expiry of leases that have ended. They are expired in the next event loop
+ * iteration, after all commands that have arrived by then. After a pause, input that is still in
+ * the sockets is therefore processed before keys are granted again. Schedules nothing while earlier
+ * expiries are in flight, because those would be proposed twice. */
 static void record_expired(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
@@ -139,7 +139,8 @@ static void record_expired(struct lq_replica *replica)
     }
 }
 
-/* Adds EXPIREs for the recorded leases, once all segments that arrived earlier are in an entry. */
+/* Adds EXPIREs for the scheduled leases, but only after all client commands that arrived before the
+ * scheduling are in an entry. */
 static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
@@ -157,8 +158,8 @@ static void add_expired(struct draft *draft)
 
 /* ---- Admitting waiters. */
 
-/* One command admits a limited number of waiters. The next ADMIT continues from there, after the
- * previous one has been applied. */
+/* One command grants a lock to (admits) only a limited number of waiters. Each ADMIT command
+ * continues with the next waiters, once the previous ADMIT has been applied. */
 bool lq_lead_is_admitting(const struct lq_replica *replica)
 {
     struct lq_command admit;
@@ -270,8 +271,9 @@ static void add_segments(struct draft *draft)
 
 /* ---- Proposing. */
 
-/* Handles an entry that libraft refused. The cursors are rebuilt from the table, and the origins
- * resend their commands. */
+/* Handles an entry that libraft refused. Drops the queued commands, which their nodes will resend.
+ * The sequence number expected from each node (its cursor) is then read from the lock table again.
+ */
 static void on_refused(struct lq_lead *lead)
 {
     lead->n_cursors = 0;

@@ -63,7 +63,8 @@ void lq_fast_election_iterate(struct lq_replica *replica)
 {
     struct lq_fast_election *fast_election = &replica->fast_election;
     if (fast_election->is_starting && lq_peers_has_quorum(replica, lq_replica_members(replica))) {
-        /* The stored vote may be from the previous election, whose winner is also down. */
+        /* Treat the node that this node last voted for as the dead leader. Otherwise that old vote
+         * would look like an election in progress. */
         begin(replica, fast_election->last_vote, 2 * (uint64_t)replica->options.heartbeat_ms);
     }
     if (!fast_election->is_active || replica->now_ms < fast_election->at_ms) {

@@ -14,8 +14,9 @@
 #include "lq_feature_level.h"
 #include "lq_replica_impl.h"
 
-/* How long the first leader waits. UNKNOWN_MS allows a node to restart. RELEASE_MS allows one more
- * version probe of a peer that appears to run an earlier release. */
+/* How long the first leader waits for all members to support a higher feature level. UNKNOWN_MS is
+ * for a member that has not connected, and allows it to restart. RELEASE_MS is for a member that
+ * appears to run an earlier release, and allows its version to be checked once more. */
 #define UNKNOWN_MS 3000
 #define RELEASE_MS 1000
 

@@ -1,7 +1,7 @@
 /* The leader accepts command segments from all origins in sequence order, puts them into log
  * entries together with lease expiries, and sends each origin its outcomes. It proposes no commands
- * until all entries of earlier terms are applied, so that its per-origin cursors agree with the
- * table. */
+ * until all entries of earlier terms are applied, because only then does the lock table show which
+ * sequence number to expect from each origin. */
 #include "lq_leader_impl.h"
 
 #include "lq_check.h"
@@ -76,7 +76,8 @@ void lq_lead_end(struct lq_replica *replica)
 
 /* ---- Segments from origins. */
 
-/* Returns the cursor of origin `id`, or NULL if that origin is not open in the table. */
+/* Returns the cursor (the last accepted sequence number) of origin `id`, or NULL if that origin is
+ * not open in the table. */
 static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_lead *lead = &replica->lead;
@@ -93,7 +94,7 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
     }
     if (cursor == NULL) {
         if (lead->n_cursors == LQ_MEMBERS_MAX) {
-            lead->n_cursors = 0; /* full of former members: rebuild all from the table */
+            lead->n_cursors = 0; /* some belong to former members; rebuild all from the table */
         }
         cursor = &lead->cursors[lead->n_cursors++];
         *cursor = (struct lq_cursor){0};
@@ -174,8 +175,8 @@ static void enqueue(struct lq_lead *lead, const uint8_t *bytes, size_t len)
     lead->n_queued++;
 }
 
-/* Schedules another progress report for an origin that resent old commands and so must have missed
- * the last report. */
+/* Tells `node` again how far its commands have been applied. It resent old commands, so it must
+ * have missed the last such message. */
 static void repeat_progress(struct lq_replica *replica, uint32_t node)
 {
     struct lq_peer *peer = lq_peer_find(replica, node);

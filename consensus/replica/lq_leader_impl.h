@@ -17,7 +17,7 @@ struct lq_queued_segment {
     uint8_t bytes[];
 };
 
-/* Sends `peer` the pending outcomes and progress of its origin. */
+/* Sends `peer` the queued outcomes of its commands, and the last sequence number applied. */
 void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer);
 
 /* Requests a resend of dropped segments, once the queue has space again. */
@@ -30,11 +30,11 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica);
 /* Proposes one entry with as many due and queued commands as fit. The entry may be empty. */
 void lq_lead_propose(struct lq_replica *replica);
 
-/* Returns whether there are waiters that can be admitted but that earlier commands did not reach.
- */
+/* Returns whether an ADMIT command is needed: some waiters could be granted their lock now, but
+ * earlier commands stopped at their limit on grants. */
 bool lq_lead_is_admitting(const struct lq_replica *replica);
 
-/* Returns whether an empty entry is due to persist cluster time. */
+/* Returns whether an idle leader should now log an empty entry, which persists cluster time. */
 bool lq_lead_is_idle_due(const struct lq_replica *replica);
 
 #endif

@@ -44,7 +44,7 @@ static void record_replaced(struct lq_store *store, uint64_t index)
         (struct lq_replaced){.position = store->n_put, .index = index};
 }
 
-/* Tracks the last log index across `record`. Remembers truncations, so that the write of a replaced
+/* Updates the last log index for `record`. Remembers truncations, so that the write of a replaced
  * entry is not reported as making its replacement durable. */
 static void track_log(struct lq_store *store, const struct lq_journal_record *record)
 {

@@ -24,9 +24,9 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
 }
 
 /* Proposes a new configuration if libraft can accept a change and a quorum of the new voters is up.
- * Without that quorum the change cannot commit, and may even stall the cluster: this node would
- * have one more entry than the node it is about to leave behind, so neither would vote for the
- * other, and both would wait for the nodes that are down.
+ * Without that quorum the change cannot commit, and may even stall the cluster: the removed or
+ * demoted node would lack the new entry, so neither it nor this node could win an election until
+ * the nodes that are down return.
  *
  * At least two voters must remain, or this node alone. If another node became the sole voter, it
  * would lead without an election, in a term that already had a leader. */
@@ -68,8 +68,8 @@ static enum lq_change_result add(struct lq_replica *replica, uint32_t node, cons
     return change_list(replica, &members);
 }
 
-/* Returns whether the current boot of `node` has opened its origin, which shows that the node is up
- * and its disk is known. */
+/* Returns whether the running process of `node` has registered through the log (opened its origin).
+ * That shows that the node is up, and that the cluster knows its boot number. */
 static bool has_origin(struct lq_replica *replica, uint32_t node)
 {
     const struct lq_peer *peer = lq_peer_find(replica, node);

@@ -30,9 +30,9 @@
 #define NEXT_STEP_MS 50
 #define RTT_MAX_MS   1000 /* longer samples measure queuing, not the link */
 
-/* Tracks the lowest sample of each round. A new round starts with the first sample whose request
- * was sent during the current round. All messages delayed by one fault therefore count as one
- * round, however slowly they arrive. */
+/* Tracks the lowest RTT sample of each round, which lasts about one round trip. A new round starts
+ * with the first sample whose request was sent during the current round. All messages delayed by
+ * one fault therefore count as one round, however slowly they arrive. */
 static void record_round(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
     if (now_ms < rtt->round_ms + sample_ms) {

@@ -5,7 +5,8 @@
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* The leader closes a peer's origin this long after a connection to the peer was refused. */
+/* After a peer refuses a connection, the leader waits this long before it treats the peer as dead
+ * and closes its origin, which removes the peer's clients from all wait queues. */
 #define REFUSED_MS 100
 
 /* ---- The peer list. */
@@ -115,7 +116,7 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
     full.time_ms = lq_replica_cluster_ms(replica);
     full.ping_ms = replica->now_ms;
     full.echo_ms = peer->ping_ms;
-    if (!waits) { /* a held message must not suppress pings while the disk is stalled */
+    if (!waits) { /* a message that waits for a stalled disk must not suppress pings */
         peer->sent_ms = replica->now_ms;
     }
     lq_message_put(waits ? &peer->held : &peer->ready, &full, entries, outcomes);
@@ -156,8 +157,8 @@ uint8_t lq_replica_peer_level(const struct lq_replica *replica)
     return lq_levels_in_log(replica);
 }
 
-/* The feature level is checked last, because a node of an earlier release can understand the other
- * refusals but not that one. */
+/* The feature level is checked last, because earlier releases understand every refusal except
+ * LQ_LINK_OLD_LEVEL. */
 static enum lq_link_verdict check_hello(struct lq_replica *replica, const struct lq_hello *hello)
 {
     enum lq_link_verdict verdict;

@@ -156,7 +156,7 @@ static void send_submission(struct lq_replica *replica, struct lq_submission *su
     }
 }
 
-/* Mutant: resends commands under new sequence numbers. */
+/* A deliberate bug for mutation tests: resends commands under new sequence numbers. */
 static void renumber(struct lq_proposer *proposer)
 {
     struct lq_submission *last, *copy;
@@ -270,8 +270,8 @@ static void opened(struct lq_replica *replica, const struct lq_origin_state *sta
     lq_effects_note(&replica->effects, LQ_NOTE_SERVING, proposer->id.incarnation, 0);
 }
 
-/* Starts a new incarnation after the origin was closed. The outcomes of its numbered requests will
- * never be known. */
+/* Starts a new incarnation after the origin was closed. The outcomes of the requests that were
+ * already submitted will never be known. */
 static void closed(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;

@@ -1,11 +1,11 @@
-/* The session backend in cluster mode. It numbers or holds back incoming requests, cancels waits,
- * times out requests, and returns responses. */
+/* The session backend in cluster mode. It submits client requests to the leader or holds them back
+ * until that is possible. It also cancels waits, times out requests, and returns responses. */
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_planted_faults.h"
 #include "lq_proposer_impl.h"
 
-/* Limit on the requests that are numbered, rejected or timed out per iteration. */
+/* Limit on the requests that are submitted, rejected or timed out per event loop iteration. */
 #define TURN_REQUESTS 2048
 
 static struct lq_replica *replica_of(struct lq_backend *backend)
@@ -95,9 +95,10 @@ static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
                                                                             : LQ_ANSWER_REFUSED;
 }
 
-/* Rejects held requests while this node is not ready, so that clients that understand the rejection
- * can try another server. Responses for one token must stay in order, so a request stays held if a
- * leader may have seen an earlier request for the same token. */
+/* Rejects the requests that wait to be submitted (`held`) while this node is not ready, so that
+ * clients that understand the rejection can try another server. Responses for one token must stay
+ * in order, so a request stays held if a leader may have seen an earlier request for the same
+ * token. */
 static void reject_held(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;

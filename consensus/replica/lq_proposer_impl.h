@@ -7,12 +7,12 @@
 enum lq_proposer_state {
     LQ_PROPOSER_HELD,
     LQ_PROPOSER_SENT,
-    LQ_PROPOSER_CONFIRMING, /* the outcome was stale, so a renewal is confirming it */
+    LQ_PROPOSER_CONFIRMING, /* the outcome arrived late; a renewal checks that the lock is held */
 };
 
 /* Request timeout classes. Each has its own duration and its own list. */
 enum lq_proposer_timer {
-    LQ_PROPOSER_TIMER_BUSY,    /* an acquire without a wait that is held back */
+    LQ_PROPOSER_TIMER_BUSY,    /* a try-acquire that could not be submitted yet */
     LQ_PROPOSER_TIMER_ACQUIRE, /* an acquire whose wait has ended */
     LQ_PROPOSER_TIMER_CHANGE,  /* a release or renewal */
     LQ_PROPOSER_NO_TIMER,
@@ -25,8 +25,8 @@ void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *reques
 /* Assigns a sequence number to `request` and adds its command to the outbox. */
 void lq_proposer_number_request(struct lq_replica *replica, struct lq_request *request);
 
-/* Gives the final response to a numbered request whose outcome will never be known. A query changes
- * nothing, so it is reported as definitely not done. */
+/* Gives the final response to a submitted request whose outcome will never be known. A query
+ * changes nothing, so it is reported as definitely not done. */
 void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request);
 
 /* Adds a release or renewal to the index by token, or removes it. Later requests use the index to

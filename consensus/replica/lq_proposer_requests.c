@@ -17,7 +17,8 @@
 
 static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 
-/* A grant is confirmed before delivery if it is older than this, or than a quarter of its lease. */
+/* A grant that is older than this, or than a quarter of its lease, is renewed before the client
+ * receives it. */
 #define FRESH_MS 500
 
 /* Round trips that take longer than this are attributed to faults rather than to distance. */
@@ -46,7 +47,7 @@ void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *reques
     }
 }
 
-/* ---- Numbered requests. */
+/* ---- Submitted requests, which have a sequence number. */
 
 static struct lq_request *find(struct lq_proposer *proposer, uint64_t seq)
 {
@@ -106,7 +107,7 @@ static void list_by_seq(struct lq_proposer *proposer, struct lq_request *request
     lq_map_insert(&proposer->by_seq, &request->by_seq, lq_map_hash_u64(seq));
 }
 
-/* Gives the final response to a numbered request. */
+/* Gives the final response to a request that has a sequence number. */
 static void finish(struct lq_replica *replica, struct lq_request *request, enum lq_answer_kind kind,
                    uint64_t token)
 {
@@ -153,10 +154,10 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 /* ---- Outcomes. */
 
 /* Returns whether the outcome is recent enough to report, which normally means younger than
- * `limit_ms`. If latency is so high that another renewal would be no fresher, the limit is three
- * usual RTTs instead, as long as a quarter of the lease remains. A commit takes up to two RTTs, so
- * 1.5 times the usual commit time is allowed too. That covers slow disks, and a nearby leader with
- * a distant quorum. */
+ * `limit_ms`. On a slow network, the outcome of another renewal would be just as old. An older
+ * outcome is therefore accepted if a quarter of its lease remains and its age is below either three
+ * usual RTTs or 1.5 times the usual commit time. The second bound covers slow disks, and a nearby
+ * leader with a distant quorum. */
 static bool is_young(struct lq_replica *replica, const struct lq_outcome *outcome,
                      uint64_t limit_ms)
 {
@@ -204,8 +205,9 @@ static void confirm(struct lq_replica *replica, struct lq_request *request, uint
     }
 }
 
-/* Handles a grant or the renewal that confirms it, and reports it only if it is fresh. If the
- * client is gone, the hub releases the grant at once. */
+/* Handles a grant, or the renewal that confirms a late grant. Responds to the client if the outcome
+ * is recent, and otherwise renews the lock first. If the client has disconnected, the session hub
+ * releases the lock at once. */
 static void granted(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
@@ -216,9 +218,10 @@ static void granted(struct lq_replica *replica, struct lq_request *request,
     }
 }
 
-/* Reports a renewal if enough of its lease remains, and otherwise repeats it. The renewal cannot be
- * repeated if its session has sent a later request for the same token, because responses must stay
- * in order. In that case the remaining lease is unknown. */
+/* Responds to a renewal if enough of its lease remains, and otherwise repeats the renewal. The
+ * renewal cannot be repeated if its session has sent a later request for the same token, because
+ * responses must stay in order. In that case the outcome is reported as unknown (LQ_ANSWER_LOST).
+ */
 static void renewed(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
@@ -349,7 +352,7 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
     }
 }
 
-/* ---- Operations on all numbered requests. */
+/* ---- Operations on all submitted requests. */
 
 struct all {
     struct lq_request **items;
@@ -368,7 +371,7 @@ static int by_number(const void *a, const void *b)
     return ((*left)->seq > (*right)->seq) - ((*left)->seq < (*right)->seq);
 }
 
-/* Returns the numbered requests in sequence order. Free `items` with lq_free. */
+/* Returns the submitted requests in sequence order. Free `items` with lq_free. */
 static struct all all_numbered(struct lq_proposer *proposer)
 {
     struct all all = {.items = lq_calloc(proposer->by_seq.count + 1, sizeof(struct lq_request *))};

@@ -4,15 +4,15 @@
 
 #include <stdio.h>
 
-/* How long a node waits for its first round of probes. A connection attempt takes at most 2 s, but
- * a DNS lookup has no time limit. */
+/* How long a restored node waits for its first probe of every former member's address. A connection
+ * attempt takes at most 2 s, but a DNS lookup has no time limit. */
 #define FIRST_ROUND_MS 3000
 
 /* Retry interval for a quarantine command that has not taken effect. */
 #define REPEAT_MS 100
 
 /* Returns the quarantine length. max_lease may have been raised after the backup was taken, or may
- * be missing from it. This node's own option is then the best available estimate. */
+ * be missing from it. This node's own max_lease is then the best available estimate. */
 static uint64_t length_ms(const struct lq_replica *replica)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
@@ -87,10 +87,10 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
     return status;
 }
 
-/* Only a cluster created with `bootstrap` has an instance id that differs from its cluster id.
- * During its initial quarantine origins stay closed, so requests wait as they would without a
- * leader, as in earlier releases. After a restart, origins also stay closed while another instance
- * may be serving. */
+/* A cluster created with `bootstrap` opens no origins during its initial quarantine, so requests
+ * wait as if there were no leader, as in earlier releases. Such a cluster is recognized by an
+ * instance id that differs from its cluster id. After a restart, origins also stay closed while
+ * another instance may be serving. */
 bool lq_quarantine_may_open(const struct lq_replica *replica)
 {
     if (lq_quarantine_is_active(replica)) {

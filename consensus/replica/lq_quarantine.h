@@ -23,8 +23,8 @@ static inline bool lq_hello_is_probe(const struct lq_hello *hello)
     return hello->from == LQ_PROBE_NODE && hello->to == LQ_PROBE_NODE;
 }
 
-/* Returns a quarantine length that outlasts a lease of `lease_ms` measured on a clock that is 1%
- * slower. */
+/* Returns a quarantine length that outlasts a lease of `lease_ms`, even if the lease holder's clock
+ * is 1% slower. */
 static inline uint64_t lq_quarantine_for_ms(uint64_t lease_ms)
 {
     return lease_ms + (lease_ms + 99) / 100;

@@ -122,8 +122,8 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
     lq_proposer_applied(replica, message->through);
 }
 
-/* Returns whether the applied log shows that the peer was removed. The peer may not know that,
- * because Raft sends nothing to non-members. */
+/* Returns whether the entries applied so far show that the peer was removed. The peer may not know
+ * that, because Raft sends nothing to non-members. */
 static bool is_removed(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     struct lq_origin_state origin;

@@ -6,8 +6,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* One iteration advances loop time by at most this much, so that a pause of this process is not
- * mistaken for silence of its peers. */
+/* One event loop iteration advances `loop_ms` by at most this much, so that a pause of this process
+ * is not mistaken for silence of its peers. */
 #define LOOP_STEP_MS 200
 
 /* A message buffer larger than this is freed instead of reused. */

@@ -51,8 +51,8 @@ struct lq_replica_options {
     /* The initial members of a new cluster, identical on all of them. Used only at the first start,
      * and ignored once the disk has any state. Empty for a node that is added later. */
     struct lq_members bootstrap;
-    struct lq_members
-        configured; /* Initial members listed in the configuration; a restored node probes them. */
+    /* The initial members in the node's settings. A restored cluster probes their addresses. */
+    struct lq_members configured;
     enum lq_creation_record creation_record;
     /* How long to listen for an existing cluster before creating one (lq_cluster_creation.h). */
     uint32_t create_delay_ms;
@@ -60,19 +60,22 @@ struct lq_replica_options {
     uint8_t secret[16];          /* random key for the hash maps */
     uint32_t seed;               /* random seed for delays and for a new disk's boot counter */
     uint32_t heartbeat_ms;
-    uint32_t election_ms;       /* election timeout; randomized between 1 and 2 times this */
-    uint32_t origin_timeout_ms; /* a silent node's waiters are dequeued after this long */
-    uint64_t segment_bytes;     /* size of a journal file */
-    uint32_t entry_bytes;       /* target size of the client commands in one entry */
-    uint64_t snapshot_entries;  /* take a snapshot after this many entries */
-    uint64_t snapshot_bytes;    /* or after this many bytes of entries */
-    uint64_t trailing_entries;  /* entries kept after a snapshot, for slow followers */
-    /* Limit on the size of commands that await their outcome. Further requests are held back. */
+    uint32_t election_ms; /* election timeout; randomized between 1 and 2 times this */
+    /* The leader removes a node's clients from wait queues once the node is silent this long. */
+    uint32_t origin_timeout_ms;
+    uint64_t segment_bytes;    /* size of a journal file */
+    uint32_t entry_bytes;      /* target size of the client commands in one entry */
+    uint64_t snapshot_entries; /* take a snapshot after this many entries */
+    uint64_t snapshot_bytes;   /* or after this many bytes of entries */
+    uint64_t trailing_entries; /* entries kept after a snapshot, for slow followers */
+    /* Limit on the total size of the commands that were submitted but are not applied yet. Above
+     * it, new client requests wait on this node. */
     uint64_t outbox_bytes;
-    /* Quarantine length for a cluster that this node creates, and the minimum that this node
-     * enforces as leader. */
+    /* How long a cluster that this node creates refuses to grant locks (its quarantine). As leader,
+     * this node also keeps any quarantine active for at least this long. */
     uint64_t quarantine_ms;
-    uint64_t instance; /* random id for a cluster created here; 0: derive it from `seed` */
+    /* Random instance id for a cluster that this node creates; 0: derive it from `seed`. */
+    uint64_t instance;
     /* For tests: the highest feature level that this node supports. A value below LQ_LEVEL_MAX
      * emulates an earlier release. lq_recovery_limit does the same for reading the disk. */
     uint8_t level_max;
@@ -85,12 +88,12 @@ void lq_replica_defaults(struct lq_replica_options *options);
 const char *lq_replica_options_error(const struct lq_replica_options *options);
 
 /* Starts a node from the state that `recovery` read, and takes ownership of that state. Afterwards
- * `recovery` may only be passed to lq_recovery_free. The recovery must not have been refused, and
- * the options must be valid. */
+ * `recovery` may only be passed to lq_recovery_free. The verdict of lq_recovery_end must allow a
+ * start, and the options must be valid. */
 struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
                                   struct lq_recovery *recovery, uint64_t now_ms);
 
-/* Frees the replica; accepts NULL. Free the hub that uses its backend first. */
+/* Frees the replica; accepts NULL. Free the session hub (struct lq_hub) that uses it first. */
 void lq_replica_free(struct lq_replica *replica);
 
 /* ---- Events. */
@@ -98,9 +101,9 @@ void lq_replica_free(struct lq_replica *replica);
 /* Starts an event loop iteration and sets the time. May be called again within the iteration. */
 void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms);
 
-/* Sets the wall clock, in microseconds since 1970. Call this in every iteration. The wall clock
- * only sets the starting token when the feature level is raised; cluster time does not depend on
- * it. */
+/* Sets the wall clock, in microseconds since 1970. Call this in every iteration. It is used only
+ * when the feature level is raised, as the starting value for new lock tokens. Leases do not depend
+ * on it. */
 void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us);
 
 /* Runs the timers that are due. Call this after the iteration's events. */
@@ -112,8 +115,8 @@ enum lq_link_verdict {
     LQ_LINK_WRONG_NODE, /* the HELLO is for another node, or its sender is unexpected */
     LQ_LINK_NOT_MEMBER, /* the peer was removed; send it a REMOVED message, then close */
     LQ_LINK_LOST_DISK,  /* A known peer has an empty disk. It must rejoin under a new id. */
-    LQ_LINK_OLD_DISK,   /* the peer's disk was rolled back: it lacks a later boot */
-    LQ_LINK_OLD_BOOT,   /* the HELLO is from an earlier boot than the linked one */
+    LQ_LINK_OLD_DISK,   /* the peer's disk was rolled back to an older copy */
+    LQ_LINK_OLD_BOOT,   /* the HELLO is from a process that has since restarted */
     LQ_LINK_OLD_LEVEL,  /* the peer does not support the log's feature level */
 };
 
@@ -133,16 +136,17 @@ void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_ref
 void lq_replica_link_refused(struct lq_replica *replica, uint32_t node,
                              enum lq_link_verdict reason);
 
-/* Reports whether the send queue to `node` is full. While it is, only small, new messages are sent.
- */
+/* Reports whether the send queue to `node` is full. While it is, no log entries, client commands or
+ * snapshot chunks are sent to that node. */
 void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_full);
 
 /* Handles a message from `node`. The body is untrusted. Returns false if the message is invalid, in
  * which case the caller closes the link.
  *
- * `now_ms` must be read after the message arrived, not at the start of the iteration. The leader's
- * cluster time in the message is anchored at `now_ms`. An earlier reading would make this node's
- * estimate run ahead, and shorten leases if this node later becomes the leader. */
+ * `now_ms` must be read after the message arrived, not at the start of the iteration. This node
+ * assumes that the leader's clock had reached the time in the message by `now_ms`. An earlier
+ * reading would make its estimate of that clock run ahead, and shorten leases if this node later
+ * becomes the leader. */
 bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t *body, size_t len,
                         uint64_t now_ms);
 
@@ -162,12 +166,12 @@ void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot
 void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const uint8_t *bytes,
                               size_t len); /* `len` 0: the read failed */
 
-/* Reports whether a disk effect is blocked until space is freed. Its completion follows as usual.
- */
+/* Reports whether a disk effect is blocked until space is freed. The caller still reports the
+ * effect's completion once it finishes. */
 void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting);
 
-/* Starts a graceful shutdown: the node closes its origin and transfers leadership.
- * lq_replica_has_left returns true once that is done or has timed out. */
+/* Starts a graceful shutdown: the node stops submitting commands (closes its origin) and transfers
+ * leadership. lq_replica_has_left returns true once that is done or has timed out. */
 void lq_replica_leave(struct lq_replica *replica);
 bool lq_replica_has_left(const struct lq_replica *replica);
 
@@ -228,8 +232,8 @@ enum lq_note {
     LQ_NOTE_FOLLOWER = 1,        /* a: term, b: the leader, 0 if unknown */
     LQ_NOTE_CANDIDATE = 2,       /* a: term */
     LQ_NOTE_LEADER = 3,          /* a: term */
-    LQ_NOTE_SERVING = 4,         /* this node now serves clients; a: incarnation */
-    LQ_NOTE_CLOSED = 5,          /* this node's origin was closed; a: incarnation */
+    LQ_NOTE_SERVING = 4,         /* this node now serves clients; a: its origin's incarnation */
+    LQ_NOTE_CLOSED = 5,          /* this node's origin was closed; a: its incarnation */
     LQ_NOTE_MEMBERS = 6,         /* the membership changed; a: log index */
     LQ_NOTE_SNAPSHOT = 7,        /* a snapshot was taken; a: its index */
     LQ_NOTE_INSTALLED = 8,       /* a snapshot was installed; a: its index */
@@ -243,16 +247,17 @@ enum lq_note {
      * b: enum lq_change_kind. */
     LQ_NOTE_CHANGE_FAILED = 13,
     LQ_NOTE_LEVEL = 14, /* a: the new feature level, b: the last token */
-    /* Node a keeps the new cluster at feature level 1. b: enum lq_level_blocker. */
+    /* The new cluster stays at feature level 1 because of node `a`. b: enum lq_level_blocker. */
     LQ_NOTE_LEVEL_KEPT = 15,
-    /* The feature level was raised without advancing the last token, because the wall clock is
-     * wrong. a: the wall clock. */
+    /* The feature level was raised, but lock tokens did not jump ahead to the wall clock time,
+     * because that time is implausible. a: the wall clock. */
     LQ_NOTE_CLOCK = 16,
     /* Node a revealed that the cluster already exists. The I/O layer records this and stops
      * dialing peers. */
     LQ_NOTE_CREATION_FORBIDDEN = 17,
     LQ_NOTE_QUARANTINE = 18, /* a: 1 if the quarantine started, 0 if it ended; b: ms left */
-    /* The new cluster's quarantine is shorter than this node's option. a: its length in ms. */
+    /* The new cluster's quarantine is shorter than this node's `quarantine_ms` option. a: its
+     * length in ms. */
     LQ_NOTE_QUARANTINE_SHORT = 19,
 };
 
@@ -310,7 +315,7 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
  * address, the old node is removed first. Returns DONE once all steps are complete.
  *
  * After a leader change, repeat the call and the new leader resumes the replacement. If the old
- * node is already gone by then, the new node becomes a voter. Removing the new node cancels the
+ * node was already removed by then, the new node becomes a voter. Removing the new node cancels the
  * replacement. */
 enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t old_node,
                                          uint32_t new_node, const char *address);
@@ -350,19 +355,19 @@ enum lq_replica_role {
 
 struct lq_replica_status {
     enum lq_replica_role role;
-    bool is_serving;   /* the origin is open, so client requests can enter the log */
+    bool is_serving;   /* this node may submit its clients' requests to the log */
     bool is_full;      /* the disk is full */
     uint8_t level;     /* the active feature level */
     uint32_t leader;   /* 0: unknown */
     uint64_t instance; /* the instance id; 0: not known yet */
     uint64_t term;
-    uint64_t boot;        /* durable boot counter; 0: not durable yet */
+    uint64_t boot;        /* this run's boot number; 0: not durable yet */
     uint64_t incarnation; /* of this node's origin */
     uint64_t first_index, last_index, durable_index, commit_index, applied_index;
     uint64_t snapshot_index;
     uint64_t cluster_ms;
-    /* Size of the commands that have a sequence number; count of the requests that have none yet.
-     */
+    /* Bytes of commands that were submitted but are not applied yet, and the number of client
+     * requests that still wait to be submitted. */
     uint64_t outbox_bytes, held_requests;
     uint64_t log_bytes;
     uint64_t queued_bytes; /* size of the pending effects and journal writes */
@@ -402,9 +407,9 @@ const struct lq_members *lq_replica_members(const struct lq_replica *replica);
  * is durable. */
 struct lq_hello lq_replica_hello(const struct lq_replica *replica, uint32_t to);
 
-/* For tests and tools. Called for each command that this node applies, with its outcomes, before
- * they are delivered. Also called with a NULL `command` at the end of each entry. Not called for
- * commands that an installed snapshot covers. */
+/* For tests and tools. Called after this node applies a command, before the command's outcomes are
+ * delivered. Also called with a NULL `command` at the end of each entry. Not called for commands
+ * that an installed snapshot covers. */
 typedef void lq_replica_on_applied(void *context, uint64_t index, const struct lq_stamp *stamp,
                                    const struct lq_command *command,
                                    const struct lq_outcome *outcomes, size_t n_outcomes);

@@ -22,7 +22,8 @@ uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t hi
  */
 void lq_replica_watch_role(struct lq_replica *replica);
 
-/* Starts writing the queued journal records, unless cluster creation still blocks writes. */
+/* Starts writing the queued journal records, unless this node is empty and must not write yet
+ * (lq_creation_blocks_writes). */
 void lq_replica_write(struct lq_replica *replica);
 
 /* Queues a journal record. Raft messages are held back until the record is durable. */
@@ -31,7 +32,8 @@ void lq_replica_put_held(struct lq_replica *replica, const struct lq_journal_rec
 /* Starts Raft from the current log. */
 void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t vote);
 
-/* Returns the timestamp of the last log entry that has one, or else the time of the lock table. */
+/* Returns the timestamp of the last log entry that has one, or the lock table's cluster time if no
+ * entry has one. */
 uint64_t lq_replica_last_stamp(const struct lq_replica *replica);
 
 /* Returns this node's current value of cluster time. */
@@ -39,7 +41,7 @@ uint64_t lq_replica_cluster_ms(const struct lq_replica *replica);
 
 /* ---- lq_peers.c */
 
-/* Returns the peer, or NULL if this node has no record of it. */
+/* Returns the peer, or NULL if `node` is not in the peer list. */
 struct lq_peer *lq_peer_find(struct lq_replica *replica, uint32_t node);
 struct lq_peer *lq_peer_get(struct lq_replica *replica, uint32_t node);
 
@@ -50,7 +52,7 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
                   const struct lq_message *message, const struct lq_message_entry *entries,
                   const struct lq_message_outcome *outcomes, bool is_held);
 
-/* Releases the held messages if the term and vote are durable. */
+/* Makes the messages that waited for the term and vote sendable, if those are now durable. */
 void lq_peers_release(struct lq_replica *replica);
 
 /* Sends pings, rechecks linked peers, and closes the origins of dead nodes. Runs in every
@@ -69,31 +71,33 @@ bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_membe
 enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
                                              const struct lq_hello *hello);
 
-/* Scans the new log entries from `first` on for boots. Stops this node if they show that its disk
- * was rolled back. */
+/* Collects the boot numbers in the new log entries, starting at index `first`. Stops this node if
+ * they show that its disk was rolled back. */
 void lq_rollback_logged(struct lq_replica *replica, uint64_t first);
 
-/* Stops this node if the log or the table records a boot of this node that its disk lacks. */
+/* Stops this node if its own disk was rolled back. That is so if the Raft log or the lock table has
+ * a boot number for this node that is missing from the disk's boot history. */
 void lq_rollback_check_own(struct lq_replica *replica);
 
 /* Stops this node because `node` reported that this node's disk was rolled back. */
 void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node);
 
-/* Records in the journal that this boot is active (lq_boot_number.h), as soon as there is a leader. */
+/* Once a leader is known, writes a journal record that marks this boot as active, which means that
+ * its boot number may enter the Raft log (lq_boot_number.h). */
 void lq_rollback_iterate(struct lq_replica *replica);
 
-/* Returns whether the record that marks this boot as active is durable. The origin may be opened
- * only after that. */
+/* Returns whether the journal record written by lq_rollback_iterate is durable. Only then may this
+ * node ask the leader to open its origin. */
 bool lq_rollback_is_active(const struct lq_replica *replica);
 
-/* Records the boot in an accepted HELLO and sends LAST_BOOT. Call this before sending any other
- * message on a new link, so that a rolled-back peer stops before it can vote or acknowledge
- * entries. */
+/* Saves the boot history from a peer's accepted HELLO, and sends the peer its latest boot number in
+ * our log (LAST_BOOT). Call this before sending any other message on a new link, so that a
+ * rolled-back peer stops before it can vote or acknowledge entries. */
 void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello);
 
-/* Handles LAST_BOOT: the log of `node` records `boot` for this node. Stops this node if its disk
- * lacks that boot. */
+/* Handles a LAST_BOOT message, in which `node` sends the latest boot number that its log has for
+ * this node. Stops this node if that boot is missing from its disk's boot history. */
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
 
 /* Returns whether this node has too little of the log to distinguish a new peer from a peer that
@@ -103,8 +107,8 @@ bool lq_rollback_is_new_node(const struct lq_replica *replica);
 /* Returns whether the peer is known to have been a member with a different disk. */
 bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer);
 
-/* Returns whether the log or the table records a boot of the peer that is missing from the history
- * in its HELLO. */
+/* Returns whether the peer is an outdated process or has a rolled-back disk. That is so if its
+ * latest boot number in our log or lock table is missing from the history in its HELLO. */
 bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer *peer);
 
 /* ---- lq_peer_rtt.c */
@@ -112,7 +116,7 @@ bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer
 /* Adds a sample to a round-trip time (RTT) estimate. */
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms);
 
-/* Returns the lowest sample of the last LQ_RTT_ROUNDS rounds, or 0 until there were that many.
+/* Returns the lowest RTT sample of the last LQ_RTT_ROUNDS round trips, or 0 if there were fewer.
  * Unlike `rtt->ms`, this value is not raised by a single pause, blocked link or election. */
 uint64_t lq_rtt_usual_ms(const struct lq_rtt *rtt);
 
@@ -123,8 +127,8 @@ uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica);
 /* Like lq_peer_rtt_commit_ms, but based on lq_rtt_usual_ms. */
 uint64_t lq_peer_rtt_usual_commit_ms(struct lq_replica *replica);
 
-/* Resets (begin) and updates (turn) the leader's record of follower lag, and the resulting pause
- * between entries. */
+/* Track how far each follower lags, and set the leader's pause between entries accordingly. The
+ * first function resets this state after an election; the second updates it. */
 void lq_peer_rtt_begin(struct lq_replica *replica);
 void lq_peer_rtt_iterate(struct lq_replica *replica);
 
@@ -134,7 +138,7 @@ void lq_peer_rtt_iterate(struct lq_replica *replica);
  * it are refused. */
 uint8_t lq_levels_in_log(const struct lq_replica *replica);
 
-/* Scans the new log entries from `first` on for feature level changes. */
+/* Looks for feature level changes in the new log entries, starting at index `first`. */
 void lq_levels_logged(struct lq_replica *replica, uint64_t first);
 
 /* Handles an applied entry that raised the feature level. */
@@ -144,7 +148,7 @@ void lq_levels_applied(struct lq_replica *replica);
  */
 uint64_t lq_levels_instance(const struct lq_replica *replica);
 
-/* Returns whether no origin was ever opened, which means that no client was ever served. */
+/* Returns whether the cluster has never served a client, because no origin was ever opened. */
 bool lq_levels_is_unused(const struct lq_replica *replica);
 
 /* Returns whether the first leader of a new cluster has yet to raise the feature level or give up
@@ -176,7 +180,8 @@ void lq_creation_try(struct lq_replica *replica);
 void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello);
 
-/* Returns whether this boot of the peer linked with an empty disk while this node was FORMING. */
+/* Returns whether the process of `node` with the boot number `boot` connected with an empty disk
+ * while this node was waiting to create the cluster (LQ_CREATION_FORMING). */
 bool lq_creation_was_linked_empty(const struct lq_replica *replica, uint32_t node, uint64_t boot);
 
 uint64_t lq_creation_deadline(const struct lq_replica *replica);
@@ -207,8 +212,8 @@ uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
 
 /* ---- lq_apply.c */
 
-/* Applies committed entries, up to the budget of this iteration. lq_apply_reset_budget grants the
- * budget for the next one. */
+/* Applies committed entries, up to a limit per event loop iteration. lq_apply_reset_budget renews
+ * that allowance for the next iteration. */
 void lq_apply(struct lq_replica *replica);
 void lq_apply_reset_budget(struct lq_replica *replica);
 
@@ -242,8 +247,8 @@ void lq_proposer_applied(struct lq_replica *replica, uint64_t seq);
 /* Handles the leader's request to resend the commands from `next_seq` on. */
 void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq);
 
-/* Updates the proposer from the table's record of this node's origin. Call this after applying an
- * entry. */
+/* Checks the lock table for whether this node's origin was opened or closed, and which of its
+ * commands were applied. Call this after applying an entry. */
 void lq_proposer_check_origin(struct lq_replica *replica);
 
 /* Resolves the pending requests against the table of a newly installed snapshot. */
@@ -280,8 +285,8 @@ void lq_lead_done(struct lq_replica *replica);
 void lq_lead_begin(struct lq_replica *replica); /* this node was elected */
 void lq_lead_end(struct lq_replica *replica);   /* this node stepped down */
 
-/* Accepts a segment of commands from the origin of `node`. Returns false if the segment is invalid.
- */
+/* Accepts a segment (an encoded batch) of commands from the origin of `node`. Returns false if the
+ * segment is invalid. */
 bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *bytes, size_t len);
 void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id);
 void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id);
@@ -313,7 +318,8 @@ void lq_snapshotter_abort(struct lq_replica *replica);
  * earlier one. `table` may be NULL. */
 void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *table);
 
-/* Makes `finished` the newest snapshot and queues its mark in the journal. */
+/* Makes `finished` the newest snapshot, and queues a journal record of type `mark` that refers to
+ * it. */
 void lq_snapshotter_use(struct lq_replica *replica, const struct lq_durable_snapshot *finished,
                         enum lq_journal_kind mark);
 

@@ -248,7 +248,8 @@ static void begin_boot(struct lq_replica *replica, const struct lq_boot_history 
 }
 
 /* Queues the first journal batch of this boot: any records that the snapshot requires, then the
- * boot number. The BOOT record comes last, so that only this boot's own activity follows it. */
+ * boot number. The BOOT record comes last, so that any record after it shows that this boot did
+ * real work. */
 static void put_first_records(struct lq_replica *replica, bool needs_restart)
 {
     const struct lq_journal_tail tail = replica->store.journal.state.tail;
@@ -256,7 +257,7 @@ static void put_first_records(struct lq_replica *replica, bool needs_restart)
     struct lq_journal_record mark = {
         .kind = LQ_JOURNAL_MARK, .index = name->index, .term = name->term};
     if (needs_restart) {
-        if (tail.term < name->term) { /* the journal must record a term before a mark uses it */
+        if (tail.term < name->term) { /* a TERM record must precede the RESTART record */
             lq_replica_put_held(
                 replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_TERM, .term = name->term});
         }

@@ -31,7 +31,7 @@ struct lq_sending {
     uint64_t moved_ms; /* when the peer last requested a new chunk */
 };
 
-/* An RTT counts as usual once it has lasted for this many consecutive round trips. */
+/* lq_rtt_usual_ms rises only after this many consecutive round trips were all slower. */
 #define LQ_RTT_ROUNDS 4
 
 /* A round-trip time estimate, and when it last increased (lq_peer_rtt.c). */
@@ -43,10 +43,10 @@ struct lq_rtt {
 
 /* A follower's replication progress, tracked while this node is the leader. */
 struct lq_peer_rtt {
-    bool is_keeping_up; /* if so, the leader slows down when the follower lags a little */
+    bool is_keeping_up; /* the leader slows down for this follower if it starts to lag */
     uint64_t match;     /* Raft's matchIndex */
     uint64_t moved_ms;  /* when `match` last grew or equaled the last index */
-    uint64_t mark;      /* the leader's last index at `mark_ms`; the follower's next goal */
+    uint64_t mark;      /* the leader's last index at `mark_ms`, used to measure lag */
     uint64_t mark_ms;
 };
 
@@ -55,22 +55,24 @@ struct lq_peer {
     bool is_linked;
     bool is_full;
     bool is_refused;           /* a connection was refused, so the peer's process is dead */
-    bool is_new;               /* its HELLO was blank or fresh: it has no history */
+    bool is_new;               /* its disk was empty, or had only the cluster's first entry */
     bool was_blank;            /* its HELLO reported an empty disk */
     bool has_received;         /* a message has arrived on the current link */
-    bool needs_boot_check;     /* the log recorded a boot of the peer since the last check */
+    bool needs_boot_check;     /* an unchecked boot number of the peer has entered the log */
     bool was_member;           /* the peer was in a configuration that this node applied */
     uint8_t level;             /* highest feature level, from its last HELLO; 0: unknown */
     uint64_t boot;             /* boot number in its latest accepted HELLO */
     struct lq_boot boot_info;  /* boot history from that HELLO */
     uint64_t rolled_back_boot; /* latest boot refused as a disk rollback; 0: none */
-    uint64_t empty_boot;       /* boot that linked with an empty disk during FORMING; 0: none */
-    bool was_linked_new;       /* the peer reported being new while this node was FORMING */
-    uint64_t ping_ms;          /* the peer's latest ping, to be echoed */
-    uint64_t echoed_ms;        /* our latest ping that the peer echoed */
-    uint64_t sent_ms;          /* when a message was last queued for the peer */
-    uint64_t removed_sent_ms;  /* when REMOVED was last sent to the peer */
-    uint64_t received_loop;    /* when its last message arrived, in lq_replica.loop_ms */
+    /* The boot number with which the peer connected on an empty disk while this node was waiting to
+     * create the cluster; 0: none. */
+    uint64_t empty_boot;
+    bool was_linked_new;      /* `is_new` was set while waiting to create the cluster */
+    uint64_t ping_ms;         /* the peer's latest ping, to be echoed */
+    uint64_t echoed_ms;       /* our latest ping that the peer echoed */
+    uint64_t sent_ms;         /* when a message was last queued for the peer */
+    uint64_t removed_sent_ms; /* when REMOVED was last sent to the peer */
+    uint64_t received_loop;   /* when its last message arrived, in lq_replica.loop_ms */
     uint64_t refused_loop;
     struct lq_buffer ready; /* messages that can be sent */
     struct lq_buffer held;  /* messages that wait for the term and vote to be durable */
@@ -91,7 +93,7 @@ struct lq_levels {
     uint8_t logged;         /* level in a log entry that may not be applied yet; 0: none */
     uint64_t logged_at;     /* index of the latest such entry */
     uint64_t wall_us;       /* the wall clock, as last reported by the I/O layer */
-    uint64_t wait_since_ms; /* when the first leader started to wait; 0: not waiting */
+    uint64_t wait_since_ms; /* when the leader began waiting to raise the level; 0: not waiting */
     bool is_settled;        /* the leader gave up and left the new cluster at level 1 */
 };
 
@@ -100,10 +102,10 @@ struct lq_levels {
 struct lq_creation {
     enum lq_creation_state state;
     bool is_initialized;
-    bool has_peer_created; /* a process that linked with an empty disk now has state */
+    bool has_peer_created; /* a peer that connected with an empty disk has created the cluster */
     uint64_t listen_until_ms;
-    /* The other cluster whose node sent a HELLO, and until when that cluster is assumed to be
-     * alive. */
+    /* The id of an existing cluster that sent this node a HELLO, and the time until which that
+     * cluster is assumed to be running. */
     uint64_t existing_cluster, existing_until_ms;
 };
 
@@ -115,9 +117,9 @@ struct lq_quarantine {
     uint64_t other_cluster; /* cluster id in the latest probe response from another instance */
     uint64_t other_until_ms;
     char other_address[LQ_ADDRESS_MAX + 1];
-    bool is_restart_due; /* no quarantine restart was proposed since that response */
+    bool is_restart_due; /* that response has not restarted the quarantine yet */
     bool has_probed_all;
-    bool was_active; /* the state that was last logged */
+    bool was_active; /* whether the quarantine was active when last logged */
 };
 
 /* ---- Disk rollback detection (lq_rollback_detection.c). Tracks the latest boot of each node in
@@ -131,7 +133,7 @@ struct lq_logged_boot {
 struct lq_rollback {
     struct lq_logged_boot *at;
     size_t n, cap;
-    uint64_t active_position; /* journal position of the record that makes this boot active */
+    uint64_t active_position; /* journal position of the record from lq_rollback_iterate */
     bool is_rolled_back;      /* this node is stopping because its disk was rolled back */
 };
 
@@ -154,7 +156,7 @@ struct lq_submission {
     struct lq_list in_outbox;
     uint64_t first_seq, last_seq;
     bool is_sent; /* sent to the current leader */
-    /* The term in which it was last sent, and the loop time of the first send in that term. */
+    /* The term in which it was last sent, and lq_replica.loop_ms at the first send in that term. */
     uint64_t sent_term, sent_loop;
     struct lq_buffer segment;
     struct lq_segment_writer at;
@@ -180,16 +182,16 @@ struct lq_proposer {
     bool has_more;        /* more submissions must be sent in the next iteration */
     bool has_unsent_gaps; /* some unsent submissions precede sent ones */
     uint64_t outbox_bytes;
-    struct lq_map by_seq;        /* numbered requests that await their final response */
-    struct lq_map by_token;      /* the renewals among them; also the releases, while not ready */
-    struct lq_list held;         /* requests held back without a sequence number, in order */
-    struct lq_list unrejectable; /* older held requests that cannot be rejected */
-    struct lq_list changes;      /* numbered releases and renewals, in response order */
+    struct lq_map by_seq;        /* submitted requests that await their final response */
+    struct lq_map by_token;      /* pending renewals; also releases while the node is not ready */
+    struct lq_list held;         /* requests that wait to be submitted, oldest first */
+    struct lq_list unrejectable; /* older waiting requests that must not be rejected */
+    struct lq_list changes;      /* submitted releases and renewals, in response order */
     uint64_t n_held;             /* total length of `held` and `unrejectable` */
     bool can_reach_leader;       /* updated in every iteration */
     bool is_healthy;             /* result of the last readiness check */
     uint64_t checked_ms;         /* time of that check */
-    uint64_t healthy_loop;       /* loop time of the last successful check */
+    uint64_t healthy_loop;       /* lq_replica.loop_ms at the last successful check */
     /* Requests ordered by deadline, with one list per enum lq_proposer_timer. */
     struct lq_list timers[LQ_PROPOSER_TIMERS];
     struct lq_answer *answers;
@@ -213,13 +215,13 @@ struct lq_lead {
     uint64_t proposed;    /* index of the latest entry that this leader proposed */
     uint64_t proposed_ms;
     uint64_t pause_ms;      /* minimum pause between two entries */
-    uint64_t expires_index; /* latest entry with EXPIREs that no client command triggered */
+    uint64_t expires_index; /* latest entry that expires leases on the leader's timer */
     uint64_t admits_index;  /* latest entry with ADMIT commands */
     uint64_t barrier_index; /* propose nothing until this entry is applied (lq_expiry.h) */
     /* An EXPIRE or ADMIT did not fit, so the next entry takes no client commands. */
     bool is_reserved;
-    uint64_t expire_at_ms; /* expire the leases that had ended by this cluster time; 0: none */
-    uint64_t expire_after; /* but only once `n_dequeued` has reached this value */
+    uint64_t expire_at_ms; /* expire leases that ended by this cluster time; 0: none due */
+    uint64_t expire_after; /* delay that expiry until `n_dequeued` reaches this value */
     struct lq_list queue;  /* list of struct lq_queued_segment, in arrival order */
     uint64_t queue_bytes;
     uint64_t n_queued, n_dequeued; /* segments queued and dequeued in this term */
@@ -273,13 +275,13 @@ struct lq_snapshotter {
     struct lq_receiving receiving;
     struct lq_durable_snapshot newest;   /* index 0: none */
     struct lq_snapshot_name before;      /* the previous snapshot, which is also kept */
-    struct lq_snapshot_name retired;     /* the third newest; deleted once `newest` is marked */
+    struct lq_snapshot_name retired;     /* the third newest; deleted once `is_marking` clears */
     struct lq_durable_snapshot incoming; /* received, verified and offered to Raft */
     struct lq_table *restored;           /* the table loaded from `incoming` */
     struct lq_table *left;  /* replaced table that is being freed incrementally, or NULL */
-    bool is_marking;        /* the journal mark for `newest` is not durable yet */
-    uint64_t mark_position; /* journal position of that mark */
-    bool is_installing;     /* the mark is for a snapshot received from the leader */
+    bool is_marking;        /* the journal record that refers to `newest` is not durable yet */
+    uint64_t mark_position; /* journal position of that record */
+    bool is_installing;     /* `newest` came from the leader and is being installed */
     uint64_t bytes_at;      /* `applied_bytes` when the last snapshot started */
     uint64_t wanted;        /* index that a requested snapshot must cover; 0: no request */
     bool is_compacting;     /* more log entries remain to be freed */
@@ -304,7 +306,7 @@ struct lq_replica {
     uint64_t loop_ms;
     uint64_t random;
     struct lq_effects effects;
-    struct lq_buffer outgoing; /* the messages that the I/O layer took last */
+    struct lq_buffer outgoing; /* the bytes of the latest LQ_EFFECT_SEND */
     struct lq_engine *engine;
     struct lq_raftlog log;
     struct lq_store store;
@@ -319,16 +321,16 @@ struct lq_replica {
     struct lq_boot_history boots; /* the current boot and earlier ones */
     uint64_t boot;                /* the current boot number */
     uint64_t boot_position;       /* journal position of its BOOT record */
-    uint64_t hold_position;       /* journal position of the last record that messages wait for */
+    uint64_t hold_position;       /* Raft messages wait until the journal is durable up to here */
 
     uint64_t applied;
-    uint64_t leader_commit,
-        /* A commit index from the leader, and when it arrived. Not updated until this node has
-         * applied that index. */
-        leader_commit_ms;
-    uint64_t applied_bytes;               /* total size of all entries applied */
-    uint64_t n_commands;                  /* total number of commands applied */
-    uint64_t turn_commands, turn_applied; /* where applying stops in this iteration */
+    /* A commit index from the leader, and when it arrived. Not updated until this node has applied
+     * that index. */
+    uint64_t leader_commit, leader_commit_ms;
+    uint64_t applied_bytes; /* total size of all entries applied */
+    uint64_t n_commands;    /* total number of commands applied */
+    /* This event loop iteration stops applying once `n_commands` or `applied` reaches its limit. */
+    uint64_t turn_commands, turn_applied;
     uint64_t removed_ms; /* when this node applied its own removal; 0: still a member */
 
     enum lq_engine_role role; /* as of the last lq_replica_watch_role */

@@ -2,9 +2,9 @@
  * whose disk was lost or rolled back has forgotten its votes and acknowledgements.
  *
  * This node knows about its peers' boots from two sources. It remembers their HELLOs while it runs,
- * and its log and table record each boot that opened an origin. An entry proves that a boot
- * existed, even if the entry is never applied. If no running node knows about the later boot, a
- * rollback cannot be detected. */
+ * and its Raft log and lock table contain the number of each boot that opened an origin. An entry
+ * proves that a boot existed, even if the entry is never applied. If no running node knows about
+ * the later boot, a rollback cannot be detected. */
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_mem.h"
@@ -29,7 +29,8 @@ void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node)
     lq_replica_stop(replica, ROLLED_BACK ", says node %u" LQ_REJOIN_ADVICE, (unsigned)node);
 }
 
-/* Returns whether this disk's history includes `boot`, which some node's log records. */
+/* Returns whether `boot`, a boot number of this node found in a Raft log, is in this disk's boot
+ * history. */
 static bool has_own(const struct lq_replica *replica, uint64_t boot)
 {
     return LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)
@@ -44,8 +45,8 @@ void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, ui
     }
 }
 
-/* This does not wait until the node knows that it is a member. By then a backlog of entries could
- * be queued before the record, which would delay serving. */
+/* Writes the record as soon as a leader is known, even before this node learns that it is a member.
+ * Later, the record could queue behind a backlog of entries, which would delay serving clients. */
 void lq_rollback_iterate(struct lq_replica *replica)
 {
     const struct lq_journal_record repeated = {
@@ -63,7 +64,7 @@ bool lq_rollback_is_active(const struct lq_replica *replica)
            lq_store_durable(&replica->store) >= replica->rollback.active_position;
 }
 
-/* ---- Boots recorded in the log. */
+/* ---- Boot numbers in the Raft log. */
 
 static struct lq_logged_boot *logged(const struct lq_replica *replica, uint32_t node)
 {
@@ -75,7 +76,7 @@ static struct lq_logged_boot *logged(const struct lq_replica *replica, uint32_t 
     return NULL;
 }
 
-/* Records the boot that opened `origin`. */
+/* Remembers the boot number in `origin`, and stops this node if it reveals a disk rollback. */
 static void record_origin(struct lq_replica *replica, struct lq_origin_id origin)
 {
     struct lq_rollback *rollback = &replica->rollback;
@@ -144,7 +145,7 @@ void lq_rollback_check_own(struct lq_replica *replica)
 /* ---- Lost disks. */
 
 /* Returns whether it is legitimate for a peer to have linked with an empty disk. That is so if the
- * peer is a new non-voter, has since opened its origin in the same boot, or is still creating the
+ * peer is a new non-voter, has since opened its origin without restarting, or is still creating the
  * cluster with this node. Any other voter or known node has lost its disk, and with it its votes.
  */
 static bool is_joining(const struct lq_replica *replica, uint32_t node, uint64_t boot)
@@ -194,9 +195,9 @@ static enum lq_link_verdict check_disk(const struct lq_replica *replica,
                                                                            : LQ_LINK_OLD_DISK;
 }
 
-/* Returns whether the disk's history includes a boot that was already refused as a rollback. A
- * delayed HELLO from an earlier boot of the real disk is refused in the same way, so this makes an
- * exception if the log records a later boot of that disk. */
+/* Returns whether the peer's boot history includes a boot that this node already refused as a disk
+ * rollback. A delayed HELLO from the intact disk can cause such a refusal too. The refusal is
+ * therefore ignored if the history also includes a later boot that appears in the Raft log. */
 static bool has_refused_boot(const struct lq_replica *replica, const struct lq_peer *peer,
                              const struct lq_boot *info)
 {
@@ -225,8 +226,8 @@ static bool is_rolled_back(const struct lq_replica *replica, const struct lq_pee
             (!lq_boot_may_include(info, peer->boot) || is_twin(&peer->boot_info, info)));
 }
 
-/* An empty disk starts a new series of boot numbers, so a lower number does not imply an earlier
- * boot. For an empty peer, the disk is therefore checked first. */
+/* A boot number below the known one normally means a delayed HELLO. An empty disk restarts the
+ * numbering, however, so a peer with an empty disk is first checked for having lost its data. */
 enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
                                              const struct lq_hello *hello)
 {

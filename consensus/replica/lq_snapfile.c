@@ -200,7 +200,7 @@ static bool decompress(LZ4F_dctx *decompressor, struct lq_reader *frame, uint64_
     while (hint != 0 && state->len <= state_len) {
         uint64_t due = state_len - state->len;
         size_t used = frame->left, start = state->len;
-        /* +1 detects excess data */
+        /* Allow one extra byte, to detect output beyond `state_len`. */
         size_t made = due < DECOMPRESS_LEN ? (size_t)due + 1 : DECOMPRESS_LEN;
         uint8_t *room = lq_buffer_extend(state, made);
         hint = LZ4F_decompress(decompressor, room, &made, frame->at, &used, NULL);

@@ -37,8 +37,9 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
 {
     const struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     struct lq_peer *peer = lq_peer_find(replica, node);
-    /* A follower that has installed a snapshot may need the next one too. A leader that itself
-     * received the same snapshot lacks the log before it, and cannot continue from there. */
+    /* A new transfer may start even though the follower has just installed a snapshot. If this
+     * leader also received that snapshot from a peer, it has no log entry at the snapshot's index,
+     * so libraft cannot continue from there. */
     if (peer == NULL || !peer->is_linked ||
         (peer->sending.is_active && !peer->sending.is_installed) ||
         replica->now_ms < peer->refused_until_ms || newest->name.index < point.index) {

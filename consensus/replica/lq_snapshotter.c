@@ -1,6 +1,6 @@
 /* Takes snapshots of this node's state. A snapshot is written incrementally while commands are
- * still being applied. It is then marked in the journal, after which the log before it can be
- * compacted. */
+ * still being applied. A journal record (its mark) then refers to the finished file, after which
+ * the log before it can be compacted. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_replica_impl.h"
@@ -62,8 +62,8 @@ void lq_snapshotter_abort(struct lq_replica *replica)
 
 /* ---- Taking a snapshot. */
 
-/* Returns whether `times` the snapshot threshold, in entries or bytes, was applied since the last
- * snapshot. */
+/* Returns whether the entries or bytes applied since the last snapshot have reached `times` times
+ * the snapshot threshold. */
 static bool has_grown(const struct lq_replica *replica, uint64_t times)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
@@ -110,8 +110,9 @@ bool lq_snapshotter_is_overdue(const struct lq_replica *replica)
 static bool may_begin(const struct lq_replica *replica)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
-    /* If the newest snapshot was corrupt and the node started from an older one, the journal's mark
-     * is ahead of the table for a while. A mark must never move backward. */
+    /* If the newest snapshot was corrupt and the node started from an older one, the snapshot index
+     * in the journal (its mark) is ahead of the applied index. That index must never decrease, so
+     * wait until the table has caught up. */
     if (replica->applied < replica->store.journal.state.tail.mark.index) {
         return false;
     }
@@ -223,9 +224,9 @@ void lq_snapshotter_iterate(struct lq_replica *replica)
 /* ---- Durable snapshots. */
 
 /* Returns the index after which log entries are kept. Some trailing entries are kept for slow
- * followers, within a memory limit. While a follower is being sent a snapshot, all entries from
- * that snapshot's last one on are kept. That last entry is included because libraft can continue
- * after an entry only if it knows its term. */
+ * followers, within a memory limit. While a follower is being sent a snapshot, the log is kept from
+ * that snapshot's last entry onward. That last entry is included because libraft can continue after
+ * an entry only if it knows its term. */
 static uint64_t keep_from(const struct lq_replica *replica, uint64_t index)
 {
     const struct lq_replica_options *options = &replica->options;

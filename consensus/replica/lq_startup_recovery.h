@@ -66,10 +66,10 @@ struct lq_recovery_summary {
 };
 struct lq_recovery_summary lq_recovery_summary(const struct lq_recovery *recovery);
 
-/* Applies the whole log on top of the snapshot, for inspecting a disk or for disaster recovery. The
- * verdict must not be a refusal, and no node may be started from `recovery` afterwards. Stores the
- * resulting configuration and table counts. Returns false if an entry is invalid; lq_recovery_text
- * says which one. */
+/* Applies the whole log on top of the snapshot, for inspecting a disk or for disaster recovery.
+ * lq_recovery_is_refused must be false for the verdict, and no node may be started from `recovery`
+ * afterwards. Stores the resulting configuration and table counts. Returns false if an entry is
+ * invalid; lq_recovery_text says which one. */
 bool lq_recovery_replay(struct lq_recovery *recovery, struct lq_members *ret_members,
                         struct lq_table_counts *ret_counts);
 

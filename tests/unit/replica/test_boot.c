@@ -6,7 +6,7 @@
 #define ROUNDS 1000
 #define ALL    ROUNDS
 
-/* Enough restarts for the small boot number steps to add up to more than any large step. */
+/* Enough restarts for their small boot number increases to exceed any single large increase. */
 #define MANY_STARTS 700
 
 static uint64_t seed;
@@ -40,7 +40,7 @@ static const struct {
     {"rmvrmvs?vsmv?!", 0},
     {"rrrrms?!", 0},
     {"smsmrsrsrs?!", 0},
-    {"pmS?!", 0}, /* a boot of an earlier release may be logged without being marked active */
+    {"pmS?!", 0}, /* release 0.2.0 can open its origin without marking its boot as active */
     {"pvppmppS?!", 0},
     {"smp?!Slp?!mppp?!r?!s?!", 0},
     /* Rolled-back disks. */
@@ -218,8 +218,8 @@ START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 }
 END_TEST
 
-/* The header of the oldest segment stands in for the deleted records. That includes detecting a
- * repeated TERM record. */
+/* The header of the oldest segment supplies the boot number and term of the deleted records. A TERM
+ * record that repeats the header's term must therefore mark the boot as active. */
 START_TEST(boots_in_deleted_segments_are_accepted)
 {
     struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};

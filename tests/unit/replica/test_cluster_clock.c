@@ -95,9 +95,9 @@ static void stamp(struct world *world, struct node *node)
     world->n_stamps++;
 }
 
-/* Checks that a new leader loses little time. Its base trails the old leader's last reported time
- * by at most the message delay plus 3% of the silence since. This holds as long as the log ends
- * with an entry of the old leader. */
+/* Checks that a new leader loses little time. Its clock starts behind the old leader's last
+ * reported time by at most the message delay plus 3% of the time since that message. This holds as
+ * long as the log ends with an entry of the old leader. */
 static void check_loss(const struct world *world, const struct node *node)
 {
     uint64_t silence_ms = own(world, node) - node->good_own_ms;
@@ -177,7 +177,7 @@ static void raise_term(struct world *world, struct node *node, uint64_t term)
         return;
     }
     node->term = term;
-    if (node->is_leading && below(world, 4) != 0) { /* otherwise the clock must notice by itself */
+    if (node->is_leading && below(world, 4) != 0) { /* sometimes the clock is not told */
         lq_cluster_clock_follow(&node->clock, own(world, node));
     }
     node->is_leading = false;
@@ -323,7 +323,7 @@ START_TEST(an_estimate_advances_at_98_percent)
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 2300), 7198);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 7000, 2300), 198);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 8000, 2300), 0);
-    lq_cluster_clock_observe(&clock, 2, 9999, 2300); /* a leader's base never changes */
+    lq_cluster_clock_observe(&clock, 2, 9999, 2300); /* does not affect a leader's clock */
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 2300), 7198);
     lq_cluster_clock_init(&clock, 1, 5000, 100);
     lq_cluster_clock_lead(&clock, 2, 200);
@@ -334,8 +334,8 @@ START_TEST(an_estimate_advances_at_98_percent)
 }
 END_TEST
 
-/* The clock follows the leader whose time the leases were started by, even if another leader's time
- * was further ahead. */
+/* The clock follows the leader that created the last log entry, because the leases were started on
+ * that leader's time. This holds even if another leader's time was further ahead. */
 START_TEST(the_time_of_the_last_entrys_leader_counts)
 {
     struct lq_cluster_clock clock;
@@ -357,7 +357,7 @@ START_TEST(an_age_needs_an_echoed_ping)
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
     lq_cluster_clock_sample_leader(&clock, 500, 0);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
-    lq_cluster_clock_sample_leader(&clock, 500, 9000); /* an echo from the future */
+    lq_cluster_clock_sample_leader(&clock, 500, 9000); /* echoes a ping time in the future */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
     lq_cluster_clock_sample_leader(&clock, 500, 1000); /* a valid echo replaces it */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1000), 100);

@@ -105,7 +105,7 @@ static void run_for(struct node *node, uint64_t ms)
     }
 }
 
-/* Sends a request with a 2 s lease, and returns the response as of 50 ms later. */
+/* Sends a request with a 2 s lease, runs the node for 50 ms, and returns the response. */
 static enum lq_answer_kind send_request(struct node *node, enum lq_op op, const char *key,
                                         uint64_t token)
 {
@@ -145,8 +145,8 @@ static void check_origins(const struct node *node)
     ck_assert_uint_eq(lq_table_counts(table).waiters, 0);
 }
 
-/* Checks that the lock is still held. A node that reuses the id of `origin` must not mistake it for
- * the result of its own command. */
+/* Checks that the lock is still held. A new node with the same id as `origin` must not mistake the
+ * lock for the result of its own command. */
 static void check_held(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
                        const char *key, uint64_t token, uint64_t stamp_ms)
 {

@@ -124,7 +124,7 @@ START_TEST(recovery_from_a_standby_warns)
     recovery = read_disk(CLUSTER, &old.files, NULL, LQ_RECOVERY_GOOD);
     ck_assert(lq_disaster_recovery_recover(recovery, &options, &result));
     ck_assert_ptr_nonnull(strstr(result.text, "not a voter"));
-    /* A removed node's waiter is already gone. */
+    /* Removing a node already dropped its waiter, so recovery drops one fewer. */
     ck_assert_uint_eq(result.dropped, _i == 0 ? 1 : 2);
     lq_recovery_free(recovery);
     lq_disaster_recovery_done(&result);

@@ -70,7 +70,8 @@ START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
     ck_assert_uint_eq(acknowledged_to(2), 5);
     append(3, 3, 3, 2, 3, 1); /* replaces 3, 4 and 5 */
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 2);
-    lq_engine_stored(one->engine, 2); /* the old write of 2 to 5, as clamped by the log store */
+    /* the old write of 2 to 5, which the log store reports as 2 */
+    lq_engine_stored(one->engine, 2);
     lq_engine_stored(one->engine, 1);
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 2);
     append(3, 3, 6, 3, 0, 1);

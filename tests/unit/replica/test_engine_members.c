@@ -208,7 +208,7 @@ START_TEST(a_change_that_arrives_committed_is_permanent)
 END_TEST
 
 /* One message has two changes. The first is committed, whether or not the commit index shows it.
- * Rolling back the second must restore the first. */
+ * Rolling back the second must restore the configuration of the first. */
 START_TEST(a_roll_back_finds_the_members_of_the_change_before)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_STANDBY);

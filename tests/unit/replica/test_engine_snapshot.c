@@ -68,7 +68,7 @@ END_TEST
 START_TEST(a_node_restarts_from_a_snapshot)
 {
     lead_far(40);
-    take_snapshot(30, 15); /* any leader still has the entries that node 3 lacks */
+    take_snapshot(30, 15); /* whichever node leads has the entries that node 3 lacks */
     lq_engines_stop(&engines, 1);
     one->start.snapshot.index = 30;
     lq_engines_start(&engines, 1);
@@ -94,8 +94,8 @@ START_TEST(a_follower_within_the_kept_log_needs_no_snapshot)
 }
 END_TEST
 
-/* The leader requests the same snapshot repeatedly. The engine itself sends none of it to the
- * follower. */
+/* The leader's engine repeatedly calls on_snapshot_wanted for the same snapshot. It sends no
+ * snapshot data itself. */
 START_TEST(a_follower_behind_the_kept_log_needs_the_snapshot)
 {
     lead_far(40);

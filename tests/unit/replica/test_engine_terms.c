@@ -78,7 +78,8 @@ static enum lq_nodes_fate drop_results(uint32_t from, uint32_t to, const struct 
                                                                       : LQ_NODES_PASS;
 }
 
-/* This rule prevents the known safety bug in Raft's single-server membership changes. */
+/* A new leader must commit an entry of its own term before it changes the membership. This prevents
+ * the known safety bug in Raft's single-server membership changes. */
 START_TEST(changes_wait_for_the_commit_of_the_terms_own_entry)
 {
     nodes.filter = drop_results;
@@ -210,8 +211,8 @@ START_TEST(the_origin_of_a_removed_node_is_closed)
 }
 END_TEST
 
-/* The last two voters may shrink only to the leader itself. Any other sole voter would become a
- * second leader in the same term. */
+/* Of the last two voters, only the follower may be removed. If the follower became the sole voter,
+ * it would be a second leader in the same term. */
 START_TEST(the_last_voters_are_not_removed)
 {
     nodes.nodes[3].may_stop = nodes.nodes[2].may_stop = true;

@@ -85,7 +85,8 @@ END_TEST
 
 /* ---- RequestVote responses. */
 
-/* libraft would read its candidate state in any role. */
+/* Without the engine's check, libraft would read its candidate state even as a follower or leader.
+ */
 START_TEST(a_non_candidate_ignores_vote_results)
 {
     lq_engines_start_all(&engines, 1);

@@ -315,7 +315,7 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
         &store, &(struct lq_journal_record){.kind = LQ_JOURNAL_MARK, .index = last, .term = 1});
     run();
     lq_store_trim(&store, last + 1);
-    takes_nothing(); /* the mark is not durable */
+    takes_nothing(); /* the snapshot's journal record is not durable */
     effect.kind = LQ_EFFECT_WRITE;
     effect.write = (struct lq_journal_write){0};
     (void)lq_store_written(&store);
@@ -334,7 +334,7 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
 }
 END_TEST
 
-/* The old segment's seal has yet to be written. */
+/* The old segment must stay, because its closing record (the seal) has yet to be written. */
 START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
 {
     uint64_t last;

@@ -1,4 +1,4 @@
-/* Tests how the proposer numbers, holds back and responds to requests, with and without a leader.
+/* Tests how the proposer submits, holds back and responds to requests, with and without a leader.
  */
 #include "lq_test.h"
 #include "support/replica_rig.h"
@@ -242,7 +242,7 @@ START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
     {
         const char *heard = lq_rig_recv_text(client);
-        /* The timing of the election decides whether the acquire without a wait is in time. */
+        /* The try-acquire succeeds or times out, depending on how long the election takes. */
         ck_assert_msg(strcmp(heard, "A 1 7 key; T 8 key; R 1 key; A 2 9 key") == 0 ||
                           strcmp(heard, "B 8 key; A 1 7 key; R 1 key; A 2 9 key") == 0,
                       "%s", heard);
@@ -250,7 +250,7 @@ START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
 }
 END_TEST
 
-/* ---- The outcome of a numbered request is never guessed. */
+/* ---- The outcome of a submitted request is never guessed. */
 
 START_TEST(numbered_acquires_stay_open_and_are_closed_five_seconds_after_their_wait)
 {

@@ -63,8 +63,8 @@ START_TEST(the_local_table_responds_if_outcomes_are_lost)
 }
 END_TEST
 
-/* A new leader drops commands until it is ready, and then requests them again. Origins resend at
- * once, instead of waiting for their retry timer. */
+/* A new leader drops commands until it is ready, and then requests them again. The other nodes
+ * resend at once, instead of waiting for their retry timer. */
 START_TEST(commands_are_resent_when_a_new_leader_requests_them)
 {
     struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);

@@ -11,7 +11,7 @@
 #define LONG_MS 2500
 
 static struct lq_nodes nodes;
-static struct lq_rig_client *prober, *other; /* both on node 2; only `prober` sent a probe */
+static struct lq_rig_client *prober, *other; /* both on node 2; only `prober` requested INFO */
 
 static void tear_down(void)
 {
@@ -40,7 +40,7 @@ static void lose_quorum(void)
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 500);
-    LQ_RECEIVES(prober, ""); /* no report yet, because this may be a normal election */
+    LQ_RECEIVES(prober, ""); /* no INFO frame yet, because this may be a normal election */
 }
 
 /* ---- INFO frames. */
@@ -76,8 +76,8 @@ START_TEST(only_the_second_probe_learns_the_instance)
 }
 END_TEST
 
-/* A timeout (T) would tell a script that the job is running elsewhere. Clients that do not
- * understand FAILED (F) still get a timeout. */
+/* An acquire that reached no leader gets FAILED (F), because a timeout (T) would suggest that
+ * another client holds the lock. Clients that do not understand FAILED still get a timeout. */
 START_TEST(a_wait_that_no_leader_saw_is_not_reported_as_held)
 {
     lq_nodes_kill(&nodes, 1);

@@ -1,5 +1,5 @@
-/* Tests a proposer that was out of contact: stale grants, a closed origin, and a snapshot that
- * skips outcomes. */
+/* Tests a proposer that was out of contact: grants arrive late, the leader has closed its origin,
+ * or an installed snapshot skips the outcomes of its commands. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -379,7 +379,7 @@ START_TEST(an_installed_snapshot_resolves_pending_requests)
 }
 END_TEST
 
-/* A numbered command that never reached the leader is resent and applied. */
+/* A submitted command that never reached the leader is resent and applied. */
 START_TEST(commands_missing_from_a_snapshot_are_resent)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);

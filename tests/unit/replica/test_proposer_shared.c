@@ -61,7 +61,8 @@ START_TEST(holders_of_all_nodes)
 }
 END_TEST
 
-/* The leader can report that a query was applied, but the result must come from the local table. */
+/* The leader's outcome only says that a holder query was applied. The follower must read the result
+ * from its own lock table. */
 START_TEST(queries_are_served_from_the_local_table)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3),

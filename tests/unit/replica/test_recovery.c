@@ -310,7 +310,7 @@ START_TEST(a_snapshot_within_the_log_keeps_the_log)
 }
 END_TEST
 
-/* The snapshot file was renamed, but its mark is not in the journal yet. */
+/* The snapshot file was renamed, but the journal has no MARK record for it yet. */
 START_TEST(a_snapshot_without_its_mark_keeps_the_log)
 {
     write_log(40);

@@ -141,13 +141,13 @@ START_TEST(nodes_listen_before_they_create)
     ck_assert(!observe_hello(1, survivor(nodes.options.cluster + 1, 1)));
     lq_nodes_advance(&nodes, 2000);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
-    lq_nodes_advance(&nodes, 3000); /* the other cluster is now considered gone */
+    lq_nodes_advance(&nodes, 3000); /* the other cluster is now assumed to have stopped */
     ck_assert_ptr_null(lq_replica_not_ready(replica_of(1)));
 }
 END_TEST
 
-/* The node learns of its cluster from a HELLO or from a refusal. It must also not give the other
- * two nodes a quorum. */
+/* An empty node learns that its cluster already exists, from a HELLO or from a refused link. It
+ * must neither create the cluster nor help the other two nodes to do so. */
 START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
 {
     struct lq_hello hello;
@@ -165,7 +165,8 @@ START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
 }
 END_TEST
 
-/* If node 3 knew of an existing cluster, it would send the same HELLO and then refuse the reply. */
+/* A HELLO does not prove that node 3 agrees to create the cluster. If it knew of an existing
+ * cluster, it would send the same HELLO and only then refuse the link. */
 START_TEST(hellos_alone_create_no_cluster)
 {
     lq_nodes_cut(&nodes, 3, true); /* links come up, but messages are dropped */

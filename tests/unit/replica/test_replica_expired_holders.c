@@ -1,6 +1,7 @@
-/* A holder whose lease has ended by an entry's timestamp never blocks an acquire, appears in a
- * holder query (W) or releases its lock. This must hold whatever is uncommitted when the leader
- * builds that entry. Each test runs at every feature level that has shared locks. */
+/* Tests that a holder whose lease has ended by an entry's timestamp cannot block an acquire, appear
+ * in a holder query (W) or release its lock. This must be true regardless of which entries are
+ * uncommitted when the leader builds that entry. Each test runs at every feature level that has
+ * shared locks. */
 #include "lq_feature_level.h"
 #include "lq_force_release.h"
 #include "lq_test.h"
@@ -74,7 +75,7 @@ static void assert_gone(enum request request, unsigned token, unsigned n_live)
 }
 
 /* Gives the key `n` shared holders, with tokens 1 to `n` and 2 s leases. The first lease ends 40 ms
- * before the others. Returns 20 ms before it ends, with commits stalled. */
+ * before the others. On return, the first lease has 20 ms left, with commits stalled. */
 static void share(unsigned n)
 {
     for (unsigned i = 1; i <= n; i++) {

@@ -65,8 +65,8 @@ START_TEST(a_connected_waiter_gets_the_grant)
 }
 END_TEST
 
-/* An acquire in the same iteration is blocked by neither the expired holder nor the disconnected
- * waiter. */
+/* An acquire in the same event loop iteration as the expiry is blocked by neither the expired
+ * holder nor the disconnected waiter. */
 START_TEST(an_acquire_skips_expired_holders_and_cancelled_waiters)
 {
     hold_and_wait(2);
@@ -92,8 +92,8 @@ START_TEST(a_release_after_the_end_is_too_late)
 }
 END_TEST
 
-/* One command admits a few hundred waiters. The leader continues on its own until all are admitted,
- * without further client requests. */
+/* One command grants the lock to (admits) only a few hundred waiters. The leader continues on its
+ * own until all are admitted, without further client requests. */
 START_TEST(a_release_admits_many_waiters)
 {
     enum { READERS = 3000 };

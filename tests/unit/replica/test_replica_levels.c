@@ -146,7 +146,7 @@ START_TEST(a_new_cluster_grants_nothing_in_its_quarantine)
     LQ_RECEIVES(client, "");
     lq_nodes_advance(&nodes, 1500);
     LQ_RECEIVES(client, "A 1 7 key");
-    for (uint32_t id = 1; id <= 3; id++) { /* the option applies only to new clusters */
+    for (uint32_t id = 1; id <= 3; id++) { /* quarantine_ms applies only to new clusters */
         lq_nodes_kill(&nodes, id);
     }
     nodes.options.quarantine_ms = 1000000;
@@ -268,8 +268,8 @@ START_TEST(an_uncommitted_level_is_rolled_back)
 }
 END_TEST
 
-/* Builds a segment that needs feature level 2. In a level 1 cluster, the leader must not accept it
- * and no node may apply it. */
+/* Builds a segment of commands that needs feature level 2. In a level 1 cluster, the leader must
+ * not accept it and no node may apply it. */
 static void put_long_segment(struct lq_buffer *out, uint64_t incarnation)
 {
     struct lq_origin_id id = {.node = 3, .incarnation = incarnation};

@@ -135,8 +135,8 @@ END_TEST
 
 /* ---- Leases. */
 
-/* With 150 ms of one-way latency, a commit takes 300 ms. A renewal to confirm it would take just as
- * long. */
+/* With 150 ms of one-way latency, a commit takes 300 ms. The grant must be delivered anyway,
+ * because a renewal to confirm it would take just as long. */
 START_TEST(short_leases_work_with_high_latency)
 {
     struct lq_rig_client *clients[4];
@@ -161,7 +161,8 @@ START_TEST(short_leases_work_with_high_latency)
 }
 END_TEST
 
-/* Faults that follow each other inflate both estimates, although the nodes are near. */
+/* Consecutive faults inflate the estimates of the RTT and the commit time, although the nodes are
+ * close together. A late grant must still be confirmed by a renewal. */
 START_TEST(delays_do_not_make_a_stale_grant_fresh)
 {
     struct lq_rig_client *client;

@@ -111,7 +111,7 @@ START_TEST(an_operator_ends_the_quarantine)
     client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "S 9000 5000 1 7 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_RECEIVES(client, "F S 4 7 key"); /* this client has not probed for feature level 3 */
+    LQ_RECEIVES(client, "F S 4 7 key"); /* this client has not announced support for level 3 */
     ck_assert_int_eq(
         lq_replica_end_quarantine(replica_of(lq_nodes_leader(&nodes) % 3 + 1), LQ_QUARANTINE_END),
         LQ_CHANGE_NOT_LEADER);

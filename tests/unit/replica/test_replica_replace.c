@@ -278,8 +278,8 @@ static void open_later_boot_of_node_4(void)
     lq_buffer_done(&buffer);
 }
 
-/* Node 2 was paused, and reads about node 4's next boot before it reads the messages of the
- * previous boot. It must ignore those messages without treating them as invalid. */
+/* Node 2 was paused. It learns from the log that node 4 has restarted, and only then reads messages
+ * from node 4's previous process. It must ignore them without treating them as invalid. */
 START_TEST(late_messages_from_an_earlier_boot_are_ignored)
 {
     struct lq_origin_state origin;

@@ -230,7 +230,8 @@ START_TEST(the_two_newest_files_stay)
 }
 END_TEST
 
-/* The journal still records the lost snapshot, and the recorded index must never decrease. */
+/* The journal still has the index of the lost snapshot. A new snapshot must not have a lower index.
+ */
 START_TEST(no_snapshot_is_taken_below_a_lost_one)
 {
     struct lq_nodes_node *node = &nodes.nodes[3];

@@ -76,7 +76,8 @@ static void run_after_copy(unsigned starts)
 }
 
 static const struct {
-    /* Boots of the real disk after the copy was made; boots of the copy without any peer. */
+    /* How often the real disk starts after it was copied, and how often the copy then starts while
+     * no peer is up. */
     unsigned starts, lone_starts;
 } copies[] = {{1, 0}, {2, 0}, {5, 0}, {1, 1}, {2, 12}, {1, 700}};
 
@@ -110,8 +111,8 @@ START_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum)
 }
 END_TEST
 
-/* The rolled-back node joins a running cluster, and must detect the rollback from what the log
- * records. */
+/* The rolled-back node joins a running cluster, and must detect the rollback from its own boot
+ * numbers in the Raft log. */
 START_TEST(a_rolled_back_node_detects_it_from_the_log)
 {
     struct copy copy;
@@ -156,8 +157,8 @@ static enum lq_nodes_fate count_opens(uint32_t from, uint32_t to, const struct l
     return LQ_NODES_PASS;
 }
 
-/* Otherwise, after a power failure, a log could record a boot that the node's own disk shows as
- * inactive. */
+/* The journal record that marks a boot as active must be durable before the boot number enters the
+ * Raft log. Otherwise, after a power failure, the intact disk would look rolled back. */
 START_TEST(a_boot_is_durably_active_before_it_opens_its_origin)
 {
     lq_nodes_lead(&nodes, 1);
@@ -200,7 +201,7 @@ START_TEST(last_boot_is_the_first_message_of_a_link)
 END_TEST
 
 /* A HELLO cannot reveal a rollback if the copy happens to pick the same boot number as the lost
- * boot. */
+ * boot. The node must detect the rollback itself, and stop. */
 START_TEST(a_copy_with_the_logged_boot_number_stops)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT};
@@ -260,8 +261,8 @@ START_TEST(a_node_may_be_downgraded)
 }
 END_TEST
 
-/* Node 2's HELLO lists an earlier boot that reached no peer, which the first HELLO format cannot
- * express. */
+/* Node 2's HELLO lists an earlier boot that reached no peer, which the level 1 HELLO format cannot
+ * express. A fallback to that format must not look like a rollback. */
 START_TEST(a_fallback_to_the_first_form_is_accepted)
 {
     struct lq_hello hello, first;

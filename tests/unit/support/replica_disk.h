@@ -27,7 +27,8 @@ struct lq_nodes_file *lq_nodes_temporary_file(struct lq_nodes *nodes, uint32_t i
 size_t lq_nodes_finished_files(const struct lq_nodes *nodes, uint32_t id, uint64_t *ret_newest,
                                uint64_t *ret_oldest);
 
-/* Check for, or discard, queued effects of type `kind` on a stalled disk. */
+/* For a stalled disk: the first function returns whether an effect of type `kind` is queued, and
+ * the second discards all such effects. */
 bool lq_nodes_is_pending(const struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind);
 void lq_nodes_drop_pending(struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind);
 

@@ -105,7 +105,7 @@ uint64_t lq_nodes_own_ms(const struct lq_nodes *nodes, uint32_t id);
 
 struct lq_replica_status lq_nodes_status(const struct lq_nodes *nodes, uint32_t id);
 
-/* Returns the token that holds `key` in the table of node `id`, or 0 if the key is free. */
+/* Returns the token of the holder of `key` in the table of node `id`, or 0 if the key is free. */
 uint64_t lq_nodes_holder(const struct lq_nodes *nodes, uint32_t id, const char *key);
 uint64_t lq_nodes_waiters(const struct lq_nodes *nodes, uint32_t id);
 
