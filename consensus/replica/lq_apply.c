@@ -248,8 +248,8 @@ bool lq_apply_is_ready(const struct lq_replica *replica)
  * clock is needed to compute how old their outcomes are. */
 void lq_apply(struct lq_replica *replica)
 {
-    while (lq_apply_is_ready(replica) && replica->n_commands < replica->turn_commands &&
-           replica->applied < replica->turn_applied) {
+    while (lq_apply_is_ready(replica) && replica->n_commands < replica->n_commands_limit &&
+           replica->applied < replica->applied_limit) {
         apply_entry(replica);
     }
     lq_replica_watch_role(replica);
@@ -257,6 +257,6 @@ void lq_apply(struct lq_replica *replica)
 
 void lq_apply_reset_budget(struct lq_replica *replica)
 {
-    replica->turn_commands = replica->n_commands + LQ_ITERATION_COMMANDS;
-    replica->turn_applied = replica->applied + LQ_ITERATION_COMMANDS;
+    replica->n_commands_limit = replica->n_commands + LQ_ITERATION_COMMANDS;
+    replica->applied_limit = replica->applied + LQ_ITERATION_COMMANDS;
 }

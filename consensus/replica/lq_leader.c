@@ -295,14 +295,14 @@ void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *
     if (peer == NULL || !peer->is_linked || !is_reportable) {
         return;
     }
-    if (peer->outcomes_of != outcome->origin.incarnation) {
+    if (peer->outcomes_incarnation != outcome->origin.incarnation) {
         peer->n_outcomes = 0; /* drop the outcomes for an earlier incarnation */
     }
     if (peer->n_outcomes == peer->outcomes_cap) {
         peer->outcomes_cap = peer->outcomes_cap == 0 ? 64 : 2 * peer->outcomes_cap;
         peer->outcomes = lq_realloc(peer->outcomes, peer->outcomes_cap, sizeof *peer->outcomes);
     }
-    peer->outcomes_of = outcome->origin.incarnation;
+    peer->outcomes_incarnation = outcome->origin.incarnation;
     peer->outcomes[peer->n_outcomes++] = (struct lq_message_outcome){.kind = outcome->kind,
                                                                      .lease_ms = outcome->lease_ms,
                                                                      .seq = outcome->seq,
@@ -320,7 +320,8 @@ void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer)
         return;
     }
     if (lq_table_origin(replica->table, peer->node, &state)) {
-        bool is_present = peer->n_outcomes == 0 || peer->outcomes_of == state.id.incarnation;
+        bool is_present =
+            peer->n_outcomes == 0 || peer->outcomes_incarnation == state.id.incarnation;
         lq_peer_send(replica, peer,
                      &(struct lq_message){.kind = lq_table_level(replica->table) > 1
                                                       ? LQ_MESSAGE_OUTCOMES_2
@@ -337,7 +338,7 @@ void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer)
 
 /* ---- Time. */
 
-static bool keeps_time(const struct lq_replica *replica)
+static bool must_persist_time(const struct lq_replica *replica)
 {
     return lq_table_counts(replica->table).keys > 0 ||
            lq_table_instance(replica->table)->is_quarantined;
@@ -374,7 +375,7 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica)
     if (due_ms != LQ_NEVER && replica->applied >= lead->expires_index) {
         deadline = own_time_of(replica, due_ms);
     }
-    if (keeps_time(replica)) {
+    if (must_persist_time(replica)) {
         deadline = lq_earlier(deadline, lead->proposed_ms + IDLE_ENTRY_MS);
     }
     return deadline > room_ms ? deadline : room_ms;
@@ -382,5 +383,6 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica)
 
 bool lq_lead_is_idle_due(const struct lq_replica *replica)
 {
-    return replica->now_ms >= replica->lead.proposed_ms + IDLE_ENTRY_MS && keeps_time(replica);
+    return replica->now_ms >= replica->lead.proposed_ms + IDLE_ENTRY_MS &&
+           must_persist_time(replica);
 }

@@ -36,7 +36,7 @@ static bool is_member(const struct lq_replica *replica, uint32_t node)
 }
 
 /* Returns whether `node` is a member, or this node does not know the membership yet. */
-static bool belongs(const struct lq_replica *replica, uint32_t node)
+static bool may_be_member(const struct lq_replica *replica, uint32_t node)
 {
     return lq_replica_members(replica)->n == 0 || is_member(replica, node);
 }
@@ -63,7 +63,7 @@ static struct lq_peer *find_slot(struct lq_replica *replica, bool is_for_member)
     size_t n_non_members = 0;
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
-        if (!belongs(replica, peer->node)) {
+        if (!may_be_member(replica, peer->node)) {
             n_non_members++;
             non_member = non_member == NULL || !peer->is_linked ? peer : non_member;
         }
@@ -81,7 +81,7 @@ static struct lq_peer *find_slot(struct lq_replica *replica, bool is_for_member)
 struct lq_peer *lq_peer_get(struct lq_replica *replica, uint32_t node)
 {
     struct lq_peer *peer = lq_peer_find(replica, node);
-    if (peer == NULL && (peer = find_slot(replica, belongs(replica, node))) != NULL) {
+    if (peer == NULL && (peer = find_slot(replica, may_be_member(replica, node))) != NULL) {
         *peer = (struct lq_peer){.node = node, .received_loop = replica->loop_ms};
     }
     return peer;
@@ -293,7 +293,7 @@ static void watch_origins(struct lq_replica *replica)
 
 /* Returns the reason to close an established link, or NULL. This node may learn the reason from the
  * log only after it accepted the link. */
-static const char *fault_of(const struct lq_replica *replica, const struct lq_peer *peer)
+static const char *reason_to_unlink(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     if (lq_creation_refuses(replica, peer->is_new)) {
         return "the peer would create a cluster that already exists";
@@ -312,7 +312,7 @@ static const char *fault_of(const struct lq_replica *replica, const struct lq_pe
 
 static void recheck_peer(struct lq_replica *replica, struct lq_peer *peer)
 {
-    const char *fault = peer->is_linked ? fault_of(replica, peer) : NULL;
+    const char *fault = peer->is_linked ? reason_to_unlink(replica, peer) : NULL;
     peer->needs_boot_check = false;
     if (fault != NULL) {
         lq_effects_put(

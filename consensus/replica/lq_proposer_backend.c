@@ -6,7 +6,7 @@
 #include "lq_proposer_impl.h"
 
 /* Limit on the requests that are submitted, rejected or timed out per event loop iteration. */
-#define TURN_REQUESTS 2048
+#define ITERATION_REQUESTS 2048
 
 static struct lq_replica *replica_of(struct lq_backend *backend)
 {
@@ -80,8 +80,8 @@ static void submit_held(struct lq_replica *replica)
     struct lq_proposer *proposer = &replica->proposer;
     lq_list_splice(&proposer->unrejectable, &proposer->held);
     lq_list_splice(&proposer->held, &proposer->unrejectable);
-    for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&proposer->held) && can_number(replica);
-         i++) {
+    for (int i = 0;
+         i < ITERATION_REQUESTS && !lq_list_is_empty(&proposer->held) && can_number(replica); i++) {
         struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         unhold(replica, request);
         lq_proposer_number_request(replica, request);
@@ -102,7 +102,7 @@ static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
 static void reject_held(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
-    for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&proposer->held); i++) {
+    for (int i = 0; i < ITERATION_REQUESTS && !lq_list_is_empty(&proposer->held); i++) {
         struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         bool is_change = lq_request_is_change(request);
         if (lq_request_supports_failed(request) &&
@@ -146,7 +146,7 @@ static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
         reject_held(replica);
     }
     for (int i = 0; i < LQ_PROPOSER_TIMERS; i++) {
-        for (int n = 0; n < TURN_REQUESTS && !lq_list_is_empty(&proposer->timers[i]); n++) {
+        for (int n = 0; n < ITERATION_REQUESTS && !lq_list_is_empty(&proposer->timers[i]); n++) {
             struct lq_request *first =
                 LQ_CONTAINER(proposer->timers[i].next, struct lq_request, in_timer);
             if (first->timeout_at_ms > now_ms) {

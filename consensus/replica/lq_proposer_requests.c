@@ -158,8 +158,8 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
  * outcome is therefore accepted if a quarter of its lease remains and its age is below either three
  * usual RTTs or 1.5 times the usual commit time. The second bound covers slow disks, and a nearby
  * leader with a distant quorum. */
-static bool is_young(struct lq_replica *replica, const struct lq_outcome *outcome,
-                     uint64_t limit_ms)
+static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome *outcome,
+                             uint64_t limit_ms)
 {
     uint64_t age_ms = lq_cluster_clock_age(&replica->clock, outcome->stamp_ms, replica->now_ms);
     uint64_t slow_ms;
@@ -174,14 +174,14 @@ static bool is_young(struct lq_replica *replica, const struct lq_outcome *outcom
 
 static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    return is_young(replica, outcome, lq_earlier(outcome->lease_ms / 4, FRESH_MS));
+    return is_recent_enough(replica, outcome, lq_earlier(outcome->lease_ms / 4, FRESH_MS));
 }
 
 /* Returns whether enough of a renewed lease remains for the renewal to still be valid when the
  * client receives the response. */
 static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    return is_young(replica, outcome, outcome->lease_ms / 2);
+    return is_recent_enough(replica, outcome, outcome->lease_ms / 2);
 }
 
 /* Renews a lock whose outcome is too stale to report, to get a fresh outcome. The renewal's outcome
@@ -354,14 +354,14 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
 
 /* ---- Operations on all submitted requests. */
 
-struct all {
+struct request_array {
     struct lq_request **items;
     size_t n;
 };
 
 static void collect(struct lq_map_node *node, void *argument)
 {
-    struct all *all = argument;
+    struct request_array *all = argument;
     all->items[all->n++] = LQ_CONTAINER(node, struct lq_request, by_seq);
 }
 
@@ -372,9 +372,10 @@ static int by_number(const void *a, const void *b)
 }
 
 /* Returns the submitted requests in sequence order. Free `items` with lq_free. */
-static struct all all_numbered(struct lq_proposer *proposer)
+static struct request_array all_numbered(struct lq_proposer *proposer)
 {
-    struct all all = {.items = lq_calloc(proposer->by_seq.count + 1, sizeof(struct lq_request *))};
+    struct request_array all = {
+        .items = lq_calloc(proposer->by_seq.count + 1, sizeof(struct lq_request *))};
     lq_map_each(&proposer->by_seq, collect, &all);
     qsort(all.items, all.n, sizeof *all.items, by_number);
     return all;
@@ -382,7 +383,7 @@ static struct all all_numbered(struct lq_proposer *proposer)
 
 void lq_proposer_drop_numbered(struct lq_replica *replica)
 {
-    struct all all = all_numbered(&replica->proposer);
+    struct request_array all = all_numbered(&replica->proposer);
     for (size_t i = 0; i < all.n; i++) {
         lq_proposer_give_up(replica, all.items[i]);
     }
@@ -391,7 +392,7 @@ void lq_proposer_drop_numbered(struct lq_replica *replica)
 
 /* Resolves a request whose outcome was skipped by an installed snapshot. The table shows whether an
  * acquire is waiting or holding. Any other outcome will never be known. */
-static void look_up(struct lq_replica *replica, struct lq_request *request)
+static void resolve_from_table(struct lq_replica *replica, struct lq_request *request)
 {
     struct lq_outcome outcome;
     enum lq_acquire_status fate = LQ_ACQUIRE_GONE;
@@ -409,7 +410,7 @@ static void look_up(struct lq_replica *replica, struct lq_request *request)
 void lq_proposer_snapshot_installed(struct lq_replica *replica)
 {
     struct lq_origin_state state;
-    struct all all;
+    struct request_array all;
     lq_proposer_check_origin(replica);
     if (!replica->proposer.is_open ||
         !lq_table_origin(replica->table, replica->options.node, &state)) {
@@ -418,7 +419,7 @@ void lq_proposer_snapshot_installed(struct lq_replica *replica)
     all = all_numbered(&replica->proposer);
     for (size_t i = 0; i < all.n; i++) {
         if (all.items[i]->seq <= state.last_seq) {
-            look_up(replica, all.items[i]);
+            resolve_from_table(replica, all.items[i]);
         }
     }
     lq_free(all.items);

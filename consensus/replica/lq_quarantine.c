@@ -60,7 +60,7 @@ static void former_members(const struct lq_replica *replica, struct lq_members *
     }
 }
 
-static bool sees_other(const struct lq_replica *replica)
+static bool sees_other_instance(const struct lq_replica *replica)
 {
     return is_probing(replica) && replica->now_ms < replica->quarantine.other_until_ms;
 }
@@ -80,7 +80,7 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
     status.is_probing = is_probing(replica);
     status.n_former = former.n;
     status.left_ms = status.is_active ? left_ms(replica) : 0;
-    if (sees_other(replica)) {
+    if (sees_other_instance(replica)) {
         status.other_address = replica->quarantine.other_address;
         status.other_cluster = replica->quarantine.other_cluster;
     }
@@ -101,7 +101,7 @@ bool lq_quarantine_may_open(const struct lq_replica *replica)
         lq_levels_in_log(replica) > lq_table_level(replica->table)) {
         return false; /* the entry that starts the quarantine is not applied yet */
     }
-    return !awaits_probes(replica) && !sees_other(replica);
+    return !awaits_probes(replica) && !sees_other_instance(replica);
 }
 
 /* ---- Probes. */
@@ -117,7 +117,7 @@ static const struct lq_member *member_at(const struct lq_replica *replica, const
     return NULL;
 }
 
-static bool is_ours(struct lq_replica *replica, const char *address)
+static bool is_self_or_linked_member(struct lq_replica *replica, const char *address)
 {
     const struct lq_member *member = member_at(replica, address);
     const struct lq_peer *peer = member == NULL ? NULL : lq_peer_find(replica, member->node);
@@ -129,7 +129,7 @@ void lq_replica_to_probe(struct lq_replica *replica, struct lq_members *ret_memb
 {
     former_members(replica, ret_members);
     for (size_t i = ret_members->n; i > 0; i--) {
-        if (is_ours(replica, ret_members->items[i - 1].address)) {
+        if (is_self_or_linked_member(replica, ret_members->items[i - 1].address)) {
             (void)lq_members_remove(ret_members, ret_members->items[i - 1].node);
         }
     }
@@ -164,7 +164,7 @@ enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
     if (!replica->lead.is_leading || replica->stop != NULL) {
         return LQ_CHANGE_NOT_LEADER;
     }
-    if (!is_forced && sees_other(replica)) {
+    if (!is_forced && sees_other_instance(replica)) {
         return LQ_CHANGE_INVALID;
     }
     if (!replica->lead.is_ready || lq_levels_is_initial_raise_pending(replica) ||
@@ -190,7 +190,7 @@ static uint64_t expiry_ms(const struct lq_replica *replica)
     if (!replica->lead.is_ready || !lq_table_instance(replica->table)->is_quarantined) {
         return LQ_NEVER;
     }
-    if (awaits_probes(replica) || sees_other(replica)) {
+    if (awaits_probes(replica) || sees_other_instance(replica)) {
         return replica->now_ms + REPEAT_MS;
     }
     due_ms = replica->now_ms + left_ms(replica);
@@ -211,7 +211,7 @@ void lq_quarantine_iterate(struct lq_replica *replica)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;
     log_change(replica);
-    if (quarantine->is_restart_due && replica->lead.is_ready && sees_other(replica)) {
+    if (quarantine->is_restart_due && replica->lead.is_ready && sees_other_instance(replica)) {
         quarantine->is_restart_due = !lq_lead_queue_quarantine(replica, LQ_QUARANTINE_RESTART);
     } else if (expiry_ms(replica) <= replica->now_ms) {
         quarantine->repeat_ms = replica->now_ms + REPEAT_MS;

@@ -235,8 +235,8 @@ static void begin_boot(struct lq_replica *replica, const struct lq_boot_history 
 {
     const struct lq_boot *last = &boots->latest;
     uint64_t random = lq_replica_random(replica, 0, UINT64_MAX - 1);
-    bool counts = replica->options.level_max == 1 && last->boot > 0;
-    replica->boot = counts ? last->boot + 1 : lq_boot_next(last, random);
+    bool increments = replica->options.level_max == 1 && last->boot > 0;
+    replica->boot = increments ? last->boot + 1 : lq_boot_next(last, random);
     replica->boots = *boots;
     lq_boot_history_begin(&replica->boots, replica->boot);
     replica->boots.latest.is_active = !tracks_active_boots(replica);
@@ -281,7 +281,7 @@ static bool is_sole_voter(const struct lq_replica *replica, const struct lq_memb
 }
 
 /* Starts Raft immediately, unless this is the first start of a node that must create a cluster. */
-static void begin_raft(struct lq_replica *replica, const struct lq_recovery_summary *facts)
+static void begin_raft(struct lq_replica *replica, const struct lq_recovery_summary *summary)
 {
     struct lq_journal_tail tail = replica->store.journal.state.tail;
     replica->creation.is_initialized =
@@ -290,7 +290,7 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_summ
         lq_creation_start(replica);
         return;
     }
-    if (tail.term > 0 && is_sole_voter(replica, &facts->members)) {
+    if (tail.term > 0 && is_sole_voter(replica, &summary->members)) {
         /* Start a new term. libraft would let a sole voter lead in its old term, in which a standby
          * may have an entry that is missing from this disk. */
         tail.term++;
@@ -316,7 +316,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
                                   struct lq_recovery *recovery, uint64_t now_ms)
 {
     struct lq_replica *replica = lq_calloc(1, sizeof *replica);
-    struct lq_recovery_summary facts = lq_recovery_summary(recovery);
+    struct lq_recovery_summary summary = lq_recovery_summary(recovery);
     LQ_CHECK(!lq_recovery_is_refused(recovery->verdict));
     LQ_CHECK(lq_replica_options_error(options) == NULL);
     replica->backend.ops = &lq_proposer_ops;
@@ -338,7 +338,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     lq_lead_init(replica);
     begin_boot(replica, &recovery->boots);
     put_first_records(replica, recovery->needs_restart);
-    begin_raft(replica, &facts);
+    begin_raft(replica, &summary);
     lq_apply_reset_budget(replica);
     lq_replica_write(replica);
     return replica;

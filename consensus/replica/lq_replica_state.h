@@ -79,7 +79,7 @@ struct lq_peer {
     /* Outcomes that this leader has yet to send to the peer's origin. */
     struct lq_message_outcome *outcomes;
     size_t n_outcomes, outcomes_cap;
-    uint64_t outcomes_of; /* the incarnation that the outcomes belong to */
+    uint64_t outcomes_incarnation; /* identifies the origin that they belong to */
     bool has_progress;
     struct lq_rtt rtt;
     struct lq_peer_rtt lag;
@@ -278,14 +278,14 @@ struct lq_snapshotter {
     struct lq_snapshot_name retired;     /* the third newest; deleted once `is_marking` clears */
     struct lq_durable_snapshot incoming; /* received, verified and offered to Raft */
     struct lq_table *restored;           /* the table loaded from `incoming` */
-    struct lq_table *left;  /* replaced table that is being freed incrementally, or NULL */
-    bool is_marking;        /* the journal record that refers to `newest` is not durable yet */
-    uint64_t mark_position; /* journal position of that record */
-    bool is_installing;     /* `newest` came from the leader and is being installed */
-    uint64_t bytes_at;      /* `applied_bytes` when the last snapshot started */
-    uint64_t wanted;        /* index that a requested snapshot must cover; 0: no request */
-    bool is_compacting;     /* more log entries remain to be freed */
-    bool is_reading;        /* a chunk is being read for the peer `reading_for` */
+    struct lq_table *old_table; /* replaced table that is being freed incrementally, or NULL */
+    bool is_marking;            /* the journal record that refers to `newest` is not durable yet */
+    uint64_t mark_position;     /* journal position of that record */
+    bool is_installing;         /* `newest` came from the leader and is being installed */
+    uint64_t bytes_at;          /* `applied_bytes` when the last snapshot started */
+    uint64_t wanted;            /* index that a requested snapshot must cover; 0: no request */
+    bool is_compacting;         /* more log entries remain to be freed */
+    bool is_reading;            /* a chunk is being read for the peer `reading_for` */
     uint32_t reading_for;
 };
 
@@ -330,7 +330,7 @@ struct lq_replica {
     uint64_t applied_bytes; /* total size of all entries applied */
     uint64_t n_commands;    /* total number of commands applied */
     /* This event loop iteration stops applying once `n_commands` or `applied` reaches its limit. */
-    uint64_t turn_commands, turn_applied;
+    uint64_t n_commands_limit, applied_limit;
     uint64_t removed_ms; /* when this node applied its own removal; 0: still a member */
 
     enum lq_engine_role role; /* as of the last lq_replica_watch_role */

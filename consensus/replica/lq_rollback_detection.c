@@ -31,7 +31,7 @@ void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node)
 
 /* Returns whether `boot`, a boot number of this node found in a Raft log, is in this disk's boot
  * history. */
-static bool has_own(const struct lq_replica *replica, uint64_t boot)
+static bool is_own_boot(const struct lq_replica *replica, uint64_t boot)
 {
     return LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)
                ? lq_boot_may_include(&replica->boots.latest, boot)
@@ -40,7 +40,7 @@ static bool has_own(const struct lq_replica *replica, uint64_t boot)
 
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot)
 {
-    if (!has_own(replica, boot)) {
+    if (!is_own_boot(replica, boot)) {
         lq_rollback_stop_reported(replica, node);
     }
 }
@@ -66,7 +66,7 @@ bool lq_rollback_is_active(const struct lq_replica *replica)
 
 /* ---- Boot numbers in the Raft log. */
 
-static struct lq_logged_boot *logged(const struct lq_replica *replica, uint32_t node)
+static struct lq_logged_boot *find_logged_boot(const struct lq_replica *replica, uint32_t node)
 {
     for (size_t i = 0; i < replica->rollback.n; i++) {
         if (replica->rollback.at[i].node == node) {
@@ -80,7 +80,7 @@ static struct lq_logged_boot *logged(const struct lq_replica *replica, uint32_t 
 static void record_origin(struct lq_replica *replica, struct lq_origin_id origin)
 {
     struct lq_rollback *rollback = &replica->rollback;
-    struct lq_logged_boot *info = logged(replica, origin.node);
+    struct lq_logged_boot *info = find_logged_boot(replica, origin.node);
     struct lq_peer *peer = lq_peer_find(replica, origin.node);
     uint64_t boot = origin.incarnation >> 32;
     if (info == NULL) {
@@ -97,7 +97,7 @@ static void record_origin(struct lq_replica *replica, struct lq_origin_id origin
     if (peer != NULL) {
         peer->needs_boot_check = true;
     }
-    if (origin.node == replica->options.node && !has_own(replica, boot)) {
+    if (origin.node == replica->options.node && !is_own_boot(replica, boot)) {
         stop_rolled_back(replica);
     }
 }
@@ -124,9 +124,9 @@ void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
 }
 
 /* Returns the latest boot of `node` in the log or the table, or 0 if there is none. */
-static uint64_t latest(const struct lq_replica *replica, uint32_t node)
+static uint64_t latest_logged_boot(const struct lq_replica *replica, uint32_t node)
 {
-    const struct lq_logged_boot *info = logged(replica, node);
+    const struct lq_logged_boot *info = find_logged_boot(replica, node);
     struct lq_origin_state origin;
     uint64_t boot = info == NULL ? 0 : info->boot;
     if (lq_table_origin(replica->table, node, &origin) && origin.id.incarnation >> 32 > boot) {
@@ -137,7 +137,7 @@ static uint64_t latest(const struct lq_replica *replica, uint32_t node)
 
 void lq_rollback_check_own(struct lq_replica *replica)
 {
-    if (!has_own(replica, latest(replica, replica->options.node))) {
+    if (!is_own_boot(replica, latest_logged_boot(replica, replica->options.node))) {
         stop_rolled_back(replica);
     }
 }
@@ -172,7 +172,7 @@ bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_pee
 
 bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer *peer)
 {
-    return !lq_boot_may_include_logged(&peer->boot_info, latest(replica, peer->node));
+    return !lq_boot_may_include_logged(&peer->boot_info, latest_logged_boot(replica, peer->node));
 }
 
 /* ---- Checking a HELLO. */
@@ -191,8 +191,9 @@ static enum lq_link_verdict check_disk(const struct lq_replica *replica,
         !is_joining(replica, hello->from, hello->boot)) {
         return LQ_LINK_LOST_DISK;
     }
-    return lq_boot_may_include_logged(&info, latest(replica, hello->from)) ? LQ_LINK_OK
-                                                                           : LQ_LINK_OLD_DISK;
+    return lq_boot_may_include_logged(&info, latest_logged_boot(replica, hello->from))
+               ? LQ_LINK_OK
+               : LQ_LINK_OLD_DISK;
 }
 
 /* Returns whether the peer's boot history includes a boot that this node already refused as a disk
@@ -201,14 +202,14 @@ static enum lq_link_verdict check_disk(const struct lq_replica *replica,
 static bool has_refused_boot(const struct lq_replica *replica, const struct lq_peer *peer,
                              const struct lq_boot *info)
 {
-    uint64_t logged_boot = latest(replica, peer->node);
+    uint64_t logged_boot = latest_logged_boot(replica, peer->node);
     return peer->rolled_back_boot != 0 && lq_boot_includes(info, peer->rolled_back_boot) &&
            !(logged_boot > peer->rolled_back_boot && lq_boot_includes(info, logged_boot));
 }
 
 /* Returns whether two HELLOs with the same boot number come from different disks. A level 1 HELLO
  * has no history to compare, and any node may fall back to that format. */
-static bool is_twin(const struct lq_boot *known, const struct lq_boot *info)
+static bool is_same_boot_on_other_disk(const struct lq_boot *known, const struct lq_boot *info)
 {
     bool has_history = info->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
     return info->boot == known->boot && known->level > 1 && has_history &&
@@ -223,7 +224,8 @@ static bool is_rolled_back(const struct lq_replica *replica, const struct lq_pee
 {
     return has_refused_boot(replica, peer, info) ||
            (peer->boot != 0 && !peer->is_new &&
-            (!lq_boot_may_include(info, peer->boot) || is_twin(&peer->boot_info, info)));
+            (!lq_boot_may_include(info, peer->boot) ||
+             is_same_boot_on_other_disk(&peer->boot_info, info)));
 }
 
 /* A boot number below the known one normally means a delayed HELLO. An empty disk restarts the
@@ -253,7 +255,7 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello)
 {
     const struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT,
-                                       .boot = latest(replica, peer->node)};
+                                       .boot = latest_logged_boot(replica, peer->node)};
     /* A level 1 HELLO for the same boot has no history, so keep the one already known. */
     if (hello->level > 1 || hello->boot != peer->boot_info.boot) {
         peer->boot_info = lq_boot_of(hello);

@@ -200,7 +200,8 @@ static void answer_chunk(struct lq_replica *replica, uint32_t node, const struct
                  NULL, NULL, false);
 }
 
-static bool is_present(const struct lq_receiving *receiving, const struct lq_message *chunk)
+static bool is_current_transfer(const struct lq_receiving *receiving,
+                                const struct lq_message *chunk)
 {
     return receiving->is_active && receiving->name.index == chunk->index &&
            receiving->name.term == chunk->index_term && receiving->check == chunk->check &&
@@ -243,7 +244,7 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
         answer_chunk(replica, node, chunk, chunk->total);
         return;
     }
-    if (!is_present(receiving, chunk) && chunk->offset == 0) {
+    if (!is_current_transfer(receiving, chunk) && chunk->offset == 0) {
         if (receiving->is_active) {
             drop(replica);
         }
@@ -253,7 +254,7 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
             .total = chunk->total,
             .check = chunk->check};
     }
-    if (!is_present(receiving, chunk)) {
+    if (!is_current_transfer(receiving, chunk)) {
         answer_chunk(replica, node, chunk, 0);
         return;
     }

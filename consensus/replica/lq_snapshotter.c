@@ -41,8 +41,8 @@ void lq_snapshotter_done(struct lq_replica *replica)
 
 void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *table)
 {
-    (void)lq_table_free_part(replica->snapshots.left, UINT64_MAX);
-    replica->snapshots.left = table;
+    (void)lq_table_free_part(replica->snapshots.old_table, UINT64_MAX);
+    replica->snapshots.old_table = table;
 }
 
 void lq_snapshotter_abort(struct lq_replica *replica)
@@ -74,7 +74,7 @@ static bool has_grown(const struct lq_replica *replica, uint64_t times)
 
 /* Returns whether a backup needs a new snapshot now. The backup waits while a follower is receiving
  * the newest snapshot, because that transfer would have to restart. */
-static bool is_wanted(const struct lq_replica *replica)
+static bool is_wanted_for_backup(const struct lq_replica *replica)
 {
     return replica->snapshots.wanted > replica->snapshots.newest.name.index &&
            !lq_transfer_is_pinned(replica);
@@ -102,7 +102,7 @@ static bool is_due(const struct lq_replica *replica)
 
 bool lq_snapshotter_is_overdue(const struct lq_replica *replica)
 {
-    return (has_grown(replica, 2) || is_wanted(replica)) &&
+    return (has_grown(replica, 2) || is_wanted_for_backup(replica)) &&
            replica->snapshots.taking.snapshot == NULL && !replica->snapshots.taking.is_finishing &&
            !replica->snapshots.is_marking;
 }
@@ -164,7 +164,8 @@ static uint64_t next_batch_size(const struct lq_replica *replica)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
     uint64_t since_ms = replica->now_ms - snapshots->taking.batch_ms + 1;
-    uint64_t owed = is_wanted(replica) ? snapshots->taking.n_keys * since_ms / BACKUP_MS : 0;
+    uint64_t owed =
+        is_wanted_for_backup(replica) ? snapshots->taking.n_keys * since_ms / BACKUP_MS : 0;
     if (owed >= BATCH_LOCKS ||
         replica->applied_bytes - snapshots->bytes_at >= replica->options.snapshot_bytes / 2) {
         return BATCH_LOCKS;
@@ -200,7 +201,7 @@ static bool is_taking(const struct lq_replica *replica)
 
 uint64_t lq_snapshotter_deadline(const struct lq_replica *replica)
 {
-    if (replica->snapshots.left != NULL || replica->snapshots.is_compacting) {
+    if (replica->snapshots.old_table != NULL || replica->snapshots.is_compacting) {
         return 0;
     }
     return is_taking(replica) ? replica->snapshots.taking.batch_ms : LQ_NEVER;
@@ -208,11 +209,11 @@ uint64_t lq_snapshotter_deadline(const struct lq_replica *replica)
 
 void lq_snapshotter_iterate(struct lq_replica *replica)
 {
-    if (may_begin(replica) && (is_due(replica) || is_wanted(replica))) {
+    if (may_begin(replica) && (is_due(replica) || is_wanted_for_backup(replica))) {
         begin(replica);
     }
-    if (lq_table_free_part(replica->snapshots.left, BATCH_LOCKS)) {
-        replica->snapshots.left = NULL;
+    if (lq_table_free_part(replica->snapshots.old_table, BATCH_LOCKS)) {
+        replica->snapshots.old_table = NULL;
     }
     if (is_taking(replica) && replica->now_ms >= replica->snapshots.taking.batch_ms) {
         step(replica);

@@ -308,23 +308,23 @@ struct lq_recovery_summary lq_recovery_summary(const struct lq_recovery *recover
 {
     const struct lq_journal_tail *tail = &recovery->scan.state.tail;
     const struct lq_raftlog *log = &recovery->log;
-    struct lq_recovery_summary facts = {.term = tail->term,
-                                        .vote = tail->vote,
-                                        .boot = tail->boot,
-                                        .first_index = log->base.index + 1,
-                                        .last_index = lq_raftlog_last(log).index,
-                                        .last_term = lq_raftlog_last(log).term};
+    struct lq_recovery_summary summary = {.term = tail->term,
+                                          .vote = tail->vote,
+                                          .boot = tail->boot,
+                                          .first_index = log->base.index + 1,
+                                          .last_index = lq_raftlog_last(log).index,
+                                          .last_term = lq_raftlog_last(log).term};
     if (recovery->has_snapshot) {
-        facts.snapshot_index = recovery->snapshot.index;
-        facts.snapshot_term = recovery->snapshot.term;
-        facts.members = recovery->snapshot.members;
+        summary.snapshot_index = recovery->snapshot.index;
+        summary.snapshot_term = recovery->snapshot.term;
+        summary.members = recovery->snapshot.members;
     }
     for (size_t i = 0; i < log->count; i++) {
         const struct lq_raftlog_entry *entry = lq_raftlog_at(log, log->base.index + 1 + i);
         if (entry->type == LQ_ENTRY_MEMBERS &&
             log->base.index + 1 + i > recovery->snapshot.members_index) {
-            (void)lq_members_decode(&facts.members, entry->bytes, entry->len);
+            (void)lq_members_decode(&summary.members, entry->bytes, entry->len);
         }
     }
-    return facts;
+    return summary;
 }

@@ -257,7 +257,7 @@ END_TEST
 /* ---- Fast elections. */
 
 /* Lets both survivors retry fast elections. Returns the winner, which must emerge within 100 ms. */
-static uint32_t succeed(uint32_t dead)
+static uint32_t elect_successor(uint32_t dead)
 {
     uint64_t since = engines.now_ms;
     while (true) {
@@ -284,7 +284,7 @@ START_TEST(a_dead_leader_is_not_waited_for)
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 3);
     lq_engines_stop(&engines, 3);
-    ck_assert_uint_ne(succeed(3), 3);
+    ck_assert_uint_ne(elect_successor(3), 3);
 }
 END_TEST
 
@@ -367,7 +367,7 @@ START_TEST(skipped_time_changes_no_timing_later)
     leader = lq_engines_elect(&engines);
     for (int i = 0; i < 20; i++) {
         lq_engines_stop(&engines, leader);
-        next = succeed(leader);
+        next = elect_successor(leader);
         lq_engines_start(&engines, leader);
         lq_engines_advance(&engines, 50);
         leader = next;

@@ -117,7 +117,7 @@ static bool misses_a_renewal(void)
 }
 
 /* Several leaders in a row may fail while a grant is being confirmed. */
-START_TEST(a_renewal_that_came_late_itself_is_proved_again_and_again)
+START_TEST(a_late_confirming_renewal_is_repeated)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 20 30 7 key");
@@ -434,7 +434,7 @@ static Suite *proposer_suite(void)
     tcase_add_test(tcase, a_fresh_grant_is_delivered_as_it_is);
     tcase_add_test(tcase, a_stale_grant_is_delivered_once_a_renewal_has_proved_it);
     tcase_add_test(tcase, a_stale_grant_whose_lease_ended_closes_the_session);
-    tcase_add_test(tcase, a_renewal_that_came_late_itself_is_proved_again_and_again);
+    tcase_add_test(tcase, a_late_confirming_renewal_is_repeated);
     tcase_add_test(tcase, a_grant_that_is_not_confirmed_in_time_is_released);
     tcase_add_test(tcase, a_grant_delayed_by_a_partition_is_stale);
     tcase_add_test(tcase, a_stale_renewal_is_reported_once_another_confirms_it);

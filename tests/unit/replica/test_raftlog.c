@@ -8,7 +8,7 @@
 #define ENTRIES_MAX 2000
 #define LEN_MAX     40
 
-struct both {
+struct log_and_model {
     struct lq_raftlog log;
     uint64_t base, last; /* log indexes, also used to index the arrays */
     uint64_t terms[ENTRIES_MAX + 1];
@@ -25,95 +25,95 @@ static struct lq_raftlog_entry made_of(uint64_t seed, uint8_t bytes[LEN_MAX])
     return entry;
 }
 
-static void append(struct both *both, struct lq_rand *rand)
+static void append(struct log_and_model *pair, struct lq_rand *rand)
 {
     uint8_t bytes[LEN_MAX];
     struct lq_raftlog_entry entry;
-    uint64_t term = both->terms[both->last] + (lq_rand_below(rand, 4) == 0);
-    if (both->last == ENTRIES_MAX) {
+    uint64_t term = pair->terms[pair->last] + (lq_rand_below(rand, 4) == 0);
+    if (pair->last == ENTRIES_MAX) {
         return;
     }
-    both->last++;
-    both->terms[both->last] = term;
-    both->seeds[both->last] = lq_rand_next(rand);
-    entry = made_of(both->seeds[both->last], bytes);
-    lq_raftlog_append(&both->log, term, entry.type, entry.check, bytes, entry.len);
+    pair->last++;
+    pair->terms[pair->last] = term;
+    pair->seeds[pair->last] = lq_rand_next(rand);
+    entry = made_of(pair->seeds[pair->last], bytes);
+    lq_raftlog_append(&pair->log, term, entry.type, entry.check, bytes, entry.len);
 }
 
-static void check_entry(const struct both *both, uint64_t index)
+static void check_entry(const struct log_and_model *pair, uint64_t index)
 {
-    const struct lq_raftlog_entry *entry = lq_raftlog_at(&both->log, index);
+    const struct lq_raftlog_entry *entry = lq_raftlog_at(&pair->log, index);
     uint8_t bytes[LEN_MAX];
-    struct lq_raftlog_entry expected = made_of(both->seeds[index], bytes);
-    LQ_FAST_ASSERT(entry != NULL && entry->term == both->terms[index]);
+    struct lq_raftlog_entry expected = made_of(pair->seeds[index], bytes);
+    LQ_FAST_ASSERT(entry != NULL && entry->term == pair->terms[index]);
     LQ_FAST_ASSERT(entry->check == expected.check && entry->type == expected.type);
     LQ_FAST_ASSERT(entry->len == expected.len && memcmp(entry->bytes, bytes, entry->len) == 0);
-    LQ_FAST_ASSERT(lq_raftlog_term_of(&both->log, index) == both->terms[index]);
+    LQ_FAST_ASSERT(lq_raftlog_term_of(&pair->log, index) == pair->terms[index]);
 }
 
-static void check_all(const struct both *both)
+static void check_all(const struct log_and_model *pair)
 {
-    struct lq_raftlog_point last = lq_raftlog_last(&both->log);
+    struct lq_raftlog_point last = lq_raftlog_last(&pair->log);
     uint64_t bytes = 0;
-    LQ_FAST_ASSERT(last.index == both->last && last.term == both->terms[both->last]);
-    LQ_FAST_ASSERT(both->log.base.index == both->base);
-    LQ_FAST_ASSERT(lq_raftlog_term_of(&both->log, both->base) == both->terms[both->base]);
-    LQ_FAST_ASSERT(lq_raftlog_at(&both->log, both->base) == NULL);
-    LQ_FAST_ASSERT(lq_raftlog_at(&both->log, both->last + 1) == NULL);
-    LQ_FAST_ASSERT(lq_raftlog_term_of(&both->log, both->last + 1) == 0);
-    LQ_FAST_ASSERT(both->base == 0 || lq_raftlog_term_of(&both->log, both->base - 1) == 0);
-    for (uint64_t index = both->base + 1; index <= both->last; index++) {
-        check_entry(both, index);
-        bytes += lq_raftlog_at(&both->log, index)->len;
+    LQ_FAST_ASSERT(last.index == pair->last && last.term == pair->terms[pair->last]);
+    LQ_FAST_ASSERT(pair->log.base.index == pair->base);
+    LQ_FAST_ASSERT(lq_raftlog_term_of(&pair->log, pair->base) == pair->terms[pair->base]);
+    LQ_FAST_ASSERT(lq_raftlog_at(&pair->log, pair->base) == NULL);
+    LQ_FAST_ASSERT(lq_raftlog_at(&pair->log, pair->last + 1) == NULL);
+    LQ_FAST_ASSERT(lq_raftlog_term_of(&pair->log, pair->last + 1) == 0);
+    LQ_FAST_ASSERT(pair->base == 0 || lq_raftlog_term_of(&pair->log, pair->base - 1) == 0);
+    for (uint64_t index = pair->base + 1; index <= pair->last; index++) {
+        check_entry(pair, index);
+        bytes += lq_raftlog_at(&pair->log, index)->len;
     }
-    LQ_FAST_ASSERT(both->log.count == both->last - both->base && both->log.bytes == bytes);
+    LQ_FAST_ASSERT(pair->log.count == pair->last - pair->base && pair->log.bytes == bytes);
 }
 
 /* Performs a random operation: usually an append, sometimes a truncation or compaction, rarely a
  * restart. */
-static void step(struct both *both, struct lq_rand *rand)
+static void step(struct log_and_model *pair, struct lq_rand *rand)
 {
-    uint64_t kept = both->last - both->base, index;
+    uint64_t kept = pair->last - pair->base, index;
     switch (lq_rand_below(rand, 200)) {
     case 0:
-        index = both->base + 1 + lq_rand_below(rand, kept + 2);
-        lq_raftlog_truncate(&both->log, index);
-        both->last = index <= both->last ? index - 1 : both->last;
+        index = pair->base + 1 + lq_rand_below(rand, kept + 2);
+        lq_raftlog_truncate(&pair->log, index);
+        pair->last = index <= pair->last ? index - 1 : pair->last;
         break;
     case 1:
     case 2:
-        index = lq_rand_below(rand, both->last + 1);
-        lq_raftlog_compact(&both->log, index);
-        both->base = index > both->base ? index : both->base;
+        index = lq_rand_below(rand, pair->last + 1);
+        lq_raftlog_compact(&pair->log, index);
+        pair->base = index > pair->base ? index : pair->base;
         break;
     case 3:
-        if (lq_rand_below(rand, 10) == 0 && both->last + 10 <= ENTRIES_MAX) {
-            uint64_t term = both->terms[both->last];
-            both->base = both->last = both->last + lq_rand_below(rand, 10);
-            both->terms[both->last] = term + 1;
-            lq_raftlog_restart(&both->log, (struct lq_raftlog_point){both->last, term + 1});
+        if (lq_rand_below(rand, 10) == 0 && pair->last + 10 <= ENTRIES_MAX) {
+            uint64_t term = pair->terms[pair->last];
+            pair->base = pair->last = pair->last + lq_rand_below(rand, 10);
+            pair->terms[pair->last] = term + 1;
+            lq_raftlog_restart(&pair->log, (struct lq_raftlog_point){pair->last, term + 1});
         }
         break;
     default:
-        append(both, rand);
+        append(pair, rand);
         break;
     }
 }
 
 START_TEST(equals_an_array_at_random)
 {
-    static struct both both;
+    static struct log_and_model pair;
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
-    both = (struct both){0};
-    lq_raftlog_init(&both.log, (struct lq_raftlog_point){0, 0});
+    pair = (struct log_and_model){0};
+    lq_raftlog_init(&pair.log, (struct lq_raftlog_point){0, 0});
     for (int i = 0; i < 2500; i++) {
-        step(&both, &rand);
+        step(&pair, &rand);
         if (i % 16 == 0) {
-            check_all(&both);
+            check_all(&pair);
         }
     }
-    check_all(&both);
-    lq_raftlog_done(&both.log);
+    check_all(&pair);
+    lq_raftlog_done(&pair.log);
 }
 END_TEST
 

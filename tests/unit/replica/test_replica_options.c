@@ -25,7 +25,7 @@ static void no_node(struct lq_replica_options *options)
     options->node = 0;
 }
 
-static void others_begin(struct lq_replica_options *options)
+static void not_an_initial_member(struct lq_replica_options *options)
 {
     ck_assert(lq_members_add(&options->bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
     ck_assert(lq_members_add(&options->bootstrap, 3, "node3:1", LQ_ROLE_VOTER));
@@ -77,12 +77,12 @@ static void huge_entries(struct lq_replica_options *options)
     options->entry_bytes = LQ_MESSAGE_MAX / 4 + 1;
 }
 
-static void snapshots_of_nothing(struct lq_replica_options *options)
+static void no_snapshot_entries(struct lq_replica_options *options)
 {
     options->snapshot_entries = 0;
 }
 
-static void snapshots_of_no_bytes(struct lq_replica_options *options)
+static void no_snapshot_bytes(struct lq_replica_options *options)
 {
     options->snapshot_bytes = 0;
 }
@@ -98,7 +98,7 @@ static const struct {
 } faults[] = {
     {no_cluster, "id"},
     {no_node, "id"},
-    {others_begin, "voters"},
+    {not_an_initial_member, "voters"},
     {begins_as_a_standby, "voters"},
     {no_heartbeat, "heartbeat"},
     {short_election_timeout, "election"},
@@ -108,8 +108,8 @@ static const struct {
     {odd_segment, "segment"},
     {empty_entries, "limit"},
     {huge_entries, "entries"},
-    {snapshots_of_nothing, "limit"},
-    {snapshots_of_no_bytes, "limit"},
+    {no_snapshot_entries, "limit"},
+    {no_snapshot_bytes, "limit"},
     {no_outbox, "limit"},
 };
 

@@ -319,9 +319,9 @@ static void serve(struct lq_rig_client *client)
         client->delivered += len;
     }
     if (lq_session_action(client->session) != LQ_SESSION_ACTION_SERVE) {
-        enum lq_session_action wish = lq_session_action(client->session);
+        enum lq_session_action action = lq_session_action(client->session);
         lq_session_closed(client->session);
-        end_client(client, wish == LQ_SESSION_ACTION_CLOSE ? LQ_RIG_CLOSED : LQ_RIG_ABORTED);
+        end_client(client, action == LQ_SESSION_ACTION_CLOSE ? LQ_RIG_CLOSED : LQ_RIG_ABORTED);
     }
 }
 
@@ -368,7 +368,7 @@ void lq_nodes_start(struct lq_nodes *nodes, uint32_t id)
     take_effects(nodes, node);
 }
 
-static void turn(struct lq_nodes *nodes, struct lq_nodes_node *node)
+static void run_iteration(struct lq_nodes *nodes, struct lq_nodes_node *node)
 {
     struct lq_session *session;
     lq_replica_wake(node->replica, lq_nodes_own_ms(nodes, node->id));
@@ -404,7 +404,7 @@ static void settle(struct lq_nodes *nodes)
         make_links(nodes);
         for (uint32_t id = 1; id <= LQ_NODES_MAX; id++) {
             if (is_due(nodes, &nodes->nodes[id])) {
-                turn(nodes, &nodes->nodes[id]);
+                run_iteration(nodes, &nodes->nodes[id]);
                 was_any = true;
             }
         }
