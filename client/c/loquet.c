@@ -152,15 +152,15 @@ static void wait_for_callers(struct loquet_client *client)
     }
 }
 
-/* Waits for calls in progress, then runs the remaining cleanup releases until the closing deadline.
- */
+/* Waits for calls in progress, then finishes releasing unwanted grants, until `close_by_ms` at
+ * most. */
 static void finish(struct loquet_client *client)
 {
     wait_for_callers(client);
     while (!lq_core_is_idle(client->driver.cluster.core) &&
            lq_time_now_ms() < client->close_by_ms) {
         if (client->polling) {
-            /* the worker is polling, and about to exit */
+            /* The background thread is still polling, but is about to exit. */
             (void)pthread_cond_wait(&client->changed, &client->mutex);
         } else {
             lq_client_poll(client);
@@ -175,7 +175,7 @@ static void detach_tickets(struct loquet_client *client)
     }
 }
 
-/* Rejects new requests, cancels those in progress, and tells the worker to exit. */
+/* Rejects new requests, cancels those in progress, and tells the background thread to exit. */
 static void shut(struct loquet_client *client)
 {
     uint64_t now_ms = lq_time_now_ms();

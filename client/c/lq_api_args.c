@@ -10,7 +10,7 @@
 
 /* ---- Structs that start with their own size. */
 
-/* No version has a struct this large, so a larger size must be uninitialized memory. */
+/* No library version has a struct this large, so a larger `size` must be uninitialized memory. */
 #define SIZED_MAX 4096
 
 static bool is_size(size_t size)

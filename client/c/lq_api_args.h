@@ -32,7 +32,8 @@ const char *lq_api_args_check_holder(const struct loquet_holder *holder);
 /* Stores the message `problem` in `ret_why`, which may be NULL. Returns LOQUET_INVALID. */
 enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why);
 
-/* Returns the result for an API function added in 0.2.0 or later, which may be LOQUET_DENIED. */
+/* Returns the result to report from an API function added in 0.2.0 or later. Unlike older
+ * functions, these may return LOQUET_DENIED. */
 enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome);
 
 /* Checks the key, lease, wait and holder index of a request. */

@@ -40,7 +40,7 @@ static void run_loss_callback(struct loquet_client *client)
     (void)pthread_cond_broadcast(&client->changed);
 }
 
-/* Waits until the worker is woken or the alarm fires. */
+/* Sleeps until another thread wakes this one or the client's timer fires. */
 static void wait_idle(struct loquet_client *client)
 {
     struct pollfd pollfds[2] = {{.fd = client->worker_fd, .events = POLLIN},

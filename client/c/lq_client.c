@@ -73,7 +73,7 @@ void lq_client_wake_worker(struct loquet_client *client)
         client->worker_idle = false;
         write_event(client->worker_fd);
     } else {
-        wake_poller(client); /* the poller may be the worker */
+        wake_poller(client); /* the background thread may be blocked in poll */
     }
 }
 
@@ -92,7 +92,7 @@ static void ensure_poller(struct loquet_client *client)
         lq_client_wake_worker(client);
     } else if (!lq_list_is_empty(&client->callers)) {
         struct lq_caller *first = LQ_CONTAINER(client->callers.next, struct lq_caller, in_client);
-        (void)pthread_cond_signal(&first->outcome_came); /* that caller becomes the poller */
+        (void)pthread_cond_signal(&first->outcome_came); /* that thread takes over the polling */
     }
 }
 

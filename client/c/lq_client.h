@@ -33,15 +33,16 @@
 struct lq_dns_refresh;
 
 struct loquet_client {
-    unsigned process;      /* fork generation of the process that opened the client; constant */
+    unsigned process;      /* lq_fork_generation() of the opening process; constant */
     pthread_mutex_t mutex; /* guards this struct, and the client's tickets and cancel handles */
     struct lq_driver driver;
-    /* the eventfds `wake_fd` and `worker_fd` wake the poller and the worker */
+    /* `alarm_fd` is a timerfd. `wake_fd` and `worker_fd` are eventfds that wake the polling thread
+     * and the background thread. */
     int alarm_fd, wake_fd, worker_fd;
-    uint64_t alarm_ms; /* the time that the alarm is set to */
+    uint64_t alarm_ms; /* when the timerfd `alarm_fd` is due */
 
     bool polling;            /* a thread is polling the sockets */
-    bool woken;              /* `wake_fd` has been signaled for that thread */
+    bool woken;              /* `wake_fd` has been signaled to wake the polling thread */
     uint64_t polled_changes; /* `driver.changes` when the poller built its descriptor set */
 
     struct lq_list callers; /* threads that are waiting for their outcome */
@@ -49,9 +50,9 @@ struct loquet_client {
     struct lq_list tickets;
 
     pthread_t worker;
-    bool worker_idle;    /* the worker is waiting on `worker_fd` */
-    bool busy;           /* the worker cannot poll, because it is in a callback or has exited */
-    struct lq_list lost; /* lost tickets whose callback the worker has yet to run */
+    bool worker_idle;    /* the background thread is waiting on `worker_fd` */
+    bool busy;           /* the background thread cannot poll: it is in a callback or has exited */
+    struct lq_list lost; /* tickets of lost locks whose callback has yet to run */
     struct loquet_ticket *in_callback; /* the ticket whose callback is running, or NULL */
 
     struct lq_dns_refresh *lookup; /* the DNS lookup in progress, or NULL */
@@ -74,9 +75,8 @@ struct loquet_cancel {
 /* The optional objects that a call is associated with. Unused pointers are NULL. */
 struct lq_call_context {
     struct loquet_cancel *cancel;
-    struct lq_lock_state
-        /* The lock being released or renewed. It is updated as soon as the outcome arrives. */
-        *lock_state;
+    /* The lock being released or renewed. It is updated as soon as the outcome arrives. */
+    struct lq_lock_state *lock_state;
     bool is_legacy; /* an API function from 0.1.0, which never returns LOQUET_DENIED */
 };
 
@@ -113,21 +113,22 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request
                                  struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why);
 
-/* Between these two calls, a loquet_close in another thread waits instead of freeing the client. */
+/* Mark the start and the end of an API call. In between, a loquet_close in another thread waits
+ * instead of freeing the client. */
 void lq_client_enter(struct loquet_client *client);
 void lq_client_leave(struct loquet_client *client);
 
 /* Returns whether any caller or request is waiting for network events. */
 bool lq_client_has_to_poll(const struct loquet_client *client);
 
-/* Wakes the worker so that it checks for work. */
+/* Wakes the background thread so that it checks for work. */
 void lq_client_wake_worker(struct loquet_client *client);
 
 /* Starts a thread with all signals blocked, so that signals go to the application's threads.
  * Returns the result of pthread_create. */
 int lq_client_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *argument);
 
-/* The worker thread's main function (lq_background_thread.c). `argument` is the client. */
+/* The background thread's main function (lq_background_thread.c). `argument` is the client. */
 void *lq_worker_main(void *argument);
 
 #endif

@@ -66,7 +66,7 @@ void lq_dns_refresh_start(struct loquet_client *client)
     lookup->endpoints = client->driver.cluster.endpoints;
     atomic_init(&lookup->n_owners, 1);
     if (lq_client_start_thread(&thread, look_up, lookup) != 0) {
-        unref(lookup); /* names will be looked up at another time */
+        unref(lookup); /* no thread is available, so skip this lookup */
         return;
     }
     (void)pthread_detach(thread);

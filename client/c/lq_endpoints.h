@@ -52,8 +52,8 @@ size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints);
  * endpoint. Call this in endpoint order, starting with `n_addresses` set to 0. */
 void lq_endpoints_add(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found);
 
-/* Adds the previous addresses of endpoint `i`, after its lookup has failed. An address of length 0
- * is marked as missing. */
+/* Copies the addresses of endpoint `i` from `old`, because its new lookup has failed. If `old` had
+ * no address for it either, the endpoint is marked with `is_missing`. */
 void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct lq_endpoints *old);
 
 /* Returns whether both lists have the same addresses. Order is ignored, because DNS servers often

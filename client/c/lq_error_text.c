@@ -37,8 +37,8 @@ void lq_error_text_conflict(const struct lq_conflict *conflict, const char *firs
                    first, conflict->instances[0], second, conflict->instances[1]);
 }
 
-/* Returns the text that follows the server's name for an error that satisfies lq_error_text_is_tls.
- */
+/* Returns the text that follows the server's name for an error that
+ * satisfies lq_error_text_is_tls. */
 static const char *tls_text(enum lq_why why)
 {
     if (why == LQ_WHY_NO_TLS) {

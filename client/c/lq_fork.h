@@ -8,8 +8,8 @@
 
 #include <stdbool.h>
 
-/* Returns this process's fork generation, which differs from that of its children. It is never 0.
- */
+/* Returns this process's fork generation, which differs from that of its children. It is
+ * never 0. */
 unsigned lq_fork_generation(void);
 
 /* Returns whether `number` is this process's fork generation. */

@@ -42,7 +42,8 @@ static void record_stray(struct lq_lock_state *state, uint32_t lease_ms)
     state->unanswered_ms = lq_renewal_plan_shorter(state->unanswered_ms, lease_ms);
 }
 
-/* Records any stray that automatic renewal left behind when it stopped. */
+/* Records any automatic renewal that was still unanswered when automatic renewal stopped. A server
+ * may yet execute it. */
 static void record_automatic_strays(struct lq_lock_state *state)
 {
     if (state->lease.left_stray) {
@@ -134,7 +135,8 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
         outcome->result = LOQUET_INDETERMINATE;
         outcome->why = LQ_WHY_STRAY;
     }
-    /* a successful renewal disproves a possible loss, but not a certain one */
+    /* A successful renewal shows that the lock is still held, unless a server has reported
+     * it lost. */
     state->lost = state->gone;
     state->lease_ms = lease_ms;
     /* a later renewal may have been answered first */
@@ -171,13 +173,14 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
     if (outcome->result == LOQUET_CLOSED || outcome->result == LOQUET_INVALID) {
         return; /* the renewal changed nothing */
     }
-    lq_lock_state_unkeep(state, core); /* an unanswered automatic renewal becomes a stray */
+    /* also records an automatic renewal that is still unanswered */
+    lq_lock_state_unkeep(state, core);
     if (outcome->result == LOQUET_RENEWED) {
         renewed(state, lease_ms, outcome);
     } else if (outcome->result == LOQUET_NOT_HELD) {
         state->lost = state->gone = true;
-        /* an unanswered EXTEND_ONLY is harmless, and is not counted */
     } else if (outcome->n_stray > 0) {
+        /* A renewal that could shorten the lease is unanswered. EXTEND_ONLY frames do not count. */
         renewal_unknown(state, lease_ms, began_ms);
     }
     if (kept && !state->gone) {

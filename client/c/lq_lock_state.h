@@ -11,19 +11,21 @@
 
 struct lq_lock_state {
     uint64_t token, owner; /* `owner` is 0 if unknown */
-    /* `ends_ms` is 0 if unknown; `lease` supersedes this while `kept` is set */
+    /* What is known about the lease; `ends_ms` is 0 if unknown. During automatic renewal (`kept`),
+     * the field `lease` is more current. */
     struct lq_lease_info known;
     uint32_t lease_ms;
-    /* The shortest lease of any stray renewal, or UINT32_MAX. `known.stray_ms` additionally covers
-     * concurrent renewals that were all answered. */
+    /* The shortest lease requested by any unanswered renewal, or UINT32_MAX. In contrast,
+     * `known.stray_ms` also covers concurrent renewals that were answered, but in an unknown order.
+     */
     uint32_t unanswered_ms;
     bool kept;
     bool lost, released;
     bool gone;            /* a server confirmed the loss, which no later response can undo */
     unsigned n_releasing; /* number of releases in progress */
     unsigned n_renewing;  /* number of manual renewals in progress */
-    uint32_t renewing_ms; /* the shortest lease that those renewals request */
-    uint64_t cap_ms;      /* the earliest expiry that those renewals could cause, or LQ_NEVER */
+    uint32_t renewing_ms; /* the shortest lease that a manual renewal in progress requests */
+    uint64_t cap_ms;      /* the earliest expiry that such a renewal could cause, or LQ_NEVER */
     struct lq_lease lease;
     size_t key_len;
     char *key; /* NUL-terminated */
@@ -60,9 +62,10 @@ void lq_lock_state_begin_renewal(struct lq_lock_state *state, struct lq_core *co
                                  uint32_t lease_ms, uint64_t now_ms);
 
 /* Records the outcome of the manual renewal that started at `began_ms`. Changes RENEWED to
- * INDETERMINATE if a shorter stray renewal may still override it. Does the same if the ticket was
- * made from a bare token and its first renewal left a stray, because other processes with that
- * token cannot allow for the stray. */
+ * INDETERMINATE in two cases:
+ * - An unanswered renewal for a shorter lease may still override this one.
+ * - This is the first renewal of a ticket from loquet_ticket_make, and one copy of it went
+ *   unanswered. Other processes that use the token cannot know about that copy. */
 void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core, uint32_t lease_ms,
                                uint64_t began_ms, struct lq_operation_outcome *outcome);
 

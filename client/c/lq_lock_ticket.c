@@ -222,7 +222,7 @@ uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket)
     uint32_t lease_ms;
 
     if (lq_client_is_inherited(client)) {
-        /* no lock is needed, since nothing changes it after a fork */
+        /* No mutex is needed, because nothing changes an inherited ticket. */
         return ticket->lock_state.lease_ms;
     }
     lq_client_lock(client);

@@ -15,8 +15,8 @@ struct loquet_ticket {
     enum loquet_loss loss;
 };
 
-/* Creates a ticket with an unknown lease. This function and those below require the client's mutex.
- */
+/* Creates a ticket with an unknown lease. This function and those below require the
+ * client's mutex. */
 struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *key, size_t key_len,
                                     uint64_t token);
 

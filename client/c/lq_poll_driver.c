@@ -223,7 +223,7 @@ static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
 
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints)
 {
-    /* aborts all dials; the next iteration restarts them */
+    /* If the addresses changed, this aborts all dials, and the next iteration restarts them. */
     lq_cluster_set(&driver->cluster, endpoints);
 }
 

@@ -34,7 +34,7 @@ struct lq_driver {
     struct lq_cluster cluster;
     struct lq_driver_link **links;
     size_t n_links, cap_links;
-    const struct lq_watch *watch; /* NULL if the owner uses lq_driver_pollfds */
+    const struct lq_watch *watch; /* NULL unless an external event loop watches the sockets */
     struct pollfd *pollfds;       /* the array last returned by lq_driver_pollfds */
     size_t cap_pollfds;
     uint64_t turn;    /* number of the current event loop iteration */
@@ -62,7 +62,7 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
  * restarts. */
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
 
-/* See lq_cluster_submit. */
+/* Validates and starts a request. See lq_cluster_submit. */
 struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
                                       struct loquet_why *ret_why);
 
@@ -85,8 +85,8 @@ void lq_driver_ready(struct lq_driver_link *link);
 struct pollfd *lq_driver_pollfds(struct lq_driver *driver, const struct pollfd *own, size_t n_own,
                                  nfds_t *ret_n);
 
-/* Processes the results of polling that array. Sockets may have been opened or closed in the
- * meantime. */
+/* Processes the poll results in the array from lq_driver_pollfds. Sockets may have been opened or
+ * closed in the meantime. */
 void lq_driver_polled(struct lq_driver *driver, size_t n_own, nfds_t n);
 
 /* Blocks until a socket or one of the caller's descriptors has an event. */

@@ -95,8 +95,8 @@ static bool lacks_address(const struct lq_endpoints *endpoints,
            (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_NOT_SENT);
 }
 
-/* Writes the error message. The TLS configuration, if any, adds details that lq_error_text lacks.
- */
+/* Writes the error message. The TLS configuration, if any, adds details that
+ * lq_error_text lacks. */
 static void explain(const struct lq_client_tls *tls, const struct lq_operation_outcome *outcome,
                     struct loquet_why *why)
 {

@@ -31,8 +31,8 @@ void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_client_tls *tls);
  * name. The endpoints must already be set. */
 void lq_cluster_set_name(struct lq_cluster *cluster, const char *name);
 
-/* Validates and starts a request. If a parameter is invalid, returns NULL and fills in `ret_why`.
- */
+/* Validates and starts a request. If a parameter is invalid, returns NULL and fills
+ * in `ret_why`. */
 struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_request_params *params,
                                        uint64_t now_ms, struct loquet_why *ret_why);
 

@@ -6,8 +6,8 @@
 #include <sys/timerfd.h>
 #include <time.h>
 
-/* Alarms that are due within this time are not set early. They fire late by at most a tenth of it.
- */
+/* Alarms are normally set early, in case CLOCK_BOOTTIME runs slow. An alarm that is due within
+ * SOON_MS is set exactly, and so fires at most a tenth of SOON_MS late. */
 #define SOON_MS 20
 
 static int64_t read_system(void *context, enum lq_lease_clock_source clock)
@@ -26,7 +26,8 @@ static int64_t read_system(void *context, enum lq_lease_clock_source clock)
 
 uint64_t lq_time_now_us(void)
 {
-    /* The lease clock describes the machine, so all clients in the process share it. */
+    /* The clock that measures leases. Its state concerns the whole machine, so all clients in the
+     * process share it. */
     static struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT;
     return lq_lease_clock_us(&steady, read_system, NULL);
 }

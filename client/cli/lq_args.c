@@ -29,8 +29,8 @@ static const struct lq_cli_command *command_of(const char *name)
     return NULL;
 }
 
-/* Scans for --json ahead of parsing, so that errors in earlier arguments are also reported as JSON.
- */
+/* Scans for --json ahead of parsing, so that errors in earlier arguments are also reported
+ * as JSON. */
 static void find_json(struct lq_cli *cli, int argc, char **argv)
 {
     int n_words = 0;
@@ -80,8 +80,8 @@ static bool reject_value(struct lq_cli *cli, const struct lq_cli_option *option,
     return reject(cli, what, value, fix);
 }
 
-/* Reports too many or too few arguments, with a hint if an argument looks like a mistyped option.
- */
+/* Reports too many or too few arguments, with a hint if an argument looks like a
+ * mistyped option. */
 static bool reject_count(struct lq_cli *cli, bool is_too_many)
 {
     const char *usage = cli->command->usage;

@@ -36,7 +36,7 @@ enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_drive
 
 /* ---- Acquiring a lock. */
 
-/* Prints a one-time note for interactive users that connecting fails and is being retried. */
+/* Tells an interactive user, once, that connecting has failed and is being retried. */
 static void note_connect_failure(const struct lq_cli *cli, const struct lq_driver *driver,
                                  const struct lq_operation *request, bool *noted)
 {
@@ -195,8 +195,8 @@ static bool is_retryable_unknown(const struct lq_operation_outcome *outcome)
             why == LQ_WHY_STOPPING || why == LQ_WHY_LATE || why == LQ_WHY_LEASE_OVER);
 }
 
-/* Returns true if the request had no effect because the server is shutting down, or because it has
- * no leader yet after an earlier attempt ended with an unknown outcome. */
+/* Returns true if the request had no effect and is worth retrying. Either the server is shutting
+ * down, or an earlier attempt had an unknown outcome and the server has no leader yet. */
 static bool is_temporarily_unavailable(const struct lq_operation_outcome *outcome,
                                        bool after_unknown)
 {
@@ -311,8 +311,8 @@ enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *dri
     if (outcome.result == LOQUET_ACQUIRED) {
         store_grant(ret_held, &params, &outcome);
         if (ret_held->has_stray && !cli->command->runs_command) {
-            /* A stray renewal may still shorten the lease, and the user of the token could not know
-             * that. */
+            /* An unanswered renewal may still shorten the lease. The script that receives the token
+             * could not know that, so do not report success. */
             outcome.result = LOQUET_INDETERMINATE;
             outcome.why = LQ_WHY_STRAY;
         } else if (acquisition.signal == 0) {

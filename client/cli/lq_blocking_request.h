@@ -18,8 +18,8 @@ enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_drive
 enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *driver,
                                  const struct lq_signals *signals, struct lq_held_lock *ret_held);
 
-/* Builds the parameters for a release, a renewal or a ping (`held` is NULL), with deadline `by_ms`.
- */
+/* Builds the parameters for a release, a renewal or a ping (`held` is NULL), with
+ * deadline `by_ms`. */
 struct lq_request_params lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
                                             uint64_t by_ms);
 

@@ -84,8 +84,8 @@ static bool is_refusal(int alert)
            alert == SSL_AD_CERTIFICATE_REQUIRED;
 }
 
-/* Records why a handshake failed. libcurl reports most of these failures with the same error code.
- */
+/* Records why a handshake failed. libcurl reports most of these failures with the same
+ * error code. */
 static void on_handshake_event(const SSL *ssl, int where, int value)
 {
     struct lq_handshake *handshake = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
@@ -114,7 +114,7 @@ static bool expect_host(X509_VERIFY_PARAM *checks, char *host)
 
     host[len - (len > 0 && host[len - 1] == '.')] = '\0';
     if (host[0] == '\0' || host[0] == '.') {
-        return false; /* OpenSSL would accept any host, or any host in a domain */
+        return false; /* given such a name, OpenSSL would accept any host, or any subdomain */
     }
     is_address = X509_VERIFY_PARAM_set1_ip_asc(checks, host) == 1;
     ERR_clear_error();

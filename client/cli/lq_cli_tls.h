@@ -27,7 +27,7 @@ bool lq_cli_tls_days_left(int *ret_days);
 /* The state and result of one TLS handshake. */
 struct lq_handshake {
     char host[LQ_HOST_MAX + 1]; /* set by the caller: the name to verify */
-    bool is_over;               /* complete on our side; the server may still reject us */
+    bool is_over;               /* done on the client's side; the server may still reject it */
     enum lq_why why;            /* why one side rejected the other, or LQ_WHY_NOTHING */
     int code;
 };
@@ -41,7 +41,8 @@ void lq_cli_tls_explain(const struct lq_handshake *handshake, char *ret_text, si
 /* Reports that `what` failed because of an ACL or certificate error. Returns LQ_EXIT_DENIED. */
 enum lq_exit lq_cli_tls_deny(const struct lq_cli *cli, const char *what, const char *why);
 
-/* Returns a suffix for such an error that names the TLS options that are not set, or "". */
+/* Returns a hint to append to an ACL or certificate error. It names the TLS options that are not
+ * set, and is "" if there are none. */
 const char *lq_cli_tls_advice(const struct lq_cli *cli);
 
 #endif

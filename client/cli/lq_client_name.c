@@ -50,8 +50,8 @@ static bool is_shell(const char *name)
     return is_among(name, shells);
 }
 
-/* Returns true for interpreters and wrappers, which run another program named in their arguments.
- */
+/* Returns true for interpreters and wrappers, which run another program named in
+ * their arguments. */
 static bool is_wrapper(const char *name)
 {
     static const char *const wrappers[] = {

@@ -139,7 +139,7 @@ static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct value 
 static const char *parse_cert(struct settings *settings, const struct value *value)
 {
     if (!settings->is_key_from_this_file) {
-        settings->key[0] = '\0'; /* the earlier key belongs to a different certificate */
+        settings->key[0] = '\0'; /* a key from an earlier file belongs to a different certificate */
     }
     return parse_path(settings->cert, value);
 }
@@ -249,7 +249,7 @@ static bool read_setting(struct settings *settings, struct file *file,
     value.name = config_setting_name(setting);
     set_origin(&value, file, config_setting_source_line(setting));
     if (!read_value(setting, &value)) {
-        value.text[0] = '\0'; /* every key rejects an empty unquoted value */
+        value.text[0] = '\0'; /* replace it with a value that every setting rejects */
         value.is_text = false;
     }
     return parse_value(settings, file, &value);
@@ -302,7 +302,7 @@ static bool prepare(struct settings *settings, struct file *file)
             return false;
         }
     }
-    if (found == LQ_CONF_LARGE) { /* report it as an empty value, which every key rejects */
+    if (found == LQ_CONF_LARGE) { /* an oversized number: pass an empty value, which is rejected */
         value.name = conf.name;
         set_origin(&value, file, conf.line);
         return parse_value(settings, file, &value);
@@ -387,8 +387,8 @@ static const char *or_else(const char *path, const char *other)
     return path != NULL || other == NULL || other[0] == '\0' ? path : other;
 }
 
-/* Fills unset TLS paths from the next source in precedence order. If that source's certificate is
- * overridden, its key is ignored too. */
+/* Fills in the TLS paths that are still unset from a source of lower precedence. If the certificate
+ * is already set, this source's key is ignored too, because it belongs to another certificate. */
 static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, const char *ca)
 {
     if (cli->cert == NULL || or_else(NULL, cert) == NULL) {

@@ -57,7 +57,8 @@ bool lq_signals_init(struct lq_signals *signals)
     LQ_CHECK(sigprocmask(SIG_BLOCK, NULL, &signals->before) == 0);
     LQ_CHECK(sigemptyset(&signals->ours) == 0);
     signals->chld_ignored = is_ignored(SIGCHLD);
-    LQ_CHECK(signal(SIGCHLD, SIG_DFL) != SIG_ERR); /* if ignored, waitpid returns no status */
+    /* with SIGCHLD ignored, waitpid would return no status */
+    LQ_CHECK(signal(SIGCHLD, SIG_DFL) != SIG_ERR);
     for (const int *number = ending; *number != 0; number++) {
         add(signals, *number);
     }

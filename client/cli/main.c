@@ -1,3 +1,4 @@
+/* The entry point of `loquet`, and the table of its commands with their help texts. */
 #include "lq_args.h"
 #include "lq_help.h"
 #include "lq_output.h"
@@ -310,7 +311,8 @@ int main(int argc, char **argv)
 {
     struct lq_cli cli = {0};
     bool is_output_closed = fill_standard_descriptors();
-    void (*on_pipe)(int) = signal(SIGPIPE, SIG_IGN); /* write errors are handled instead */
+    /* Ignore SIGPIPE, so that a closed pipe shows up as a write error. */
+    void (*on_pipe)(int) = signal(SIGPIPE, SIG_IGN);
 
     lq_signals_begin();
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
@@ -323,7 +325,8 @@ int main(int argc, char **argv)
         return (int)lq_help_print(cli.command);
     }
     if (cli.command->runs_command) {
-        (void)signal(SIGPIPE, on_pipe); /* the child command inherits the disposition */
+        /* Restore the original SIGPIPE disposition, so that the child does not inherit SIG_IGN. */
+        (void)signal(SIGPIPE, on_pipe);
         if (is_output_closed) {
             open_output();
         }

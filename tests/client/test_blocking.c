@@ -180,7 +180,7 @@ START_TEST(no_server_listening)
     ck_assert_uint_ge(loquet_now_ms() - began_ms, 5000);
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 5000 + SLACK_MS);
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
-    ck_assert(loquet_ticket_is_held(ticket)); /* the client cannot know otherwise yet */
+    ck_assert(loquet_ticket_is_held(ticket)); /* the client cannot know that the server died */
     loquet_ticket_free(ticket);
 }
 END_TEST
@@ -218,8 +218,8 @@ START_TEST(server_that_was_started_again)
 }
 END_TEST
 
-/* On an existing connection the request is sent, so its outcome is unknown. A new connection
- * carries no request before the probe is answered, so the outcome is definite. */
+/* A request on an existing connection is sent to the frozen server, so its outcome is unknown. A
+ * new connection never completes its handshake, so the request is definitely not sent. */
 START_TEST(frozen_server)
 {
     static const uint64_t least_ms[] = {2250, 1000};

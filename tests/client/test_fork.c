@@ -39,8 +39,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
-/* An assertion for child processes. The framework's assertions would be reported as the parent's.
- */
+/* An assertion for child processes. The framework's assertions would be reported as
+ * the parent's. */
 #define MUST(condition)                                                                            \
     do {                                                                                           \
         if (!(condition)) {                                                                        \

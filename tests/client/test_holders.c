@@ -170,8 +170,8 @@ START_TEST(long_lease)
 }
 END_TEST
 
-/* The server's max_lease is one hour. A longer lease is rejected before the acquire starts to wait.
- */
+/* The server's max_lease is one hour. A longer lease is rejected before the acquire starts
+ * to wait. */
 START_TEST(longer_than_allowed)
 {
     struct loquet_ticket *ticket = take(30000, 1), *none = NULL;

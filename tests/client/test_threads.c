@@ -45,7 +45,7 @@ static size_t count_threads(void)
 /* ---- Every thread acquires every lock once, and no lock is held by two threads at a time. */
 
 static struct {
-    uint64_t last_token; /* like `n`, protected only by the Loquet lock */
+    uint64_t last_token; /* this field and `n` are protected only by the Loquet lock */
     int n;
     atomic_int inside;
 } locks[KEYS];
@@ -226,7 +226,7 @@ START_TEST(closing_in_flight)
 END_TEST
 
 /* Requests sent on the open connection end with an unknown outcome. Waiting acquires need new
- * connections, whose probes are never answered, so they are definitely not acquired. */
+ * connections, whose handshakes never complete, so they are definitely not acquired. */
 START_TEST(closing_in_flight_of_a_frozen_server)
 {
     close_in_flight(true);

@@ -26,7 +26,7 @@ static struct {
     SSL *ssl;
     uint8_t in[2 * LQ_FRAME_MAX];
     size_t in_len, n_frames, n_acquires;
-    size_t n_sent, damage_at; /* byte offsets */
+    size_t n_sent, damage_at; /* bytes sent so far, and the offset of the byte to corrupt */
     int chunk;                /* bytes sent per write */
     bool is_alerted;
 } peer;

@@ -261,7 +261,7 @@ START_TEST(auto_renewed_then_lost_by_response)
     /* still held after the first lease would have expired */
     ck_assert(loquet_uv_ticket_is_held(ticket));
     loquet_uv_release(thief, NULL, NULL);
-    run(1); /* runs until the loss, since only the renewal keeps the loop alive */
+    run(1); /* runs until the lock is lost; only its renewal keeps the loop alive */
     ck_assert_int_eq(loss, LOQUET_LOSS_CERTAIN);
     loquet_uv_ticket_free(thief);
 }

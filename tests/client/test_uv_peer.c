@@ -77,10 +77,10 @@ static void receive_bytes(uint8_t *ret_bytes, size_t len)
     }
 }
 
-/* Accepts the connection, answers the probes, and reads the next `len` bytes. */
+/* Accepts the connection, answers the handshake PINGs, and reads the next `len` bytes. */
 static void receive_request(uint8_t *ret_bytes, size_t len)
 {
-    uint8_t probes[20]; /* the two probes */
+    uint8_t probes[20]; /* the two handshake PINGs */
 
     (void)uv_run(&loop, UV_RUN_NOWAIT); /* the client dials */
     peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
@@ -164,8 +164,8 @@ static void say(const struct lq_frame *frames, size_t n)
     }
 }
 
-/* If the server shuts down during a wait, the acquire transparently resumes on the next connection.
- */
+/* If the server shuts down during a wait, the acquire transparently resumes on the
+ * next connection. */
 START_TEST(waiting_acquire_is_retried)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};

@@ -21,7 +21,7 @@ enum lq_user_kind {
     LQ_USER_KINDS,
 };
 
-/* The state shared by all users. */
+/* The state shared by all workload threads. */
 struct lq_users {
     struct loquet_client *client;
     FILE *history;
@@ -37,7 +37,7 @@ struct lq_user {
     uint64_t random;
     uint64_t n_owners;
     pthread_t thread;
-    /* The lock that the user currently holds. */
+    /* The lock that this thread currently holds. */
     struct loquet_ticket *ticket;
     char key[64];
     uint64_t token, ends_ms; /* as last recorded in the history */
@@ -76,7 +76,7 @@ void lq_record_loss(struct lq_user *user);
 /* Records that the user abandons an auto-renewed lock, which is left to expire. */
 void lq_record_death(struct lq_user *user);
 
-/* ---- The behavior of each user (users_kinds.c). */
+/* ---- The main function of a workload thread (users_kinds.c). */
 
 void *lq_user_main(void *argument);
 

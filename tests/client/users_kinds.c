@@ -1,4 +1,5 @@
-/* The behavior of each kind of user. A thread repeats its behavior until the run ends. */
+/* The behavior of each kind of simulated user (a workload thread). Each thread repeats its behavior
+ * until the run ends. */
 #include "users.h"
 
 #include <inttypes.h>

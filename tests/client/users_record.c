@@ -1,5 +1,5 @@
-/* Writes the history. A request is timestamped before its call, and a response after the call
- * returns. */
+/* Writes the history of requests and responses for the history checker. A request is timestamped
+ * before its call, and a response after the call returns. */
 #include "users.h"
 
 #include <inttypes.h>
@@ -114,7 +114,7 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
         put(user, lq_user_now(), "recv", ",\"op\":\"%s\",\"key\":\"%s\",\"owner\":%" PRIu64,
             result == LOQUET_TIMEOUT ? "T" : "B", user->key, owner);
         break;
-    /* Possible without a fault, if the grant raced with the cancellation. */
+    /* This can happen without an injected fault, if the grant raced with the cancellation. */
     case LOQUET_INDETERMINATE:
         lq_record_close(user, cancel != NULL || is_at_deadline(user, wait_ms) ? "own" : "unknown");
         break;
@@ -177,8 +177,8 @@ enum loquet_result lq_record_renew(struct lq_user *user)
     return result;
 }
 
-/* Returns when the library sent the latest confirmed renewal. That is 98% of the lease before the
- * expiry, but never before the acquire, which rounding could otherwise cause. */
+/* Returns when the library sent the latest confirmed renewal, computed as the expiry minus 98% of
+ * the lease. Rounding could put that before the acquire, so the result is clamped. */
 static uint64_t renewal_sent(const struct lq_user *user)
 {
     uint64_t sent = monotonic(user, user->ends_ms - (uint64_t)user->lease_s * 980 - INEXACT_MS);

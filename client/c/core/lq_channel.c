@@ -54,7 +54,7 @@ static bool is_sent(const struct lq_operation *request)
     return request->phase == LQ_PHASE_SENT || request->phase == LQ_PHASE_CANCELING;
 }
 
-/* Adds `change` to the channel's counters of sent requests. */
+/* Adds `change` (+1 or -1) to each of the channel's counters that includes this sent request. */
 static void count(struct lq_channel *channel, const struct lq_operation *request, int change)
 {
     size_t *counter =
@@ -141,8 +141,8 @@ static uint8_t kind_of(uint8_t op)
     return 0;
 }
 
-/* Returns the value that matches a response to its request. A FAILED frame carries it in `owner`.
- */
+/* Returns the value that matches a response to its request. A FAILED frame carries it
+ * in `owner`. */
 static uint64_t number_of(const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_WHO) {
@@ -171,7 +171,8 @@ static bool has_key(const struct lq_operation *request, const struct lq_frame *f
 }
 
 #ifdef LOQUET_PLANTED
-/* For the mutant LQ_PLANT_CLIENT_ANY_OWNER: returns any acquire with the frame's key. */
+/* Returns any acquire with the frame's key, ignoring its owner. Only the deliberate bug
+ * LQ_PLANT_CLIENT_ANY_OWNER uses this. */
 static struct lq_operation *match_key(struct lq_channel *channel, const struct lq_frame *frame)
 {
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
@@ -243,7 +244,8 @@ size_t lq_channel_room(const struct lq_channel *channel)
 
 /* ---- Output. */
 
-/* Moves the unwritten bytes of the fixed part to the front of the buffer, and discards the rest. */
+/* Moves the output that must still be written as is (control frames, and the rest of a partially
+ * written frame) to the front of the buffer. Discards the frames of queued requests. */
 static void keep_fixed(struct lq_channel *channel)
 {
     channel->out_fixed -= channel->out_sent;
@@ -254,7 +256,7 @@ static void keep_fixed(struct lq_channel *channel)
 
 bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame)
 {
-    /* Other frames must leave room for a PING and for the rest of a partially written frame. */
+    /* Every frame except a PING must leave room for one more frame, so that a PING still fits. */
     size_t spare = frame->op == LQ_OP_PING ? 0 : LQ_FRAME_MAX;
     size_t len;
 
@@ -302,7 +304,7 @@ static void sent_first(struct lq_core *core, struct lq_channel *channel)
         request->outcome.maybe_sent = false;
     }
     if (channel->n_sent == 0) {
-        channel->received_ms = request->encoded_ms; /* the silence timer starts here */
+        channel->received_ms = request->encoded_ms; /* start measuring the server's silence now */
     }
     lq_list_append(bucket(channel, lq_operation_match_id(request)), &request->link);
     count(channel, request, 1);
@@ -370,7 +372,8 @@ void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *r
         .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};
 
     channel->is_probed = channel->is_inquiring = true;
-    LQ_CHECK(lq_channel_put(channel, &inquiry)); /* fits: only the probes and the name precede it */
+    /* This cannot fail, because only the handshake PINGs and the client's name precede it. */
+    LQ_CHECK(lq_channel_put(channel, &inquiry));
 }
 
 void lq_channel_send_name(struct lq_channel *channel, const char *name)
@@ -378,7 +381,8 @@ void lq_channel_send_name(struct lq_channel *channel, const char *name)
     struct lq_frame info = {
         .op = LQ_OP_INFO, .key = (const uint8_t *)name, .key_len = (uint16_t)strlen(name)};
 
-    LQ_CHECK(lq_channel_put(channel, &info)); /* fits: only the probes precede it */
+    /* This cannot fail, because only the handshake PINGs precede it. */
+    LQ_CHECK(lq_channel_put(channel, &info));
 }
 
 void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)

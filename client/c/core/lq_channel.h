@@ -40,7 +40,7 @@ enum lq_channel_kind {
  * it may still be answered, but it accepts only pings until the server becomes ready. */
 enum lq_channel_phase {
     LQ_CHANNEL_DIALING,
-    LQ_CHANNEL_PROBING, /* connected, but not accepting requests yet; still counts as dialing */
+    LQ_CHANNEL_PROBING, /* connected, but the handshake PING is unanswered; counts as dialing */
     LQ_CHANNEL_OPEN,
     LQ_CHANNEL_CLOSED,
 };
@@ -50,9 +50,9 @@ enum lq_channel_phase {
 #define LQ_CHANNEL_BUCKETS 64
 
 struct lq_channel {
-    struct lq_list link;       /* in the core's `open` or `closed` list */
-    struct lq_list ready;      /* in the core's `ready` list */
-    struct lq_list with_room;  /* in the core's `with_room` list */
+    struct lq_list link;       /* link in the core's `open` or `closed` list */
+    struct lq_list ready;      /* link in the core's list of channels with bytes to write */
+    struct lq_list with_room;  /* link in the core's list of channels with room for an acquire */
     struct lq_heap_node timer; /* in the core's `channels` heap */
     enum lq_channel_kind kind;
     enum lq_channel_phase phase;
@@ -61,18 +61,19 @@ struct lq_channel {
     bool is_full;      /* the socket's send buffer is full */
     bool is_draining;  /* accepts no new requests, and closes when the current ones finish */
     bool is_suspended; /* the server is not ready */
-    /* the TLS handshake is slow, so other addresses are being tried (lq_tls_handshake.h) */
+    /* The TLS handshake is slow. It continues while other addresses are
+     * tried (lq_tls_handshake.h). */
     bool is_parked;
-    bool is_probed; /* the server has answered the probe */
+    bool is_probed; /* the server has answered the handshake PING */
     /* the server sends INFO and FAILED, so it also supports SHARE, EXTEND and WHO */
     bool has_extensions;
-    bool knows_level_3; /* the last INFO reported level 3, so EXTEND_ONLY is supported */
-    bool needs_inquiry; /* the server answered the probe at level 3 as not ready */
-    bool is_inquiring;  /* the inquiry has not been answered yet */
-    bool
-        /* the inquiry found a leader, so queued releases are sent here despite the suspension */
-        accepts_releases;
-    bool has_responded; /* the server has answered a request, or a PING after the probe */
+    bool knows_level_3; /* the last INFO reported feature level 3, which supports EXTEND_ONLY */
+    bool needs_inquiry; /* a server at feature level 3 is not ready, so ask it why */
+    bool is_inquiring;  /* the query for why the server is not ready is unanswered */
+    /* The server is not ready but has a leader, as in a quarantine, so releases are still sent
+     * here. */
+    bool accepts_releases;
+    bool has_responded; /* the server has answered a request, or a PING after the handshake */
     /* no response since the channel was last idle, so the connection may be stale */
     bool is_reused;
     bool is_idle;      /* kept open without requests (lq_channel_pool_set_idle) */
@@ -83,17 +84,16 @@ struct lq_channel {
     uint64_t pinged_ms;   /* when the pending PING was queued */
     uint64_t ping_nonce;
     uint64_t instance; /* the server's cluster instance ID; 0 if none or unknown */
-    uint64_t
-        /* When the channel counts as dead unless a byte arrives (lq_instance_guard.h); 0 for never.
-         */
-        check_by_ms;
+    /* While checking for two cluster instances (lq_instance_guard.h): the channel is closed if
+     * nothing arrives by this time. 0 means no deadline. */
+    uint64_t check_by_ms;
     uint64_t due_ms; /* when dialing or probing times out, or when an idle channel is closed */
     uint64_t handshake_by_ms; /* deadline for the whole TLS and protocol handshake; 0 without TLS */
 
     struct lq_list queued; /* requests assigned to this channel with no byte written yet */
     size_t n_queued;
     size_t n_sent;          /* number of requests in `sent`, excluding placeholders */
-    size_t n_placeholders;  /* number of placeholders in `sent` */
+    size_t n_placeholders;  /* number of abandoned requests in `sent` that await a late response */
     size_t n_sent_acquires; /* number of acquires in `sent`, including placeholders */
     struct lq_list sent[LQ_CHANNEL_BUCKETS];
 
@@ -109,7 +109,8 @@ struct lq_channel *lq_channel_new(size_t address);
 /* Returns whether the channel can send and receive bytes. */
 bool lq_channel_is_connected(const struct lq_channel *channel);
 
-/* Returns whether the channel is still dialing or probing, and so accepts no requests. */
+/* Returns whether the channel is still connecting or in its handshake, and so accepts
+ * no requests. */
 bool lq_channel_is_dialing(const struct lq_channel *channel);
 
 /* Returns whether a TLS handshake was started on the channel. */
@@ -126,7 +127,7 @@ void lq_channel_remove(struct lq_operation *request);
 /* Removes a sent request from its channel, and leaves a placeholder to match its late response. */
 void lq_channel_leave_placeholder(struct lq_operation *request);
 
-/* Turns a sent request into a placeholder. */
+/* Turns a sent request into a placeholder, which only absorbs the request's late response. */
 void lq_channel_make_placeholder(struct lq_operation *request);
 
 /* Returns the request that a response belongs to, or NULL. Do not call this for ERROR frames or for
@@ -145,8 +146,8 @@ size_t lq_channel_room(const struct lq_channel *channel);
 
 /* ---- Output. */
 
-/* Appends a CANCEL, PING, INFO or inquiry frame to the fixed part of the output. Returns false if
- * it does not fit. */
+/* Appends a control frame, such as CANCEL, PING or INFO, to the output. It precedes the frames of
+ * queued requests. Returns false if it does not fit. */
 bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame);
 
 /* Discards the encoded frames of queued requests, so that they can be encoded again. */
@@ -168,19 +169,20 @@ bool lq_channel_has_output(const struct lq_channel *channel);
  * provided that all complete frames were consumed with lq_channel_next. */
 uint8_t *lq_channel_space(struct lq_channel *channel, size_t *ret_cap);
 
-/* Records that `len` bytes were stored in that buffer. */
+/* Records that `len` bytes were received into the buffer from lq_channel_space. */
 void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms);
 
-/* Decodes the next response. The frame's key points into the channel's buffer until the next call.
- */
+/* Decodes the next response. The frame's key points into the channel's buffer until the
+ * next call. */
 enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret_frame);
 
 /* ---- Handshake and liveness. */
 
-/* Queues the two probes. */
+/* Queues the two handshake PINGs (probes) that ask which protocol features the server supports. */
 void lq_channel_send_probes(struct lq_channel *channel);
 
-/* Queues the inquiry. It borrows the key of a queued request, because the client is likely to have
+/* Asks a server why it is not ready, by queueing a renewal of token 0 whose FAILED response gives
+ * the reason. The renewal uses the key of `request`, because the client is likely to have
  * permission for that key. */
 void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request);
 

@@ -83,7 +83,7 @@ void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, stru
 
 /* ---- Servers that are not ready. */
 
-/* Assigns all queued requests that are at `step` to a suspended channel. */
+/* Assigns to a suspended channel all queued requests whose next frame is of type `step`. */
 static void assign_step(struct lq_core *core, struct lq_channel *channel, enum lq_op step)
 {
     struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON], *at = queue->next;
@@ -265,13 +265,14 @@ void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
         }
     }
     if (next != SIZE_MAX) {
-        core->old_ms[next] = now_ms; /* assume that it is old until its probe is answered */
+        /* assume that this server is too old until its handshake shows otherwise */
+        core->old_ms[next] = now_ms;
         lq_dial_try(&core->dial, next);
         lq_channel_pool_stop_dialing(core);
         if (core->common != NULL) {
             lq_channel_pool_drain(core, core->common, now_ms);
         }
-        /* this also retires the old address's channels for waiting acquires */
+        /* This also drains the channels for waiting acquires that lead to the previous address. */
         lq_channel_pool_assign(core);
     }
 }

@@ -66,9 +66,9 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
     channel->is_idle = idle;
 }
 
-/* Updates whether the channel is idle. A few channels for waiting acquires stay open for a while
- * without requests. So do suspended channels, because their server reports on them when it becomes
- * ready. */
+/* Updates whether the channel is idle, that is, kept open without requests. A few channels for
+ * waiting acquires stay open for a while. Suspended channels also stay open, because their server
+ * uses them to announce that it is ready again. */
 static void update_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_suspended;
@@ -150,7 +150,7 @@ static struct lq_operation *first_for(struct lq_core *core, const struct lq_chan
     for (struct lq_list *at = queue->next; at != queue; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
-            continue; /* see lq_instance_guard.h */
+            continue; /* send no acquire while channels may lead to two cluster instances */
         }
         if (channel->has_extensions || !lq_operation_needs_extensions(request) ||
             LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL)) {
@@ -195,7 +195,8 @@ static struct lq_channel *channel_with_room(struct lq_core *core)
             return channel;
         }
         channel->is_draining = true;
-        channel->due_ms = 1; /* already due; 0 is reserved by lq_core_due_ms for pending output */
+        /* expire now; not 0, which lq_core_due_ms uses to mean pending output */
+        channel->due_ms = 1;
         lq_channel_pool_refresh(core, channel);
     }
     return NULL;
@@ -216,8 +217,8 @@ void lq_channel_pool_assign(struct lq_core *core)
     }
 }
 
-/* Inserts a request into its queue in submission order. The order also holds for requests that
- * return from a channel, because a release must not overtake an earlier renewal. */
+/* Inserts a request into its queue in submission order. A request that is requeued from a channel
+ * gets its original position, because a release must not overtake an earlier renewal. */
 static void insert(struct lq_core *core, struct lq_operation *request)
 {
     enum lq_channel_kind kind = kind_of(request);

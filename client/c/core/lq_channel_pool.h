@@ -15,8 +15,8 @@
 #include "lq_core.h"
 #include "lq_operation.h"
 
-/* Inserts a detached request into its queue, in submission order, and assigns it to a channel if
- * one has room. */
+/* Queues a request that is not yet in any queue or channel, in submission order. Assigns it to a
+ * channel if one has room. */
 void lq_channel_pool_enqueue(struct lq_core *core, struct lq_operation *request);
 
 /* Removes a request from its queue or channel, if it is in one. */
@@ -30,8 +30,8 @@ void lq_channel_pool_assign(struct lq_core *core);
  * frames is being handled. */
 void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Updates a channel's list memberships and timer, without checking whether it is idle or drained.
- */
+/* Updates a channel's list memberships and timer, without checking whether it is idle
+ * or drained. */
 void lq_channel_pool_refresh(struct lq_core *core, struct lq_channel *channel);
 
 /* Records whether a channel is idle, that is, kept open without requests. */
@@ -40,10 +40,11 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
 /* Moves a channel's unsent requests back to the core's queue. */
 void lq_channel_pool_requeue_unsent(struct lq_core *core, struct lq_channel *channel);
 
-/* Mark the socket's send buffer as full, and as writable again. While it is full, the channel's
- * unsent waiting acquires may move to another channel. */
+/* Marks the socket's send buffer as full. While it is full, waiting acquires that are still unsent
+ * may move to another channel. */
 void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel);
 
+/* Marks the socket as writable again. */
 void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel);
 
 /* Returns the first queued request that has a key, or NULL. */
@@ -65,8 +66,8 @@ void lq_channel_pool_stop_dialing(struct lq_core *core);
 /* Returns the earliest time to dial a connection, or LQ_NEVER if none is needed. */
 uint64_t lq_channel_pool_dial_ms(const struct lq_core *core);
 
-/* Counts the channel as dialing in the current attempt, and gives it the kind that is needed most.
- */
+/* Marks the channel as dialing the current address, and sets its kind (enum lq_channel_kind) to the
+ * one that queued requests need most. */
 void lq_channel_pool_count_dial(struct lq_core *core, struct lq_channel *channel);
 
 /* Creates a channel to the current address, for the driver to dial. */

@@ -1,5 +1,5 @@
-/* Runs the protocol handshake on a new connection, and dispatches the frames that the server sends.
- */
+/* Runs the protocol handshake on a new connection, and dispatches the frames that the
+ * server sends. */
 #include "lq_channel_pool.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
@@ -36,7 +36,7 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
     lq_channel_pool_assign(core);
 }
 
-/* Opens the channel, because its probe was answered. */
+/* Opens the channel for requests, because the server has answered the handshake PING. */
 static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     channel->is_probed = true;
@@ -78,8 +78,8 @@ static void handle_error(struct lq_core *core, struct lq_channel *channel,
     struct lq_fault fault = {
         .why = why_of(frame->code), .error_code = frame->code, .address = channel->address};
 
-    /* A server that supports FAILED sends all responses before it closes, so any unanswered request
-     * was not executed. */
+    /* Servers that support the protocol extensions respond to all executed requests before they
+     * close the connection, so requests without a response were not executed. */
     fault.is_certain = channel->has_extensions && fault.why != LQ_WHY_ERROR_FRAME;
     if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
         (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
@@ -130,8 +130,8 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
                          fault.why == LQ_WHY_QUARANTINE)) {
         lq_channel_pool_suspend(core, channel, fault.why, now_ms);
     } else {
-        /* If the channel closes now, that must not count as a failed attempt for the next request.
-         */
+        /* The server did respond, so if the channel closes now, that must not count as a failure of
+         * its address. */
         channel->has_responded = true;
     }
     lq_operation_not_executed(core, request, now_ms, &fault);
@@ -179,8 +179,8 @@ static void handle_info(struct lq_core *core, struct lq_channel *channel,
     }
 }
 
-/* Completes the protocol handshake. `why` is the reason to report if the server is still not ready.
- */
+/* Completes the protocol handshake. `why` is the reason to report if the server is still
+ * not ready. */
 static void finish_probing(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
                            uint64_t now_ms)
 {
@@ -192,8 +192,8 @@ static void finish_probing(struct lq_core *core, struct lq_channel *channel, enu
     }
 }
 
-/* Handles the response to the probe. This completes the handshake, unless an inquiry must follow.
- */
+/* Handles the response to the handshake PING. This completes the handshake, unless the server must
+ * still be asked why it is not ready. */
 static void handle_probe_response(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     const struct lq_operation *keyed =
@@ -206,8 +206,8 @@ static void handle_probe_response(struct lq_core *core, struct lq_channel *chann
     }
 }
 
-/* Handles the response to the inquiry. Releases may succeed unless the server has no leader or is
- * shutting down. */
+/* Handles the response that tells why the server is not ready (lq_channel_inquire). Releases may
+ * still succeed there, unless the server has no leader or is shutting down. */
 static void handle_inquiry_response(struct lq_core *core, struct lq_channel *channel,
                                     const struct lq_frame *frame, uint64_t now_ms)
 {

@@ -20,8 +20,8 @@
  * in progress finish within their own, shorter margins. */
 #define LQ_CLOSE_MS 2000
 
-/* Timeout for a cleanup release while the client is closing, since the caller of close is waiting.
- */
+/* Timeout for a cleanup release while the client is closing, since the caller of close
+ * is waiting. */
 #define LQ_CLEANUP_RELEASE_MS 1250
 
 /* A channel that expects a response sends a PING after LQ_PING_AFTER_MS of silence, and is closed
@@ -30,8 +30,8 @@
 #define LQ_PING_AFTER_MS   2000
 #define LQ_PING_TIMEOUT_MS 5000
 
-/* How long a connection has to prove that it is live when connections lead to two cluster
- * instances. This allows for several lost packets, and is well within LQ_TRANSPORT_MS. */
+/* When connections lead to two different cluster instances, each one is pinged and must respond
+ * within this time. This allows for several lost packets, and is well within LQ_TRANSPORT_MS. */
 #define LQ_INSTANCE_CHECK_MS 2000
 
 /* The maximum number of waiting acquires per connection. If one of them has to be aborted by
@@ -56,13 +56,13 @@
 /* TCP connect timeout. It allows for one lost SYN, which the kernel retransmits after 1 s. */
 #define LQ_DIAL_MS 2000
 
-/* Timeout for the probe on a new connection, if there are other addresses to try. A live server
- * responds in milliseconds. This allows for two retransmissions, after 200 ms and a further 400 ms.
- * An acquire without a wait can still try four frozen servers within LQ_TRANSPORT_MS. */
+/* Timeout for the handshake PING on a new connection, if there are other addresses to try. A live
+ * server responds in milliseconds. This allows for two retransmissions, after 200 ms and a further
+ * 400 ms. An acquire without a wait can still try four frozen servers within LQ_TRANSPORT_MS. */
 #define LQ_PROBE_TIMEOUT_MS 1000
 
-/* An unanswered release or renewal fails over to another connection after a third of its time, but
- * no sooner than this, because one lost packet costs at least 200 ms. */
+/* An unanswered release or renewal fails over to another connection after a third of its timeout.
+ * It waits at least this long, because one lost packet costs at least 200 ms. */
 #define LQ_RESPONSE_MIN_MS 500
 
 /* Bounds of the exponential backoff between rounds of trying all addresses. The minimum suits a
@@ -102,19 +102,20 @@
 
 /* ---- TLS (lq_tls_policy.h). */
 
-/* Timeout for the TLS handshake plus the probe. It matches what servers allow. */
+/* Timeout for the TLS handshake and the protocol handshake together. It matches what
+ * servers allow. */
 #define LQ_HANDSHAKE_MS 10000
 
-/* How long a server has to verify the client's certificate before another address is tried. A
- * server that has completed its side of the handshake is busy rather than frozen. An acquire
- * without a wait has the same time left for the next server. */
+/* How long a server may take to verify the client's certificate before another address is tried. A
+ * server that got this far in the handshake is busy rather than frozen. This is half of
+ * LQ_TRANSPORT_MS, so an acquire without a wait has the other half for the next server. */
 #define LQ_TLS_VERIFY_MS 2500
 
 /* Backoff before redialing an address after a certificate was rejected, with 25% jitter. */
 #define LQ_TLS_BACKOFF_MS 1000
 
-/* The maximum delay before redialing for waiting acquires after a connection is lost. It lets a
- * server first complete handshakes with a few hundred clients that need to renew. */
+/* The maximum random delay before reconnecting for waiting acquires after a connection is lost. The
+ * delay lets a server first complete the handshakes of a few hundred clients that need to renew. */
 #define LQ_JITTER_MS 250
 
 /* The maximum size of a certificate file. A bundle of all public CAs is about 220 kB. */
@@ -122,14 +123,14 @@
 
 /* ---- Long leases. */
 
-/* The longest lease that is acquired in one step. If a grant is lost in transit, the lock stays
- * blocked until its lease expires. A longer lease is therefore first acquired for
+/* The longest lease that an acquire requests directly. If a grant is lost in transit, the lock
+ * stays blocked until its lease expires. A longer lease is therefore first acquired for
  * LQ_LEASE_FIRST_MS, and extended once the grant has arrived. */
 #define LQ_LEASE_AT_ONCE_MS 255000
 #define LQ_LEASE_FIRST_MS   60000
 
-/* The longest interval between automatic renewals, which bounds how long a holder can miss that its
- * lock was taken away, and the longest backoff after a failed renewal. */
+/* The longest interval between automatic renewals, and the longest backoff after a failed renewal.
+ * The interval bounds how long a holder can be unaware that it has lost its lock. */
 #define LQ_RENEW_MAX_MS       60000
 #define LQ_RENEW_RETRY_MAX_MS 10000
 
@@ -141,10 +142,11 @@
  * only callers that ask for the holder wait for it. */
 #define LQ_WHO_MS 250
 
-/* ---- Work under a lease (lq_renewal_plan.h). */
+/* ---- Stopping the work that a lock protects before its lease expires (lq_renewal_plan.h). */
 
-/* Work is killed a tenth of the lease before the conservative expiry, within these bounds. The
- * margin lets a busy machine schedule this process, and lets the kernel terminate the work. */
+/* If no renewal is confirmed, the protected work is killed shortly before the lease may expire. The
+ * margin is a tenth of the lease, within these bounds. It gives a busy machine time to schedule
+ * this process, and the kernel time to terminate the work. */
 #define LQ_KILL_MARGIN_MIN_MS 100
 #define LQ_KILL_MARGIN_MAX_MS 1000
 

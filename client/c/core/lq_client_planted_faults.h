@@ -25,16 +25,16 @@ enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_ANY_OWNER = 116,      /* a response is matched by its key alone */
     LQ_PLANT_CLIENT_LEASE_FROM_ANSWER = 117, /* the lease is counted from the response */
     LQ_PLANT_CLIENT_ONE_CHANNEL = 118,       /* all waiting acquires share one connection */
-    LQ_PLANT_CLIENT_NO_GREETING = 119,       /* an acquire is sent before the probe is answered */
+    LQ_PLANT_CLIENT_NO_GREETING = 119,       /* an acquire is sent before the handshake completes */
     LQ_PLANT_CLIENT_NO_REST = 120,           /* an acquire is sent to a server that is not ready */
     LQ_PLANT_CLIENT_SAME_OWNER = 121,        /* an acquire keeps its owner after FAILED */
     LQ_PLANT_CLIENT_DOUBT_F = 122,           /* FAILED counts as an unknown outcome */
-    LQ_PLANT_CLIENT_LONG_AT_ONCE = 123,      /* a long lease is acquired in one step */
+    LQ_PLANT_CLIENT_LONG_AT_ONCE = 123,      /* a long lease is not first acquired as a short one */
     LQ_PLANT_CLIENT_SHORT_GRANT = 124,       /* a grant is delivered before its lease is extended */
     LQ_PLANT_CLIENT_S_TO_ALL = 125,          /* extension frames are sent to old servers */
     LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126,    /* level 3 renewals do not use EXTEND_ONLY */
     LQ_PLANT_CLIENT_SHORTEN_TWICE = 127,     /* a shortening renewal is resent */
-    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128,     /* a renewal that should shorten only extends */
+    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128,     /* a renewal never shortens the lease */
 };
 
 #endif

@@ -30,7 +30,8 @@ struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
     lq_dial_init(&core->dial, n_addresses, random);
     lq_tls_policy_reset(core);
     core->nonce = random;
-    core->owner = lq_dial_random(&core->dial); /* a random start keeps clients' owners distinct */
+    /* start the owner IDs at random, so that they differ between clients */
+    core->owner = lq_dial_random(&core->dial);
     return core;
 }
 
@@ -107,7 +108,7 @@ static bool has_queued(const struct lq_core *core)
 struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_request_params *params,
                                     uint64_t now_ms)
 {
-    if (!has_queued(core)) { /* this request starts a new round without backoff */
+    if (!has_queued(core)) { /* no other request is queued, so dial without backoff */
         lq_dial_restart(&core->dial);
     }
     return lq_operation_begin(core, params, LQ_OPERATION_CALLER, now_ms);
@@ -300,7 +301,7 @@ static void close_idle(struct lq_core *core)
 struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
 {
     close_idle(core);
-    lq_free(core->forgotten); /* the driver has finished with the previous channel */
+    lq_free(core->forgotten); /* the channel that the previous call returned */
     core->forgotten = NULL;
     if (lq_list_is_empty(&core->closed)) {
         return NULL;

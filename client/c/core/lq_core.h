@@ -76,7 +76,7 @@ enum lq_why {
     LQ_WHY_GARBAGE,       /* the server sent bytes that are not a valid response */
     LQ_WHY_UNSOLICITED,   /* a response matched no request */
     LQ_WHY_ERROR_FRAME,   /* the server sent an ERROR frame; see `error_code` */
-    LQ_WHY_SILENT,        /* the server did not respond to a probe or PING */
+    LQ_WHY_SILENT,        /* the server did not respond to a PING */
     LQ_WHY_SLOW,          /* the response did not arrive in time */
     LQ_WHY_LATE,          /* a grant arrived after its deadline and is being released */
     LQ_WHY_LEASE_OVER,    /* a grant's lease expired before it could be confirmed */
@@ -105,7 +105,7 @@ enum lq_why {
 
 /* One holder of a lock, as reported by a server. */
 struct lq_holder {
-    bool is_known;     /* a server has responded */
+    bool is_known;     /* a server has responded, so the other fields are valid */
     uint16_t holders;  /* number of holders; if 0, the lock is free and only `waiters` is valid */
     uint16_t limit;    /* the smallest limit among the holders */
     uint32_t waiters;  /* number of requests waiting for the lock */
@@ -120,7 +120,7 @@ struct lq_request_params {
     enum lq_goal goal;
     const void *key; /* must satisfy lq_key_is_valid; unused for PING */
     size_t key_len;
-    uint64_t token; /* RELEASE, RENEW */
+    uint64_t token; /* for RELEASE and RENEW: the lock's token */
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */
     uint32_t lease_ms;
@@ -128,13 +128,12 @@ struct lq_request_params {
     uint32_t wait_ms;  /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
     uint16_t limit;    /* ACQUIRE: the maximum number of holders; 0 means 1 */
     uint16_t index;    /* WHO: which holder to return, from 0 for the oldest */
-    struct lq_holder
-        /* WHO: receives the response. ACQUIRE: if not NULL, receives the holder when the lock is
-         * held, which may delay the outcome by LQ_WHO_MS. It must stay valid until the outcome is
-         * taken or the core is freed. */
-        *holder;
-    uint64_t deadline_ms;     /* the deadline for every goal except ACQUIRE */
-    uint64_t redial_until_ms; /* keep retrying failed addresses until then; 0 for one round */
+    /* WHO: receives the response. ACQUIRE: if not NULL, receives the holder when the lock is
+     * held, which may delay the outcome by LQ_WHO_MS. It must stay valid until the outcome is
+     * taken or the core is freed. */
+    struct lq_holder *holder;
+    uint64_t deadline_ms;     /* the request's deadline; unused for ACQUIRE */
+    uint64_t redial_until_ms; /* retry failed addresses until then; 0 tries each once */
     void *user;               /* opaque pointer that is returned with the outcome */
 };
 
@@ -158,17 +157,18 @@ struct lq_operation_outcome {
     uint64_t owner;   /* ACQUIRE: the owner in the last frame; each attempt uses a new one */
     uint64_t sent_ms; /* when the frame that started the lease was sent */
     uint64_t ends_ms; /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
-    bool repeated;    /* the request was resent, so its first copy may have caused a NOT_HELD */
-    bool maybe_sent;  /* a server may have received part of the request; always false for WHO */
+    bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
+    bool maybe_sent; /* a server may have received part of the request; always false for WHO */
     /* The number of unanswered copies of the renewal that could shorten the lease (RENEW, or EXTEND
      * with a nonzero lease). A server may still execute them, which restarts the lease. */
     unsigned n_stray;
     enum lq_why why; /* LQ_WHY_NOTHING if and only if the request succeeded */
-    bool
-        may_lack_leader; /* HELD, FULL: an old server responds the same way when it has no leader */
-    uint8_t error_code;  /* ERROR_FRAME: an enum lq_wire_error */
-    int code;            /* DIAL, BROKEN: an errno, or 0 for a timeout */
-    size_t address;      /* the address involved or last tried; SIZE_MAX if none */
+    /* For LQ_WHY_HELD and LQ_WHY_FULL: the server is an old release, which sends the same
+     * response when it has no leader. */
+    bool may_lack_leader;
+    uint8_t error_code;          /* for LQ_WHY_ERROR_FRAME: an enum lq_wire_error */
+    int code;                    /* for LQ_WHY_DIAL, LQ_WHY_BROKEN: errno, or 0 for a timeout */
+    size_t address;              /* the address involved or last tried; SIZE_MAX if none */
     struct lq_denied denied;     /* set for LQ_WHY_NO_PERMISSION */
     struct lq_conflict conflict; /* set for LQ_WHY_TWO_INSTANCES */
 };
@@ -193,19 +193,19 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses);
 /* Sets the endpoint that an address belongs to. By default each address is its own endpoint. */
 void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint);
 
-/* Returns true, once, after a round in which all addresses failed. The driver should then resolve
- * the host names again. */
+/* Returns true if the driver should resolve the host names again, because every address has failed.
+ * Returns true only once for each such round of failures. */
 bool lq_core_wants_lookup(struct lq_core *core);
 
 /* ---- Requests. */
 
-/* Starts a request. The core owns the returned object, which is valid until its outcome is taken.
- */
+/* Starts a request. The core owns the returned object, which is valid until its outcome
+ * is taken. */
 struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_request_params *params,
                                     uint64_t now_ms);
 
 /* Cancels an acquire, as if its deadline had just passed. Its outcome is still delivered, and other
- * requests on its channel are not affected. Does nothing for other goals. */
+ * requests on its channel are not affected. Does nothing for other kinds of request. */
 void lq_core_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Like lq_core_give_up, but waits until `until_ms` for the server to respond to the CANCEL. */
@@ -222,18 +222,18 @@ void lq_core_last_error(const struct lq_operation *request,
  * a late grant" rule). */
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
-/* Starts a cleanup release for a grant that must not be used. The release is retried for
- * LQ_TRANSPORT_MS, or LQ_LEASE_FIRST_MS for a long lease, or LQ_CLEANUP_RELEASE_MS while the client is
- * closing, but never for longer than the lease. */
+/* Releases, in the background, a grant that must not reach the caller. The release is retried for
+ * LQ_TRANSPORT_MS, or LQ_LEASE_FIRST_MS for a long lease, or LQ_CLEANUP_RELEASE_MS while the client
+ * is closing, but never for longer than the lease. */
 void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
                            uint64_t token, uint64_t now_ms);
 
 /* Starts shutting down. Acquires are canceled, new requests fail with CLOSED, other requests get
- * LQ_CANCEL_MARGIN_MS to finish, and automatic renewal stops. Cleanup releases may still finish.
- * This function is idempotent. */
+ * LQ_CANCEL_MARGIN_MS to finish, and automatic renewal stops. Background releases of unwanted
+ * grants may still finish. This function is idempotent. */
 void lq_core_shut(struct lq_core *core, uint64_t now_ms);
 
-/* Returns whether the core has no requests, cleanup releases or auto-renewed leases. */
+/* Returns whether the core has no requests, background releases or auto-renewed leases. */
 bool lq_core_is_idle(const struct lq_core *core);
 
 /* Returns whether the core is waiting for a response or a connection, so that the driver must poll
@@ -249,8 +249,8 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
  * lq_core_connected when the handshake completes. */
 void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Reports that the connection is established, which queues the probes. Does nothing if the core has
- * already closed the channel. */
+/* Reports that the connection is established, which starts the protocol handshake. Does nothing if
+ * the core has already closed the channel. */
 void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* Reports that a connection was lost or could not be established. `code` is an errno or 0.
@@ -267,7 +267,7 @@ struct lq_channel *lq_core_next_output(struct lq_core *core);
 const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                               size_t *ret_len);
 
-/* Reports that the kernel accepted `len` of those bytes. `len` must be at least 1. */
+/* Reports that the kernel accepted `len` bytes from lq_core_output. `len` must be at least 1. */
 void lq_core_wrote(struct lq_core *core, struct lq_channel *channel, size_t len);
 
 /* Reports that the socket's send buffer is full. lq_core_next_output skips the channel until the
@@ -311,16 +311,17 @@ uint64_t lq_core_due_ms(const struct lq_core *core);
 
 /* ---- Automatic renewal (lq_lease.h). */
 
-/* The renewal state of one lock. The caller owns the memory, and only the core writes the fields.
- */
+/* The renewal state of one lock. The caller owns the memory, and only the core writes
+ * the fields. */
 struct lq_lease;
 
 /* What the client knows about the lease of a held lock. */
 struct lq_lease_info {
     uint64_t sent_ms; /* the earliest time at which the lease can have started */
     uint64_t ends_ms; /* conservative expiry of the lease */
-    /* The shortest lease requested by a stray renewal, which may still replace a longer lease at
-     * any time. UINT32_MAX if there is no stray renewal. */
+    /* The shortest lease requested by a stray renewal, or UINT32_MAX if there is none. A stray
+     * renewal was sent but not answered, so a server may still execute it and replace a longer
+     * lease. */
     uint32_t stray_ms;
 };
 

@@ -39,10 +39,10 @@ struct lq_core {
     struct lq_heap channels;   /* channels, ordered by their next timer */
     struct lq_heap leases;     /* auto-renewed leases, ordered by their next timer */
 
-    struct lq_list all;                        /* all requests except placeholders */
+    struct lq_list all; /* all requests, except abandoned ones (placeholders) */
     struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests not yet assigned to a channel */
     struct lq_list done;   /* finished requests whose outcome has not been taken */
-    struct lq_list lost;   /* lost leases that have not been taken */
+    struct lq_list lost;   /* lost leases that lq_core_take_lost has yet to return */
     size_t n_requests;     /* length of `all` */
     size_t n_done;         /* length of `done` */
     size_t n_queued_waits; /* length of queues[LQ_CHANNEL_WAITING] */
@@ -63,13 +63,12 @@ struct lq_core {
     uint64_t owner;         /* owner of the most recent acquire attempt */
     uint64_t n_begun;       /* number of requests created so far */
     bool wants_lookup;
-    uint64_t
-        /* When each address was found to lack the protocol extensions; 0 if it was not. */
-        old_ms[LQ_ADDRESSES_MAX];
+    /* For each address, when its server was found to lack the protocol extensions, or 0. */
+    uint64_t old_ms[LQ_ADDRESSES_MAX];
     bool has_unsupported;       /* an open channel's server is too old for some queued request */
     char name[LQ_NAME_MAX + 1]; /* the name sent to servers; "" for none */
-    bool has_conflict;          /* channels may lead to two instances, so acquires are held back */
-    bool is_checking;           /* the channels were pinged to find out which are live */
+    bool has_conflict; /* acquires stay queued: channels may lead to two cluster instances */
+    bool is_checking;  /* the channels were pinged, to see if both instances are alive */
     bool is_shut;
 };
 

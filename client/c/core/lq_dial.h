@@ -27,8 +27,8 @@ struct lq_dial {
     uint64_t failures;                    /* total number of failures */
     uint64_t failed_in[LQ_ADDRESSES_MAX]; /* value of `failures` at each address's last failure */
     uint64_t attempt;                     /* sequence number of the current attempt */
-    bool is_proven;                       /* a connection to `at` became usable in this attempt */
-    int direction;          /* negative if rounds run backwards; 0 if not chosen yet */
+    bool is_proven;         /* a connection to the current address has become usable */
+    int direction;          /* order of trying addresses: negative is backwards, 0 is undecided */
     uint64_t not_before_ms; /* when the current backoff ends */
     uint64_t backoff_ms;    /* length of the next backoff */
     uint64_t random;        /* PRNG state for jitter; never 0 */
@@ -40,8 +40,8 @@ void lq_dial_init(struct lq_dial *dial, size_t n_addresses, uint64_t random);
 /* Replaces the addresses. A backoff in progress continues. */
 void lq_dial_set(struct lq_dial *dial, size_t n_addresses);
 
-/* Chooses the direction of rounds at random, once, so that the clients of a dead server spread over
- * two other servers. */
+/* Decides at random, once, whether addresses are tried forwards or backwards. The clients of a dead
+ * server thus spread over two other servers. */
 void lq_dial_choose_direction(struct lq_dial *dial);
 
 /* Returns the address after the current one. */
@@ -60,7 +60,7 @@ bool lq_dial_failed(struct lq_dial *dial, uint64_t now_ms);
 /* Records a failure of a previously used address, without changing the current one. */
 void lq_dial_failed_at(struct lq_dial *dial, size_t address);
 
-/* Returns whether every address has failed since the failure counter was `failures`. */
+/* Returns whether every address has failed since `dial->failures` had the value `failures`. */
 bool lq_dial_all_failed(const struct lq_dial *dial, uint64_t failures);
 
 /* Advances to the next address if `address` is the current one and there is another. Returns
@@ -70,8 +70,8 @@ bool lq_dial_leave(struct lq_dial *dial, size_t address);
 /* Makes `address` the current address, without assuming that it works. */
 void lq_dial_try(struct lq_dial *dial, size_t address);
 
-/* Makes `address` the current address and ends any backoff, because a connection to it is usable.
- */
+/* Makes `address` the current address and ends any backoff, because a connection to it
+ * is usable. */
 void lq_dial_use(struct lq_dial *dial, size_t address);
 
 /* Records that the current address responded, which resets the backoff. */

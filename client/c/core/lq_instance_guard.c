@@ -8,8 +8,8 @@ static struct lq_channel *channel_at(struct lq_list *link)
     return LQ_CONTAINER(link, struct lq_channel, link);
 }
 
-/* Finds two channels with different instance IDs, ignoring channels whose check deadline is after
- * `until_ms`. A channel that has answered the check has the deadline 0. */
+/* Finds two channels that lead to different cluster instances. Ignores channels whose `check_by_ms`
+ * is after `until_ms`. That field is 0 once a channel has answered the liveness PING. */
 static bool find_conflict(struct lq_core *core, uint64_t until_ms, struct lq_conflict *ret_conflict)
 {
     const struct lq_channel *first = NULL;
@@ -52,7 +52,8 @@ static struct lq_operation *first_queued_acquire(struct lq_core *core)
     return NULL;
 }
 
-/* Requeues unsent acquires that were assigned to a channel before the conflict was detected. */
+/* Requeues unsent acquires that were assigned to a channel before the second cluster instance was
+ * detected. */
 static void recall_acquires(struct lq_core *core, uint64_t now_ms)
 {
     for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {

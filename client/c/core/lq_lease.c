@@ -33,7 +33,8 @@ static void record_stray(struct lq_lease *lease, const struct lq_operation_outco
     }
 }
 
-/* Returns the lease length that is guaranteed even if a stray renewal is executed. */
+/* Returns the lease length that is guaranteed even if a server still executes an earlier,
+ * unanswered renewal. */
 static uint32_t certain_ms(const struct lq_lease *lease)
 {
     return lq_renewal_plan_shorter(lease->lease_ms, lease->stray_ms);
@@ -152,8 +153,8 @@ void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
         lq_renewal_plan_renewed(&lease->plan, duration_ms, outcome->sent_ms,
                                 outcome->sent_ms + lq_renewal_plan_safe_ms(duration_ms));
     } else {
-        /* If the servers no longer allow a lease this long, retry at once. Below level 3, a renewal
-         * for the lease's current length is still accepted. */
+        /* If the servers no longer allow a lease this long, retry at once. Below feature level 3,
+         * they still accept a renewal that keeps the lease's current length. */
         bool is_capped = outcome->why == LQ_WHY_RANGE && !lease->is_capped;
         lease->is_capped |= is_capped;
         lq_renewal_plan_retry(&lease->plan, is_capped ? 0 : lease->lease_ms, now_ms);
@@ -166,7 +167,7 @@ struct lq_lease *lq_core_take_lost(struct lq_core *core, uint64_t now_ms,
 {
     struct lq_lease *lease;
 
-    while (lq_heap_first_ms(&core->leases) <= now_ms) { /* detect losses even if no tick ran */
+    while (lq_heap_first_ms(&core->leases) <= now_ms) { /* lq_core_tick may not have run yet */
         lq_lease_tick(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer),
                       now_ms);
     }

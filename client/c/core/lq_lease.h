@@ -1,9 +1,10 @@
 /* Automatic renewal of one lock. It does no I/O.
  *
- * The lock is renewed after each third of its lease, following lq_renewal_plan.h. A successful
- * renewal advances the plan, and a failed one is retried. A NOT_HELD response means that the lock
- * is certainly lost. If no renewal is confirmed by the plan's kill time, the lock counts as
- * possibly lost. A lost lock is not renewed again. */
+ * The lock is renewed after each third of its lease, on the schedule in lq_renewal_plan.h. A
+ * successful renewal moves that schedule forward, and a failed one is retried. A NOT_HELD response
+ * means that the lock is certainly lost. If no renewal is confirmed until shortly before the lease
+ * expires (lq_renewal_plan_kill_ms), the lock counts as possibly lost. A lost lock is not renewed
+ * again. */
 #ifndef LQ_LEASE_H
 #define LQ_LEASE_H
 
@@ -25,12 +26,12 @@ struct lq_lease {
     struct lq_list link; /* in the core's `lost` list */
     struct lq_renewal_plan plan;
     struct lq_operation *renewal; /* the renewal in progress, or NULL */
-    uint8_t *key;                 /* owned while the state is LQ_LEASE_KEPT */
+    uint8_t *key;                 /* an allocated copy, valid while the lock is being renewed */
     size_t key_len;
     uint64_t token;
     uint32_t lease_ms;
-    uint32_t stray_ms; /* see struct lq_lease_info */
-    uint64_t lost_ms;  /* see lq_core_cap_lease */
+    uint32_t stray_ms; /* shortest lease of any unanswered renewal, or UINT32_MAX */
+    uint64_t lost_ms;  /* during a manual renewal, when the lock counts as lost; else LQ_NEVER */
     bool is_capped;    /* the lease is longer than the servers now allow */
     bool left_stray;   /* an automatic renewal went unanswered and may still be executed */
     enum lq_lease_state state;

@@ -1,8 +1,12 @@
 /* An operation is one request in progress. lq_core.h has its state diagram. It does no I/O.
  *
+ * A request consists of one or more steps, and each step is one frame and its response. For
+ * example, an acquire may send ACQUIRE and then RENEW.
+ *
  * A request waits first in one of the core's queues, then in a channel's queue. Once a byte of its
  * frame is written, it moves to the channel's `sent` lists until it is answered or the channel is
  * lost. After a loss, idempotent requests (releases, renewals, pings and queries) are queued again.
+ *
  * If a request is abandoned or moved to another channel while its frame is unanswered, a
  * placeholder takes its place to match the late response. That response is ignored, except that a
  * late grant is released.
@@ -21,14 +25,14 @@ struct lq_channel;
 /* Who receives the outcome of a request. */
 enum lq_operation_role {
     LQ_OPERATION_CALLER,
-    LQ_OPERATION_LEASE,       /* the auto-renewed lease that submitted it */
-    LQ_OPERATION_CLEANUP,     /* no one: it releases an unwanted grant */
-    LQ_OPERATION_PLACEHOLDER, /* no one: it only absorbs a late response */
+    LQ_OPERATION_LEASE,       /* automatic renewal (lq_lease.h) */
+    LQ_OPERATION_CLEANUP,     /* no one: the request releases an unwanted grant */
+    LQ_OPERATION_PLACEHOLDER, /* no one: the request only absorbs a late response */
 };
 
 enum lq_phase {
-    LQ_PHASE_QUEUED,    /* no byte of this step has been sent on an open channel */
-    LQ_PHASE_SENT,      /* at least one byte of this step may have been sent */
+    LQ_PHASE_QUEUED,    /* no byte of the current frame has been sent on an open channel */
+    LQ_PHASE_SENT,      /* at least one byte of the current frame may have been sent */
     LQ_PHASE_CANCELING, /* a CANCEL has followed the acquire */
     LQ_PHASE_GRANTED,   /* the grant has arrived, but has not been delivered to the caller */
     LQ_PHASE_DONE,      /* the outcome is waiting to be taken */
@@ -42,7 +46,8 @@ struct lq_operation {
     struct lq_lease *lease;     /* set for the role LQ_OPERATION_LEASE */
     enum lq_operation_role role;
     enum lq_goal goal;
-    /* ACQUIRE, RELEASE, RENEW, PING, WHO, or EXTEND to check a long lease's length */
+    /* The type of frame that the request is currently sending or awaiting a response to: ACQUIRE,
+     * RELEASE, RENEW, PING, WHO, or EXTEND (which asks whether the servers allow a long lease). */
     enum lq_op step;
     /* The opcode on the wire. SHARE may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
      * RENEW. */
@@ -50,26 +55,29 @@ struct lq_operation {
     enum lq_phase phase;
     bool is_given_up;
     bool must_shorten; /* the renewal must also take effect if it shortens the lease */
-    /* EXTEND_ONLY had no effect, so a RENEW or EXTEND follows and is never resent */
+    /* The lease must be shortened, which EXTEND_ONLY cannot do. The current frame is therefore a
+     * RENEW or EXTEND, and is never resent. */
     bool is_shortening;
-    bool is_capped;       /* below level 3, the renewal requests the lease's current length */
+    /* The lease exceeds the servers' max_lease. Below feature level 3, the renewal therefore asks
+     * to keep the current length. */
+    bool is_capped;
     bool sent_before;     /* the value of `outcome.maybe_sent` before this attempt */
     unsigned n_refused;   /* number of FAILED responses with a reason unknown to this client */
     uint64_t number;      /* sequence number in submission order */
     uint64_t deadline_ms; /* deadline of the whole request */
     uint64_t redial_until_ms;
-    uint64_t step_by_ms;    /* deadline of this step, or of the wait for a response to CANCEL */
-    uint64_t failover_ms;   /* when an unanswered idempotent step moves to another channel */
-    uint64_t encoded_ms;    /* when the step's frame was last encoded */
-    uint64_t nonce;         /* nonce of a PING step */
+    uint64_t step_by_ms;    /* deadline for the response to the current frame, or to CANCEL */
+    uint64_t failover_ms;   /* when to resend an unanswered idempotent frame on another channel */
+    uint64_t encoded_ms;    /* when the current frame was last encoded */
+    uint64_t nonce;         /* for a ping: its nonce */
     uint64_t failures_seen; /* `dial.failures` when the request started to need a connection */
     size_t frame_end;       /* offset of the end of its frame in the channel's output */
-    bool is_plain;          /* ACQUIRE and RENEW frames can express the request */
+    bool is_plain;          /* ACQUIRE and RENEW suffice, so any server supports the request */
     uint32_t wait_ms, lease_ms;
-    uint32_t requested_ms; /* the lease in the current step's frame */
+    uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
     struct lq_holder *holder; /* receives the lock's holder; NULL if not wanted */
-    size_t refused_by;        /* during an acquire's holder query, the address that sent TIMEOUT */
+    size_t refused_by; /* the address that sent TIMEOUT, while an acquire queries the holder */
     struct lq_operation_outcome outcome;
     uint16_t key_len;
     uint8_t key[];
@@ -99,7 +107,8 @@ uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t n
 /* Queues a grant for delivery to the caller. */
 void lq_operation_grant(struct lq_core *core, struct lq_operation *request);
 
-/* Queues the final result of a detached request for delivery to the caller. */
+/* Queues a request's final result for delivery to the caller. The request must not be in any queue
+ * or channel. */
 void lq_operation_deliver(struct lq_core *core, struct lq_operation *request,
                           enum loquet_result result);
 
@@ -111,35 +120,36 @@ void lq_operation_free(struct lq_core *core, struct lq_operation *request);
 /* Returns the value that matches responses to the request: its owner, token, nonce or index. */
 uint64_t lq_operation_match_id(const struct lq_operation *request);
 
-/* Returns whether the current step needs a server that supports the protocol extensions, that is,
- * one that answers the probe with INFO. */
+/* Returns whether the request's current frame needs a server that supports the protocol extensions,
+ * that is, one that sends INFO in the handshake. */
 bool lq_operation_needs_extensions(const struct lq_operation *request);
 
 /* Returns whether the request's most recently encoded frame could shorten a lease when executed. */
 bool lq_operation_can_shorten(const struct lq_operation *request);
 
-/* Returns the frame for a queued step, as it should be sent at `now_ms`. The step's deadline must
- * not have passed. */
+/* Returns the frame that a queued request should send at `now_ms`. `step_by_ms` must not have
+ * passed. */
 struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_ms);
 
 /* ---- Submission (lq_operation_submit.c). */
 
-/* Creates a request and queues its first step. The core owns the request. */
+/* Creates a request and queues its first frame. The core owns the request. */
 struct lq_operation *lq_operation_begin(struct lq_core *core,
                                         const struct lq_request_params *params,
                                         enum lq_operation_role role, uint64_t now_ms);
 
-/* Queues the next step of a detached request, with the deadline `by_ms`. */
+/* Queues a request to send its next frame, of type `step`, with the deadline `by_ms`. The request
+ * must not be in any queue or channel. */
 void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum lq_op step,
                         uint64_t by_ms);
 
-/* Abandons an automatic renewal whose lease no longer wants the outcome. */
+/* Abandons an automatic renewal that is in progress. Its outcome is discarded. */
 void lq_operation_disown(struct lq_core *core, struct lq_operation *request);
 
 /* ---- Responses and completion (lq_operation_response.c). */
 
-/* Completes a detached request with `result`. The request is freed, unless a caller still has to
- * take its outcome. */
+/* Completes a request with `result`. The request must not be in any queue or channel. It is freed,
+ * unless a caller still has to take its outcome. */
 void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms);
 
@@ -147,13 +157,13 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
 void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,
                                   const struct lq_frame *frame, uint64_t now_ms);
 
-/* Starts a cleanup release for a grant that must not be delivered, and completes the detached
- * acquire with INDETERMINATE. */
+/* Releases, in the background, a grant that must not reach the caller, and completes the acquire
+ * with INDETERMINATE. The request must not be in any queue or channel. */
 void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *request,
                                     uint64_t now_ms);
 
-/* Handles an acquire whose RENEW step failed or went unanswered. If the grant is still usable, it
- * is delivered with its original expiry. Otherwise it is released. */
+/* Handles an acquire that was granted, but whose follow-up renewal failed or went unanswered. If
+ * the grant is still usable, it is delivered with its original expiry. Otherwise it is released. */
 void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Returns the outcome of a finished request and frees the request. A grant that has become late is
@@ -164,21 +174,23 @@ void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint6
 /* Returns whether an acquire that got a TIMEOUT response should now query the holder. */
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request);
 
-/* Queues the holder query of a detached acquire on the open `channel`. It times out after
- * LQ_WHO_MS. */
+/* Queues a WHO frame on the open `channel`, to learn who holds the lock that an acquire did not
+ * get. The request must not be in any queue or channel. The query times out after LQ_WHO_MS. */
 void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
                                struct lq_channel *channel, uint64_t now_ms);
 
 /* Returns whether the request is an acquire that has timed out and is now querying the holder. */
 bool lq_operation_is_refused(const struct lq_operation *request);
 
-/* Completes such an acquire with TIMEOUT, whether or not the holder query was answered. */
+/* Completes an acquire that is querying the holder. The result is TIMEOUT, whether or not the query
+ * was answered. */
 void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* ---- Retries (lq_retry.c). */
 
-/* Completes a detached request whose step will not be answered, because its deadline has passed or
- * no connection can be made. The request's phase must still be that of the step. */
+/* Completes a request that will get no response, because its deadline has passed or no connection
+ * can be made. The request must not be in any queue or channel, but its `phase` must still show
+ * whether its frame was sent. */
 void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Returns whether the request is an acquire without a wait that has no grant yet. A FAILED response
@@ -192,8 +204,8 @@ bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_wh
 /* Fails a queued request because no known server supports it. */
 void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* Retries or fails a detached request that was definitely not executed because of `fault`, such as
- * a FAILED response. */
+/* Retries or fails a request that was definitely not executed because of `fault`, such as a FAILED
+ * response. The request must not be in any queue or channel. */
 void lq_operation_not_executed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                                const struct lq_fault *fault);
 
@@ -216,7 +228,8 @@ void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fau
 void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           uint64_t until_ms);
 
-/* Moves the step's deadline up to `by_ms`, because the client is closing. Not for acquires. */
+/* Shortens the request's current deadline to `by_ms`, because the client is closing. Must not be
+ * called for acquires. */
 void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *request,
                                  uint64_t by_ms);
 

@@ -8,7 +8,7 @@
 
 /* ---- Cancellation. */
 
-/* Detaches a sent request, and leaves a placeholder for its late response. */
+/* Removes a sent request from its channel, and leaves a placeholder to absorb its late response. */
 static void abandon(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -38,8 +38,8 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
     lq_channel_pool_refresh(core, request->channel);
 }
 
-/* Completes a canceled, detached acquire whose ACQUIRE step is either unsent or already answered.
- */
+/* Completes a canceled acquire that has no ACQUIRE frame in flight: the frame is either unsent or
+ * already answered. The request must not be in any queue or channel. */
 static void end_given_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (lq_operation_is_refused(request)) {
@@ -72,7 +72,7 @@ void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, ui
         break;
     case LQ_PHASE_SENT:
         if (request->step == LQ_OP_ACQUIRE) {
-            /* Without a wait, step_by_ms is the transport timeout, which must not be extended. */
+            /* An acquire without a wait has a fixed timeout, which canceling must not extend. */
             cancel(core, request,
                    request->wait_ms == 0 ? lq_earlier(until_ms, request->step_by_ms) : until_ms);
         } else {
@@ -148,7 +148,7 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* Handles the deadline of a step that was sent. */
+/* Handles a sent frame that is still unanswered at its deadline. */
 static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -159,8 +159,8 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
     } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
         cancel(core, request, now_ms + LQ_RESPONSE_MARGIN_MS);
-        /* without a wait, the deadline was the transport timeout */
     } else if (request->step == LQ_OP_ACQUIRE) {
+        /* An acquire without a wait has reached its timeout, so close the connection. */
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);
     } else {
         /* The server counts as slow only if it had enough time to respond. */

@@ -1,4 +1,4 @@
-/* Encodes the steps of a request as frames. */
+/* Encodes requests as frames. */
 #include "lq_channel.h"
 #include "lq_check.h"
 #include "lq_client_planted_faults.h"
@@ -77,7 +77,9 @@ static uint32_t lease_to_request(const struct lq_operation *request)
     bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_AT_ONCE_MS;
 
     if (request->is_capped && request->op != LQ_OP_EXTEND_ONLY) {
-        return 0; /* keep the current length; at level 3, max_lease would reject this too */
+        /* 0 keeps the current length, which servers below feature level 3 allow even beyond
+         * max_lease. */
+        return 0;
     }
     return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_LEASE_FIRST_MS
                                                               : request->lease_ms;

@@ -72,7 +72,7 @@ void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *r
     lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
 }
 
-/* Returns whether the lease is acquired short and then extended. */
+/* Returns whether the lease is so long that it is first acquired for a minute and then extended. */
 static bool is_long(const struct lq_operation *request)
 {
     return request->lease_ms > LQ_LEASE_AT_ONCE_MS;
@@ -90,7 +90,7 @@ static uint64_t lease_end(const struct lq_operation *request)
     return request->encoded_ms + lq_renewal_plan_safe_ms(request->requested_ms);
 }
 
-/* Starts the RENEW step that restarts or extends the lease of a fresh grant. */
+/* Queues the renewal that restarts or extends the lease of a grant that has just arrived. */
 static void renew_grant(struct lq_core *core, struct lq_operation *request, uint64_t max_ms,
                         uint64_t now_ms)
 {
@@ -247,8 +247,9 @@ static void ends_later(struct lq_core *core, struct lq_operation *request, uint6
     lq_operation_start(core, request, LQ_OP_RENEW, request->step_by_ms);
 }
 
-/* Starts the ACQUIRE step after the length check has passed. The check renews token 0, which no
- * client holds, so any response other than FAILED means that the length is allowed. */
+/* Queues the actual acquire, after the servers have confirmed that they allow its long lease. That
+ * check renews token 0, which no client holds, so any response other than FAILED means that the
+ * length is allowed. */
 static void lease_allowed(struct lq_core *core, struct lq_operation *request)
 {
     request->n_refused = 0;

@@ -1,4 +1,4 @@
-/* Creates requests and queues their steps. */
+/* Creates requests and queues them for sending. */
 
 #include "lq_channel_pool.h"
 #include "lq_check.h"

@@ -76,7 +76,8 @@ enum lq_renewal_plan_act lq_renewal_plan_next(struct lq_renewal_plan *plan, uint
     }
     plan->termed = true;
     if (lq_renewal_plan_is_lease_over(plan, now_ms)) {
-        /* The work has been asked to stop, so kill it on time even if a renewal still succeeds. */
+        /* The protected work has been told to stop, so kill it on time even if a renewal still
+         * succeeds. */
         lq_renewal_plan_end(plan, now_ms, 0, plan->lease_kill_ms - plan->lease_term_ms);
     }
     return LQ_RENEWAL_PLAN_TERM;

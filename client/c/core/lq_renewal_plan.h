@@ -42,16 +42,16 @@ static inline uint32_t lq_renewal_plan_shorter(uint32_t a_ms, uint32_t b_ms)
 /* Returns the part of a lease that the holder can rely on, after allowing for clock drift. */
 uint64_t lq_renewal_plan_safe_ms(uint32_t lease_ms);
 
-/* Returns when to kill the work under a lease. `ends_ms` is the conservative expiry, and may be
- * LQ_NEVER. */
+/* Returns when the work that a lock protects must be killed unless its lease is renewed. `ends_ms`
+ * is the lease's conservative expiry, and may be LQ_NEVER. */
 uint64_t lq_renewal_plan_kill_ms(uint32_t lease_ms, uint64_t ends_ms);
 
-/* Initializes the plan for a lease of `lease_ms` that was requested at `sent_ms` and has the
+/* Initializes the schedule for a lease of `lease_ms` that was requested at `sent_ms` and has the
  * conservative expiry `ends_ms`. */
 void lq_renewal_plan_init(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t sent_ms,
                           uint64_t ends_ms);
 
-/* Updates the plan after a successful renewal. */
+/* Moves the schedule forward after a successful renewal. */
 void lq_renewal_plan_renewed(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t sent_ms,
                              uint64_t ends_ms);
 
@@ -63,8 +63,8 @@ void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint
 void lq_renewal_plan_end(struct lq_renewal_plan *plan, uint64_t now_ms, uint64_t patience_ms,
                          uint64_t grace_ms);
 
-/* Stops the lease's expiry from terminating the work. Use this when the lease is lost and the work
- * is allowed to continue without it. */
+/* Removes the TERM and KILL that are scheduled for the lease's expiry. Use this when the lock is
+ * lost and the work is allowed to continue without it. */
 void lq_renewal_plan_forget_lease(struct lq_renewal_plan *plan);
 
 /* Returns the action that is due now. */

@@ -71,7 +71,7 @@ static void record_fault(struct lq_operation *request, const struct lq_fault *fa
     }
 }
 
-/* Queues a detached request to be sent again. */
+/* Queues a request to be sent again. It must not be in any queue or channel. */
 static void queue_again(struct lq_core *core, struct lq_operation *request)
 {
     request->phase = LQ_PHASE_QUEUED;
@@ -185,7 +185,8 @@ static bool explains_less(const struct lq_operation *request, const struct lq_fa
            fault->address != request->outcome.address;
 }
 
-/* Records a failed address in a queued request, and fails the request if that was its last try. */
+/* Records in a queued request that an address has failed. Fails the request if it has no attempts
+ * left. */
 static void not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           const struct lq_fault *fault)
 {

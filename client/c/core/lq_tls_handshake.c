@@ -42,8 +42,8 @@ static void unpark(struct lq_core *core, struct lq_channel *channel, uint64_t no
     extend_deadline(core, channel, now_ms);
 }
 
-/* Switches to another address. TLS handshakes in progress are parked, and channels that have not
- * reached the handshake are closed. */
+/* Switches to another address. TLS handshakes in progress continue in the background (they are
+ * "parked"), and channels that have not reached the handshake are closed. */
 static void switch_address(struct lq_core *core, size_t address, uint64_t now_ms)
 {
     struct lq_list *at = core->open.next;

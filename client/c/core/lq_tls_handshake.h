@@ -12,19 +12,22 @@
 
 #include "lq_channel.h"
 
-/* Parks a dialing channel whose timer has expired. Returns false if the channel must be closed
- * instead, because it does not use TLS or its handshake deadline has passed. */
+/* Parks a channel whose TLS handshake is slow: the handshake continues while the next address is
+ * tried. Returns false if the channel must be closed instead, because it does not use TLS or its
+ * handshake deadline has passed. */
 bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Gives a dialing channel more time, because its server has responded. A parked channel is either
- * unparked or closed. */
+/* Gives a handshake more time, because its server has responded. If the client had moved on to
+ * another address, the channel is either used again or closed. */
 void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Closes the channels that are parked at other addresses, because the current address works. */
+/* Closes the channels with slow handshakes at other addresses, because the current
+ * address works. */
 void lq_tls_handshake_close_parked(struct lq_core *core);
 
-/* Returns true if the dial that is due should be skipped. In that case, either a parked channel was
- * unparked instead, or the address is backed off after a rejection and has failed again. */
+/* Returns true if the driver need not dial the current address. Either a slow handshake with that
+ * address is still in progress and is used instead, or the address rejected a handshake recently
+ * and counts as failed again. */
 bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms);
 
 #endif

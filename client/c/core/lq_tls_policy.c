@@ -71,7 +71,8 @@ void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
     const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
 
     if (dial->n == 1 || !lq_dial_all_failed(dial, dial->failures - dial->n)) {
-        /* A single address may be a load balancer, and an address that has not failed may work. */
+        /* Keep the short backoff. A single address may be a load balancer for several servers, and
+         * an address that has not failed yet may work. */
         return;
     }
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {

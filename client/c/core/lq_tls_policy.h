@@ -40,11 +40,13 @@ bool lq_tls_policy_all_refuse(const struct lq_core *core);
 void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
                               uint64_t now_ms);
 
-/* Lengthens the backoff after a failed round if a TLS channel is suspended. Its server will report
- * when the election is over, and more handshakes would only delay the election. */
+/* Lengthens the backoff after all addresses have failed, if a TLS connection to a server that is
+ * not ready is still open. That server will report when the election is over, and more handshakes
+ * would only delay the election. */
 void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms);
 
-/* Cancels the jitter if it would leave a newly queued acquire too little time to connect. */
+/* Cancels the random reconnect delay if it would leave a newly queued acquire too little time to
+ * connect. */
 void lq_tls_policy_limit_jitter(struct lq_core *core, const struct lq_operation *request);
 
 #endif

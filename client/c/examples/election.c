@@ -52,7 +52,7 @@ static void lead(struct loquet_ticket *ticket)
 int main(int argc, char **argv)
 {
     struct loquet_options options = {.size = sizeof options,
-                                     /* TLS is off if none is set */
+                                     /* TLS is off if none of these variables is set. */
                                      .cert = getenv("LOQUET_TLS_CERT"),
                                      .key = getenv("LOQUET_TLS_KEY"),
                                      .ca = getenv("LOQUET_TLS_CA")};
@@ -75,7 +75,7 @@ int main(int argc, char **argv)
         if (loquet_acquire(client, &request, &ticket, NULL) == LOQUET_ACQUIRED) {
             lead(ticket);
             terms--;
-        } /* otherwise this process must not lead, so it queues again */
+        } /* without the lock, this process must not lead, so it tries again */
     }
     loquet_close(client);
     return 0;

@@ -44,7 +44,7 @@ static int run(struct loquet_client *client, const char *job, uint32_t limit, ui
 int main(int argc, char **argv)
 {
     struct loquet_options options = {.size = sizeof options,
-                                     /* TLS is off if none is set */
+                                     /* TLS is off if none of these variables is set. */
                                      .cert = getenv("LOQUET_TLS_CERT"),
                                      .key = getenv("LOQUET_TLS_KEY"),
                                      .ca = getenv("LOQUET_TLS_CA")};

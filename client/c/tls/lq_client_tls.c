@@ -36,7 +36,7 @@ static bool has_new_files(const struct lq_client_tls_client *client)
     stat_files(client, file_stats);
     for (size_t i = 0; i < LQ_CLIENT_TLS_N_FILES; i++) {
         if (!S_ISREG(file_stats[i].st_mode) || !S_ISREG(client->file_stats[i].st_mode)) {
-            return false; /* a pipe can be read only once */
+            return false; /* never reload a pipe, which can be read only once */
         }
         changed |= !is_same(&file_stats[i], &client->file_stats[i]);
     }

@@ -1,3 +1,4 @@
+/* Loads the client's certificate, key and CA files into an OpenSSL context. */
 #include "lq_client_tls_impl.h"
 #include "lq_printable.h"
 

@@ -1,3 +1,4 @@
+/* Builds the error messages for TLS handshakes that either side rejected. */
 #include "lq_client_tls_impl.h"
 #include "lq_printable.h"
 

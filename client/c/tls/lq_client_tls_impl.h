@@ -39,8 +39,8 @@ SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client);
  * (docs/security.md), or "" if there is none. */
 void lq_client_tls_context_name(const SSL_CTX *context, char *ret_name, size_t cap);
 
-/* These functions implement struct lq_client_tls_calls. The server's certificate must match `host`.
- */
+/* These functions implement struct lq_client_tls_calls. The server's certificate must
+ * match `host`. */
 struct lq_client_tls_session *lq_client_tls_session_begin(SSL_CTX *context, struct lq_core *core,
                                                           struct lq_channel *channel, int fd,
                                                           const char *host);

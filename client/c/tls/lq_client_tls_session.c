@@ -199,7 +199,7 @@ static bool expect_host(SSL *ssl, const char *host)
 
     len -= len > 0 && host[len - 1] == '.';
     if (len == 0 || len > LQ_HOST_MAX || host[0] == '.') {
-        return false; /* OpenSSL would accept any host, or any host in the domain */
+        return false; /* given such a name, OpenSSL would accept any host, or any subdomain */
     }
     memcpy(name, host, len);
     name[len] = '\0';

@@ -132,7 +132,8 @@ static void deliver_refused(struct loquet_uv *client)
     struct lq_list refused, *member;
 
     lq_list_init(&refused);
-    /* requests that the callbacks add wait for the next iteration */
+    /* Detach the list first, so that requests that the callbacks add wait for the
+     * next iteration. */
     lq_list_splice(&refused, &client->refused);
     while ((member = lq_list_take(&refused)) != NULL) {
         struct lq_operation_outcome outcome = {.result = LOQUET_INVALID};

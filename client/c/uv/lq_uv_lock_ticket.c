@@ -1,3 +1,4 @@
+/* The functions of loquet_uv.h that operate on a ticket, the handle to an acquired lock. */
 #include "lq_key.h"
 #include "lq_mem.h"
 #include "lq_time.h"

@@ -50,7 +50,8 @@ static struct loquet_uv_wait *acquire(struct loquet_uv_wait *wait, struct lq_req
 {
     wait->on_acquired = on_done;
     submit(wait, params, problem);
-    if (wait->request != NULL) { /* a rejected request's key may be invalid */
+    /* create no ticket for a rejected request: its key may be invalid */
+    if (wait->request != NULL) {
         wait->ticket = lq_uv_ticket_new(wait->client, params->key, params->key_len, 0);
     }
     return wait;

@@ -95,8 +95,8 @@ static void report_different(json_t *problems, const struct lq_health_node *node
     }
 }
 
-/* Notes the nodes that still have `bootstrap` set, which can only do harm once the cluster exists.
- */
+/* Adds a warning about nodes that still have `bootstrap` set. Once the cluster exists, that option
+ * can only do harm. */
 static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
     char ids[LQ_REPLY_MEMBERS_MAX * 12] = "";
@@ -194,8 +194,9 @@ static bool has_answered(const struct lq_health_node *nodes, size_t n, uint32_t 
     return false;
 }
 
-/* Reports members without a status. That is a problem if some query failed. If every queried node
- * responded, the member was not queried, perhaps on purpose, so it is only a note. */
+/* Reports members that returned no status. If some query failed, this counts as a problem.
+ * Otherwise the member was not queried, perhaps on purpose, and the message is only informational.
+ */
 static void check_members(const struct lq_health *health, const struct lq_health_node *nodes,
                           size_t n)
 {

@@ -21,7 +21,7 @@ struct lq_health {
     uint64_t term;
     uint32_t leader;         /* leader in the highest reported term, or 0 if unknown */
     const char *cluster_id;  /* NULL if the nodes disagree or none has an ID */
-    const char *instance_id; /* NULL in the same cases */
+    const char *instance_id; /* NULL if the nodes disagree or none has an ID */
     unsigned level;          /* active feature level, or 0 if unknown */
     unsigned highest_level;  /* highest level any node supports; 0 if not above `level` */
     bool has_older_leader;   /* the leader does not support `highest_level` */

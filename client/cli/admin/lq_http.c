@@ -20,8 +20,8 @@
 #define ANSWER_MAX    ((size_t)1 << 20) /* bytes; over twice the largest history response */
 #define URL_MAX_BYTES (sizeof "https://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
 
-/* An aborted TLS handshake is retried this many times, and only this long after the set of calls
- * was created. */
+/* An aborted TLS handshake is retried at most REPEATS_MAX times, and only within REPEAT_MS of
+ * lq_http_new. */
 #define REPEATS_MAX 7
 #define REPEAT_MS   1500
 

@@ -1,5 +1,5 @@
-/* HTTP client for the admin API, built on libcurl. It uses HTTPS if lq_cli_tls_is_on returns true.
- */
+/* HTTP client for the admin API, built on libcurl. It uses HTTPS if lq_cli_tls_is_on
+ * returns true. */
 #ifndef LQ_HTTP_H
 #define LQ_HTTP_H
 
@@ -29,7 +29,7 @@ struct lq_http_call {
     bool (*on_body)(void *user, const char *bytes, size_t len);
     uint32_t timeout_ms;             /* 0 means LQ_HTTP_MS */
     bool maybe;                      /* no response, but the request may have arrived */
-    bool is_denied;                  /* ACL or certificate error (see `reason`); no effect */
+    bool is_denied;                  /* rejected by an ACL or certificate check; not executed */
     bool has_failed;                 /* libcurl could not perform the request */
     bool is_returned;                /* already returned by lq_http_next */
     long status;                     /* HTTP status, or 0 if there was no response */

@@ -31,8 +31,8 @@ static uint64_t number_of(const json_t *object, const char *name)
     return number < 0 ? 0 : (uint64_t)number;
 }
 
-/* Returns true if an earlier init reached this node but was interrupted before the cluster formed.
- */
+/* Returns true if an earlier init reached this node but was interrupted before the
+ * cluster formed. */
 static bool is_initialized(const struct lq_health_node *node)
 {
     return lq_locks_json_field_is(creation_of(node), "state", "forming") &&

@@ -12,8 +12,8 @@ enum lq_init_verdict {
 
 struct lq_init_plan {
     enum lq_init_verdict verdict;
-    char why[600]; /* the reason, for WAIT and REFUSE */
-    /* The remaining fields are set for GO. */
+    char why[600]; /* the reason for LQ_INIT_WAIT or LQ_INIT_REFUSE */
+    /* The remaining fields are set only if the cluster may be created (LQ_INIT_GO). */
     char cluster_id[17];    /* ID of an interrupted init to resume, or "" to generate one */
     uint64_t quarantine_ms; /* the longest quarantine requested or configured */
     size_t n_members;

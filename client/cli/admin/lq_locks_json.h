@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Marks a number that is unknown or not applicable. All other numbers except tokens are below 2^63.
- */
+/* Marks a number that is unknown or not applicable. All other numbers except tokens are
+ * below 2^63. */
 #define LQ_LOCKS_JSON_NONE UINT64_MAX
 
 /* Maximum lengths of the lists that servers send. */
@@ -32,7 +32,7 @@ struct lq_locks_json_key {
 
 struct lq_locks_json_as_of {
     uint64_t index, time_ms;
-    uint64_t node; /* NONE for a standalone server */
+    uint64_t node; /* LQ_LOCKS_JSON_NONE for a standalone server */
     const char *role, *not_ready;
     bool is_ready;
 };
@@ -41,13 +41,13 @@ struct lq_locks_json_as_of {
 struct lq_locks_json_holder {
     const char *name;
     uint64_t token, left_ms;
-    uint64_t node, lease_ms, held_ms, renewed_ago_ms; /* may be NONE */
+    uint64_t node, lease_ms, held_ms, renewed_ago_ms; /* LQ_LOCKS_JSON_NONE if unknown */
 };
 
 struct lq_locks_json_waiter {
     const char *name;
     uint64_t position;
-    uint64_t node, lease_ms, limit, waited_ms, wait_left_ms; /* may be NONE */
+    uint64_t node, lease_ms, limit, waited_ms, wait_left_ms; /* each may be LQ_LOCKS_JSON_NONE */
 };
 
 /* ---- GET /v1/locks */
@@ -75,7 +75,7 @@ struct lq_locks_json_lock {
     struct lq_locks_json_as_of as_of;
     struct lq_locks_json_key key;
     uint64_t holders, waiters;
-    uint64_t limit; /* may be NONE */
+    uint64_t limit; /* the maximum number of holders, or LQ_LOCKS_JSON_NONE */
     size_t n_holding, n_queue;
     struct lq_locks_json_holder holding[LQ_LOCKS_JSON_ROWS_MAX];
     struct lq_locks_json_waiter queue[LQ_LOCKS_JSON_ROWS_MAX];
@@ -103,20 +103,21 @@ enum lq_locks_json_kind {
 };
 
 struct lq_locks_json_event {
-    json_t *json; /* borrowed */
+    json_t *json; /* the event's JSON object; not owned */
     enum lq_locks_json_kind kind;
     const char *word, *name, *by, *reason;
     uint64_t index, time_ms, ago_ms;
     uint64_t token; /* 0 if the event has no token */
-    uint64_t lease_ms, held_ms, renewed_before_ms, overdue_ms, waited_ms; /* may be NONE */
+    /* each may be LQ_LOCKS_JSON_NONE */
+    uint64_t lease_ms, held_ms, renewed_before_ms, overdue_ms, waited_ms;
 };
 
 struct lq_locks_json_history {
     struct lq_locks_json_as_of as_of;
     bool is_enabled, has_more;
     uint64_t reach_ms, loss_reach_ms;
-    uint64_t gap_ago_ms; /* age of the most recent gap, or NONE */
-    bool is_gap_start;   /* the gap is a process start, not skipped log entries */
+    uint64_t gap_ago_ms; /* age of the latest gap in the history, or LQ_LOCKS_JSON_NONE */
+    bool is_gap_start;   /* that gap is due to a server start, not to skipped log entries */
     size_t n;
     struct lq_locks_json_event events[LQ_LOCKS_JSON_ROWS_MAX]; /* newest first */
 };

@@ -42,17 +42,19 @@ struct run {
     size_t at; /* index of the admin address to try first */
     bool is_begun, may_have_begun, is_notified;
     uint64_t began_ms;
-    uint64_t term, target_index; /* see the comment at the top of this file; 0 if unset */
-    uint64_t lost_ms;            /* when the leader became unreachable, or 0 if it is reachable */
+    /* The change is in effect once a leader of `term` has committed `target_index`. 0 if not known
+     * yet. */
+    uint64_t term, target_index;
+    uint64_t lost_ms; /* when the leader became unreachable, or 0 if it is reachable */
 };
 
-/* The result of one round. */
+/* The result of one round, in which the change is sent to each node in turn. */
 struct round {
     enum lq_reply_kind kind; /* LQ_REPLY_UNEXPECTED if there was no usable response */
     size_t n_answered;
     char denial[400];     /* a node's ACL or certificate error, or "" */
     uint32_t leader;      /* the leader according to some node, or 0 */
-    bool is_leader_asked; /* that node denied being the leader, so an election is likely */
+    bool is_leader_asked; /* `leader` itself denied being the leader, so an election is likely */
     uint32_t asked[LQ_ENDPOINTS_MAX];
 };
 
@@ -166,8 +168,8 @@ static void notify_begun(struct run *run)
     run->is_notified = true;
 }
 
-/* Handles a round in which the leader started or completed the change. Returns true when finished.
- */
+/* Handles a round in which the leader started or completed the change. Returns true
+ * when finished. */
 static bool handle_accepted(struct run *run, const struct round *round)
 {
     bool is_in_effect;
@@ -228,7 +230,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
         return end(run,
                    run->is_begun || run->may_have_begun ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
     }
-    if (run->is_begun) { /* implies waiting: with --no-wait the run has already finished */
+    if (run->is_begun) { /* only reached when waiting: --no-wait returns once the change starts */
         return is_lost(run, round) && end(run, LQ_MEMBER_UNKNOWN);
     }
     if (run->may_have_begun) {

@@ -1,5 +1,5 @@
-/* Drives a membership change or leadership transfer from the first request until it takes effect.
- */
+/* Drives a membership change or leadership transfer from the first request until it
+ * takes effect. */
 #ifndef LQ_MEMBER_CHANGE_H
 #define LQ_MEMBER_CHANGE_H
 
@@ -23,7 +23,7 @@ struct lq_member_change {
 
 enum lq_member_end {
     LQ_MEMBER_IN_EFFECT,
-    LQ_MEMBER_BEGUN,       /* started by the leader; without waiting, it may already be complete */
+    LQ_MEMBER_BEGUN,       /* started by the leader; with --no-wait, it may already be complete */
     LQ_MEMBER_BUSY,        /* not started: another change is in progress */
     LQ_MEMBER_REFUSED,     /* the change is not possible */
     LQ_MEMBER_DENIED,      /* not started: ACL or certificate error */
@@ -36,7 +36,7 @@ struct lq_member_outcome {
     enum lq_member_end end;
     uint32_t leader;     /* the node that made the change or the last known leader; 0 if unknown */
     char cluster_id[32]; /* "" if unknown */
-    char message[400];   /* the reason, except for IN_EFFECT and BEGUN */
+    char message[400];   /* the error message; unused for LQ_MEMBER_IN_EFFECT and LQ_MEMBER_BEGUN */
 };
 
 /* Returns the timeout for a change, according to --wait and --no-wait. */

@@ -16,8 +16,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define GRACE_MS         300  /* wait for other nodes after a response from a ready node */
-#define GRACE_UNREADY_MS 1000 /* the same after a response that may be stale */
+#define GRACE_MS         300  /* how long to wait for other nodes after a ready node responds */
+#define GRACE_UNREADY_MS 1000 /* how long to wait for them after a possibly stale response */
 #define CHECK_AGAIN_MS   3000
 
 bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cli *cli)
@@ -92,8 +92,8 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
     return true;
 }
 
-/* Shortens the deadline `until_ms` to `grace_ms` from now, unless the selector waits for all nodes.
- */
+/* Shortens the deadline `until_ms` to `grace_ms` from now, unless the selector waits for
+ * all nodes. */
 static uint64_t sooner(const struct lq_node_selector *selector, uint64_t until_ms,
                        uint64_t grace_ms)
 {
@@ -161,7 +161,8 @@ static void check(struct lq_node_selector *selector)
     }
     until_ms = lq_time_now_ms() + LQ_HTTP_MS;
     lq_server_nonce_init(&probe, &selector->endpoints);
-    /* The matching server may be the slowest one, so keep waiting until there is a match. */
+    /* The admin address that belongs to the endpoints may be the slowest one, so keep waiting until
+     * one is found. */
     while (lq_server_nonce_next(&probe, until_ms, selector->interrupt)) {
         uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
         while (lq_server_nonce_next(&probe, grace_ms, selector->interrupt)) {
@@ -205,7 +206,8 @@ static bool is_better(const struct lq_source *source, const struct lq_source *be
         return leads(source);
     }
     if (source->as_of.is_ready && !leads(source)) {
-        return source < best; /* a stable choice lets `top` compute rates */
+        /* always pick the same node, so that `loquet top` can compute rates */
+        return source < best;
     }
     return source->as_of.index > best->as_of.index;
 }

@@ -12,7 +12,7 @@ enum lq_source_state {
     LQ_SOURCE_ANSWERED,
     LQ_SOURCE_LATE,    /* abandoned after other nodes had responded */
     LQ_SOURCE_FAILED,  /* no response, or an invalid one */
-    LQ_SOURCE_FOREIGN, /* not one of the servers at the endpoints */
+    LQ_SOURCE_FOREIGN, /* this admin address does not belong to a server in --endpoints */
     LQ_SOURCE_OLD,     /* the server's release does not support the query */
     LQ_SOURCE_DENIED,  /* ACL or certificate error */
     LQ_SOURCE_INVALID, /* the server rejected the query as invalid */
@@ -21,22 +21,22 @@ enum lq_source_state {
 struct lq_source {
     char address[LQ_ENDPOINT_TEXT_MAX];
     enum lq_source_state state;
-    bool matches_endpoints; /* confirmed to be one of the servers at the endpoints */
-    /* If ANSWERED, `json` is validated and lives until the next query. Otherwise `reason` has the
-     * error. */
+    bool matches_endpoints; /* confirmed to belong to a server in --endpoints */
+    /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
+     * Otherwise `call.reason` has the error. */
     struct lq_http_call call;
-    struct lq_locks_json_as_of as_of; /* valid if ANSWERED */
+    struct lq_locks_json_as_of as_of; /* valid in the state LQ_SOURCE_ANSWERED */
 };
 
 struct lq_node_selector {
     /* The caller may set these three fields after init. */
-    bool must_match_endpoints;            /* query only the servers at the endpoints */
-    bool waits_for_all;                   /* never abandon a slow node as LATE */
+    bool must_match_endpoints;            /* query only the servers in --endpoints */
+    bool waits_for_all;                   /* never abandon a slow node */
     const struct lq_interrupt *interrupt; /* may be NULL */
 
     const struct lq_cli *cli;
     struct lq_endpoints endpoints;
-    char probe_error[LQ_HTTP_REASON_MAX]; /* why no endpoint responded to the nonce, or "" */
+    char probe_error[LQ_HTTP_REASON_MAX]; /* why no endpoint answered the ping, or "" */
     bool is_probe_denied;                 /* `probe_error` is a TLS rejection */
     uint64_t checked_ms;
     size_t n;
@@ -51,7 +51,7 @@ void lq_node_selector_done(struct lq_node_selector *selector);
 enum lq_node_selector_mode {
     LQ_NODE_SELECTOR_BEST,  /* query all nodes, but stop once the leader responds */
     LQ_NODE_SELECTOR_ALL,   /* collect the responses of all nodes */
-    LQ_NODE_SELECTOR_AGAIN, /* like ALL, for the nodes that responded to the last query */
+    LQ_NODE_SELECTOR_AGAIN, /* collect from all nodes that responded to the last query */
 };
 
 /* Queries the nodes concurrently and returns the best response: from the leader, otherwise from the
@@ -68,8 +68,8 @@ bool lq_node_selector_query_one(const struct lq_node_selector *selector, struct 
 /* Sets `state` and `call.reason` for a node whose call did not yield a usable response. */
 void lq_node_selector_record_failure(struct lq_source *source);
 
-/* Returns true if both responded but cannot be in the same cluster, because one is a standalone
- * server. */
+/* Returns true if both servers responded but cannot be in the same cluster, because one is a
+ * standalone server. */
 bool lq_node_selector_are_unrelated(const struct lq_source *one, const struct lq_source *other);
 
 #endif

@@ -1,6 +1,6 @@
-/* Something that fails now or at the next restart is a problem. Anything that an operator may have
- * chosen deliberately is only a note, so that a TLS rollout or one-day certificates do not make
- * `loquet status` fail. */
+/* A finding counts as a problem if something fails now or will fail at the next restart. Anything
+ * that an operator may have chosen deliberately is only informational, so that a TLS rollout or
+ * one-day certificates do not make `loquet status` fail. */
 #include "lq_security_report.h"
 
 #include "lq_format.h"

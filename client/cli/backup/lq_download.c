@@ -26,7 +26,7 @@
 /* The largest file that loquetd can restore. */
 #define FILE_MAX (UINT64_C(64) << 30)
 
-/* The result of querying a node. Across nodes, the highest value determines the overall result. */
+/* The result of querying one node. The overall result is the highest value among all nodes. */
 enum end { SILENT, OLD, DENIED, UNREADY, DAMAGED, BUSY, REFUSED, UNWRITTEN, SAVED };
 
 static const struct {

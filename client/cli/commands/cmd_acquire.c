@@ -1,3 +1,4 @@
+/* `loquet acquire` acquires a lock and prints its token. The lock stays held after exit. */
 #include "lq_blocking_request.h"
 #include "lq_duration.h"
 #include "lq_output.h"

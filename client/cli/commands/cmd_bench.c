@@ -155,7 +155,7 @@ static enum lq_exit open_all(struct bench *bench)
     if (!lq_cli_tls_open(cli, &tls)) {
         return LQ_EXIT_USAGE;
     }
-    lq_client_tls_close(tls); /* only a validity check; each client loads the files itself */
+    lq_client_tls_close(tls); /* loaded only to validate the files; each client loads them itself */
     for (; bench->n < cli->connections; bench->n++) {
         struct worker *worker = &bench->workers[bench->n];
         enum loquet_result result;

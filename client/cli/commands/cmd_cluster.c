@@ -49,8 +49,8 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
     return lq_out_end_json(object);
 }
 
-/* Returns the reason for a refusal. A release that lacks the route responds that the path does not
- * exist, which is reworded here. */
+/* Returns why the change was refused. An older release responds that the URL path does not exist,
+ * and that message is replaced with a clearer one. */
 static const char *why_refused(const struct lq_member_outcome *outcome)
 {
     return strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0

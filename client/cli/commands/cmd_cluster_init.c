@@ -42,7 +42,7 @@ static bool pause_for_retry(const struct init *init)
     return true;
 }
 
-/* ---- Check. */
+/* ---- Step 1: check that the nodes are empty and reachable. */
 
 static enum lq_exit report_denied(const struct init *init)
 {
@@ -90,7 +90,7 @@ static enum lq_exit check(struct init *init)
     return code;
 }
 
-/* ---- Assign. */
+/* ---- Step 2: assign the cluster ID. */
 
 static void generate_id(char ret_id[17])
 {
@@ -143,7 +143,7 @@ static enum lq_exit assign(struct init *init)
     return code;
 }
 
-/* ---- Await. */
+/* ---- Step 3: wait for the cluster to form. */
 
 static const struct lq_health_node *first_not_running(const struct init *init)
 {

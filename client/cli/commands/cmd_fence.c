@@ -113,7 +113,8 @@ static enum lq_exit check_and_run(const struct lq_cli *cli, int fd, uint64_t tok
                            ", which is recorded in '%.1000s': the lock has had a later holder",
                            token, greatest, cli->state);
     }
-    /* Write an equal token too, because the process that stored it may have died before syncing. */
+    /* Write the token even if it equals the stored one, because the process that stored it may have
+     * died before syncing. */
     if (error == 0 && !cli->is_shared) {
         error = lq_fence_write(fd, cli->state, token);
     }

@@ -1,3 +1,4 @@
+/* `loquet ping` checks that a server responds, and prints the round-trip time. */
 #include "lq_output.h"
 #include "lq_single_request.h"
 

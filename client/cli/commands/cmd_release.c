@@ -1,3 +1,4 @@
+/* `loquet release` releases the lock with the given key and token. */
 #include "lq_output.h"
 #include "lq_single_request.h"
 

@@ -30,8 +30,8 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *h
     return lq_out_end();
 }
 
-/* Servers may extend leases longer than this by up to 1/64. requested_lease_ms undoes that by
- * returning the roundest length that could have produced `actual_ms`. */
+/* Servers may lengthen a lease longer than EXACT_MS by up to 1/64. To undo that, requested_lease_ms
+ * returns the roundest length that could have produced `actual_ms`. */
 #define EXACT_MS (LOQUET_LEASE_MAX * 1000)
 static uint32_t requested_lease_ms(uint64_t actual_ms)
 {
@@ -61,7 +61,7 @@ static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uin
         holder.holders != 1) {
         return;
     }
-    /* The length is about the time that remained one round trip ago. */
+    /* The lease was renewed about one round trip before this response, so add that time back. */
     held->lease_ms = requested_lease_ms(holder.left_ms + response.round_trip_us / 1000);
     /* The estimate may be too long, so cap the expiry at what the server reported. */
     held->ends_ms = sent_ms + lq_earlier(lq_renewal_plan_safe_ms(held->lease_ms),
@@ -79,8 +79,8 @@ static bool renew(struct lq_driver *driver, struct lq_held_lock *held,
     }
     held->ends_ms = ret_response->outcome.ends_ms;
     if (ret_response->outcome.result == LOQUET_RENEWED && ret_response->outcome.n_stray > 0) {
-        /* A stray renewal may still shorten the lease, and the next user of the token could not
-         * know that. */
+        /* An unanswered copy of the renewal may still shorten the lease. The next command that uses
+         * the token could not know that, so do not report success. */
         ret_response->outcome.result = LOQUET_INDETERMINATE;
         ret_response->outcome.why = LQ_WHY_STRAY;
     }

@@ -1,3 +1,4 @@
+/* `loquet run` acquires a lock, runs a command under it (lq_run.h), and reports the result. */
 #include "lq_blocking_request.h"
 #include "lq_descendants.h"
 #include "lq_duration.h"
@@ -76,9 +77,10 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     }
 }
 
-/* Returns true if the lock was kept, but an unacknowledged renewal may override a later renewal
- * with its token. The minimum hold itself is safe, because `run` never requests a lease that
- * expires before it. */
+/* Returns true if the lock stays held for --keep-at-least, but one of our renewals went unanswered.
+ * A server may still execute it, and so override a later `loquet renew` with the same token. The
+ * --keep-at-least time itself is safe, because `run` never requests a lease that expires earlier.
+ */
 static bool is_kept_with_unknown_expiry(const struct lq_run_report *report)
 {
     return report->held_until_ms > 0 && report->release == LOQUET_RENEWED && report->has_stray;

@@ -1,3 +1,4 @@
+/* `loquet status` prints the status of each node and the health of the cluster. */
 #include "lq_columns.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"

@@ -15,12 +15,12 @@
 #include <poll.h>
 #include <stdlib.h>
 
-/* List length and line width when not running full screen. */
+/* The number of rows per list, and the line width, when not running full screen. */
 #define ROWS  10
 #define WIDTH 120
 
-/* Timeout for the lists, which may be queued behind another client's long search. The frame is then
- * drawn without them. */
+/* Timeout for fetching the lists of locks, which may be queued behind another client's long search.
+ * After a timeout, the screen is drawn without the lists. */
 #define LIST_MS 2000
 
 struct top {
@@ -76,8 +76,8 @@ static void fill_view(struct top *top, const struct lq_source *source)
     top->answered_ms = lq_time_now_ms();
 }
 
-/* Fetches a new frame. The old view may be redrawn during the wait, so it is replaced only once all
- * responses have arrived. */
+/* Fetches the data for the next screen update. The old view may be redrawn during the wait, so it
+ * is replaced only once all responses have arrived. */
 static void refresh(struct top *top, size_t rows)
 {
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_ACTIVITY, NULL);

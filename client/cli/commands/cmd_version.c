@@ -1,3 +1,4 @@
+/* `loquet version` prints the program's version. */
 #include "lq_cli.h"
 #include "lq_output.h"
 

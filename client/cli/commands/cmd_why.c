@@ -11,8 +11,8 @@
 #include "lq_output.h"
 #include "lq_single_request.h"
 
-/* Each node gets up to three history queries: recent events, losses, and the events of one grant.
- */
+/* Each node gets up to three history queries: recent events, losses, and the events of
+ * one grant. */
 #define HISTORIES_MAX (3 * LQ_ENDPOINTS_MAX)
 
 struct inquiry {
@@ -52,7 +52,7 @@ static bool fetch_lock(struct inquiry *inquiry)
     return true;
 }
 
-/* Adds one history from each node to the facts, and recomputes the explanation. */
+/* Fetches the key's event history from each node, and recomputes the explanation. */
 static void fetch_histories(struct inquiry *inquiry, uint64_t token, const char *lost)
 {
     struct lq_loss_reason_facts *facts = &inquiry->facts;

@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A server without a leader responds to a non-waiting acquire after this long, and to other
- * acquires after their full wait. A rejection by a leader arrives sooner. */
+/* A server without a leader takes this long to reject an acquire without a wait, and the full wait
+ * to reject other acquires. A rejection that arrives sooner must come from a leader. */
 #define LEADERLESS_WAIT_MS 1000
 
 /* A server that can commit responds within this time, which is longer than an election. */
@@ -25,7 +25,7 @@
  * leader. */
 static bool can_commit(const struct lq_driver *driver, const char *key, size_t address)
 {
-    static struct lq_driver other; /* connects to that server only */
+    static struct lq_driver other; /* a second client that connects only to that server */
     struct lq_endpoints endpoints = driver->cluster.endpoints;
     struct lq_held_lock probe_lock = {.key_len = (uint32_t)strlen(key)};
     struct lq_operation_outcome outcome;
@@ -190,7 +190,8 @@ static bool fits_original_protocol(uint32_t time_ms)
     return time_ms % 1000 == 0 && time_ms <= LOQUET_LEASE_MAX * 1000;
 }
 
-/* Names the option that the servers cannot honor, as a suffix for "was not acquired". */
+/* Returns the text to append to "was not acquired". It names the option that the servers cannot
+ * honor. */
 static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
 {
     if (why == LQ_WHY_NO_PERMISSION) {

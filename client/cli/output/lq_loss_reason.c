@@ -63,8 +63,9 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
     return found;
 }
 
-/* Returns the first grant after `token` ended, or NULL if unknown. Losses are retained longer than
- * grants, so only a history that is complete since that point is reliable. */
+/* Returns the key's first grant after the grant with `token` ended, or NULL if unknown. Servers
+ * retain loss events longer than grant events, so the result is reliable only if the history is
+ * complete from that point on. */
 static const struct lq_locks_json_event *next_in(const struct lq_locks_json_history *history,
                                                  uint64_t token)
 {
@@ -126,8 +127,8 @@ static uint64_t between(uint64_t from_ms, uint64_t to_ms)
     return to_ms > from_ms ? to_ms - from_ms : 0;
 }
 
-/* Returns the delay between a loss and its event. A lock is lost when its lease expires, but may be
- * swept seconds later. */
+/* Returns how long after the actual loss its event was logged. A lock is lost when its lease
+ * expires, but the server may remove it from the table seconds later. */
 static uint64_t lag_ms(const struct lq_locks_json_event *event)
 {
     return event->kind == LQ_LOCKS_JSON_EXPIRED && event->overdue_ms != LQ_LOCKS_JSON_NONE
@@ -135,8 +136,8 @@ static uint64_t lag_ms(const struct lq_locks_json_event *event)
                : 0;
 }
 
-/* Formats how long ago an event happened. Uses the larger of two estimates, because cluster time
- * may stand still on a partitioned node. */
+/* Formats how long ago an event happened. Uses the larger of two estimates, because the replicated
+ * clock (cluster time) may stand still on a partitioned node. */
 static struct lq_format age(const struct lq_loss_reason_facts *facts,
                             const struct lq_locks_json_event *event)
 {
@@ -177,7 +178,8 @@ static void append_gap(struct lq_loss_reason *loss, const struct lq_locks_json_h
     }
 }
 
-/* Appends that no `what` was found, and how much of the past the histories cover. */
+/* Appends to the sentence that no event of the kind `what` was found, and how far back the
+ * histories reach. */
 static void append_limits(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts,
                           const char *what)
 {
@@ -239,7 +241,9 @@ static void append_expiry(struct lq_loss_reason *loss, const struct lq_loss_reas
         if (renewal != NULL && renewal->time_ms + event->renewed_before_ms == event->time_ms) {
             APPEND(loss, ", by %s", lq_format_client(renewal->by, "another client").text);
         }
-    } else if (event->held_ms != LQ_LOCKS_JSON_NONE) { /* feature level 1 records neither time */
+    } else if (event->held_ms != LQ_LOCKS_JSON_NONE) {
+        /* Feature level 1 records neither hold nor renewal times. If the hold time is known, a
+         * missing renewal time means that there was no renewal. */
         APPEND(loss, ": it was never renewed");
     }
 }

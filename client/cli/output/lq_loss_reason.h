@@ -26,7 +26,8 @@ enum lq_loss_reason_end {
     LQ_LOSS_REASON_UNKNOWN,
 };
 
-/* The explanation. Its pointers refer to the facts, and are NULL if unknown. */
+/* The explanation. Its pointers point into the struct lq_loss_reason_facts, and are NULL if
+ * unknown. */
 struct lq_loss_reason {
     enum lq_loss_reason_end end;
     uint64_t token; /* the grant being explained, or 0 if none was found */

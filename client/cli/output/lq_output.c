@@ -19,7 +19,7 @@
 
 static void set(json_t *object, const char *name, json_t *value)
 {
-    /* fails on out of memory or invalid UTF-8 */
+    /* This fails only if memory runs out or a string is not valid UTF-8. */
     LQ_CHECK(json_object_set_new(object, name, value) == 0);
 }
 

@@ -13,8 +13,8 @@ json_t *lq_out_object(const struct lq_cli *cli, const char *result);
 void lq_out_set_text(json_t *object, const char *name, const char *text);
 void lq_out_set_number(json_t *object, const char *name, uint64_t number);
 
-/* Adds "token" as a number, or as a string if it exceeds the 63 bits that JSON parsers can handle.
- */
+/* Adds "token" as a number, or as a string if it exceeds the 63 bits that JSON parsers
+ * can handle. */
 void lq_out_set_token(json_t *object, uint64_t token);
 
 /* Adds "lease_s", the length of a lease in seconds. */

@@ -62,7 +62,7 @@ static void enter(struct lq_screen *screen)
 
 bool lq_screen_init(struct lq_screen *screen)
 {
-    static char buffer[1 << 16]; /* one write per frame avoids flicker */
+    static char buffer[1 << 16]; /* one write per screen update avoids flicker */
 
     *screen = (struct lq_screen){0};
     if (!lq_signals_init(&screen->signals)) {

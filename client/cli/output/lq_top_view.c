@@ -57,7 +57,8 @@ static struct lq_format format_rate(uint64_t count, uint64_t elapsed_ms)
     return formatted;
 }
 
-/* Formats the histogram bound at quantile `share`, such as "<= 2.5 ms", or "-" without samples. */
+/* Formats the upper bound of the histogram bucket that contains the quantile `share`, such as "<=
+ * 2.5 ms". Returns "-" if there are no samples. */
 static struct lq_format quantile(const struct lq_locks_json_totals *growth, const uint64_t *counts,
                                  double share)
 {

@@ -46,7 +46,8 @@ static void forward_signal(struct lq_frontend *frontend, int number)
 {
     struct lq_run_message message = {.kind = LQ_RUN_SIGNAL, .number = number};
     if (number == SIGCONT) {
-        /* it may have been stopped while still in our group */
+        /* Continue the supervisor too. It may have been stopped before it left our
+         * process group. */
         (void)kill(frontend->supervisor, SIGCONT);
     }
     (void)send(frontend->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -81,7 +82,8 @@ static bool is_tty_access_signal(int number)
     return number == SIGTTIN || number == SIGTTOU;
 }
 
-/* Mirrors a stop of the command by signal `number`. */
+/* Handles the command being stopped by signal `number`. If that is job control (Ctrl-Z), stops this
+ * process too, so that the shell notices. */
 static void follow_stop(struct lq_frontend *frontend, int number)
 {
     bool had_terminal = frontend->tty.lent;
@@ -92,13 +94,14 @@ static void follow_stop(struct lq_frontend *frontend, int number)
         return;
     }
     if (frontend->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
-        return; /* not job control: the command stays stopped and the lock stays held */
+        return; /* not job control, so leave the command stopped and keep the lock */
     }
     lq_tty_take_back(&frontend->tty);
     if (!stop_ourselves(frontend, number == SIGSTOP ? SIGTSTP : number) &&
         is_tty_access_signal(number)) {
-        forward_signal(frontend,
-                       SIGHUP); /* avoid an endless loop, as the kernel does for orphans */
+        /* Our group is orphaned and cannot stop. Send SIGHUP, as the kernel does, so
+         * that the command is not stopped and continued forever. */
+        forward_signal(frontend, SIGHUP);
     }
     if (had_terminal || is_tty_access_signal(number)) {
         lq_tty_lend(&frontend->tty, frontend->group);
@@ -110,9 +113,9 @@ static void follow_stop(struct lq_frontend *frontend, int number)
 
 /* Kills the command's remaining processes, and returns true if none is left.
  *
- * The supervisor may have died before it reported the command's group, so an unknown group proves
- * nothing; only having no children does. If we have unrelated children and the group is unknown, we
- * must assume that the command may still be running. */
+ * The supervisor may have died before it reported the command's process group. In that case, the
+ * command is known to have exited only if we have no children at all. If we have unrelated
+ * children, we must assume that it may still be running. */
 static bool kill_rest(const struct lq_frontend *frontend)
 {
     bool no_group = frontend->group != 0 && kill(-frontend->group, SIGKILL) != 0 && errno == ESRCH;
@@ -121,7 +124,7 @@ static bool kill_rest(const struct lq_frontend *frontend)
     if (!frontend->run->had_children) {
         lq_descendants_signal(SIGKILL, frontend->group);
     }
-    do { /* we have adopted the supervisor's children and their descendants */
+    do { /* as a subreaper, we have inherited the dead supervisor's descendants */
         reaped = waitpid(-1, NULL, WNOHANG);
     } while (reaped > 0);
     return frontend->run->had_children ? no_group : reaped < 0 && errno == ECHILD;
@@ -203,7 +206,7 @@ static void read_supervisor_messages(struct lq_frontend *frontend)
             frontend->over = true;
             break;
         case LQ_RUN_SIGNAL:
-            break; /* sent only to the supervisor */
+            break; /* this message type is never sent to the frontend */
         }
     }
 }

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 struct lq_min_hold {
-    uint64_t until_ms;       /* end of the minimum hold, or 0 if there is none */
+    uint64_t until_ms;       /* when the --keep-at-least time ends; 0 without that option */
     uint64_t lease_until_ms; /* latest expiry among the leases requested so far */
 };
 
@@ -17,21 +17,22 @@ struct lq_min_hold {
 void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t now_ms,
                        uint32_t lease_ms);
 
-/* Returns the lease to request now: `lease_ms`, or the rest of the minimum hold if that is longer.
- */
+/* Returns the lease to request now: `lease_ms`, or the rest of the minimum hold if that
+ * is longer. */
 uint32_t lq_min_hold_lease_ms(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t now_ms);
 
-/* Returns how much of the lease requested at `sent_ms` is guaranteed. This excludes the time added
- * by rounding, because the next renewal may remove it and that response may be lost. */
+/* Returns how much of the lease requested at `sent_ms` is guaranteed. Time added by rounding up to
+ * whole seconds does not count, because the next renewal may remove it without our seeing the
+ * response. */
 uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,
                                 uint64_t sent_ms);
 
-/* Returns the rest of the minimum hold, rounded up to a lease that can be requested. Returns 0 if
- * the lock need not be kept. */
+/* Returns the remaining --keep-at-least time, rounded up to a lease that can be requested. Returns
+ * 0 if the lock can be released now. */
 uint32_t lq_min_hold_left_ms(const struct lq_min_hold *min_hold, uint64_t now_ms);
 
-/* Returns true if the current lease already expires with the minimum hold, so that it need not be
- * shortened. */
+/* Returns true if the current lease already expires when the --keep-at-least time ends, so that it
+ * need not be shortened. */
 bool lq_min_hold_expires_on_time(const struct lq_min_hold *min_hold);
 
 #endif

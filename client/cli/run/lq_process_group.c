@@ -105,7 +105,7 @@ void lq_process_group_signal(const struct lq_process_group *group, int number)
         return;
     }
     if (group->leader_ended) {
-        lq_descendants_signal(number, 0); /* the group ID may have been reused by now */
+        lq_descendants_signal(number, 0); /* not by group ID, which may have been reused */
         return;
     }
     if (kill(-group->id, number) != 0 && errno == ESRCH) {
@@ -127,7 +127,7 @@ void lq_process_group_end(const struct lq_process_group *group, int number)
         return;
     }
     signal_all(group, number);
-    if (number != SIGKILL) { /* KILL also terminates a stopped process */
+    if (number != SIGKILL) { /* KILL needs no CONT: it also terminates a stopped process */
         signal_all(group, SIGCONT);
     }
 }

@@ -30,7 +30,7 @@ int lq_process_group_exec_error(struct lq_process_group *group);
 void lq_process_group_reap(struct lq_process_group *group);
 
 /* Sends a signal to the group or, once the leader has exited, to all remaining descendants. Does
- * nothing if the group is gone. */
+ * nothing once all of them have been reaped. */
 void lq_process_group_signal(const struct lq_process_group *group, int number);
 
 /* Sends TERM or KILL to the group and to all descendants that left it. TERM is followed by CONT,

@@ -60,8 +60,8 @@ struct lq_run_report {
     bool killed;                /* the supervisor had to terminate the command */
     bool continued_unlocked;    /* the command kept running after the loss (--on-lost) */
     bool has_stray;             /* an unacknowledged renewal may still shorten the lease */
-    uint64_t held_until_ms;     /* end of --keep-at-least, or 0 if the lock was not kept */
-    enum loquet_result release; /* result of the release; RENEWED if the lock was kept */
+    uint64_t held_until_ms;     /* when --keep-at-least ends; 0 if the lock was not left held */
+    enum loquet_result release; /* result of the release; RENEWED if the lock was left held */
     char why[256];              /* why the lock was lost or not released */
 };
 
@@ -90,7 +90,7 @@ void lq_run_set_title(const struct lq_run *run);
 /* Warns on standard error that the lock was lost while the command keeps running. */
 void lq_run_warn(const struct lq_run *run, const struct lq_run_report *report);
 
-/* Returns the exit code of `loquet run` for a report. */
+/* Returns the exit code of `loquet run`, given how the run ended. */
 enum lq_exit lq_run_exit_code(const struct lq_run_report *report);
 
 #endif

@@ -56,8 +56,9 @@ void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kin
 static void on_frontend_gone(struct lq_supervisor *supervisor)
 {
     supervisor->frontend_gone = true;
-    /* We may be nested in another `loquet run` that lost its lock. That process sent us TERM and
-     * then killed our frontend, so there is no time left for another grace period. */
+    /* If TERM was already forwarded, send KILL at once. We may be nested in another `loquet run`
+     * that lost its lock, sent us TERM and then killed our frontend, which leaves no time for
+     * another grace period. */
     lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), 0,
                         supervisor->term_passed_on ? 0 : LQ_SUPERVISOR_URGENT_MS);
 }
@@ -159,7 +160,7 @@ static void check_children(struct lq_supervisor *supervisor)
     }
 }
 
-/* Sends TERM or KILL to the group when the renewal plan's deadlines are reached. */
+/* Sends TERM or KILL to the command's process group when they are due (lq_renewal_plan.h). */
 static void enforce_deadlines(struct lq_supervisor *supervisor)
 {
     uint64_t now_ms = lq_time_now_ms();
@@ -237,7 +238,7 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
         .link_fd = link_fd,
         .group.exec_fd = -1,
         .report = {.release = LOQUET_CLOSED, .has_stray = run->held.has_stray}};
-    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* adopt the command's orphans instead of init */
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* orphaned descendants become our children */
     LQ_CHECK(sigfillset(&all) == 0 && sigprocmask(SIG_SETMASK, &all, NULL) == 0);
     LQ_CHECK(sigemptyset(&child) == 0 && sigaddset(&child, SIGCHLD) == 0);
     supervisor.signal_fd = signalfd(-1, &child, SFD_NONBLOCK | SFD_CLOEXEC);

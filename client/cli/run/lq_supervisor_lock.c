@@ -1,3 +1,4 @@
+/* Renews and releases the lock of `loquet run` in the supervisor process, and handles its loss. */
 #include "lq_blocking_request.h"
 #include "lq_check.h"
 #include "lq_supervisor_impl.h"
@@ -126,8 +127,8 @@ static bool has_run(const struct lq_supervisor *supervisor)
     return supervisor->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
 }
 
-/* Finishes the run. A renewal still in flight will never be acknowledged, so it may count as a
- * stray. */
+/* Finishes the run. A renewal that is still in flight will never be acknowledged, but a server may
+ * yet execute it, which `has_stray` reports. */
 static void end(struct lq_supervisor *supervisor)
 {
     struct lq_operation_outcome open = {.n_stray = 0};
@@ -171,7 +172,7 @@ static void handle_release(struct lq_supervisor *supervisor,
     supervisor->report.release = outcome->result;
     end(supervisor);
     if (not_held && outcome->repeated && supervisor->report.held_until_ms == 0) {
-        /* by the first attempt, whose response was lost */
+        /* The first attempt released the lock, but its response was lost. */
         supervisor->report.release = LOQUET_RELEASED;
     } else if (not_held) {
         lq_supervisor_mark_lost(
@@ -199,6 +200,6 @@ void lq_supervisor_step(struct lq_supervisor *supervisor)
         supervisor->renewal = NULL;
         if (supervisor->state == LQ_SUPERVISOR_RUNNING && !supervisor->report.continued_unlocked) {
             handle_renewal(supervisor, &outcome);
-        } /* otherwise the response is too late: a lost lock stays lost */
+        } /* otherwise ignore the late response: a lost lock stays lost */
     }
 }

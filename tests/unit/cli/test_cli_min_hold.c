@@ -15,8 +15,8 @@ START_TEST(no_minimum_leaves_the_lease_unchanged)
 }
 END_TEST
 
-/* A renewal never shortens the minimum hold. Until its last 30 s, each renewal requests the
- * remaining time. */
+/* A renewal never ends the lease before the --keep-at-least time. Each renewal requests all of the
+ * remaining time, until less than 30 s is left. */
 START_TEST(renewals_cover_the_minimum)
 {
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);

@@ -296,7 +296,7 @@ START_TEST(idle_connection_is_not_pinged)
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
     lq_core_tick(core, 100000);
     expect_silence(channel, 100000);
-    (void)submit(LQ_GOAL_RELEASE, 200000); /* the silence timer starts here */
+    (void)submit(LQ_GOAL_RELEASE, 200000); /* the server's silence is measured from here */
     (void)written(channel, 200000);
     lq_core_tick(core, 200900);
     expect_silence(channel, 200900);

@@ -112,7 +112,7 @@ START_TEST(stale_idle_connection_is_not_a_failure)
     ck_assert_uint_eq(outcome.address, channel->address);
     (void)submit(LQ_GOAL_RELEASE, 2000);
     frame = written(channel, 2000);
-    /* the idle connection may have died long ago */
+    /* This is not a failure of the address, because the idle connection may have died long ago. */
     lq_core_lost(core, channel, 2000, LQ_WHY_EOF, 0);
     ck_assert_uint_eq(dial(2000)->address, channel->address);
     (void)frame;
@@ -172,7 +172,8 @@ START_TEST(waits_follow_to_the_other_address)
     (void)submit(LQ_GOAL_RELEASE, 1000);
     common = connect_now(1000);
     (void)written(common, 1000);
-    lq_core_tick(core, 2000); /* a slow response switches to the other address */
+    /* the response is slow, so the client switches to the other address */
+    lq_core_tick(core, 2000);
     ck_assert_uint_ne(connect_now(2000)->address, old->address);
     (void)acquire(60000, 30, 2001); /* `old` has room, but leads to the previous address */
     ck_assert_uint_ne(dial(2001)->address, old->address);
@@ -275,7 +276,8 @@ START_TEST(idle_connection_to_previous_address)
     (void)submit(LQ_GOAL_RELEASE, 1002);
     common = connect_now(1002);
     (void)written(common, 1002);
-    lq_core_tick(core, 2002); /* a slow response switches to the other address */
+    /* the response is slow, so the client switches to the other address */
+    lq_core_tick(core, 2002);
     (void)closed();
     other = connect_now(2002);
     (void)written(other, 2002);

@@ -239,8 +239,8 @@ START_TEST(idle_connection_that_ended)
 }
 END_TEST
 
-/* After lq_driver_drop, as used after a fork, the sockets are closed and the driver can reconnect.
- */
+/* After lq_driver_drop, as used after a fork, the sockets are closed and the driver
+ * can reconnect. */
 START_TEST(dropped)
 {
     char byte;

@@ -7,7 +7,7 @@ static void setup_three(void)
     use_addresses(3);
 }
 
-/* Returns a connected channel whose probes have not been answered yet. */
+/* Returns a connected channel whose handshake PINGs (probes) have not been answered yet. */
 static struct lq_channel *connect_probing(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
@@ -15,7 +15,8 @@ static struct lq_channel *connect_probing(uint64_t now_ms)
     return channel;
 }
 
-/* Checks that the channel's entire output is one PING, or the two probes on a new connection. */
+/* Checks that the channel's entire output is one PING, or the two handshake PINGs on a new
+ * connection. */
 static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_frame ping;
@@ -98,8 +99,8 @@ START_TEST(all_are_silent)
 }
 END_TEST
 
-/* The probe fails if the server is shutting down, closes the connection, or sends a wrong response.
- */
+/* The handshake fails if the server is shutting down, closes the connection, or sends a wrong
+ * response. */
 START_TEST(probe_fails)
 {
     struct lq_channel *channel, *other;
@@ -123,8 +124,8 @@ START_TEST(probe_fails)
 }
 END_TEST
 
-/* A server that answers probes but no requests counts as failed, so rounds still end and back off.
- */
+/* A server that completes handshakes but answers no requests counts as failed, so the client still
+ * backs off. */
 START_TEST(probe_response_does_not_reset_backoff)
 {
     struct lq_request_params params = params_of(LQ_GOAL_RELEASE, 1000);
@@ -218,7 +219,7 @@ START_TEST(waits_do_not_dial_too_many)
 }
 END_TEST
 
-/* With no other address to try, the probe gets the full transport timeout. */
+/* With no other address to try, the handshake may take the full LQ_TRANSPORT_MS. */
 START_TEST(the_only_address_has_more_time)
 {
     struct lq_channel *channel;

@@ -111,8 +111,8 @@ END_TEST
 
 /* ---- After a long wait, a renewal restarts the lease. */
 
-/* Grants an acquire after `waited_ms` of a one-minute wait. Returns the renewal that confirms it.
- */
+/* Grants an acquire after `waited_ms` of a one-minute wait. Returns the renewal that
+ * confirms it. */
 static struct lq_frame confirming(uint32_t lease_s, uint64_t waited_ms,
                                   struct lq_channel **ret_channel)
 {

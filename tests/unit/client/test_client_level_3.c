@@ -29,8 +29,8 @@ START_TEST(renewal_is_resent_as_x)
 }
 END_TEST
 
-/* Starts a renewal whose EXTEND_ONLY has no effect. `ret_frame` receives the shortening renewal
- * that follows. */
+/* Starts a renewal for a shorter lease, so that its EXTEND_ONLY frame has no effect. `ret_frame`
+ * receives the next frame, which shortens the lease. */
 static struct lq_channel *shortening(struct lq_frame *ret_frame)
 {
     struct lq_channel *channel;
@@ -197,8 +197,8 @@ START_TEST(acquire_learns_of_the_quarantine_unsent)
 }
 END_TEST
 
-/* A release is sent during a quarantine, even if a missing permission on the inquiry's key hides
- * that reason. */
+/* A release is sent to a server in quarantine. This holds even if the client cannot learn why the
+ * server is not ready, because it lacks permission for the key that it asked with. */
 START_TEST(release_gets_through)
 {
     struct lq_channel *channel;
@@ -238,7 +238,7 @@ START_TEST(ready_during_the_inquiry)
 }
 END_TEST
 
-/* Bit 0 of `_i` selects the reason, and bit 1 whether the caller cancels. */
+/* Bit 0 of the loop index `_i` selects the FAILED reason, and bit 1 whether the caller cancels. */
 START_TEST(f_after_the_cancel_is_not_held)
 {
     bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;

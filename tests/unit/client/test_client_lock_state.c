@@ -195,7 +195,7 @@ START_TEST(concurrent_renewals)
     lq_lock_state_end_renewal(&state, core, 100000, 2000, &outcome);
     ck_assert_uint_le(lq_lock_state_ends_ms(&state), 2002 + 4900);
     ck_assert_uint_ge(lq_lock_state_ends_ms(&state), 2001 + 4900);
-    ck_assert_int_eq(outcome.result, LOQUET_RENEWED); /* both were answered, so there is no stray */
+    ck_assert_int_eq(outcome.result, LOQUET_RENEWED); /* both renewals were answered */
 }
 END_TEST
 
@@ -215,7 +215,7 @@ START_TEST(not_held_is_final)
     struct lq_operation_outcome renewed = outcome;
     expect(LOQUET_NOT_HELD, 2100);
     lq_lock_state_end_renewal(&state, core, 30000, 2000, &outcome);
-    /* another thread reports this later */
+    /* The thread whose renewal succeeded records its outcome after the NOT_HELD. */
     lq_lock_state_end_renewal(&state, core, 30000, 2000, &renewed);
     ck_assert(!lq_lock_state_is_certain(&state, 2100));
     ck_assert(!lq_lock_state_keep(&state, core, 2100));

@@ -16,7 +16,7 @@ static struct lq_channel *connect_unready_server(uint64_t now_ms)
     struct lq_frame ping;
     lq_core_connected(core, channel, now_ms);
     ping = probes_written(channel, now_ms);
-    expect_silence(channel, now_ms); /* only the probes are sent */
+    expect_silence(channel, now_ms); /* only the handshake is sent */
     inform(channel, false, now_ms);
     answer(channel, ping, 'P', now_ms);
     expect_silence(channel, now_ms);
@@ -363,8 +363,8 @@ START_TEST(a_single_server_that_refuses)
 }
 END_TEST
 
-/* An ERROR with LQ_WIRE_NO_LEADER is meant for clients that did not probe, but is handled like
- * FAILED. */
+/* Servers send ERROR with LQ_WIRE_NO_LEADER only to clients that skipped the handshake. If it
+ * arrives anyway, it is handled like FAILED. */
 START_TEST(error_without_a_leader)
 {
     struct lq_frame frame,
@@ -381,8 +381,8 @@ START_TEST(error_without_a_leader)
 }
 END_TEST
 
-/* If a server that supports FAILED closes the session, its unanswered requests were not executed.
- */
+/* If a server that supports FAILED closes the session, its unanswered requests were
+ * not executed. */
 START_TEST(end_of_a_server_that_stops)
 {
     struct lq_frame first, second, error = {.op = 'E', .key = (const uint8_t *)""};

@@ -302,13 +302,14 @@ START_TEST(long_lease_not_confirmed)
     lq_core_tick(core, 6020);
     expect(LOQUET_INDETERMINATE, 6020);
     ck_assert_uint_eq(outcome.ends_ms, 0);
-    expect_cleanup_release(NULL,
-                           /* the extension may still have been executed */
-                           6019 + LQ_LEASE_FIRST_MS);
+    /* The server may have extended the lease, so the release is retried for
+     * longer. */
+    expect_cleanup_release(NULL, 6019 + LQ_LEASE_FIRST_MS);
 }
 END_TEST
 
-/* In each of these steps, canceling leaves the lock definitely not acquired. */
+/* An acquire with a long lease first asks whether that length is allowed. Canceling before the
+ * response leaves the lock definitely not acquired. */
 START_TEST(long_lease_given_up)
 {
     struct lq_channel *channel;
@@ -343,7 +344,8 @@ START_TEST(long_lease_given_up_in_the_last_step)
 }
 END_TEST
 
-/* The length check is idempotent, so it is resent after a lost connection. */
+/* Asking whether a long lease is allowed is idempotent, so that frame is resent after a lost
+ * connection. */
 START_TEST(check_is_lost)
 {
     struct lq_channel *channel;

@@ -19,7 +19,7 @@ static struct lq_channel *start_handshake(uint64_t now_ms)
     return channel;
 }
 
-/* Completes the TLS and protocol handshakes, and checks that only the probes are sent first. */
+/* Completes the TLS and protocol handshakes, and checks that no request is sent before that. */
 static struct lq_channel *finish_handshake(struct lq_channel *channel, bool ready, uint64_t now_ms)
 {
     struct lq_frame probe;
@@ -169,8 +169,9 @@ START_TEST(all_refuse_late)
 }
 END_TEST
 
-/* If the unreachable address is a different endpoint, it may recover, so the client keeps trying.
- * If it belongs to the same endpoint, such as "localhost" over IPv6, the rejection is final. */
+/* One address rejects the handshake and another is unreachable. If the unreachable one is a
+ * different endpoint, it may recover, so the client keeps trying. If it belongs to the same
+ * endpoint, such as "localhost" over IPv6, the rejection is final. */
 START_TEST(one_refuses_and_one_is_down)
 {
     lq_core_set_endpoint(core, 1, (size_t)_i);

@@ -36,8 +36,8 @@ START_TEST(nothing_is_sent_until_a_byte_is_written)
 }
 END_TEST
 
-/* CANCEL and PING follow a partially written frame, but precede frames that have not been started.
- */
+/* CANCEL and PING follow a partially written frame, but precede frames that have not
+ * been started. */
 START_TEST(cancel_precedes_unstarted_frames)
 {
     struct lq_operation *first = acquire(60000, 30, 1000);

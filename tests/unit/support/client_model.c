@@ -42,8 +42,8 @@ bool is_held(const struct call *call)
 
 /* ---- Responses. */
 
-/* Schedules a response. If `ordered_ms` is not NULL, the response arrives after the earlier ones
- * that used the same variable. */
+/* Schedules a response. Responses that share the same non-NULL `ordered_ms` arrive in the order in
+ * which they were sent. */
 static void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
 {
     uint64_t delay_ms = below(15);
@@ -410,8 +410,8 @@ static void break_conn(int index)
 
 /* ---- Losing and regaining the leader. */
 
-/* Sends INFO on all probed connections to an address. Some waiting acquires keep their place in the
- * queue. */
+/* Sends INFO on every connection to an address whose client asked for it in the handshake. Some
+ * waiting acquires keep their place in the queue. */
 static void broadcast_info(size_t address)
 {
     for (int i = 0; i < model.n_conns; i++) {

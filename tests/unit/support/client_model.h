@@ -49,7 +49,7 @@ struct call {
     bool begun;                /* a byte was written, and no FAILED has arrived since */
     bool may_resend;           /* FAILED or an equivalent ERROR has arrived */
     bool answered;             /* its last frame was answered */
-    bool is_checked;           /* the length check for its lease was sent */
+    bool is_checked;           /* the client asked whether its long lease is allowed */
     uint64_t owner;            /* the owner in its last frame, or its initial owner */
     bool cancel;               /* a byte of its CANCEL was written */
     int wire_conn;             /* the connection that it was written to */
@@ -57,7 +57,7 @@ struct call {
     bool is_renewing;    /* a renewal of this grant is in progress */
     bool has_stray;      /* a RENEW or EXTEND of this grant was delayed */
     bool met_old;        /* a renewal was sent to a server that had not sent INFO */
-    uint32_t stray_ms;   /* the shortest stray renewal that the caller must allow for */
+    uint32_t stray_ms;   /* shortest lease of any unanswered renewal of this grant */
     uint64_t claimed_ms; /* the expiry that the caller may rely on */
 
     size_t key;
@@ -71,7 +71,7 @@ struct call {
     bool released, release_seen;
     uint64_t delivered_ms; /* when the grant reached the client; 0 if it has not */
     size_t delivered_faults;
-    uint64_t delivered_end; /* offset of the end of its grant or FAILED in the input stream */
+    uint64_t delivered_end; /* offset in the client's input where its grant or FAILED ends */
 };
 
 /* A renewal that is still in the network after its connection has closed. */
@@ -92,10 +92,10 @@ struct conn {
     bool open;           /* connected, no longer dialing */
     bool broken;         /* closed by the server; the client notices in its next iteration */
     bool probed;         /* the server sends INFO and FAILED on this connection */
-    bool probed_3;       /* the server also sends INSTANCE, and reports levels above 2 */
+    bool probed_3;       /* the server also sends INSTANCE, and reports feature level 3 */
     bool unready;        /* the last INFO that the client received said "not ready" */
-    bool probe_answered; /* the probe was answered */
-    bool informed;       /* the client received INFO before the probe's response */
+    bool probe_answered; /* the handshake PING was answered */
+    bool informed;       /* the client received INFO during the handshake */
     bool named;          /* the client has sent its name */
     uint64_t ready_ms;   /* when the dial succeeds or fails */
     uint64_t full_until_ms;
@@ -107,7 +107,7 @@ struct conn {
     struct model_answer answers[MODEL_ANSWERS];
     size_t n_answers;
     uint64_t ordered_ms; /* keeps responses to releases and renewals in order */
-    uint64_t info_ms;    /* keeps INFO frames and the probe's response in order */
+    uint64_t info_ms;    /* keeps INFO frames and the handshake's response in order */
     bool stopped;        /* the server has stopped reading, and ERROR follows its responses */
     uint8_t in[8192];    /* bytes that have arrived at the client */
     size_t in_len;
@@ -117,7 +117,7 @@ struct conn {
 struct model {
     struct lq_rand rand;
     uint64_t now_ms;
-    bool fault_free;       /* no faults in this round */
+    bool fault_free;       /* no faults are injected in this simulation round */
     bool is_secure;        /* connections simulate a TLS handshake */
     bool steady;           /* no server loses its leader in this round */
     bool is_renewing;      /* holders renew often before they release */

@@ -61,8 +61,8 @@ void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len,
 
 void answer_frame(struct lq_channel *channel, const struct lq_frame *frame, uint64_t now_ms);
 
-/* Responds to a request with `op`. A grant carries TOKEN, and an ERROR carries LQ_WIRE_UNKNOWN_OP.
- */
+/* Responds to a request with `op`. A grant carries TOKEN, and an ERROR
+ * carries LQ_WIRE_UNKNOWN_OP. */
 void answer(struct lq_channel *channel, struct lq_frame request, char op, uint64_t now_ms);
 
 /* Sends an INFO frame that reports whether the server is ready. */
@@ -73,13 +73,13 @@ void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason,
 
 /* ---- Common setups and checks. */
 
-/* Writes the two probes of a new connection, and returns the second. */
+/* Writes the two handshake PINGs (probes) of a new connection, and returns the second. */
 struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms);
 
-/* Dials, and answers the probes like a server at feature level 3. */
+/* Dials, and completes the handshake like a server at feature level 3. */
 struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms);
 
-/* Answers the probes of a new connection like an old server that sends no INFO. */
+/* Completes the handshake of a new connection like an old server that sends no INFO. */
 void answer_probes(struct lq_channel *channel, uint64_t now_ms);
 
 struct lq_channel *connect_now(uint64_t now_ms);
@@ -88,10 +88,12 @@ struct lq_channel *connect_now(uint64_t now_ms);
 struct lq_channel *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms,
                                 struct lq_frame *ret_frame);
 
-/* Expects a cleanup release of TOKEN on `channel`, or on a new channel if that is NULL. */
+/* Expects the core to release TOKEN on its own, on `channel` or, if that is NULL, on a
+ * new channel. */
 void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms);
 
-/* Expects the outcome of a late grant: INDETERMINATE, and a cleanup release. */
+/* Expects the outcome of a late grant: the caller gets INDETERMINATE, and the core releases the
+ * grant. */
 void expect_late(uint64_t now_ms);
 
 #endif

@@ -124,7 +124,7 @@ static void check_unasked(const struct call *call)
 /* Checks that a permanent rejection had a valid cause. */
 static void check_refusal(enum lq_why why)
 {
-    /* after a fault, a new connection's INFO may have been lost */
+    /* After a fault, a server may look old because its INFO frame was lost. */
     bool has_old = model.n_faults > 0;
 
     for (size_t i = 0; i < model.n_addresses; i++) {
@@ -137,9 +137,8 @@ static void check_refusal(enum lq_why why)
 
 void check_acquire_outcome(struct call *call, const struct lq_operation_outcome *outcome)
 {
-    uint64_t late_ms =
-        /* a holder query may follow TIMEOUT */
-        LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
+    /* a holder query may follow TIMEOUT */
+    uint64_t late_ms = LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
 
     LQ_FAST_ASSERT(call->may_resend || outcome->owner == call->owner);
     LQ_FAST_ASSERT(outcome->maybe_sent == call->begun);

@@ -9,7 +9,8 @@ struct lq_channel *channel_of(int i)
 
 /* ---- Bytes to the servers. */
 
-/* Records the length check for every acquire that has this lease. */
+/* Records that the client asked whether this lease length is allowed, in every acquire with that
+ * length. */
 static void note_check(const struct lq_frame *frame)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
