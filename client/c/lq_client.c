@@ -14,7 +14,7 @@
 
 /* Delivering outcomes may create more work, such as releasing a late grant. One iteration repeats
  * up to this many times to do that work. If any remains, the alarm fires immediately. */
-#define ROUNDS_PER_TURN 4
+#define ROUNDS_PER_ITERATION 4
 
 /* A thread that is waiting for the outcome of its request. */
 struct lq_caller {
@@ -176,7 +176,7 @@ void lq_client_iterate(struct loquet_client *client)
         while ((lease = lq_core_take_lost(core, lq_time_now_ms(), &loss)) != NULL) {
             lq_ticket_lose(LQ_CONTAINER(lease, struct loquet_ticket, lock_state.lease), loss);
         }
-    } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_TURN);
+    } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_ITERATION);
     if (lq_core_wants_lookup(core)) {
         lq_dns_refresh_start(client);
     }

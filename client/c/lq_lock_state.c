@@ -99,7 +99,7 @@ void lq_lock_state_lose(struct lq_lock_state *state, enum loquet_loss loss)
 {
     state->kept = false;
     state->lost = true;
-    state->gone |= loss == LOQUET_LOSS_CERTAIN;
+    state->loss_confirmed |= loss == LOQUET_LOSS_CERTAIN;
     record_automatic_strays(state);
 }
 
@@ -137,7 +137,7 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
     }
     /* A successful renewal shows that the lock is still held, unless a server has reported
      * it lost. */
-    state->lost = state->gone;
+    state->lost = state->loss_confirmed;
     state->lease_ms = lease_ms;
     /* a later renewal may have been answered first */
     if (outcome->sent_ms > state->known.sent_ms) {
@@ -162,8 +162,8 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
     bool kept = state->kept;
 
     if (lease_ms == 0) { /* the length of the lease remains unknown */
-        state->gone |= outcome->result == LOQUET_NOT_HELD;
-        state->lost |= state->gone;
+        state->loss_confirmed |= outcome->result == LOQUET_NOT_HELD;
+        state->lost |= state->loss_confirmed;
         return;
     }
     if (--state->n_renewing == 0) {
@@ -178,12 +178,12 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
     if (outcome->result == LOQUET_RENEWED) {
         renewed(state, lease_ms, outcome);
     } else if (outcome->result == LOQUET_NOT_HELD) {
-        state->lost = state->gone = true;
+        state->lost = state->loss_confirmed = true;
     } else if (outcome->n_stray > 0) {
         /* A renewal that could shorten the lease is unanswered. EXTEND_ONLY frames do not count. */
         renewal_unknown(state, lease_ms, began_ms);
     }
-    if (kept && !state->gone) {
+    if (kept && !state->loss_confirmed) {
         keep(state, core);
     }
 }

@@ -21,7 +21,7 @@ struct lq_lock_state {
     uint32_t unanswered_ms;
     bool kept;
     bool lost, released;
-    bool gone;            /* a server confirmed the loss, which no later response can undo */
+    bool loss_confirmed;  /* a server confirmed the loss, which no later response can undo */
     unsigned n_releasing; /* number of releases in progress */
     unsigned n_renewing;  /* number of manual renewals in progress */
     uint32_t renewing_ms; /* the shortest lease that a manual renewal in progress requests */

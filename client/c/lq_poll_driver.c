@@ -23,8 +23,8 @@ struct lq_driver_link {
     int fd;          /* -1 while the host name is being resolved */
     short wanted;    /* the events last requested from the watcher */
     bool dialing;
-    bool ready;       /* poll reported an event */
-    uint64_t read_in; /* the iteration in which the socket was last read */
+    bool ready;              /* poll reported an event */
+    uint64_t read_iteration; /* the iteration in which the socket was last read */
 };
 
 void lq_driver_init(struct lq_driver *driver)
@@ -176,7 +176,7 @@ static void read_link(struct lq_driver *driver, struct lq_driver_link *link)
     short before = wanted_events(driver, link);
 
     link->ready = false;
-    link->read_in = driver->turn;
+    link->read_iteration = driver->iteration;
     if (link->fd < 0 || lq_core_is_closed(link->channel)) {
         return;
     }
@@ -194,7 +194,7 @@ static void read_link(struct lq_driver *driver, struct lq_driver_link *link)
 
 static void write_link(struct lq_driver *driver, struct lq_driver_link *link)
 {
-    if (link->read_in != driver->turn) {
+    if (link->read_iteration != driver->iteration) {
         read_link(driver, link);
     }
     if (!lq_core_is_open(link->channel)) {
@@ -276,7 +276,7 @@ static void run_turn(struct lq_driver *driver, bool read_all)
     if (core == NULL) {
         return;
     }
-    driver->turn++;
+    driver->iteration++;
     read_links(driver, read_all);
     due_ms = lq_core_due_ms(core);
     if (due_ms > 0 && due_ms <= lq_time_now_ms()) { /* 0 means pending output rather than a timer */

@@ -37,8 +37,8 @@ struct lq_driver {
     const struct lq_watch *watch; /* NULL unless an external event loop watches the sockets */
     struct pollfd *pollfds;       /* the array last returned by lq_driver_pollfds */
     size_t cap_pollfds;
-    uint64_t turn;    /* number of the current event loop iteration */
-    uint64_t changes; /* incremented whenever the descriptors or events to poll change */
+    uint64_t iteration; /* number of the current event loop iteration */
+    uint64_t changes;   /* incremented whenever the descriptors or events to poll change */
 };
 
 void lq_driver_init(struct lq_driver *driver);

@@ -92,14 +92,14 @@ static void on_handshake_event(const SSL *ssl, int where, int value)
     long verdict = SSL_get_verify_result(ssl);
 
     if (where == SSL_CB_HANDSHAKE_DONE) {
-        handshake->is_over = true;
+        handshake->is_complete = true;
     } else if (verdict != X509_V_OK) {
         handshake->why = LQ_WHY_UNTRUSTED;
         handshake->code = (int)verdict;
     } else if (where == SSL_CB_READ_ALERT && is_refusal(value & 0xFF)) {
         handshake->why = LQ_WHY_ALERT;
         handshake->code = value & 0xFF;
-    } else if (!handshake->is_over &&
+    } else if (!handshake->is_complete &&
                ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER) {
         handshake->why = LQ_WHY_NO_TLS;
     }

@@ -27,7 +27,7 @@ bool lq_cli_tls_days_left(int *ret_days);
 /* The state and result of one TLS handshake. */
 struct lq_handshake {
     char host[LQ_HOST_MAX + 1]; /* set by the caller: the name to verify */
-    bool is_over;               /* done on the client's side; the server may still reject it */
+    bool is_complete;           /* done on the client's side; the server may still reject it */
     enum lq_why why;            /* why one side rejected the other, or LQ_WHY_NOTHING */
     int code;
 };

@@ -42,7 +42,7 @@ static void add(struct lq_signals *signals, int number)
 
 /* Blocks SIGPIPE and SIGXFSZ. The write that raises them also fails, which is enough to handle the
  * error. */
-static void block_faults_of_writing(void)
+static void block_write_signals(void)
 {
     sigset_t set;
     LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, SIGPIPE) == 0);
@@ -66,7 +66,7 @@ bool lq_signals_init(struct lq_signals *signals)
         add(signals, number);
     }
     LQ_CHECK(sigprocmask(SIG_BLOCK, &signals->ours, NULL) == 0);
-    block_faults_of_writing();
+    block_write_signals();
     signals->fd = signalfd(-1, &signals->ours, SFD_NONBLOCK | SFD_CLOEXEC);
     return signals->fd >= 0;
 }

@@ -312,7 +312,7 @@ int main(int argc, char **argv)
     struct lq_cli cli = {0};
     bool is_output_closed = fill_standard_descriptors();
     /* Ignore SIGPIPE, so that a closed pipe shows up as a write error. */
-    void (*on_pipe)(int) = signal(SIGPIPE, SIG_IGN);
+    void (*original_sigpipe)(int) = signal(SIGPIPE, SIG_IGN);
 
     lq_signals_begin();
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
@@ -326,7 +326,7 @@ int main(int argc, char **argv)
     }
     if (cli.command->runs_command) {
         /* Restore the original SIGPIPE disposition, so that the child does not inherit SIG_IGN. */
-        (void)signal(SIGPIPE, on_pipe);
+        (void)signal(SIGPIPE, original_sigpipe);
         if (is_output_closed) {
             open_output();
         }

@@ -36,10 +36,10 @@ if(NOT LOQUET_SANITIZE)
 endif()
 
 # The multithreaded workload for the fault injection in test_faults.py. It uses only the public headers.
-add_executable(lq_users users.c users_kinds.c users_record.c)
+add_executable(lq_users threaded_workload_main.c threaded_workload_behaviors.c threaded_workload_history.c)
 target_link_libraries(lq_users PRIVATE lq_strict loquet_client Threads::Threads)
 
 # The workload for test_storm.py, in which many clients lose their node at once.
-add_executable(lq_crowd crowd.c)
+add_executable(lq_crowd reconnect_storm_workload.c)
 target_include_directories(lq_crowd PRIVATE ${PROJECT_SOURCE_DIR}/client/c/uv)
 target_link_libraries(lq_crowd PRIVATE lq_strict loquet_client_uv)

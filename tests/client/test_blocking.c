@@ -180,7 +180,7 @@ START_TEST(no_server_listening)
     ck_assert_uint_ge(loquet_now_ms() - began_ms, 5000);
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 5000 + SLACK_MS);
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
-    ck_assert(loquet_ticket_is_held(ticket)); /* the client cannot know that the server died */
+    ck_assert(loquet_ticket_is_held(ticket)); /* the lease has not expired by the local clock */
     loquet_ticket_free(ticket);
 }
 END_TEST

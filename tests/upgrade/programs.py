@@ -50,7 +50,7 @@ class ProgramLoad(Load):
 
 
 class ThreadLoad(ProgramLoad):
-    """Runs lq_users from 0.1.0, whose threads share one blocking C client (tests/client/users.h). `mix` is the
+    """Runs lq_users from 0.1.0, whose threads share one blocking C client (tests/client/threaded_workload.h). `mix` is the
     library's Version."""
 
     callers = 28

@@ -52,7 +52,7 @@ static void lose_sent(struct lq_core *core, struct lq_channel *channel,
             lq_channel_remove(request);
             if (request->role == LQ_OPERATION_PLACEHOLDER) {
                 lq_operation_free(core, request);
-            } else if (fault->is_certain) {
+            } else if (fault->is_not_executed) {
                 lq_operation_not_executed(core, request, now_ms, fault);
             } else {
                 lq_operation_lost(core, request, now_ms, fault);

@@ -80,7 +80,7 @@ static void handle_error(struct lq_core *core, struct lq_channel *channel,
 
     /* Servers that support the protocol extensions respond to all executed requests before they
      * close the connection, so requests without a response were not executed. */
-    fault.is_certain = channel->has_extensions && fault.why != LQ_WHY_ERROR_FRAME;
+    fault.is_not_executed = channel->has_extensions && fault.why != LQ_WHY_ERROR_FRAME;
     if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
         (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
         struct lq_fault own = fault;

@@ -89,8 +89,8 @@ struct lq_fault {
     uint8_t error_code; /* set for LQ_WHY_ERROR_FRAME */
     int code;           /* errno or 0 */
     size_t address;
-    bool is_certain; /* unanswered requests were definitely not executed, and never will be */
-    bool is_counted; /* counts as a failure of the address, so requests try the next one */
+    bool is_not_executed; /* unanswered requests were definitely not executed, and never will be */
+    bool is_counted;      /* counts as a failure of the address, so requests try the next one */
 };
 
 /* ---- State of one request (lq_operation.c). */

@@ -48,11 +48,11 @@ void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint
     plan->renew_ms = now_ms + lq_earlier(lease_ms / 10, LQ_RENEW_RETRY_MAX_MS);
 }
 
-void lq_renewal_plan_end(struct lq_renewal_plan *plan, uint64_t now_ms, uint64_t patience_ms,
+void lq_renewal_plan_end(struct lq_renewal_plan *plan, uint64_t now_ms, uint64_t delay_ms,
                          uint64_t grace_ms)
 {
-    plan->term_ms = lq_earlier(plan->term_ms, now_ms + patience_ms);
-    plan->kill_ms = lq_earlier(plan->kill_ms, now_ms + patience_ms + grace_ms);
+    plan->term_ms = lq_earlier(plan->term_ms, now_ms + delay_ms);
+    plan->kill_ms = lq_earlier(plan->kill_ms, now_ms + delay_ms + grace_ms);
 }
 
 void lq_renewal_plan_forget_lease(struct lq_renewal_plan *plan)
@@ -68,13 +68,13 @@ bool lq_renewal_plan_is_lease_over(const struct lq_renewal_plan *plan, uint64_t 
 enum lq_renewal_plan_act lq_renewal_plan_next(struct lq_renewal_plan *plan, uint64_t now_ms)
 {
     if (now_ms >= lq_earlier(plan->kill_ms, plan->lease_kill_ms)) {
-        plan->termed = true;
+        plan->term_returned = true;
         return LQ_RENEWAL_PLAN_KILL;
     }
-    if (plan->termed || now_ms < lq_earlier(plan->term_ms, plan->lease_term_ms)) {
+    if (plan->term_returned || now_ms < lq_earlier(plan->term_ms, plan->lease_term_ms)) {
         return LQ_RENEWAL_PLAN_CONTINUE;
     }
-    plan->termed = true;
+    plan->term_returned = true;
     if (lq_renewal_plan_is_lease_over(plan, now_ms)) {
         /* The protected work has been told to stop, so kill it on time even if a renewal still
          * succeeds. */
@@ -86,7 +86,7 @@ enum lq_renewal_plan_act lq_renewal_plan_next(struct lq_renewal_plan *plan, uint
 uint64_t lq_renewal_plan_due_ms(const struct lq_renewal_plan *plan)
 {
     uint64_t kill_ms = lq_earlier(plan->kill_ms, plan->lease_kill_ms);
-    if (plan->termed) {
+    if (plan->term_returned) {
         return kill_ms;
     }
     return lq_earlier(kill_ms, lq_earlier(plan->term_ms, plan->lease_term_ms));

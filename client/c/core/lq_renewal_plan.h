@@ -30,7 +30,7 @@ struct lq_renewal_plan {
     uint64_t lease_kill_ms;
     uint64_t term_ms; /* when to stop the work for another reason, or LQ_NEVER */
     uint64_t kill_ms;
-    bool termed; /* LQ_RENEWAL_PLAN_TERM has been returned */
+    bool term_returned; /* LQ_RENEWAL_PLAN_TERM has been returned */
 };
 
 /* Returns the shorter of two leases. */
@@ -58,9 +58,9 @@ void lq_renewal_plan_renewed(struct lq_renewal_plan *plan, uint32_t lease_ms, ui
 /* Schedules a retry after a renewal has failed early. */
 void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t now_ms);
 
-/* Schedules termination of the work: TERM after `patience_ms`, and KILL `grace_ms` after that. If
+/* Schedules termination of the work: TERM after `delay_ms`, and KILL `grace_ms` after that. If
  * this is called more than once, the earliest times apply. */
-void lq_renewal_plan_end(struct lq_renewal_plan *plan, uint64_t now_ms, uint64_t patience_ms,
+void lq_renewal_plan_end(struct lq_renewal_plan *plan, uint64_t now_ms, uint64_t delay_ms,
                          uint64_t grace_ms);
 
 /* Removes the TERM and KILL that are scheduled for the lease's expiry. Use this when the lock is

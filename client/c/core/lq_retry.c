@@ -87,8 +87,9 @@ void lq_operation_refused(struct lq_core *core, struct lq_operation *request, ui
     if (request->goal == LQ_GOAL_ACQUIRE) {
         lq_operation_fail(core, request, now_ms);
     } else {
-        bool certain = !request->outcome.repeated;
-        lq_operation_finish(core, request, certain ? LOQUET_INVALID : LOQUET_INDETERMINATE, now_ms);
+        bool was_sent_once = !request->outcome.repeated;
+        lq_operation_finish(core, request, was_sent_once ? LOQUET_INVALID : LOQUET_INDETERMINATE,
+                            now_ms);
     }
 }
 

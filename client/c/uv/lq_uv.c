@@ -228,7 +228,7 @@ static void keep_loop_alive(struct loquet_uv *client)
 
 /* Runs one iteration in a forked child. The alarm and the connections belong to the parent, so the
  * child closes its descriptors without sending anything, and rejects all requests. */
-static void turn_in_child(struct loquet_uv *client)
+static void iterate_in_child(struct loquet_uv *client)
 {
     lq_driver_drop(&client->driver);
     if (client->closing) {
@@ -248,7 +248,7 @@ static void on_check(uv_check_t *check)
     (void)uv_idle_stop(&client->idle);
     (void)uv_check_stop(&client->check);
     if (lq_uv_is_inherited(client)) {
-        turn_in_child(client);
+        iterate_in_child(client);
         return;
     }
     lq_driver_iterate(&client->driver);

@@ -84,7 +84,7 @@ static void start(const struct lq_http *http, struct lq_http_call *call)
     if (code != CURLM_OK) {
         fail(call, "start the request", curl_multi_strerror(code));
     }
-    call->maybe = !call->has_failed;
+    call->may_have_arrived = !call->has_failed;
 }
 
 static struct curl_slist *make_headers(void)
@@ -209,16 +209,17 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
     if (code != CURLE_OK && call->handshake.why != LQ_WHY_NOTHING) {
         lq_cli_tls_explain(&call->handshake, call->reason, sizeof call->reason);
         call->is_denied = true;
-        call->maybe = false;
+        call->may_have_arrived = false;
         return call;
     }
     if (code != CURLE_OK) {
         const char *text = error_text(code, curl);
-        call->maybe = !is_unsent(code) && (call->handshake.is_over || !lq_cli_tls_is_on());
+        call->may_have_arrived =
+            !is_unsent(code) && (call->handshake.is_complete || !lq_cli_tls_is_on());
         (void)snprintf(call->reason, sizeof call->reason, "%s", text == NULL ? "?" : text);
         return call;
     }
-    call->maybe = false;
+    call->may_have_arrived = false;
     call->reason[0] = '\0';
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &call->status) == CURLE_OK);
     call->json = call->text == NULL ? NULL : lq_reply_parse(call->text, call->len);

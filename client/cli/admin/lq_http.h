@@ -28,7 +28,7 @@ struct lq_http_call {
      * transfer has no overall timeout as long as data keeps arriving. */
     bool (*on_body)(void *user, const char *bytes, size_t len);
     uint32_t timeout_ms;             /* 0 means LQ_HTTP_MS */
-    bool maybe;                      /* no response, but the request may have arrived */
+    bool may_have_arrived;           /* no response, but the request may have arrived */
     bool is_denied;                  /* rejected by an ACL or certificate check; not executed */
     bool has_failed;                 /* libcurl could not perform the request */
     bool is_returned;                /* already returned by lq_http_next */

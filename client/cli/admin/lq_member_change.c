@@ -52,9 +52,10 @@ struct run {
 struct round {
     enum lq_reply_kind kind; /* LQ_REPLY_UNEXPECTED if there was no usable response */
     size_t n_answered;
-    char denial[400];     /* a node's ACL or certificate error, or "" */
-    uint32_t leader;      /* the leader according to some node, or 0 */
-    bool is_leader_asked; /* `leader` itself denied being the leader, so an election is likely */
+    char denial[400]; /* a node's ACL or certificate error, or "" */
+    uint32_t leader;  /* the leader according to some node, or 0 */
+    bool
+        is_leader_hint_stale; /* `leader` itself denied being the leader, so an election is likely */
     uint32_t asked[LQ_ENDPOINTS_MAX];
 };
 
@@ -80,7 +81,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
     }
     if (call->status == 0 || reply.kind == LQ_REPLY_UNEXPECTED) {
         /* An unexpected response may come from a proxy that did forward the request. */
-        run->may_have_begun = run->may_have_begun || call->maybe || call->status != 0;
+        run->may_have_begun = run->may_have_begun || call->may_have_arrived || call->status != 0;
         set_message(run, "%s: %s", address,
                     call->reason[0] == '\0' ? "unexpected response: is this a loquetd admin port?"
                                             : call->reason);
@@ -114,7 +115,7 @@ static struct round run_round(struct run *run)
         }
     }
     for (size_t i = 0; i < round.n_answered; i++) {
-        round.is_leader_asked = round.is_leader_asked || round.asked[i] == round.leader;
+        round.is_leader_hint_stale = round.is_leader_hint_stale || round.asked[i] == round.leader;
     }
     return round;
 }
@@ -203,7 +204,7 @@ static void set_leader_hint(struct run *run, uint32_t leader)
 static bool is_lost(struct run *run, const struct round *round)
 {
     uint64_t now_ms = lq_time_now_ms();
-    if (round->leader == 0 || round->is_leader_asked) {
+    if (round->leader == 0 || round->is_leader_hint_stale) {
         run->lost_ms = 0;
         return false;
     }
@@ -219,13 +220,13 @@ static bool handle_no_leader(struct run *run, const struct round *round)
 {
     bool all_answered = round->n_answered == run->change->admins->n;
     uint64_t waited_ms = lq_time_now_ms() - run->began_ms;
-    bool is_over = run->change->wait_ms == 0 || waited_ms >= GRACE_MS;
+    bool is_wait_over = run->change->wait_ms == 0 || waited_ms >= GRACE_MS;
     run->target_index = run->term = 0;
     run->outcome->leader = round->leader;
     if (round->leader != 0 && round->leader == run->change->transfer_to) {
         return end(run, LQ_MEMBER_IN_EFFECT);
     }
-    if (round->denial[0] != '\0' && (round->n_answered == 0 || (is_over && !run->is_begun))) {
+    if (round->denial[0] != '\0' && (round->n_answered == 0 || (is_wait_over && !run->is_begun))) {
         set_message(run, "%s", round->denial);
         return end(run,
                    run->is_begun || run->may_have_begun ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
@@ -234,7 +235,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
         return is_lost(run, round) && end(run, LQ_MEMBER_UNKNOWN);
     }
     if (run->may_have_begun) {
-        return is_over && end(run, LQ_MEMBER_UNKNOWN);
+        return is_wait_over && end(run, LQ_MEMBER_UNKNOWN);
     }
     if (round->n_answered == 0) {
         return end(run, LQ_MEMBER_UNREACHABLE);
@@ -244,7 +245,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
     } else {
         set_leader_hint(run, round->leader);
     }
-    if (is_over || (all_answered && round->leader != 0 && !round->is_leader_asked)) {
+    if (is_wait_over || (all_answered && round->leader != 0 && !round->is_leader_hint_stale)) {
         return end(run, LQ_MEMBER_NO_LEADER);
     }
     return false;

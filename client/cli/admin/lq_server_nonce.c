@@ -109,7 +109,7 @@ static void send_ping(struct lq_server_nonce *probe, struct lq_server_nonce_link
                       ? send(link->fd, probe->ping, sizeof probe->ping, MSG_NOSIGNAL)
                       : as_socket(link, SSL_write(link->ssl, probe->ping, sizeof probe->ping));
 
-    if (len >= 0 || (errno != EAGAIN && link->handshake.is_over)) {
+    if (len >= 0 || (errno != EAGAIN && link->handshake.is_complete)) {
         link->is_sent = true;
         link->events = POLLIN;
     } else if (errno != EAGAIN) {

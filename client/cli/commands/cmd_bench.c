@@ -56,7 +56,7 @@ struct bench {
     uint32_t n;         /* number of workers with a connected client */
     uint32_t n_working; /* number of worker threads still running */
     int ended_fd;       /* eventfd that counts finished workers */
-    atomic_bool is_over;
+    atomic_bool should_stop;
     uint64_t took_us;
     uint64_t ticked_us; /* when the clock was last sampled */
 };
@@ -70,7 +70,7 @@ static void record_error(struct worker *worker, const char *what, enum loquet_re
     worker->n_errors++;
     if (result == LOQUET_DENIED) {
         worker->is_denied = true;
-        atomic_store(&worker->bench->is_over, true);
+        atomic_store(&worker->bench->should_stop, true);
     }
     (void)snprintf(worker->error, sizeof worker->error, "%s: %s%s%s", what,
                    loquet_result_text(result), why->text[0] == '\0' ? "" : ": ", why->text);
@@ -105,7 +105,7 @@ static void *work(void *context)
 {
     struct worker *worker = context;
     int ended_fd = worker->bench->ended_fd;
-    while (!atomic_load(&worker->bench->is_over)) {
+    while (!atomic_load(&worker->bench->should_stop)) {
         run_pair(worker);
     }
     (void)!write(ended_fd, &(uint64_t){1}, sizeof(uint64_t));
@@ -214,7 +214,7 @@ static int supervise_workers(struct bench *bench, const struct lq_signals *signa
             end_us = bench->ticked_us + END_US;
         }
         if (signal != 0 || bench->took_us >= limit_us) {
-            atomic_store(&bench->is_over, true);
+            atomic_store(&bench->should_stop, true);
         }
     }
     return signal;
@@ -225,7 +225,7 @@ static void start_all(struct bench *bench)
 {
     for (struct worker *worker = bench->workers; bench->n_working < bench->n; worker++) {
         if (pthread_create(&worker->thread, NULL, work, worker) != 0) {
-            atomic_store(&bench->is_over, true);
+            atomic_store(&bench->should_stop, true);
             return;
         }
         bench->n_working++;

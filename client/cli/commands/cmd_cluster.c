@@ -13,7 +13,7 @@
 /* A cluster-wide change that the leader performs. */
 struct action {
     const char *name, *path;
-    const char *done, *not_done, *maybe; /* message prefix for each outcome */
+    const char *done, *not_done, *unconfirmed; /* message prefix for each outcome */
 };
 
 static const struct action raise_level = {
@@ -21,14 +21,14 @@ static const struct action raise_level = {
     .path = "/v1/cluster/raise",
     .done = "the cluster is at the highest feature level that its leader supports",
     .not_done = "the feature level was not raised",
-    .maybe = "the feature level may have been raised, but this is not confirmed"};
+    .unconfirmed = "the feature level may have been raised, but this is not confirmed"};
 
 static const struct action end_quarantine = {
     .name = "end-quarantine",
     .path = "/v1/cluster/end-quarantine",
     .done = "the cluster is not in quarantine",
     .not_done = "the quarantine was not ended",
-    .maybe = "the quarantine may have ended, but this is not confirmed"};
+    .unconfirmed = "the quarantine may have ended, but this is not confirmed"};
 
 static enum lq_exit print_success(const struct lq_cli *cli, const struct action *action,
                                   const struct lq_member_outcome *outcome)
@@ -84,7 +84,7 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action 
         break;
     }
     return lq_out_fail(cli, "unknown", LQ_EXIT_UNKNOWN,
-                       "%s: see loquet status. It is safe to retry%s%s", action->maybe,
+                       "%s: see loquet status. It is safe to retry%s%s", action->unconfirmed,
                        outcome->message[0] == '\0' ? "" : ". Last error: ", outcome->message);
 }
 

@@ -215,8 +215,8 @@ static enum lq_reply_force post(struct job *job)
     LQ_CHECK(lq_http_next(http, LQ_NEVER) == call);
     lq_http_free(http);
     free(body);
-    reply = call->status == 0 && !call->maybe ? LQ_REPLY_FORCE_UNAVAILABLE
-                                              : lq_reply_force(call->status, call->json);
+    reply = call->status == 0 && !call->may_have_arrived ? LQ_REPLY_FORCE_UNAVAILABLE
+                                                         : lq_reply_force(call->status, call->json);
     if (reply != LQ_REPLY_FORCE_RELEASED) {
         lq_node_selector_record_failure(job->source);
     }

@@ -16,7 +16,7 @@ static const struct lq_column columns[] = {
 #define N_COLUMNS (sizeof columns / sizeof *columns)
 
 /* Indexes of the columns that do not apply to a standalone server. */
-static const size_t of_nodes[] = {1, 4, 5, 7, 8, 9};
+static const size_t cluster_only_columns[] = {1, 4, 5, 7, 8, 9};
 
 static enum lq_exit code_of(const struct lq_status_poll *view)
 {
@@ -51,8 +51,10 @@ static void fill_row(const struct lq_health_node *node, struct lq_row *row)
     for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
         lq_columns_set(row->cells[7 + i], "%" PRIu64, counts[i]);
     }
-    for (size_t i = 0; status->is_standalone && i < sizeof of_nodes / sizeof *of_nodes; i++) {
-        lq_columns_set(row->cells[of_nodes[i]], "-");
+    for (size_t i = 0;
+         status->is_standalone && i < sizeof cluster_only_columns / sizeof *cluster_only_columns;
+         i++) {
+        lq_columns_set(row->cells[cluster_only_columns[i]], "-");
     }
 }
 

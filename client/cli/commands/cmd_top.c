@@ -143,7 +143,7 @@ static bool handle_events(void *context)
     }
     top->interrupt.fds[0] = top->screen.keys_fd;
     top->interrupt.fds[1] = top->screen.signals.fd;
-    return !top->screen.is_over && ferror(stdout) == 0;
+    return !top->screen.should_exit && ferror(stdout) == 0;
 }
 
 static enum lq_exit run_on_screen(struct top *top)
@@ -159,7 +159,7 @@ static enum lq_exit run_on_screen(struct top *top)
                                {.fd = top->interrupt.fds[1], .events = POLLIN}};
         if (poll(fds, LQ_INTERRUPT_FDS, left_ms(top)) == 0) {
             refresh(top, top->screen.height);
-            if (!top->screen.is_over) {
+            if (!top->screen.should_exit) {
                 draw(top);
             }
         }

@@ -97,7 +97,7 @@ static void handle_signal(struct lq_screen *screen, int number)
         }
         enter(screen);
     } else {
-        screen->is_over = true;
+        screen->should_exit = true;
         screen->signal = number;
     }
 }
@@ -112,10 +112,10 @@ static bool read_key(struct lq_screen *screen)
         return false;
     }
     if (read(keys.fd, &key, 1) != 1) {
-        screen->is_over = (keys.revents & ~POLLIN) != 0; /* the terminal hung up */
+        screen->should_exit = (keys.revents & ~POLLIN) != 0; /* the terminal hung up */
         return false;
     }
-    screen->is_over = key == 'q' || key == 'Q' || key == CTRL_D;
+    screen->should_exit = key == 'q' || key == 'Q' || key == CTRL_D;
     return true;
 }
 
@@ -124,14 +124,14 @@ bool lq_screen_read(struct lq_screen *screen)
     bool is_stale = false;
     int number;
 
-    while (!screen->is_over && (number = lq_signals_read(&screen->signals)) != 0) {
+    while (!screen->should_exit && (number = lq_signals_read(&screen->signals)) != 0) {
         handle_signal(screen, number);
         is_stale = true;
     }
-    while (!screen->is_over && read_key(screen)) {
+    while (!screen->should_exit && read_key(screen)) {
         is_stale = true;
     }
-    return is_stale && !screen->is_over;
+    return is_stale && !screen->should_exit;
 }
 
 /* ---- Drawing. */

@@ -12,7 +12,7 @@ struct lq_screen {
     size_t width, height;
     int keys_fd;               /* -1 if standard input is not a terminal */
     struct lq_signals signals; /* call lq_screen_read when signals.fd or keys_fd is readable */
-    bool is_over;              /* the user quit, or a terminating signal arrived */
+    bool should_exit;          /* the user quit, or a terminating signal arrived */
     int signal;                /* the terminating signal, or 0 */
     struct termios before;
 };

@@ -168,13 +168,14 @@ bool lq_descendants_exist(void)
     return exist;
 }
 
-void lq_descendants_signal(int number, pid_t but_group)
+void lq_descendants_signal(int number, pid_t skipped_group)
 {
     struct table table = scan_processes();
 
     mark_descendants(&table);
     for (size_t i = 0; i < table.n; i++) {
-        if (table.items[i].is_descendant && (but_group == 0 || table.items[i].group != but_group)) {
+        if (table.items[i].is_descendant &&
+            (skipped_group == 0 || table.items[i].group != skipped_group)) {
             send_signal(&table.items[i], number);
         }
     }

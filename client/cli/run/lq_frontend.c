@@ -157,11 +157,11 @@ static void give_up_lock(struct lq_frontend *frontend)
 static void recover_from_supervisor_death(struct lq_frontend *frontend)
 {
     uint64_t limit_ms = lq_time_now_ms() + GONE_LIMIT_MS;
-    bool gone = kill_rest(frontend);
+    bool all_exited = kill_rest(frontend);
 
-    while (!gone && lq_time_now_ms() < limit_ms) {
+    while (!all_exited && lq_time_now_ms() < limit_ms) {
         (void)poll(NULL, 0, GONE_POLL_MS);
-        gone = kill_rest(frontend);
+        all_exited = kill_rest(frontend);
     }
     frontend->report =
         (struct lq_run_report){.end = LQ_RUN_KILLED,
@@ -170,7 +170,7 @@ static void recover_from_supervisor_death(struct lq_frontend *frontend)
                                .killed = true,
                                .release = LOQUET_CLOSED,
                                .why = "loquet's supervisor process (lq-keeper) was killed"};
-    if (gone) {
+    if (all_exited) {
         give_up_lock(frontend);
     }
 }

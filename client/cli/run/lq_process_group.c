@@ -95,13 +95,13 @@ void lq_process_group_reap(struct lq_process_group *group)
         }
     }
     if (group->leader_ended && pid < 0 && errno == ECHILD) {
-        group->gone = true; /* no children implies no descendants */
+        group->all_reaped = true; /* no children implies no descendants */
     }
 }
 
 void lq_process_group_signal(const struct lq_process_group *group, int number)
 {
-    if (group->id == 0 || group->gone) {
+    if (group->id == 0 || group->all_reaped) {
         return;
     }
     if (group->leader_ended) {
@@ -123,7 +123,7 @@ static void signal_all(const struct lq_process_group *group, int number)
 
 void lq_process_group_end(const struct lq_process_group *group, int number)
 {
-    if (group->id == 0 || group->gone) {
+    if (group->id == 0 || group->all_reaped) {
         return;
     }
     signal_all(group, number);

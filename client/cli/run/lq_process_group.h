@@ -1,5 +1,5 @@
 /* Tracks a command's process group from its parent, including descendants that moved to other
- * groups or sessions. The group is gone once all of them have been reaped, so the parent must be a
+ * groups or sessions. The group has ended once all of them are reaped, so the parent must be a
  * child subreaper and have no other children.
  *
  * The group ID cannot be reused until the leader has been reaped and the group is empty, so signals
@@ -12,7 +12,7 @@
 struct lq_process_group {
     pid_t id; /* process group ID and leader PID, or 0 if not started */
     bool leader_ended;
-    bool gone;       /* all descendants have been reaped */
+    bool all_reaped; /* all descendants have been reaped */
     int wait_status; /* the leader's waitpid status; valid if `leader_ended` is set */
     int stopped_by;  /* signal that stopped the leader since the last check, or 0 */
     int exec_fd;     /* becomes readable when exec succeeds or fails; -1 once read */
@@ -26,7 +26,7 @@ bool lq_process_group_start(struct lq_process_group *group, const struct lq_run 
  * or the errno of exec. */
 int lq_process_group_exec_error(struct lq_process_group *group);
 
-/* Reaps children and updates `leader_ended`, `stopped_by` and `gone`. */
+/* Reaps children and updates `leader_ended`, `stopped_by` and `all_reaped`. */
 void lq_process_group_reap(struct lq_process_group *group);
 
 /* Sends a signal to the group or, once the leader has exited, to all remaining descendants. Does

@@ -217,7 +217,7 @@ static void run_iteration(struct lq_supervisor *supervisor)
     if (supervisor->state != LQ_SUPERVISOR_RUNNING) {
         return;
     }
-    if (supervisor->group.gone) {
+    if (supervisor->group.all_reaped) {
         lq_supervisor_release(supervisor);
         return;
     }

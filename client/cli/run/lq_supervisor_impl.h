@@ -27,9 +27,9 @@ struct lq_supervisor {
     struct lq_run_report report;
     int link_fd, signal_fd, alarm_fd;
     bool frontend_gone;
-    bool term_passed_on;          /* TERM from the frontend was forwarded to the command */
-    struct lq_operation *renewal; /* the renewal in flight, or NULL */
-    struct loquet_why trouble;    /* why the last renewal failed */
+    bool term_passed_on;             /* TERM from the frontend was forwarded to the command */
+    struct lq_operation *renewal;    /* the renewal in flight, or NULL */
+    struct loquet_why renewal_error; /* why the last renewal failed */
     bool ending_leftover;
 };
 

@@ -28,7 +28,7 @@ static struct lq_operation *begin(struct lq_supervisor *supervisor,
     struct lq_operation *request;
 
     params->deadline_ms = params->redial_until_ms = by_ms;
-    request = lq_driver_submit(supervisor->run->driver, params, &supervisor->trouble);
+    request = lq_driver_submit(supervisor->run->driver, params, &supervisor->renewal_error);
     LQ_CHECK(request != NULL);
     return request;
 }
@@ -41,7 +41,7 @@ void lq_supervisor_renew(struct lq_supervisor *supervisor)
     params.lease_ms = lq_min_hold_lease_ms(&run->min_hold, run->held.lease_ms, lq_time_now_ms());
     params.extends_only = true;
     supervisor->plan.renew_ms = LQ_NEVER;
-    supervisor->trouble.text[0] = '\0';
+    supervisor->renewal_error.text[0] = '\0';
     supervisor->renewal = begin(supervisor, &params, supervisor->plan.lease_kill_ms);
 }
 
@@ -54,10 +54,10 @@ const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor)
     }
     if (supervisor->renewal != NULL) {
         lq_core_last_error(supervisor->renewal, &outcome);
-        lq_cluster_explain(&supervisor->run->driver->cluster, &outcome, &supervisor->trouble);
+        lq_cluster_explain(&supervisor->run->driver->cluster, &outcome, &supervisor->renewal_error);
     }
-    return supervisor->trouble.text[0] != '\0' ? supervisor->trouble.text
-                                               : "no renewal was confirmed in time";
+    return supervisor->renewal_error.text[0] != '\0' ? supervisor->renewal_error.text
+                                                     : "no renewal was confirmed in time";
 }
 
 void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, const char *why)
@@ -82,7 +82,7 @@ static void handle_renewal(struct lq_supervisor *supervisor,
     uint32_t lease_ms = supervisor->run->held.lease_ms;
     uint64_t now_ms = lq_time_now_ms();
 
-    lq_cluster_explain(&supervisor->run->driver->cluster, outcome, &supervisor->trouble);
+    lq_cluster_explain(&supervisor->run->driver->cluster, outcome, &supervisor->renewal_error);
     if (outcome->result == LOQUET_RENEWED) {
         uint32_t certain_ms =
             lq_min_hold_certain_ms(&supervisor->run->min_hold, lease_ms, outcome->sent_ms);

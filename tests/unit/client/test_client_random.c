@@ -30,7 +30,7 @@
  * LOQUET_PLANTED, LQ_PLANT selects a mutant (lq_client_planted_faults.h). */
 #include "lq_client_planted_faults.h"
 #include "lq_error_text.h"
-#include "support/client_wires.h"
+#include "support/client_network.h"
 
 #include <stdlib.h>
 

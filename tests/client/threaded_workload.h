@@ -2,8 +2,8 @@
  * requests and their results in the history format of tests/judge/history.py. In that history, a
  * user appears as a client with its own logical connection, which ends whenever an outcome is
  * unknown. */
-#ifndef LQ_USERS_H
-#define LQ_USERS_H
+#ifndef LQ_THREADED_WORKLOAD_H
+#define LQ_THREADED_WORKLOAD_H
 
 #include "loquet.h"
 
@@ -54,7 +54,7 @@ uint64_t lq_user_draw(struct lq_user *user, uint64_t n);
 
 void lq_user_sleep_ms(uint64_t ms);
 
-/* ---- Recording the history (users_record.c). */
+/* ---- Recording the history (threaded_workload_history.c). */
 
 void lq_record_open(struct lq_user *user);
 
@@ -76,7 +76,7 @@ void lq_record_loss(struct lq_user *user);
 /* Records that the user abandons an auto-renewed lock, which is left to expire. */
 void lq_record_death(struct lq_user *user);
 
-/* ---- The main function of a workload thread (users_kinds.c). */
+/* ---- The main function of a workload thread (threaded_workload_behaviors.c). */
 
 void *lq_user_main(void *argument);
 

@@ -1,4 +1,4 @@
-#include "client_wires.h"
+#include "client_network.h"
 
 struct lq_core *core;
 

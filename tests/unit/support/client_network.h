@@ -1,7 +1,7 @@
 /* Plays the driver and the network between the client core and the server model, and injects faults
  * in the rounds that allow them. */
-#ifndef CLIENT_WIRES_H
-#define CLIENT_WIRES_H
+#ifndef CLIENT_NETWORK_H
+#define CLIENT_NETWORK_H
 
 #include "client_rules.h"
 

@@ -1,6 +1,6 @@
 /* The behavior of each kind of simulated user (a workload thread). Each thread repeats its behavior
  * until the run ends. */
-#include "users.h"
+#include "threaded_workload.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

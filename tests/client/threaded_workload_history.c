@@ -1,6 +1,6 @@
 /* Writes the history of requests and responses for the history checker. A request is timestamped
  * before its call, and a response after the call returns. */
-#include "users.h"
+#include "threaded_workload.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

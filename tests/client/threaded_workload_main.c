@@ -1,8 +1,8 @@
-/* The main program of lq_users (see users.h). It exits cleanly at EOF on standard input.
+/* The main program of lq_users (see threaded_workload.h). It exits cleanly at EOF on stdin.
  *
  *     lq_users --endpoints LIST --out HISTORY [--threads N] [--seed N] [--prefix TEXT] */
-#include "users.h"
 #include "options.h"
+#include "threaded_workload.h"
 
 #include <getopt.h>
 #include <stdlib.h>
