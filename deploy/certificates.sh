@@ -167,8 +167,8 @@ make_bundle() (
         -keypbe PBE-SHA1-3DES -certpbe PBE-SHA1-3DES -macalg sha1 -out browser.p12
 )
 
-# allow KIND NAME KEY: adds an ACL rule. An empty KEY means all keys, but only for a new name, because an operator may
-# have narrowed the rules of an existing name.
+# allow KIND NAME KEY: adds an ACL rule. An empty KEY allows all keys, but only if NAME is new: an operator may have
+# narrowed the rules of an existing name.
 allow() {
     local -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin)
     local rule="${rights[$1]} $2 ${3:-*}"

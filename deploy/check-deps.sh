@@ -7,7 +7,7 @@ set -uo pipefail
 
 missing=0
 
-# need DESCRIPTION COMMAND...
+# need DESCRIPTION COMMAND...: reports the dependency as missing unless COMMAND succeeds.
 need() {
     if "${@:2}" >/dev/null 2>&1; then
         echo "found    $1"

@@ -162,7 +162,7 @@ launch() {
         print_options >"$dir/node$node/options"
     fi
     mapfile -d '' own <"$dir/node$node/options"
-    # No previous cluster can exist, so skip the delay during which new nodes listen for one.
+    # This cluster is new, so skip the delay in which empty nodes check whether an earlier cluster is still running.
     [ ! -e "$dir/awaits-init" ] || local -x LOQUETD_CREATE_DELAY_MS=0
     # shellcheck disable=SC2086 # a list of options
     setsid "$loquetd" --node-id="$node" --name="node$node" --data-dir="$dir/node$node/data" \
@@ -212,7 +212,7 @@ init_cluster() {
     for node in $(all_nodes); do
         pid_of "$node" >/dev/null || die "a new cluster needs all its nodes, and node $node is not running: run deploy/cluster.sh start"
     done
-    # Exit status 78 means that an earlier start initialized the cluster and was then interrupted.
+    # Accept exit status 78 (already initialized): an earlier start may have been interrupted after it ran init.
     output=$("$loquet" cluster init --wait $ready_seconds --admin "$(list_of 4)" 2>&1) || [ $? -eq 78 ] || die "$output"
     rm "$dir/awaits-init"
 }

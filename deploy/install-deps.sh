@@ -53,8 +53,8 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-# Succeeds if the requested groups were installed by other means. Only "build" and "test" can be checked. Stores the
-# dependency report in $needs.
+# Succeeds if the dependencies of the requested groups are present, even if they were not installed with apt. Only
+# "build" and "test" can be checked. Stores the dependency report in $needs.
 is_satisfied() {
     local checked=(build)
     [[ " ${groups[*]} " != *" test "* ]] || checked+=(test)
@@ -186,7 +186,7 @@ install_without_services() {
     return "$status"
 }
 
-# disable_service NAME ALIAS...
+# disable_service NAME ALIAS...: disables a service and removes its aliases.
 disable_service() {
     local name=$1.service alias
     "${root[@]}" deb-systemd-helper disable "$name" >/dev/null 2>&1 || true

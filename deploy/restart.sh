@@ -105,8 +105,8 @@ readonly is_known='$self != null' \
 
 # ---- Restarting.
 
-# with_the_lock UNIT CLUSTER NODE TIMEOUT TOKEN: restarts the unit while the restart lock is held. TOKEN is the
-# cluster's last fencing token from before the lock was requested.
+# with_the_lock UNIT CLUSTER NODE TIMEOUT TOKEN: restarts the unit while the restart lock is held. TOKEN is the last
+# fencing token that the cluster had issued before this script requested the lock.
 with_the_lock() {
     unit=$1 cluster=$2 node=$3 patience=$4
     await "$all_ready" "$patience" || skip "not all members are ready: $(problems)"

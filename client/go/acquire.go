@@ -1,3 +1,5 @@
+// Acquires a lock according to the client rules in docs/protocol.md.
+
 package loquet
 
 import (
@@ -40,13 +42,13 @@ func (c *Client) TryAcquire(ctx context.Context, key string, options ...Option) 
 // An acquisition is one call of Acquire. It has these steps:
 //  1. If the lease is long, check that the server allows it.
 //  2. Send the acquire. Retry only if it was definitely not executed.
-//  3. Renew the grant if the lease must be extended or its start time is uncertain.
+//  3. Renew the grant if the lease must be extended, or if the wait has left its start time uncertain.
 //  4. Return the lock if the deadline has not passed; otherwise release it.
 type acquisition struct {
 	*Client
 	acquireParams
 	wantsHolder bool
-	deadline    time.Time // covers all steps (the "one deadline" rule)
+	deadline    time.Time // one deadline for the whole Acquire call, including retries (the "one deadline" rule)
 }
 
 func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
@@ -63,9 +65,11 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	case a.wait > 0:
 		a.deadline = deadlineOf(ctx, a.wait)
 	default:
-		a.deadline = deadlineOf(ctx, callTimeout) // the "one attempt without a wait" rule
+		// Without a wait, the single attempt gets the default timeout (the "one attempt without a wait" rule).
+		a.deadline = deadlineOf(ctx, callTimeout)
 	}
-	// The server checks the lease before the token, so renewing token 0 detects an excessive lease before the wait.
+	// Before waiting, check that the server allows this lease by renewing token 0, which holds no lock. The server
+	// validates the lease before the token, so it rejects an excessive one.
 	if a.isLong() {
 		got := a.pool.retryIdempotent(ctx, request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
 		if got.err != nil {
@@ -114,7 +118,7 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 }
 
 // shouldRetry reports whether to send another acquire after r, following the "never resend an acquire" and "prefer a
-// ready server" rules. An endless wait is a series of the longest waits that the server supports.
+// ready server" rules. WaitForever is implemented by repeating the longest wait that the server supports.
 func (a *acquisition) shouldRetry(r *request) bool {
 	switch {
 	case r.err == nil:
@@ -184,7 +188,8 @@ func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error
 	if got.op == opNotHeld {
 		return t, fail(ErrUnknown, "the lock was lost before the grant could be confirmed")
 	}
-	if got.err != nil && a.isLong() { // The grant has only the initial one-minute lease, not the requested lease.
+	// The renewal failed, so the grant still has only its initial one-minute lease, not the requested lease.
+	if got.err != nil && a.isLong() {
 		return t, got.err
 	}
 	t.recordRenewal(a.lease, &got)

@@ -1,3 +1,5 @@
+// Tests acquiring locks, including deadlines and cancellation.
+
 package loquet
 
 import (
@@ -119,7 +121,7 @@ func TestCloseEndsEverything(t *testing.T) {
 	failsWith(t, c.Ping(background), "", ErrClosed)
 }
 
-// fakeServer starts an acquire, and returns the server side of its connection after reading the probes.
+// fakeServer starts an acquire, and returns the server side of its connection after reading the handshake pings.
 func fakeServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -135,7 +137,7 @@ func fakeServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	return c, socket, result
 }
 
-// expect reads and checks the bytes in want, then reads and returns the next more bytes.
+// expect reads len(want) bytes and checks that they equal want. It then reads `more` further bytes and returns them.
 func expect(t *testing.T, from io.Reader, want string, more int) string {
 	t.Helper()
 	got := make([]byte, len(want)+more)

@@ -1,3 +1,5 @@
+// Sends and retries idempotent requests: releases, renewals and queries.
+
 package loquet
 
 import (
@@ -11,8 +13,9 @@ type outcome struct {
 	response
 	err        *Error
 	sentAt     time.Duration // when the attempt that got a response was sent
-	unanswered bool          // an attempt got no response, so a server may have executed it, or may still
-	mayShorten bool          // that attempt was a plain renewal (K or L) with a lease, so it may override a later renewal
+	unanswered bool          // an attempt got no response, so a server may have executed it or may execute it later
+	// the unanswered attempt was a plain (not extend-only) renewal, so if it arrives late it may shorten the lease
+	mayShorten bool
 }
 
 func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendOnly }
@@ -85,7 +88,7 @@ func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration
 	})
 }
 
-// deadlineOf returns the deadline of ctx, or the time maximum from now if that is earlier.
+// deadlineOf returns the earlier of two times: the deadline of ctx, and now plus maximum.
 func deadlineOf(ctx context.Context, maximum time.Duration) time.Time {
 	deadline := time.Now().Add(maximum)
 	if own, ok := ctx.Deadline(); ok && own.Before(deadline) {
@@ -110,8 +113,8 @@ func checkContext(ctx context.Context) *Error {
 	return nil
 }
 
-// withContextErr adds the error of ctx, if any, to the causes of err. If ctx was canceled, the cancellation replaces
-// err, unless the outcome is unknown.
+// withContextErr adds the error of ctx, if any, to the causes of err. If ctx was canceled, it returns the cancellation
+// instead, unless err reports an unknown outcome.
 func withContextErr(ctx context.Context, err *Error) *Error {
 	ended := contextErr(ctx)
 	if ended == nil {

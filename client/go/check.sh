@@ -34,7 +34,7 @@ is_formatted() {
     return 1
 }
 
-# Runs the tests, counts those that pass, and prints only the output of the others.
+# Runs the tests. Counts the tests that pass, and prints the output of only those that do not.
 run_tests() {
     local log status=0
     log=$(go test -v -count=1 -vet=off -parallel 16 -timeout 5m . 2>&1) || status=$?

@@ -94,8 +94,8 @@ func New(config Config) (*Client, error) {
 
 // Close stops all calls, connections and goroutines of the client within about two seconds. It always returns nil.
 //
-// Release locks before calling Close. Locks that are still held are reported as lost. Because their work may need time
-// to stop, the servers keep them until their leases expire.
+// Release locks before calling Close. Locks that are still held are reported as lost. Close does not release them,
+// because the work that they protect may need time to stop. They are freed when their leases expire.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
 		c.mu.Lock()

@@ -1,3 +1,5 @@
+// The clock for leases on Linux.
+
 package loquet
 
 import (

@@ -1,5 +1,7 @@
 //go:build !linux
 
+// The clock for leases on systems other than Linux.
+
 package loquet
 
 import (

@@ -1,3 +1,5 @@
+// Tests the parsing and validation of the client configuration.
+
 package loquet
 
 import (

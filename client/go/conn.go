@@ -1,3 +1,5 @@
+// One connection to a server: sends requests, detects timeouts, and closes.
+
 package loquet
 
 import (
@@ -24,7 +26,7 @@ type conn struct {
 	hasInfo   bool          // the server supports INFO and FAILED frames (it is newer than 0.1.0)
 	wake      chan struct{} // wakes the writer goroutine
 
-	// The fields below are guarded by pool.mu. All methods except read, write and watch require it to be held.
+	// The fields below are guarded by pool.mu. Callers of all methods except read, write and watch must hold it.
 	ready, draining, closed bool
 
 	writing     bool               // a goroutine is in flush
@@ -32,11 +34,11 @@ type conn struct {
 	level       byte               // the cluster's feature level
 	instance    uint64             // the cluster's instance ID; 0 if absent or not yet known
 	received    time.Time          // when the last frame arrived
-	answered    bool               // a request has received a response other than FAILED
+	answered    bool               // at least one request has received a response other than FAILED
 	queue       []*request         // requests not yet sent
 	control     []byte             // unsent control frames: pings, cancels and the client's name
 	open        map[tag][]*request // sent requests awaiting a response, oldest first
-	callers     int                // number of requests in queue and open that are not abandoned
+	callers     int                // number of unsent or unanswered requests that a caller is still waiting for
 	silentSince time.Time          // when a frame last arrived, or when the connection last went from idle to busy
 	pinged      time.Time          // when the unanswered ping was sent; zero if there is none
 	idle        time.Duration      // how long the connection has had no caller
@@ -93,7 +95,7 @@ func (c *conn) write() {
 	}
 }
 
-// isQuiet reports whether no request is pending. In that case the socket buffer has room, so a write cannot block.
+// isQuiet reports whether no request is pending. If so, the socket buffer has room, and a write cannot block.
 func (c *conn) isQuiet() bool { return c.callers == 0 && len(c.open) == 0 && !c.writing }
 
 // flush appends requests to the queue and writes one batch. It releases pool.mu during the write.
@@ -137,7 +139,8 @@ func (c *conn) render(batch []byte) []byte {
 			r.op, r.lease = opExtendOnly, r.extend
 		}
 		q := r.requestFrame
-		q.wait = min(q.wait, r.deadline.Sub(now)) // the "recompute the wait" rule
+		// Send only the part of the wait that is left now (the "recompute the wait" rule).
+		q.wait = min(q.wait, r.deadline.Sub(now))
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt = true, sentAt
 		c.open[tag{r.number, r.key}] = append(c.open[tag{r.number, r.key}], r)
@@ -145,12 +148,13 @@ func (c *conn) render(batch []byte) []byte {
 	return batch
 }
 
-// abandon fails a sent request for its caller. The request stays in c.open, so a late response can still be matched.
+// abandon reports a sent request to its caller as failed. The request stays in c.open, so a late response can still be
+// matched.
 func (c *conn) abandon(r *request) {
 	r.abandoned = true
 	c.callers--
 	if r.acquires() {
-		c.pool.busy++ // Close must wait, because a late grant would have to be released.
+		c.pool.busy++ // Make Client.Close wait for the response, because a late grant would have to be released.
 	}
 	r.finish(c.timeoutError())
 }
@@ -187,7 +191,7 @@ func (c *conn) close(why *Error) {
 	c.closed, c.draining = true, true
 	c.pool.conns[c.class] = without(c.pool.conns[c.class], c)
 	c.requeue()
-	c.socket.Close() // Closing the TLS stream instead could block.
+	c.socket.Close() // Close the raw socket, because closing the TLS stream could block.
 	close(c.wake)
 	if c.watchdog != nil {
 		c.watchdog.Stop()

@@ -1,3 +1,5 @@
+// Resolves host names, connects to servers, and performs the handshake.
+
 package loquet
 
 import (
@@ -25,7 +27,7 @@ func (p *pool) lookUp(e endpoint) error {
 	return nil
 }
 
-// lookUpFirst runs instead of dial for a host name that has not been resolved yet.
+// lookUpFirst performs the first DNS lookup of the host name of s. It runs in place of dial, which needs an address.
 func (p *pool) lookUpFirst(s *server, class connClass) {
 	err := p.lookUp(s.endpoint)
 	p.mu.Lock()
@@ -57,8 +59,8 @@ func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
 
 // add starts using a new connection. If its server is not ready, reason says why. The caller must hold p.mu.
 func (p *pool) add(c *conn, reason byte) {
-	// A server that is not ready is dialed again, because its address may be a load balancer for several servers. Keep
-	// only one suspended connection to it.
+	// Close an earlier suspended connection to this server, so that they do not pile up. The pool keeps dialing a
+	// server that is not ready, because its address may be a load balancer for several servers.
 	spare := func(other *conn) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
 	if i := slices.IndexFunc(p.conns[c.class], spare); i >= 0 {
 		p.conns[c.class][i].close(c.noLeader())
@@ -75,7 +77,8 @@ func (p *pool) add(c *conn, reason byte) {
 		c.suspend(c.noLeader())
 	case reason == reasonQuarantine:
 		c.suspendExceptReleases(c.quarantine())
-	default: // Another reason, such as a missing permission, may mask a quarantine.
+	// Still send releases: another reason, such as a missing permission, may hide that the cluster is in quarantine.
+	default:
 		c.suspendExceptReleases(c.noLeader())
 	}
 	c.armWatchdog()
@@ -125,8 +128,8 @@ func (c *conn) connect(timeout time.Duration) (reason byte, err error) {
 // still accepts data, and a TLS server verifies the client certificate only after the client has finished its
 // handshake. In both cases an acquire sent earlier would have an unknown outcome.
 //
-// A cluster in quarantine is not ready, but accepts releases. To detect this, if a server at feature level 3 is not
-// ready, handshake renews token 0 and returns the reason from the FAILED response.
+// A cluster in quarantine is not ready, but accepts releases. If a server at feature level 3 is not ready, handshake
+// therefore asks why: it renews token 0, which holds no lock, and returns the reason from the FAILED response.
 func (c *conn) handshake() (reason byte, err error) {
 	probe, probe3 := requestFrame{op: opPing, number: probeNonce}, requestFrame{op: opPing, number: probe3Nonce}
 	reasonQuery := requestFrame{op: opExtendOnly}

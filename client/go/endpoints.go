@@ -1,3 +1,5 @@
+// Parses the list of server endpoints.
+
 package loquet
 
 import (

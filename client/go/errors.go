@@ -1,3 +1,5 @@
+// The errors of this package, and helpers that format their messages.
+
 package loquet
 
 import (

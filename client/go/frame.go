@@ -1,3 +1,5 @@
+// Encodes and decodes the frames of docs/protocol.md.
+
 package loquet
 
 import (
@@ -67,13 +69,14 @@ type requestFrame struct {
 	key         string // the key; for opInfo, the client's name
 	wait, lease time.Duration
 	limit       uint16
-	extend      time.Duration // if nonzero, a renewal is sent as opExtendOnly with this lease at feature level 3
+	// if nonzero, the lease to request with opExtendOnly, which replaces this renewal on servers at feature level 3
+	extend time.Duration
 }
 
 // A response is a frame from server to client.
 type response struct {
 	op     byte
-	number uint64  // the number from the request; for opInstance, the instance ID
+	number uint64  // the owner ID, token, nonce or holder index echoed from the request; for opInstance, the instance ID
 	key    string  // the key; for opError and opInfo, the text
 	token  uint64  // opAcquire: the fencing token
 	failed byte    // opFailed: the opcode of the request
@@ -209,7 +212,8 @@ func parseHolder(b []byte) *Holder {
 		Limit:   int(wire.Uint16(b[5:])),
 		Waiters: int(wire.Uint32(b[7:])),
 	}
-	if ms := wire.Uint64(b[11:]); ms < 1<<43 { // Larger values, including "unknown", do not fit in a Duration.
+	// Ignore larger values, including the one that means "unknown", because they do not fit in a Duration.
+	if ms := wire.Uint64(b[11:]); ms < 1<<43 {
 		h.Held = time.Duration(ms) * time.Millisecond
 	}
 	return h

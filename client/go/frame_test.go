@@ -1,3 +1,5 @@
+// Tests the frame codec against the golden vectors in tests/golden.
+
 package loquet
 
 import (

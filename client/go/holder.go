@@ -1,3 +1,5 @@
+// Queries and describes the holders of a key.
+
 package loquet
 
 import (

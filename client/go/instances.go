@@ -1,3 +1,5 @@
+// Refuses acquires while connections lead to two cluster instances, which would grant the same keys independently.
+
 package loquet
 
 import (
@@ -26,15 +28,16 @@ func conflict(conns []*conn) *Error {
 	return nil
 }
 
-// hasConflict reports whether the connections lead to two cluster instances. It compares them only if an ID has arrived
-// since they last agreed. The caller must hold p.mu.
+// hasConflict reports whether the connections lead to two cluster instances. It compares their instance IDs only if a
+// new ID has arrived since the last match. The caller must hold p.mu.
 func (p *pool) hasConflict() bool {
 	p.mayConflict = p.mayConflict && conflict(p.identified()) != nil
 	return p.mayConflict
 }
 
 // checkInstances pings all connections, because one may be a dead connection to an instance that was replaced. It
-// returns nil once the IDs agree, or an error if two instances respond or isOver returns true.
+// returns nil once all instance IDs agree. It returns an error if two different instances respond, or if isOver returns
+// true.
 func (p *pool) checkInstances(isOver func() bool) *Error {
 	for began := time.Now(); ; time.Sleep(instancePoll) {
 		suspected, proven := p.pingInstances(began)
@@ -47,8 +50,9 @@ func (p *pool) checkInstances(isOver func() bool) *Error {
 	}
 }
 
-// pingInstances pings the connections that have been silent since began, and closes those that do not respond. It
-// returns any conflict among all connections (suspected) and among those that have responded (proven).
+// pingInstances pings the connections that have been silent since began, and closes those that do not respond.
+// suspected is set if any two connections have different instance IDs. proven is set if two connections that have
+// responded do.
 func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
 	p.mu.Lock()
 	defer p.unlock()

@@ -1,3 +1,5 @@
+// An acquired lock: its state, its adoption and its release.
+
 package loquet
 
 import (
@@ -15,7 +17,7 @@ type Lock struct {
 	manual      bool
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
-	renewalSlot chan struct{} // semaphore that serializes renewals, whose order would otherwise be unknown
+	renewalSlot chan struct{} // semaphore that serializes renewals; concurrent ones could reach the server in any order
 
 	mu           sync.Mutex
 	validity     validity
@@ -55,7 +57,8 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 	if got.op == opNotHeld {
 		return nil, fail(ErrLost, "token %d does not hold %s", token, quote(key)).because(ErrNotHeld)
 	}
-	if got.mayShorten { // Other processes that have the token cannot allow for a delayed renewal.
+	// An unanswered renewal may still shorten the lease, and other processes with this token would not know that.
+	if got.mayShorten {
 		return nil, unansweredRenewalError(key)
 	}
 	l := c.hold(ctx, &o, token, newValidity(o.lease, got.sentAt))

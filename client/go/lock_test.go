@@ -1,3 +1,5 @@
+// Tests the validity, renewal, loss and release of acquired locks.
+
 package loquet
 
 import (
@@ -23,7 +25,7 @@ func TestValidity(t *testing.T) {
 	got.recordRenewal(30*s, &outcome{mayShorten: true})
 	is(130*s, 146*s)
 	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 130 * s})
-	is(140*s, 156*s) // The unanswered 30 s renewal may still arrive, so it limits the validity.
+	is(140*s, 156*s) // The unanswered 30 s renewal may still arrive and override the 600 s one, so only 30 s count.
 }
 
 func TestLockOutlivesItsLeaseAndItsContext(t *testing.T) {

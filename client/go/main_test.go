@@ -1,3 +1,5 @@
+// Test fixtures: real servers, clients and assertion helpers.
+
 package loquet
 
 import (

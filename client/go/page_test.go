@@ -1,3 +1,5 @@
+// Tests the install commands and example programs of docs/go.md.
+
 package loquet
 
 import (

@@ -1,3 +1,5 @@
+// The connection pool, which routes requests to a ready server.
+
 package loquet
 
 import (
@@ -33,7 +35,7 @@ type pool struct {
 	goroutines sync.WaitGroup
 
 	mu            sync.Mutex
-	busy          int // calls and background releases that Close waits for, plus 1 while the client is open
+	busy          int // number of calls and background releases that Close must wait for, plus 1 while the client is open
 	queues        [numClasses][]*request
 	conns         [numClasses][]*conn
 	servers       []*server
@@ -41,8 +43,8 @@ type pool struct {
 	failures      uint64                  // total number of server failures so far
 	lookedUp      map[endpoint]time.Time  // when each name was last re-resolved
 	waitDialAfter time.Time               // connections for waiting acquires are not dialed before this time
-	mayConflict   bool                    // the connections may lead to two cluster instances
-	dialTimers    [numClasses]*time.Timer // trigger the next dial
+	mayConflict   bool                    // an instance ID has arrived that may differ from those of other connections
+	dialTimers    [numClasses]*time.Timer // per class, the timer that starts the next dial
 }
 
 func newPool(endpoints []endpoint, name string, tls *credentials) *pool {
@@ -62,7 +64,7 @@ func newPool(endpoints []endpoint, name string, tls *credentials) *pool {
 	return p
 }
 
-// unlock assigns queued requests to connections, dials for those that remain, and releases p.mu.
+// unlock assigns queued requests to connections, dials new connections for any that are left, and releases p.mu.
 func (p *pool) unlock() {
 	defer p.mu.Unlock()
 	for class := immediateClass; class < numClasses; class++ {

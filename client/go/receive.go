@@ -1,3 +1,5 @@
+// Reads frames from a connection and matches responses to requests.
+
 package loquet
 
 import (
@@ -97,8 +99,8 @@ func (c *conn) handleResponse(a *response) {
 	}
 }
 
-// handleFailed completes a request that got a FAILED response and so was definitely not executed. An acquire without a
-// wait may simply have coincided with an election, so its failure does not suspend the connection.
+// handleFailed completes a request that got a FAILED response and so was definitely not executed. The connection is not
+// suspended for an acquire without a wait, which may simply have coincided with an election.
 func (c *conn) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
@@ -118,7 +120,8 @@ func (c *conn) handleFailed(r *request, a *response) {
 func (c *conn) handleError(a *response) {
 	for _, requests := range c.open {
 		for _, r := range requests {
-			if c.hasInfo && !r.abandoned { // Such a server responds to every request that it executed before it sends ERROR.
+			// Servers that support INFO respond to all executed requests before sending ERROR, so r was not executed.
+			if c.hasInfo && !r.abandoned {
 				r.sent = false
 			}
 		}

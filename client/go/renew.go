@@ -1,3 +1,5 @@
+// Renews leases, automatically or on request.
+
 package loquet
 
 import (
@@ -111,7 +113,8 @@ func (l *Lock) autoRenew() {
 	defer func() { <-l.renewalSlot }()
 	lease := l.validity.lease // Safe without l.mu: only the holder of renewalSlot changes l.validity.
 	err := l.renew(l.ctx, request{requestFrame: extension(l.key, l.token, lease)})
-	// The server's max_lease was lowered. Below feature level 3, a lock may keep the lease that it already has.
+	// The server's max_lease was lowered below this lease. Servers below feature level 3 still let a lock renew for the
+	// length that it already has.
 	if err != nil && err.Kind == ErrInvalid {
 		q := renewal(l.key, l.token, 0)
 		q.extend = lease

@@ -1,3 +1,5 @@
+// The life cycle of a single request: submitting, canceling and abandoning it.
+
 package loquet
 
 import (
@@ -17,17 +19,18 @@ import (
 // From submit until the request is done or abandoned, its fields are guarded by pool.mu.
 type request struct {
 	requestFrame
-	deadline    time.Time // the request is not sent after this time, and a wait ends then
-	once        bool      // fail as soon as every server has failed once
-	mustShorten bool      // if extend-only leaves a longer lease in place, follow it with a plain renewal
-	single      bool      // this is that plain renewal, which is not resent if it may have been executed
-	tries       int       // number of earlier attempts in the same call
+	deadline time.Time // the request is not sent after this time, and an acquire stops waiting at this time
+	once     bool      // fail as soon as every server has failed once
+	// if an extend-only renewal leaves a longer lease than requested, send a plain renewal to shorten it
+	mustShorten bool
+	single      bool // do not resend if it may have been executed; set on the plain renewal that mustShorten triggers
+	tries       int  // number of earlier attempts in the same call
 
 	done      chan struct{}
 	since     uint64 // value of pool.failures when the request was submitted
 	conn      *conn
 	abandoned bool
-	sent      bool          // a server may have executed the request, or may still
+	sent      bool          // a server may have executed the request, or may execute it later
 	sentAt    time.Duration // a leaseClock reading
 
 	response response
@@ -71,8 +74,8 @@ func (r *request) finish(err *Error) {
 	close(r.done)
 }
 
-// without removes item from list. It clears the unused tail, where slices.Delete in Go 1.21 would leave a stale
-// pointer.
+// without removes item from list. Unlike slices.Delete in Go 1.21, it clears the vacated last element, so no stale
+// pointer remains.
 func without[T any](list []*T, item *T) []*T {
 	rest := slices.DeleteFunc(list, func(other *T) bool { return other == item })
 	clear(list[len(rest):])

@@ -1,3 +1,5 @@
+// Selects a server, and tracks the failures and backoff of each server.
+
 package loquet
 
 import (
@@ -20,7 +22,7 @@ type server struct {
 	backoff  time.Duration
 	resumeAt time.Time
 	failure  uint64 // value of pool.failures at this server's last failure
-	why      *Error // the last failure; nil if the server has been ready since
+	why      *Error // the last failure; reset to nil when the server becomes ready
 }
 
 func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS }
@@ -77,7 +79,7 @@ func (p *pool) setDialTimer(class connClass, after time.Duration) {
 	}
 	p.dialTimers[class] = time.AfterFunc(after, func() {
 		p.mu.Lock()
-		p.unlock() // calls dialForQueue again if requests are still queued
+		p.unlock() // p.unlock calls dialForQueue again if requests are still queued.
 	})
 }
 
@@ -152,8 +154,8 @@ func (p *pool) allRefuseTLS() bool {
 	return true
 }
 
-// failHopeless fails the queued requests for which every server has failed, if they allow only one round or TLS has
-// failed with every endpoint.
+// failHopeless fails queued requests after every server has failed for them. This applies to requests that try each
+// server only once, and to all requests if TLS has failed with every endpoint.
 func (p *pool) failHopeless() {
 	oldest, refused := p.failures, p.allRefuseTLS()
 	for _, s := range p.servers {
@@ -173,8 +175,8 @@ func (p *pool) failHopeless() {
 	}
 }
 
-// unsentError returns an error that explains why requests cannot be sent. It prefers a reason reported by a server to a
-// connection error.
+// unsentError returns an error that explains why requests cannot be sent. A reason reported by a server takes
+// precedence over a connection error.
 func (p *pool) unsentError() *Error {
 	var why *Error
 	kind := ErrUnavailable

@@ -1,3 +1,5 @@
+// Loads TLS credentials, and turns TLS and connection errors into messages.
+
 package loquet
 
 import (
@@ -160,7 +162,7 @@ func dialError(e endpoint, err error) *Error {
 	)
 	detail := err
 	if errors.As(err, &op) {
-		detail = op.Err // omits the addresses
+		detail = op.Err // the inner error does not repeat the addresses
 		if text, ok := alerts[strings.TrimPrefix(detail.Error(), "tls: ")]; ok && op.Op == "remote error" {
 			return fail(ErrTLS, "%s %s", e, text).because(err)
 		}

@@ -1,3 +1,5 @@
+// Tests certificates and permissions against a real server.
+
 package loquet
 
 import (
@@ -104,7 +106,7 @@ func TestTLSFilesRotate(t *testing.T) {
 	a, endpoint := setUpTLS(t)
 	c := open(t, a.config(endpoint, "old"))
 	ok(t, os.Rename(a.file("web/cert.pem"), a.file("old/cert.pem")))
-	// The old pair is still in use, because only half of the new pair is in place.
+	// The client still presents the old, revoked certificate, because the new one does not have its key yet.
 	failsWith(t, c.Ping(background), "revoked", ErrTLS)
 	_, err := New(a.config(endpoint, "old"))
 	failsWith(t, err, "does not match", ErrInvalid)

@@ -11,8 +11,8 @@ type validity struct {
 	lostAt     time.Duration
 }
 
-// reliable returns how long a holder may work after sending its request. It subtracts 10% because NTP may slow the
-// clock by that much, and another 10%, at most one second, to give the work time to stop.
+// reliable returns how long a holder may work after sending its request. It subtracts 10% of the lease because NTP may
+// slow the clock by that much. It subtracts another 10%, at most one second, to give the work time to stop.
 func reliable(lease time.Duration) time.Duration {
 	return lease - lease/10 - min(lease/10, time.Second)
 }

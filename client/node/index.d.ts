@@ -73,7 +73,10 @@ export interface Lock {
   readonly key: string;
   /** The fencing token, which is greater than every earlier token. Pass it to the resource that the lock protects. */
   readonly token: bigint;
-  /** Aborted with a {@link LostError} when the lock is lost. Inside `using`, it also follows the caller's signal. */
+  /**
+   * Aborted with a {@link LostError} when the lock is lost. Inside `using`, it is also aborted when the caller's signal
+   * is.
+   */
   readonly signal: AbortSignal;
   /**
    * Whether the lock is still held. It is computed from the clock, so it is accurate even after the event loop was

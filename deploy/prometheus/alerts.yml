@@ -3,7 +3,7 @@ groups:
   - name: loquet-service
     rules:
       - alert: LoquetUnavailable
-        # The next two alerts cover the cases that are excluded here.
+        # Excludes clusters that are waiting for init or are in quarantine, which the next two alerts cover.
         expr: >-
           count by (cluster) (up{job="loquet"}) unless count by (cluster) (loquet_ready == 1)
           unless min by (cluster) (loquet_role{role="waiting"}) == 1

@@ -5,7 +5,7 @@ strict: true
 use_directory_urls: false
 theme:
   name: material
-  font: false # they would come from another host
+  font: false # do not load web fonts from another host
   icon: {logo: material/lock}
   features: [navigation.sections, search.highlight]
   palette:

@@ -31,7 +31,7 @@ def label(x: float, y: float, words: str, anchor: str = "start") -> str:
 
 
 def line(slices: list, which: str, height_of: Callable) -> str:
-    """Returns the SVG path for one statistic. An interval without responses leaves a gap."""
+    """Returns the SVG path for one latency statistic. An interval without responses leaves a gap in the line."""
     steps = []
     for i, piece in enumerate(slices):
         if piece:

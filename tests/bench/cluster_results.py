@@ -45,6 +45,7 @@ def p95(report: dict) -> float:
 
 
 def cpu_without_client(report: dict) -> float:
-    """Returns the machine's CPU time in µs per acquire/release pair, excluding the load generator. This includes
-    kernel work that is not charged to the server processes."""
+    """Returns the machine's CPU time in µs per acquire/release pair, excluding the load generator. The result includes
+    kernel work that is not charged to the server processes.
+    """
     return report["machine_cpu_us_per_pair"] - report["client_cpu_us_per_pair"]

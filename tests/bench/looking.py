@@ -5,7 +5,7 @@ matches, and the metrics. Prints a table, and exits with 1 if a goal is missed.
     tests/bench/looking.py [--mode single|cluster] [--seconds S] [--queues N]
 
 CPU usage is that of the queried server minus its idle usage. Event loop iteration times come from the server's
-histogram, so the longest is only known as a bucket bound. LOQUETD and LQ_BENCH select the binaries.
+histogram, so only an upper bound of the longest one is known. LOQUETD and LQ_BENCH select the binaries.
 """
 
 import argparse
@@ -48,7 +48,7 @@ def cpu_percent(server: servers.Server, admin: str, paths: tuple[str, ...], seco
 
 def look(goals: Goals, mode: str, server: servers.Server, seconds: int) -> None:
     admin = server.wait_for_log(lambda pairs: pairs.get("msg") == "listening for admin", 10)["address"]
-    cpu_percent(server, admin, (), 3)  # let a snapshot in progress finish
+    cpu_percent(server, admin, (), 3)  # Idle for 3 s, so that a snapshot in progress can finish.
     idle = cpu_percent(server, admin, (), 5)
     before, begin, before_us = turns(admin), time.monotonic(), servers.cpu_us([server])
     get(admin, SEARCH)
@@ -75,7 +75,7 @@ def measure(goals: Goals, mode: str, options: argparse.Namespace) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--mode", choices=servers.MODES, action="append", help="only this one")
-    parser.add_argument("--seconds", type=int, default=15, help="of looking (15)")
+    parser.add_argument("--seconds", type=int, default=15, help="duration of the measurement (15)")
     parser.add_argument("--queues", type=int, default=10_000, help="further keys, with two waiters each (10000)")
     options = parser.parse_args()
     goals = Goals()

@@ -1,9 +1,8 @@
 """Measures a cluster's tail latency while it also does background work.
 
-Each kind of background work (a `chore`) is a generator that runs in a thread during the load until `over` is set.
-For each event that it has confirmed, it yields two monotonic times between which the event happened. lq_bench
-reports its measurement window on the same clock, and the report's "events" is the number of events inside that
-window.
+Each kind of background work (a `chore`) is a generator that runs in a thread during the load until `over` is set. For
+each event, such as a snapshot, it yields two monotonic times between which the event happened. lq_bench reports its
+measurement window on the same clock, and the report's "events" is the number of events inside that window.
 """
 
 import concurrent.futures
@@ -120,6 +119,7 @@ def run(folder: str, measure: Measure, locks: int) -> Iterator[tuple[str, dict]]
         yield "snapshots", during(cluster, measure, snapshots)
         still_held(cluster, locks // 10)
     with clusters.Loquet(os.path.join(folder, "held")) as cluster:
-        hold(cluster, locks)  # this triggers a snapshot, so the case without snapshots runs last
+        # Acquiring the locks triggers a snapshot, so the case that must see no snapshots runs last.
+        hold(cluster, locks)
         yield "held-snapshots", during(cluster, measure, ordered_snapshots, overlaps)
         yield "held", {**measure(cluster), "events": still_held(cluster, locks)}

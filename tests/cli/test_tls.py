@@ -19,7 +19,8 @@ import lqpki  # noqa: E402
 
 RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
 
-# One command for each way of reaching a server: the client driver, libcurl, and the ping that identifies the server.
+# One command for each way in which the CLI contacts a server: the lock protocol, HTTP through libcurl, and the ping
+# that identifies the server.
 TRANSPORT_COMMANDS = (("ping",), ("show", "k"), ("force-release", "-y", "k"))
 OTHERS = (
     ("acquire", "--wait", 60, "k"), ("run", "k", "true"), ("release", "k", 1), ("renew", "k", 1), ("who", "k"), ("bench",), ("locks",),

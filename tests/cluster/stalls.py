@@ -1,4 +1,4 @@
-"""Detects stalls of the machine from a separate process, so that a slow program under test cannot excuse itself.
+"""Detects machine stalls. It measures in a separate process, so a slow program under test is not taken for a stall.
 
     with StallMonitor(0.1) as monitor:
         ...
@@ -18,12 +18,14 @@ MAX_CPUS = 8
 
 
 class StallMonitor:
-    """Records delays above `threshold_s` in scheduling and, with `disk`, in syncing a file in that directory."""
+    """Records each time that the machine delays a sleeping thread by more than `threshold_s`. If `disk` names a
+    directory, also records slow file syncs there.
+    """
 
     def __init__(self, threshold_s, disk=""):
         self.threshold_s, self.disk = threshold_s, disk
         self.stalls = []
-        self._last_sample = {}  # probe -> time
+        self._last_sample = {}  # probe -> time of its latest sample
 
     def __enter__(self):
         command = [sys.executable, os.path.abspath(__file__), self.disk]
@@ -68,8 +70,9 @@ class StallMonitor:
 
 
 def cpu_wait(work_s):
-    """Returns how long a separate process waits for a CPU during `work_s` of computation. The monitor cannot detect
-    an overloaded machine, because the scheduler favors threads that mostly sleep."""
+    """Returns how long a separate process waits for a CPU during `work_s` of computation. This detects an overloaded
+    machine, which StallMonitor cannot, because the scheduler favors threads that mostly sleep.
+    """
     code = f"""
 from time import monotonic, process_time
 began, end = monotonic(), process_time() + {work_s}
@@ -80,7 +83,7 @@ print(monotonic() - began - {work_s})
     return float(subprocess.check_output([sys.executable, "-S", "-c", code]))
 
 
-# The monitor process.
+# ---- The code below runs in the monitor process.
 
 
 def probe(operation=lambda: None):
@@ -94,7 +97,7 @@ def probe(operation=lambda: None):
 
 
 def probe_cpu(cpu):
-    os.sched_setaffinity(0, {cpu})  # a hypervisor may pause a single virtual CPU
+    os.sched_setaffinity(0, {cpu})  # Pin one probe to each CPU, because a hypervisor may pause a single virtual CPU.
     probe()
 
 

@@ -1,5 +1,6 @@
-"""Tests that a restored cluster grants no locks until the old cluster's leases have expired, or while another
-instance responds."""
+"""Tests that a restored cluster grants no locks until the old cluster's leases have expired. It also must grant none
+while another instance of the cluster still responds.
+"""
 
 import os
 import shutil

@@ -77,7 +77,7 @@ def grant(request, token):
 
 
 def answer(request, op):
-    """Encodes a response that only echoes the request's number and key: T, B, R, N, K, X or P."""
+    """Encodes a response that only echoes the request's number and key: its opcode `op` is T, B, R, N, K, X or P."""
     return struct.pack(">cQ", op.encode(), request.number) + request.key + b"\n"
 
 

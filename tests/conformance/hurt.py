@@ -137,7 +137,8 @@ async def record(cluster, chosen, schedule, seed):
 
 
 def would_be_caught(events, name):
-    """Returns whether the checker would find a violation if the driver `name` had kept claiming the locks that it released.
+    """Tests the checker: returns whether it would find a violation if driver `name` had kept claiming locks after
+    releasing them.
 
     If not, the driver never contended with another, and the run proves nothing about it.
     """

@@ -1,4 +1,6 @@
-"""The bugs of the mutant client in drivers/planted, each with the case that must catch it and the expected failure text."""
+"""The deliberate bugs of the client in drivers/planted. Each lists the test case that must catch it and the expected
+failure text.
+"""
 
 from typing import NamedTuple
 

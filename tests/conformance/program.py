@@ -22,7 +22,7 @@ class Failure(Exception):
 
 
 class Lie(Failure):
-    """A safety violation. A slow machine cannot explain it, so the case is not retried."""
+    """A safety violation. A slow machine cannot explain it, so the test case is not retried."""
 
 
 def need(holds, problem, kind=Failure):
@@ -76,7 +76,9 @@ def drivers(names):
 
 
 class Call:
-    """A command sent to a driver. Awaiting it sets `word`, `fields` and `ended`. It took effect between `began` and `ended`."""
+    """A command sent to a driver. Awaiting it sets `word` (the result, such as "ok"), `fields` and `ended`. The command
+    took effect between the times `began` and `ended`.
+    """
 
     def __init__(self, number, verb, asked, note):
         self.number, self.verb, self.asked, self.note = number, verb, asked, note

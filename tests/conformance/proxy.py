@@ -13,8 +13,8 @@ class Proxy:
     def __init__(self, target):
         self.target, self.transports, self.tasks = target, set(), set()
         self.passed = {"up": 0, "down": 0}
-        # Maps a direction to (count, act). act(proxy) is called once, when exactly `count` bytes have passed and more
-        # arrive.
+        # Faults to inject: direction -> (count, act). act(proxy) is called once, when exactly `count` bytes have been
+        # forwarded in that direction and more arrive.
         self.traps = {}
         self.stalled_until = 0
 

@@ -38,7 +38,7 @@ class Run:
         self.start_mutex, self.probing = asyncio.Lock(), asyncio.Lock()
 
     async def play(self, case, options):
-        """Runs one case and returns its Scene, which lists any problems."""
+        """Runs one test case and returns its fixture (a Scene), which lists any problems."""
         async with self.start_mutex:  # Cases start one at a time, and more slowly on a busy machine.
             is_busy = now() < self.throttled_until or self.monitor.longest_since(now() - 1)
             await asyncio.sleep(START_EVERY * (10 if is_busy else 1))
@@ -68,7 +68,8 @@ class Run:
         """Returns the longest stall since `moment`, in seconds. If there was none, returns the current CPU scheduling delay."""
         end = now()
         await until("a report from the stall monitor", lambda: self.monitor.complete_until() >= end)
-        async with self.probing:  # Concurrent probes would measure each other's load.
+        # Measure one at a time, because concurrent measurements would see each other's CPU load.
+        async with self.probing:
             return self.monitor.longest_since(moment) or await asyncio.to_thread(cpu_wait, STALL)
 
     async def check(self, case, mistake=None):

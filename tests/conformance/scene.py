@@ -126,7 +126,8 @@ class Scene:
         self.note("the case is over")
         self.serve("R")
         clients = [client for client in self.clients if client.is_open]
-        if clients:  # A call must not start concurrently with a close, so let the last calls finish.
+        # A client must not be closed while one of its calls is starting, so let the last calls finish first.
+        if clients:
             await asyncio.wait([client.last_call.over for client in clients], timeout=SLACK)
         for call in [client.close() for client in clients]:
             await call

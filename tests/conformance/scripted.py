@@ -1,7 +1,7 @@
 """A scripted server. It handles handshakes and pings itself, and passes all other requests to the Scene.
 
-In every case it reports malformed requests, requests sent before the first pong, and frames that the simulated server
-version does not support.
+Whichever test case is running, it fails the case on malformed requests, requests sent before the first pong, and frames
+that the simulated server version does not support.
 """
 
 import asyncio

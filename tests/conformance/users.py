@@ -41,7 +41,9 @@ class User:
         self.put(now(), "open", node=ANY_NODE)
 
     def undecided(self, why):
-        """Records an indefinite result. Unless `why` is "own" (the user caused it), the checker requires a fault that explains it."""
+        """Records a call whose outcome is unknown. The checker then requires a fault that explains it, unless `why` is
+        "own", which means that this user caused it.
+        """
         self.put(now(), "close", why=why)
         self.open()
 
@@ -66,7 +68,9 @@ class User:
             self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **request)
         elif call.word in ANSWERS and not gives_up:
             self.put(call.ended, "recv", op=ANSWERS[call.word], **request)
-        else:  # A grant may have raced with the deadline or the cancellation, and been released by the client.
+        # Record a cancel: a grant may have raced with the deadline or the cancellation, and been released by the
+        # client.
+        else:
             self.put(call.began, "send", op="C", **request)
             self.undecided("own" if gives_up or 0 < 0.99 * wait <= call.ended - call.began else "unknown")
         return call
@@ -81,7 +85,8 @@ class User:
             self.touch(call.ended, "recv", "R", lock)
             return
         if lock.asked["keep"]:
-            self.touch(call.ended, "send", "K", lock)  # An automatic renewal may be in flight.
+            # Record a renewal as sent, because an automatic one may be in flight.
+            self.touch(call.ended, "send", "K", lock)
         self.undecided(call.word if was_certain else "own")  # A retried release may find the lock already released.
 
     async def renew(self, lock):
@@ -96,8 +101,8 @@ class User:
     async def stay(self, lock):
         """Holds the lock for longer than its lease.
 
-        Automatic renewals are not visible here, so each validity claim is recorded as a renewal sent at the earliest
-        time that is consistent with the claim.
+        Automatic renewals are not visible here, so they are inferred. Whenever the client claims the lock until some
+        time, a renewal is recorded at the earliest send time that would justify the claim.
         """
         claimed = lock.ended
         while now() < lock.ended + 1.1 * LEASE:
@@ -105,7 +110,8 @@ class User:
             asked, until = now(), await self.client.certain_until(lock)
             if not until:
                 self.done["lost"] += 1
-                self.touch(claimed, "send", "R", lock)  # A client may release a lock that it considers lost.
+                # Record a release as sent, because a client may release a lock that it considers lost.
+                self.touch(claimed, "send", "R", lock)
                 self.undecided("lost")
                 await scene.until(f"{self.name} reports the loss", lambda: self.client.losses(lock))
                 return

@@ -70,6 +70,7 @@ class Drill:
         self.case.assertGreater(nodes[0]["quarantine"]["left_ms"], 3000_000)
         self.shell.type(f"{self.loquet} cluster end-quarantine")
         self.shell.until(f"{self.loquet} status")
-        self.shell.until(f"{self.loquet} ping")  # a Service lags behind the readiness of its pods
+        # Retry, because a Kubernetes Service starts routing to a pod some time after it is ready.
+        self.shell.until(f"{self.loquet} ping")
         for key, token in self.held.items():
             self.shell.until(f"{self.loquet} renew --lease 1h {key} {token}")

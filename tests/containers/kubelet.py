@@ -81,7 +81,7 @@ class Pod:
         else:
             folder = folder if "emptyDir" in volume else self.claim(volume["persistentVolumeClaim"]["claimName"])
             give(folder, 0, group)
-            run("chmod", "-R", "g+rwX", folder)  # as fsGroup does at every start
+            run("chmod", "-R", "g+rwX", folder)  # Kubernetes does the same for fsGroup whenever a pod starts.
             folder.chmod(0o2775)
         return folder
 
@@ -152,8 +152,10 @@ class Pod:
 
 
 class Kubelet:
-    """Runs pods and serves DNS from the endpoints that the real controller publishes. Pod names are updated with a
-    delay of `lag_s`. A Service name resolves directly to its pods without delay, which stands in for its cluster IP."""
+    """Runs pods and serves DNS from the endpoints that the real controller publishes. The DNS records of pods are
+    updated after a delay of `lag_s`. To emulate a cluster IP, a Service name resolves directly to its pods, without
+    delay.
+    """
 
     def __init__(self, images):
         self.images, self.pods, self.zones, self.lag_s = images, {}, [], 1

@@ -14,8 +14,8 @@ from lqshell import run
 from network import GATEWAY
 
 HAS_TOOLS = bool(os.environ.get("LQ_CONTAINER_TOOLS"))
-# When the tests run as root, containers run as a different user. Otherwise the container's user is mapped to the caller
-# and has the caller's file access.
+# Whether containers can run as a different user, which requires root. If not, the container's user is mapped to the
+# caller and has the caller's file access.
 HAS_USERS = int(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) > 65535
 
 
@@ -91,7 +91,9 @@ class Container:
         return root
 
     def start(self, words):
-        """Starts the container and returns once its root is mounted. A shell signals that and then execs the command."""
+        """Starts the container and returns once its root is mounted. A shell inside the container reports the mount,
+        then execs the command.
+        """
         with self.log.open("a") as log:
             command = [*self.become, *words, "sh", "-c", 'echo; exec "$@" >&2', "-", *self.spec.command]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)

@@ -1,7 +1,7 @@
-"""TLS for the raw clients of the tests.
+"""TLS support for the tests' raw-socket clients.
 
-With LQ_TLS=1 it is everywhere: the first process that imports this makes certificates and rights, every server is started with them,
-and clients find theirs in LOQUET_TLS_CERT, LOQUET_TLS_KEY and LOQUET_TLS_CA.
+LQ_TLS=1 enables TLS in all tests. The first process that imports this module creates certificates and an ACL file, and
+every server is started with them. Clients find their files through LOQUET_TLS_CERT, LOQUET_TLS_KEY and LOQUET_TLS_CA.
 """
 import atexit
 import contextlib
@@ -16,7 +16,9 @@ RECORD_BYTES = 16384
 
 
 class Socket(socket.socket):
-    """Plain until start(). Unlike ssl.SSLSocket it can be half closed, and keeps nothing back from poll()."""
+    """A socket that uses plain TCP until start() is called, and TLS afterward. Unlike ssl.SSLSocket, it supports
+    half-close, and never buffers decrypted data where poll() would miss it.
+    """
 
     tls = None
 
@@ -26,7 +28,8 @@ class Socket(socket.socket):
         self.tls = context.wrap_bio(self._came, self._made, server_hostname=host)
 
     def shake(self):
-        """On a socket that does not block, raises BlockingIOError until it is done."""
+        """Performs the TLS handshake. On a non-blocking socket, raises BlockingIOError until the handshake is complete.
+        """
         while True:
             try:
                 return self.tls.do_handshake()
@@ -36,11 +39,13 @@ class Socket(socket.socket):
                 super().sendall(self._made.read())
             data = super().recv(1 << 16)
             if not data:
-                raise ConnectionResetError("it ended in the handshake")
+                raise ConnectionResetError("the connection was closed during the TLS handshake")
             self._came.write(data)
 
     def send(self, data):
-        """Counts whole records; what was not counted has to be offered again."""
+        """Returns the number of bytes of `data` that were sent in complete TLS records. The caller must pass the rest
+        again.
+        """
         if self.tls is None:
             return super().send(data)
         count = 0
@@ -65,7 +70,9 @@ class Socket(socket.socket):
             self.send(data)
 
     def recv(self, size):
-        """May give a record more than `size`. Raises BlockingIOError if only a part of one came."""
+        """Returns decrypted data, which may exceed `size` by up to one TLS record. Raises BlockingIOError if no
+        complete record has arrived.
+        """
         data = super().recv(size)
         if self.tls is None or not data:
             return data
@@ -79,7 +86,8 @@ class Socket(socket.socket):
         return plain
 
 
-_folders = {}  # process id -> the folder that this process created; a forked child does not own its parent's
+# PID -> the certificate directory that it created. Keyed by PID so that a forked child does not remove its parent's.
+_folders = {}
 
 
 def discard():
@@ -96,13 +104,15 @@ def _make():
 
     folder = _folders[os.getpid()] = tempfile.mkdtemp(prefix="lqtls-")
     atexit.register(discard)
-    valid = (-4400 * lqpki.DAY, 4400 * lqpki.DAY)  # the failover runs move wall clocks by years
+    # Valid for 12 years in both directions, because the failover tests move wall clocks by years.
+    valid = (-4400 * lqpki.DAY, 4400 * lqpki.DAY)
     ca = lqpki.Authority(folder, valid=valid)
     node = ca.node(hosts=lqpki.HOSTS + tuple(f"10.77.0.{number}" for number in range(1, 10)), valid=valid)
     rights = os.path.join(folder, "rights")
     with open(rights, "w") as file:
         file.write("admin 127.0.0.1 *\n")
-    os.environ.update(ca.client("127.0.0.1", valid=valid).environment())  # the name that it has without TLS
+    # Name the client 127.0.0.1, so that servers identify it in the same way with and without TLS.
+    os.environ.update(ca.client("127.0.0.1", valid=valid).environment())
     os.environ["LQ_TLS_SERVER"] = json.dumps({f"LOQUETD_{name.upper()}": path for name, path in {**node.given(), "rights": rights}.items()})
 
 

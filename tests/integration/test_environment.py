@@ -28,7 +28,8 @@ class Refused(LoquetCase):
 
     def test_no_thread_for_a_reload(self):
         files = lqpki.Authority(self.enterContext(tempfile.TemporaryDirectory())).node()
-        with self.without("clone,clone3", "EAGAIN:when=3+", *files.flags()) as server:  # each port has a handshake thread
+        # Fail from the third new thread on; each port starts its own handshake thread.
+        with self.without("clone,clone3", "EAGAIN:when=3+", *files.flags()) as server:
             server.send_signal(signal.SIGHUP)
             self.assertTrue(server.wait_for_log(lambda pairs: "were reloaded" in pairs["msg"], 20), server.story())
             server.stop()

@@ -1,4 +1,7 @@
-"""A grant that crosses the half-close of its waiter: the server releases it and then answers T. See story.py for the notation."""
+"""Tests how the history checker treats a grant that races with the waiter half-closing its connection.
+
+The server releases such a grant and then responds with a timeout (T). See story.py for the notation.
+"""
 
 import unittest
 
@@ -32,11 +35,11 @@ class CrossedGrantTest(StoryCase):
         self.good(WAITING + "2.0 b shut\n" + released(2.0) + refused(2.05) + answered(2.1))
 
     def test_the_key_is_free_once_the_waiter_is_answered(self):
-        """The server said T before the release was committed."""
+        """It is a violation if the server responds with a timeout (T) before it has committed the release."""
         self.bad("T", self.PARTITION + answered(2.05) + refused(2.1))
 
     def test_only_a_half_close_takes_a_grant_back(self):
-        """A grant that crosses C is delivered."""
+        """A grant that races with a cancel (C) must be delivered, not released by the server."""
         self.bad("T", self.PARTITION.replace("b shut", "b > C k 2") + refused(2.1) + "2.5 b < T k 2\n9 - end")
 
     def test_a_grant_long_before_the_half_close_is_delivered(self):

@@ -1,4 +1,4 @@
-"""The accounting of unexcused time, on small histories. Times are seconds."""
+"""Tests the accounting of unexcused time (time outside all faults and their grace periods). Times are in seconds."""
 
 import types
 import unittest
@@ -13,7 +13,7 @@ def event(seconds, kind, **fields):
 
 
 def problems(calls_at=9, closed_at=None, min_seconds=2):
-    """For a history of 10 s in which a fault and its grace period cover 1 to 8."""
+    """Returns the problems found in a 10 s history in which a fault and its grace period last from 1 s to 8 s."""
     events = [event(0, "open", conn=conn, client="c", node=ANY_NODE) for conn in (1, 2)]
     events += [event(1, "fault", id=1, what="freeze", nodes=[ANY_NODE]), event(5, "healed", id=1), event(10, "end")]
     for number in range(1, MIN_CALLS + 1):

@@ -1,8 +1,9 @@
-"""Unexcused time in fault injection tests of client libraries.
+"""Ensures that fault injection tests of client libraries include time in which no fault can excuse a failure.
 
-A library may use any node, so every fault excuses the unknown outcomes, lost locks and lateness of all callers until its grace
-period ends. Faults in close succession would excuse the whole run. `Schedule` therefore alternates bursts of faults with quiet
-periods, and `Unexcused` checks the part of the history that no fault covers.
+A library may use any node, so every fault excuses the unknown outcomes, lost locks and late responses of all callers
+until its grace period ends. Faults in close succession would excuse the whole run. `Schedule` therefore alternates
+bursts of faults with quiet periods. `Unexcused` checks the "unexcused time": the part of the history outside all faults
+and their grace periods.
 """
 
 import collections
@@ -10,16 +11,16 @@ import time
 
 from history import ANY_NODE, NS
 
-ROUND_S = 14  # approximate length of a burst, its grace period and its quiet period
-QUIET_S = 2.5  # unexcused time after each burst; longer than the leases that the workloads renew
+ROUND_S = 14  # approximate length of one round: a burst of faults, its grace period and a quiet period
+QUIET_S = 2.5  # fault-free time after each burst's grace period; longer than the leases that the workloads renew
 STALL_S = 0.25  # a stall of the machine this long can cause an election, or outlast a caller's shortest wait
-STALL_BUDGET_S = 8  # per round: the most time that stalls may excuse, including their grace periods
+STALL_BUDGET_S = 8  # maximum time per round in which machine stalls, with their grace periods, may excuse failures
 MONITOR_TIMEOUT_S = 30
-MIN_CALLS = 5  # successful calls of each client in unexcused time
+MIN_CALLS = 5  # each client must complete this many calls outside all faults and their grace periods
 
 
 def uncovered(begin, end, intervals):
-    """The length of the part of [begin, end] that lies in none of the intervals."""
+    """Returns how much of [begin, end] lies outside all of the intervals."""
     total = 0
     for low, high in sorted(intervals):
         total += max(0, min(low, end) - begin)
@@ -28,7 +29,10 @@ def uncovered(begin, end, intervals):
 
 
 class Schedule:
-    """Divides `seconds` plus one grace period into rounds. `monitor` is a StallMonitor (tests/cluster/stalls.py)."""
+    """Divides `seconds` plus one grace period into rounds, each a burst of faults followed by a quiet period.
+
+    `monitor` is a StallMonitor (tests/cluster/stalls.py).
+    """
 
     def __init__(self, seconds, grace_ms, monitor):
         self.grace_s, self.monitor = grace_ms / 1000, monitor
@@ -37,13 +41,15 @@ class Schedule:
         self.min_unexcused_s = self.rounds * QUIET_S
 
     def burst_deadlines(self):
-        """For each round from now on, the time.monotonic() at which to stop injecting faults."""
+        """Returns the time.monotonic() at which to stop injecting faults in each round. The first round starts now."""
         first = time.monotonic() + self.round_s - self.grace_s - QUIET_S
         return [first + number * self.round_s for number in range(self.rounds)]
 
     def wait_quiet(self):
-        """Call when a burst is healed. Blocks for the grace period and QUIET_S of unexcused time, which stalls can postpone
-        by at most their budget."""
+        """Waits for the grace period plus QUIET_S without faults. Call it after healing a burst of faults.
+
+        Machine stalls prolong the wait, up to STALL_BUDGET_S per round in total.
+        """
         begin = time.monotonic() + self.grace_s
         deadline = begin + QUIET_S + self.rounds * STALL_BUDGET_S + MONITOR_TIMEOUT_S
         while uncovered(begin, self.monitor.complete_until(), self._windows(self._excused_stalls())) < QUIET_S:
@@ -52,7 +58,9 @@ class Schedule:
             time.sleep(0.05)
 
     def stall_events(self):
-        """The stalls within the budget, as faults for the history."""
+        """Yields history events that record machine stalls as faults. Stalls beyond the STALL_BUDGET_S limit are left
+        out.
+        """
         for number, (begin, end) in enumerate(self._excused_stalls()):
             yield {"t": round(begin * NS), "e": "fault", "id": f"stall{number}", "what": "machine stall", "nodes": [ANY_NODE]}
             yield {"t": round(end * NS), "e": "healed", "id": f"stall{number}"}
@@ -71,8 +79,11 @@ class Schedule:
 
 
 class Unexcused:
-    """What happened after the first fault of a checked history, outside all faults and their grace periods.
-    `client_of` maps a caller in the history to the name of its client library."""
+    """Summarizes the part of a history that follows the first fault and lies outside all faults and their grace
+    periods.
+
+    `client_of` maps a caller in the history to the name of its client library.
+    """
 
     def __init__(self, case, client_of):
         history, grace = case.history, case.limits.grace_ms * 1_000_000
@@ -81,7 +92,8 @@ class Unexcused:
         self.calls = collections.Counter({client_of(conn.client): 0 for conn in history.connections.values()})
         self.calls.update(client_of(call.conn.client) for call in history.acquires + history.touches
                           if call.outcome in ("A", "R", "K") and call.sent > begin and not case.in_fault(call.sent, call.answered))
-        # The rule "connections" adds a fault's duration to the grace period for TCP retransmission. Loopback drops no packets.
+        # The checker's "connections" rule extends the grace period by the fault's duration, to allow for TCP
+        # retransmission. That is not needed here, because loopback drops no packets.
         self.failures = [conn.close_event for conn in history.connections.values()
                          if conn.close_event and conn.close_event["why"] != "own" and not case.in_fault(conn.closed, conn.closed)]
 
@@ -89,7 +101,7 @@ class Unexcused:
         return f"{self.seconds:.1f} s unexcused; successful calls: " + ", ".join(f"{name} {n}" for name, n in self.calls.items())
 
     def problems(self, min_seconds):
-        """Reasons to fail the test, as text."""
+        """Returns a list of messages, one for each reason to fail the test."""
         found = [f"{name} completed only {n} calls in unexcused time" for name, n in self.calls.items() if n < MIN_CALLS]
         if self.seconds < min_seconds:
             found.append(f"only {self.seconds:.1f} s were unexcused, expected at least {min_seconds:g} s")

@@ -7,7 +7,7 @@ if [ -n "${LQ_LAUNCHER:-}" ]; then
     test_engine* | test_replica* | test_proposer* | test_links* | test_admin* | test_members* | test_snapshot*)
         export CK_FORK=no
         ;;
-    *_fork) # a forked child always leaks the memory held by the parent's other threads
+    *_fork) # Skip the leak check: a forked child always leaks the memory held by the parent's other threads.
         LQ_LAUNCHER="$LQ_LAUNCHER --leak-check=no"
         ;;
     esac

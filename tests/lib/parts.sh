@@ -32,7 +32,7 @@ need() {
 quick_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect journal_damage journal_forged
     links_hostile members message message_hello replica_replace session_random session_unsent snapfile table_model)
 
-# packages GROUP...
+# packages GROUP...: installs these dependency groups with deploy/install-deps.sh.
 packages() {
     deploy/install-deps.sh "$@"
 }
@@ -105,7 +105,8 @@ run_ctest() {
     fi
 }
 
-# unit PRESET [valgrind | emulated]: runs the unit tests. Both variants are much slower, so they use fewer iterations.
+# unit PRESET [valgrind | emulated]: runs the unit tests. Valgrind and emulation are much slower, so the tests then use
+# fewer iterations.
 unit() {
     local selection=^unit leave_out=()
     ctest_limit=170
@@ -184,7 +185,7 @@ simulate() {
     "$out/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" ${LQ_SEED:+--first "$LQ_SEED"} --jobs "$jobs" "${@:2}" 2>&1
 }
 
-# sim PRESET
+# sim PRESET: runs the simulator from that build.
 sim() {
     case $1 in
     release) default_to SIM_SEEDS 2000 100000 ;;
@@ -214,8 +215,9 @@ sim_failover() {
     return $status
 }
 
-# find_planted NUMBER NAME: succeeds if some seed detects that mutant (a deliberately injected bug). A detection counts
-# only if a simulator check or a product assertion fails, and the same seed passes without the mutant.
+# find_planted NUMBER NAME: succeeds if the simulator detects that mutant (a deliberately injected bug) with some seed.
+# A detection counts only if a simulator check or a product assertion fails, and the same seed passes without the
+# mutant.
 find_planted() {
     local found seed why
     if found=$(simulate planted --plant "$1" --until-fail --quick); then
@@ -250,8 +252,8 @@ sim_planted() {
     [ $bad -eq 0 ]
 }
 
-# Mutation testing of the client core. Each mutant in client/c/core/lq_client_planted_faults.h counts as one test. The
-# randomized test must fail a check or an assertion with the mutant, and pass with the same seed without it.
+# Mutation testing of the client core. Each mutant in client/c/core/lq_client_planted_faults.h counts as one test. With
+# the mutant, the randomized test must fail a check or an assertion. Without it, the same seed must pass.
 client_planted() {
     local fault name found seed good=0 bad=0 test=$out/planted/tests/unit/client/test_client_random
     default_to LQ_SEEDS 20 200
@@ -317,7 +319,7 @@ environment() {
 cli() {
     need tests/cli/run.py
     environment
-    # the library cannot be preloaded under sanitizers
+    # Use the clock-slewing library only in the release build, because it cannot be preloaded under sanitizers.
     if [ "$1" = release ] && [ -e "$out/release/tests/faults/liblqslew.so" ]; then
         export LQ_SLEW_LIB=$out/release/tests/faults/liblqslew.so
     fi

@@ -142,7 +142,8 @@ class Machine:
         (self.cgroup / "cgroup.freeze").write_text("1")
         eventually(lambda: call("grep", "frozen 1", self.cgroup / "cgroup.events"))
         written = None
-        while written != (written := self.disk.stat().st_mtime_ns):  # copy again if the kernel wrote meanwhile
+        # Copy again if the kernel wrote to the disk image during the copy.
+        while written != (written := self.disk.stat().st_mtime_ns):
             call("cp", self.disk, self.folder / "left")
         os.kill(self.init, signal.SIGKILL)
         (self.cgroup / "cgroup.freeze").write_text("0")

@@ -41,7 +41,7 @@ def prepare():
 
 
 def all_commands_were_run():
-    elsewhere = {"Build the packages", "Tarball"}  # run by prepare() and by tests/platforms
+    elsewhere = {"Build the packages", "Tarball"}  # prepare() and tests/platforms run the commands under these headings
     left = {block for block in manual.blocks() if block[0] not in elsewhere} - manual.taken
     assert not left, "commands of the manual that no test ran: %s" % sorted(left)
 

@@ -32,14 +32,16 @@ class Job:
                 stdout=log, stderr=log, preexec_fn=self.prepare_child)
 
     def prepare_child(self) -> None:
-        for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):  # nohup and "&" ignore these, but tests send them
+        # Restore these signals: nohup and "&" cause them to be ignored, but tests send them.
+        for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):
             signal.signal(number, signal.SIG_DFL)
         if self.part.kind == "batch":
             os.setsid()
             with contextlib.suppress(OSError):
                 lower_priority()
         else:
-            os.setpgid(0, 0)  # keep the session, because sudo caches credentials per terminal
+            # Start a new process group but not a new session, because sudo caches credentials per terminal.
+            os.setpgid(0, 0)
 
     def marked_pids(self) -> list[int]:
         """Returns the PIDs of the part's processes, including any that moved to another process group or session."""

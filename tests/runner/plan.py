@@ -51,7 +51,9 @@ def select(parts: list[Part], run: str, patterns: list[str]) -> list[Part]:
 
 
 def next_part(waiting: list[Part], running: list[Part]) -> Part | None:
-    """Returns the part to start now, or None. One timed part and one batch part may overlap."""
+    """Returns the part to start now, or None. One timing-sensitive ("timed") part and one "batch" part may run
+    together.
+    """
     unfinished = {part.name for part in waiting + running}
     busy = {part.kind for part in running}
     if "alone" in busy:

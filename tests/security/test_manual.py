@@ -107,7 +107,8 @@ class Browsers(ManualCase):
 
     def test_with_a_certificate(self):
         site = "https://127.0.0.1:%d" % self.server.admin[1]
-        chosen = {"auto_select_certificate": {site + ",*": {"setting": {"filters": [{}]}}}}  # instead of the user's choice
+        # Have the browser select the client certificate without asking the user.
+        chosen = {"auto_select_certificate": {site + ",*": {"setting": {"filters": [{}]}}}}
         (self.folder / "profile/Default").mkdir(parents=True)
         self.write(**{"profile/Default/Preferences": json.dumps({"profile": {"content_settings": {"exceptions": chosen}}})})
         browser = pagecase.start_browser(str(self.folder))

@@ -47,8 +47,8 @@ class Readme(Case):
         shell = at_the_top_of_the_source(PAGE)
         for folder in ("/usr/local", "/var/cache"):
             run("mount", "-t", "tmpfs", "tmpfs", folder)
-        # The test already runs as root, must not start the test suite again, and must not change the host's linker
-        # cache.
+        # Adapt the commands: the test already runs as root, must not start the test suite again, and must not change
+        # the host's linker cache.
         shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
         for command in lqpages.commands_under(PAGE, "Build from source"):

@@ -7,8 +7,8 @@ NS = 1_000_000_000
 
 LATE_GRANT, UNKNOWN, LOST = "late grant", "unknown", "lost"
 
-# A library gives up on a silent server 1.25 s after the deadline. An unknown outcome between the deadline and that
-# limit therefore means that the server responded with a late grant.
+# A library gives up on a silent server only 1.25 s after the deadline. If it reports an unknown outcome sooner than
+# this after the deadline, the server must have responded with a late grant.
 LATE_GRANT_NS = NS
 
 

@@ -20,8 +20,8 @@ def library_path(version):
 
 
 class ProgramLoad(Load):
-    """A workload that uses client libraries. A library picks its own node, so its callers are recorded at
-    pseudo-node 0, which every restart affects.
+    """A workload that uses client libraries. A library picks its own node, so the history assigns its callers to node
+    0, which stands for any node and is affected by every restart.
 
     Subclasses set `callers`, the maximum number of concurrent calls, and `programs`, the prefixes of their client
     names.
@@ -33,7 +33,7 @@ class ProgramLoad(Load):
         return number
 
     def wait_for_grants(self, since_ns):
-        """Waits until each program has been granted a lock after that time."""
+        """Waits until each program has been granted a lock after the time `since_ns`."""
         missing = set(self.programs)
         with open(self.out, "rb") as history:
 

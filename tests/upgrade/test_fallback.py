@@ -1,5 +1,5 @@
 """Tests a cluster that is upgraded but whose feature level is not yet raised. A proxy can make its healthy nodes
-fall back to the first form of the HELLO message."""
+fall back to the older format (the "first form") of the peer HELLO message."""
 
 import contextlib
 import socket
@@ -14,12 +14,14 @@ HELLO_HEAD = struct.Struct(">I4sB3xQII")  # length, magic, version, cluster, fro
 
 
 class PeerProxy:
-    """A proxy on a node's peer address. While `drops` is set, it closes the connection after reading a second-form HELLO."""
+    """A proxy on a node's peer address. While `drops` is set, it closes the connection after reading a HELLO in the
+    newer format.
+    """
 
     def __init__(self, address):
         self.backend = ("127.0.0.1", free_port())
         self.drops = False
-        self.first_form_links = set()  # node pairs whose link continued after a first-form HELLO
+        self.first_form_links = set()  # node pairs whose link was established with the older HELLO format
         self.sockets = []
         self.listener = socket.create_server(address)
         threading.Thread(target=self.accept, daemon=True).start()
@@ -80,7 +82,9 @@ class Fallback(UpgradeCase):
         wait_until(what, is_done)
 
     def test_healthy_nodes_keep_running(self):
-        """After a boot that reached no peer, a node's two HELLO forms differ. 0.2.0 mistakes that for a disk rollback."""
+        """If a node was restarted without reaching any peer, its older and newer HELLO formats differ in content. 0.2.0
+        mistakes that for a disk rollback.
+        """
         one, two, released = self.nodes()
         self.cluster.stop()
         one.program, two.program, released.program = TODAY.loquetd, TODAY.loquetd, V0_2_0.loquetd

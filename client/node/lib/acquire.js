@@ -31,7 +31,9 @@ class Acquisition {
   constructor(pool, params) {
     this.#pool = pool;
     this.#params = params;
-    this.#deadline = now() + (params.wait || REQUEST_MS); // The "one deadline" and "one attempt without a wait" rules.
+    // One deadline covers the whole call. Without a wait, the single attempt gets the default timeout (the "one
+    // deadline" and "one attempt without a wait" rules).
+    this.#deadline = now() + (params.wait || REQUEST_MS);
     this.#signals = params.signal ? [params.signal, pool.closing] : [pool.closing];
     this.#isLong = params.lease > LEASE_AT_ONCE_MS;
   }
@@ -42,7 +44,8 @@ class Acquisition {
     this.#throwIfAborted();
     if (this.#isLong) await this.#checkLength();
     const { response, sentAt } = await this.#requestGrant();
-    if (response.op !== 'A') { // the "timeout and busy are definite" rule
+    // Trust a timeout or busy response, however late it arrives (the "timeout and busy are definite" rule).
+    if (response.op !== 'A') {
       this.#throwIfAborted();
       if (response.op === 'T') return null;
       throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is at a resource limit`, { key });
@@ -81,8 +84,8 @@ class Acquisition {
   }
 
   /**
-   * Checks before the wait that the servers allow this lease. It renews token 0, because servers validate the lease
-   * before the token.
+   * Checks before the wait that the servers allow this lease. It renews token 0, which holds no lock; servers validate
+   * the lease before the token.
    */
   async #checkLength() {
     const { key, lease, wait } = this.#params;
@@ -94,12 +97,13 @@ class Acquisition {
 
   async #requestGrant() {
     const { key, wait, limit } = this.#params;
-    const lease = this.#isLong ? LEASE_FIRST_MS : this.#params.lease; // the "start with a short lease" rule
+    // A long lease is acquired short and extended afterward (the "start with a short lease" rule).
+    const lease = this.#isLong ? LEASE_FIRST_MS : this.#params.lease;
     const mayRetry = retryPolicy(this.#pool);
     for (;;) {
       const owner = ++lastOwner;
       const request = new Request(
-        // The "recompute the wait" rule.
+        // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
         (time) => acquireFrame(key, owner, { wait: Math.min(wait, this.#deadline - time), lease, limit }),
         this.#deadline, wait > 0 ? 'wait' : 'once');
       this.#pool.submit(request);
@@ -112,7 +116,8 @@ class Acquisition {
         await this.#checkInstances();
         continue;
       }
-      // The "never resend an acquire" and "prefer a ready server" rules.
+      // Do not retry an acquire that may have been executed, or one without a wait that was already sent (the "never
+      // resend an acquire" and "prefer a ready server" rules).
       const spent = outcome.uncertain || (wait === 0 && !outcome.failure.unsent);
       if (spent || !mayRetry(request, outcome.failure)) throw errorOf(key, 'acquired', outcome);
     }

@@ -78,7 +78,7 @@ class Client {
     if (result.failure) throw errorOf(key, 'renewed', result);
     if (result.response.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
     if (this.#closed) throw errorOf(key, 'acquired', { failure: CLOSED });
-    // Other processes that have the token cannot allow for a delayed renewal.
+    // An unanswered renewal may still shorten the lease, and other processes with this token would not know that.
     if (result.mayShorten) throw unansweredRenewalError(key, 'was renewed, but not adopted');
     const lock = new Lock(this.#pool, params, { token, ...result });
     lock.check();

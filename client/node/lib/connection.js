@@ -4,8 +4,8 @@
 //
 // A failure closes the connection from any state. While it is opening, only the probe is sent, because a frozen server
 // still accepts data and a TLS server has yet to verify the client certificate. If a server at feature level 3 reports
-// that it is not ready, the client renews token 0 after the pong. The FAILED response shows whether the cluster is in
-// quarantine.
+// that it is not ready, the client asks why by renewing token 0, which holds no lock. The FAILED response shows whether
+// the cluster is in quarantine.
 'use strict';
 
 const net = require('node:net');
@@ -25,7 +25,10 @@ class Connection {
   /** @type {'opening' | 'open' | 'retired' | 'closed'} */ state = 'opening';
   /** Whether the server reports that it can commit requests. */
   ready = true;
-  /** Whether the server replied to the probe with INFO, and so supports the S, L, W and F frames (0.2.0 or later). */
+  /**
+   * Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports shared acquires (S),
+   * long renewals (L), holder queries (W) and FAILED (F).
+   */
   hasInfo = false;
   /** The cluster's instance ID; 0 if absent or not yet known. */
   instance = 0n;
@@ -238,7 +241,8 @@ class Connection {
   /** @param {wire.Response | wire.Notification} frame */
   #handleFrame(frame) {
     if (frame.op === 'E') {
-      // A server that sends INFO has responded to every request that it executed before it sends ERROR.
+      // Servers that support INFO respond to all executed requests before sending ERROR, so requests without a response
+      // were not executed.
       this.fail(failures.ofError(frame, this.label), { uncertain: !this.hasInfo });
     } else if (frame.op === 'I') {
       const changed = this.ready !== (frame.ready !== 0);
@@ -309,7 +313,7 @@ class Connection {
     }
     const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);
     request.settle({ failure });
-    // An acquire without a wait fails during any election, so its failure is not a reason to change servers.
+    // Leave a leaderless server, unless the request was an acquire without a wait: any brief election fails those.
     if (failure.leaderless && request.kind !== 'once' && this.usable) {
       this.ready = false;
       this.#pool.onFailure(this, failure);

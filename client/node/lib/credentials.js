@@ -34,7 +34,8 @@ function withSource(sources, name, use) {
   try {
     return use(source);
   } catch (error) {
-    // Omit a long "path" from the message: it may be a private key in the wrong format, which must not be logged.
+    // Omit an overlong path from the message. It may really be a private key in the wrong format, which must not be
+    // logged.
     const path = String(pathOf(source) ?? '');
     const { syscall, code } = /** @type {NodeJS.ErrnoException} */ (error);
     const wanted = name === 'key' ? 'private key without a passphrase' : 'certificate';

@@ -16,8 +16,8 @@ const { renewFrame } = require('./wire');
  */
 
 /**
- * `uncertain` means that an attempt got no response, so it may have been executed, or may still be. `mayShorten` means
- * that this attempt was a plain renewal (K or L) with a lease, so it may override a later renewal.
+ * `uncertain` means that an attempt got no response, so it may have been executed, or may be executed later.
+ * `mayShorten` means that this attempt was a plain renewal (K or L) with a lease, so it may override a later renewal.
  * @typedef {({response: Response, sentAt: number, failure?: undefined} | {response?: undefined, failure: Failure})
  *   & {uncertain: boolean, mayShorten: boolean}} Result
  */
@@ -100,8 +100,8 @@ async function sendIdempotent(pool, frame, {
 
 /**
  * Renews a lease. Uses extend-only (X) if the server supports it, so that a delayed duplicate cannot shorten the lease.
- * With `shorten`, if extend-only leaves a longer lease in place, one plain renewal (K or L) follows and is never
- * resent. With `capped`, servers below feature level 3 are asked for the lease that the lock already has.
+ * If `shorten` is set and the lease is then still longer than requested, sends one plain renewal (K or L), without
+ * retries. With `capped`, servers below feature level 3 are asked for the lease that the lock already has.
  * @param {Pool} pool
  * @param {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} renewal
  * @param {{deadline?: number, signals?: AbortSignal[]}} options

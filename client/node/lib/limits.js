@@ -32,18 +32,23 @@ module.exports = {
    */
   PING_AFTER_MS: 2000,
   PING_TIMEOUT_MS: 5000,
-  /** How long a connection has to prove that it is alive when two cluster instances are seen. */
+  /** If connections report different instance IDs, each has this long to respond to a ping. */
   INSTANCE_CHECK_MS: 2000,
   /** A spare connection is closed after this time. */
   IDLE_MS: 10_000,
-  /** If nothing was received for this long, the sockets are polled before sending, in case they have been closed. */
+  /**
+   * If nothing was received for this long, poll the sockets before sending, to detect any that the server has closed.
+   */
   STALE_MS: 50,
   /** Bounds of the exponential backoff after a round in which all servers failed. */
   BACKOFF_MIN_MS: 20,
   BACKOFF_MAX_MS: 1000,
   /** Average backoff before redialing a server after a TLS failure. */
   REFUSED_MS: 1000,
-  /** After a server fails, waiting acquires spread their TLS handshakes over this time, so that renewals go first. */
+  /**
+   * After a server fails, waiting acquires spread their TLS handshakes over this time, so that renewals reconnect
+   * first.
+   */
   JITTER_MS: 250,
 
   /** Maximum waiting acquires per connection. Closing the connection to abort one makes all their outcomes unknown. */

@@ -10,7 +10,7 @@ const { InvalidError, LostError } = require('./errors');
 const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, WAKE_MS } = require('./limits');
 const { Alarm, now, onAbort } = require('./time');
 
-/** @type {typeof Symbol.asyncDispose} before Node.js 18.18, the fallback symbol that transpilers use */
+/** @type {typeof Symbol.asyncDispose} Node.js before 18.18 lacks it, so fall back to the symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
 const NOT_HELD = 'its lease expired, or another client released it';
@@ -33,7 +33,9 @@ class Lock {
   #renewAt = 0;
   /** The shortest lease among unanswered renewals. Such a renewal may still arrive and override a later one. */
   #unansweredLease = Infinity;
-  /** Whether max_lease was lowered below this lease, so that renewals must ask for the lease the lock already has. */
+  /**
+   * Whether the servers' max_lease was lowered below this lease. If so, renewals ask to keep the current lease length.
+   */
   #capped = false;
   #ended = false;
   #detached = false;
@@ -115,10 +117,10 @@ class Lock {
   }
 
   async detach() {
-    // A pending renewal must not arrive after the next holder's renewal.
+    // Wait for a pending renewal, so that it cannot arrive after a renewal by the process that adopts the lock.
     while (this.#renewal) await this.#renewal.done;
     this.check();
-    // The next holder could not allow for the delayed renewal.
+    // Refuse: an unanswered renewal may still shorten the lease, and the adopting process would not know that.
     if (this.#unansweredLease < Infinity) throw unansweredRenewalError(this.key, 'was not detached');
     this.#end();
     this.#detached = true;

@@ -1,6 +1,6 @@
 // The connection pool, which routes requests to a ready server. Waiting acquires use dedicated connections, a few per
-// connection. All other requests are pipelined on one connection. Event handlers only update state, and #dispatch()
-// then acts once for the whole batch.
+// connection. All other requests are pipelined on one connection. Event handlers only update state; #dispatch() then
+// runs once per batch of events.
 //
 // A connection to a server without a leader stays open, so that the first server to become ready is used immediately.
 'use strict';
@@ -171,7 +171,8 @@ class Pool {
       else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();
     }
     connection.hasResponded = false;
-    if (connection.state === 'open') { // One connection is enough to learn when the server is ready again.
+    // Retire other connections to this server. One is enough to learn when it is ready again.
+    if (connection.state === 'open') {
       for (const other of group.connections) {
         if (other !== connection && other.server === server && other.established && !other.ready) other.retire();
       }
@@ -195,8 +196,8 @@ class Pool {
   // ---- Dispatching and dialing.
 
   /**
-   * Retires connections to servers other than the current one. Working connections are kept if new ones fail TLS, so
-   * that installing a bad certificate does not break them.
+   * Retires connections to servers other than the current one. Working connections are kept if TLS fails on new ones,
+   * so that installing a bad certificate does not cut off the client.
    */
   #onServerChange() {
     const { current, confirmed } = this.servers;

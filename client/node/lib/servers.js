@@ -30,9 +30,11 @@ const newServer = (endpoint, address) => ({ endpoint, address, failureNumber: 0,
 const anyOf = (servers) => servers[Math.floor(Math.random() * servers.length)];
 
 class Servers {
-  /** Incremented whenever the current server changes, so that connections that fail together count only once. */
+  /**
+   * Incremented whenever the current server changes, so that connections that fail together cause only one failover.
+   */
   generation = 0;
-  /** Whether the current server has reported that it is ready since it was selected. */
+  /** Whether the current server has reported being ready at any time since it was selected. */
   confirmed = false;
   failureCount = 0;
   pausedUntil = 0;
@@ -54,7 +56,7 @@ class Servers {
   }
 
   /**
-   * Selects a server that has reported that it is ready.
+   * Selects a server that has reported that the server to use from now on.
    * @param {Server} server it is ready
    */
   use(server) {

@@ -119,7 +119,8 @@ test('a lock with an unanswered renewal cannot be detached', async (t) => {
   const oldServer = net.createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => {
     const op = String.fromCharCode(bytes[0]);
     if (op === 'A') socket.write(Buffer.concat([Buffer.from('A12345678'), bytes.subarray(3)]));
-    else if (op !== 'K') socket.write(bytes); // The responses to a ping and a release are identical to the requests.
+    // Echo a ping or a release, because its response has the same bytes as the request.
+    else if (op !== 'K') socket.write(bytes);
     else if (renewals++ === 0) socket.destroy();
     else socket.write(Buffer.concat([Buffer.from('K'), bytes.subarray(2)]));
   }));
@@ -139,7 +140,7 @@ test('in an outage tryAcquire rejects, and a failed release does not fail the wo
     await server.succeeds();
     await assert.rejects(client.tryAcquire('other'), { code: 'LOQUET_UNAVAILABLE', message: /ECONNREFUSED/ });
     await assert.rejects(client.ping(), { code: 'LOQUET_UNAVAILABLE' });
-    setTimeout(() => client.close()); // Closing the client cuts the release's retries short.
+    setTimeout(() => client.close()); // Close the client, so that the release does not keep retrying.
     return 'done';
   }), 'done');
 });

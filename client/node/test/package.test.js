@@ -57,7 +57,7 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
 
 for (const [name, output] of Object.entries({
   'nightly.mjs': /^working with token \d+\n$/,
-  // On a busy machine, the holder query may time out.
+  // Accept "another" as the holder, because the holder query may time out on a busy machine.
   'errors.cjs': /^'deploy' is held by (rollout \(127.0.0.1\) for \d+ s|another client)\n$/,
   'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time\n$/,
   'handover.mjs': /^released by the worker: true\n$/,

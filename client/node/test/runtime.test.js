@@ -56,7 +56,8 @@ test('a blocked event loop: a grant that is read too late is released', async (t
   const lock = await client.acquire('k');
   const late = assert.rejects(client.acquire('k', { wait: 3000, lease: 200_000 }), { code: 'LOQUET_UNKNOWN' });
   await until(async () => (await client.who('k')).waiters === 1);
-  await lock.renew({ lease: 1000 }); // The lease expires, and the waiter is granted, while the loop is blocked.
+  // While the event loop is blocked, the lease expires and the server grants the lock to the waiter.
+  await lock.renew({ lease: 1000 });
   block(3000);
   await late;
   await until(async () => (await client.who('k')).holder === null);

@@ -91,5 +91,5 @@ test('new connections take new files, unless these are unusable', async (t) => {
   take('batch', 'cert');
   assert.equal(await identity(0), 'web');
   take('batch', 'key');
-  assert.equal(await identity(30_000), 'batch'); // A waiting acquire opens a new connection.
+  assert.equal(await identity(30_000), 'batch'); // Use a wait, so that the acquire opens a new connection.
 });

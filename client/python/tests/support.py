@@ -29,7 +29,9 @@ def until(holds):
 
 
 class Case(unittest.TestCase):
-    """`other` is a second client, which inspects keys and competes with the client under test."""
+    """Base class of the tests. `self.other` is a second client, which inspects keys and competes with the client under
+    test.
+    """
 
     def setUp(self):
         folder = tempfile.TemporaryDirectory()

@@ -53,7 +53,8 @@ spec:
             # three nodes OOM-killed.
             - {name: LOQUETD_MAX_STATE_BYTES, value: 256M}
             - {name: LOQUETD_MAX_UNREAD_TOTAL_BYTES, value: 128M}
-            # Must be longer than DNS caches a pod's old address.
+            # How long a stopping pod keeps serving. Must be longer than the time for which DNS caches a pod's old
+            # address.
             - {name: STOP_DELAY_SECONDS, value: "35"}
           ports:
             - {name: client, containerPort: 7311}

@@ -1,6 +1,7 @@
 """How long a client claims a lock, how it renews the lock, and how it reports a loss.
 
-A request is sent before it arrives, so a lease counted from the send time must end before `request.at` plus the lease.
+A client counts its lease from when it sent the request. Its claim must therefore end before `request.at`, the arrival
+time, plus the lease.
 """
 
 import asyncio

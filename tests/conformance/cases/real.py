@@ -50,7 +50,9 @@ class Observer:
 
 
 async def lock_cycle(s, observer, key, wait, traps):
-    """Acquires, renews and releases through a proxy with the given traps. Returns the proxy."""
+    """Acquires, renews and releases through a proxy that injects the faults in `traps` (see Proxy.traps). Returns the
+    proxy.
+    """
     async def confirm(call, was_done):
         await call.gives("ok", *(["unknown", "unavailable"] if traps else []), *(["lost"] if call.verb == "release" else []))
         if call.word == "unavailable":

@@ -102,7 +102,8 @@ async def any_order(s, piece, wait):
             data = b"".join(answer(request) + frames.info(1) for request in reversed(requests) if request.conn is conn)
             for at in range(0, len(data), piece):
                 conn.send(data[at:at + piece])
-                # On a busy machine, send the rest without delay so that the client does not retry.
+                # If the machine is slow, skip the delay and send the remaining bytes at once, so that the client does
+                # not retry.
                 if now() < requests[0].at + 0.7:
                     await asyncio.sleep(0.001)
 

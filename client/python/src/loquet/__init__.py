@@ -7,9 +7,9 @@
 Use `Client` with threads and `AsyncClient` with asyncio.
 """
 
-# Module layout: _threads and _tasks are the two public interfaces to _engine, which runs in an event loop and acquires
-# locks. _lease tracks and renews each lock. Requests go through _pool, which chooses a server, to a _connection, which
-# encodes them with _wire.
+# Module layout: _blocking_client and _asyncio_client are the public interfaces. Both call _lock_operations, which runs in an
+# event loop and acquires locks. _lease tracks and renews each lock. Requests go through _pool, which chooses a server,
+# to a _connection, which encodes them with _wire.
 
 from ._arguments import SHARED
 from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Lost, Unavailable, Unknown

@@ -12,7 +12,8 @@ if sys.platform == "linux":
         global _slept, _checked_at
         raw = time.clock_gettime(time.CLOCK_MONOTONIC_RAW)
         if raw - _checked_at > 0.001:
-            # With the clocks read in this order, a delay between the reads can only make the result too small.
+            # Read the clocks in this order, so that a delay between the reads can only underestimate the time
+            # suspended.
             slept = time.clock_gettime(time.CLOCK_BOOTTIME) - time.monotonic()
             if slept > _slept:
                 _slept = slept

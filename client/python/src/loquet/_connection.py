@@ -54,12 +54,13 @@ class Connection(asyncio.Protocol):
         self.received_at = -math.inf
         self.instance = 0  # the cluster's instance ID; 0 if absent or not yet known
         self._level = 0
-        self._querying_reason = False  # The handshake is waiting to learn why the server is not ready.
+        self._querying_reason = False  # True while the handshake waits for the server to say why it is not ready.
         self.load = 0  # the number of sent requests that a caller is still waiting for
         self.established = False
-        # The server replied to the probe with INFO, so it supports the F, S, L and W frames (0.2.0 or later).
+        # Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports FAILED (F), shared
+        # acquires (S), long renewals (L) and holder queries (W).
         self.has_info = False
-        self.ready = True  # The server reports that it can commit requests.
+        self.ready = True  # Whether the server reports that it can commit requests.
         self.retired = False  # A retired connection accepts no new requests, and closes after the last response.
         self.closed = False
 
@@ -181,7 +182,9 @@ class Connection(asyncio.Protocol):
             self._pool.sweep_soon()
 
     def write(self, frame: bytes) -> None:
-        """Writes a frame immediately if at most one request is pending; otherwise batches frames until the next loop iteration."""
+        """Writes a frame immediately if at most one request is pending; otherwise batches frames until the next event
+        loop iteration.
+        """
         self._output.append(frame)
         if self.load <= 1:
             self._flush()
@@ -238,7 +241,7 @@ class Connection(asyncio.Protocol):
             raise wire.ProtocolError("an unexpected pong")
         elif not self.ready and self._level >= 3 and (key := self._pool.queued_key()):
             self._querying_reason = True
-            # Renewing token 0 changes nothing, and the FAILED response says why the server is not ready.
+            # Ask why the server is not ready. Renewing token 0 changes nothing, and the FAILED response has the reason.
             self.write(wire.encode("X", key, 0, 0))
         else:
             self._finish_handshake()
@@ -257,7 +260,8 @@ class Connection(asyncio.Protocol):
             self._pool.report_failure(self, Failure(Unavailable, self.describe(why_not_ready), reached=True))
 
     def _handle_not_ready_reason(self, reason: int) -> None:
-        """Completes the handshake with a server that was not ready. Queued releases are sent if it may be in quarantine.
+        """Completes the handshake with a server that was not ready. If the cluster may be in quarantine, sends queued
+        releases.
 
         A cluster in quarantine reports that it is not ready, but still accepts releases.
         """
@@ -272,7 +276,8 @@ class Connection(asyncio.Protocol):
     def _handle_error(self, code: int, text: str) -> None:
         if code == wire.E_NEEDS_TLS and not self.established:
             self._end(Failure(Denied, self.describe("requires TLS: set ca, and for mTLS also cert and key"), reached=True))
-        # A server that sends INFO has responded to every request that it executed before it sends ERROR.
+        # Servers that support INFO respond to all executed requests before sending ERROR, so requests without a
+        # response were not executed.
         elif code in _CLOSE_REASONS:
             self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(_CLOSE_REASONS[code]), reached=True))
         else:
@@ -314,6 +319,6 @@ class Connection(asyncio.Protocol):
             failure = Failure(Unavailable, self.describe(_REASONS.get(reason, f"refused the request (reason {reason})")), reached=True)
             request.fail(failure)
             if request.policy is not RetryPolicy.ONE_ROUND and self.is_usable():
-                # The flag stays false until the server reports that it is ready. The caller retries the request.
+                # Stop using this connection until the server reports that it is ready. The caller retries the request.
                 self.ready = False
                 self._pool.report_failure(self, failure)

@@ -49,13 +49,14 @@ class Engine:
 
     async def _request_grant(self, params: AcquireParams) -> Request:
         """Sends the acquire, retrying where that is safe. Returns a request whose response is a grant (A), timeout (T) or busy (B)."""
-        # The "one deadline" and "one attempt without a wait" rules.
+        # One deadline covers the whole call. Without a wait, the single attempt gets the default timeout (the "one
+        # deadline" and "one attempt without a wait" rules).
         deadline = now() + (params.wait_ms / 1000 or limits.REQUEST_TIMEOUT)
         policy = RetryPolicy.UNLESS_DENIED if params.wait_ms else RetryPolicy.ONE_ROUND
         op = "A" if fits_basic_frame(params.lease_ms) and params.wait_ms <= limits.BASIC_MAX_MS and params.limit == 1 else "S"
         lease_ms = params.lease_ms
-        # The "start with a short lease" rule. Renewing token 0 checks, before the wait, that the server allows the full
-        # lease.
+        # A long lease is acquired short and extended afterward (the "start with a short lease" rule). Before waiting,
+        # check that the server allows the full lease by renewing token 0, which holds no lock.
         if lease_ms > limits.BASIC_MAX_MS:
             await IdempotentRequest("L", 0, params.key, lease_ms, policy).run(self.pool, deadline - now())
             lease_ms = limits.FIRST_LEASE_MS
@@ -71,9 +72,11 @@ class Engine:
             if failure is INSTANCE_CONFLICT:
                 await check_instances(self.pool.connections, deadline)
                 continue
-            if failure.error is Unknown:  # the "never resend an acquire" rule
+            # The acquire may have been executed, so do not retry it (the "never resend an acquire" rule).
+            if failure.error is Unknown:
                 raise Unknown(f"it is unknown whether {quoted(params.key)} was acquired: {failure.text}")
-            # The "prefer a ready server" rule.
+            # Retry only a waiting acquire that no server could serve, while time remains (the "prefer a ready server"
+            # rule).
             if not (failure.error is Unavailable and request.waits and now() < deadline):
                 raise failure.error(failure.text)
         raise Closed()
@@ -103,7 +106,9 @@ class Engine:
             request.connection.fail("did not respond in time")
 
     def _cancel_acquire(self, request: Request) -> None:
-        """Cancels an acquire at any stage after its caller has gone, without disturbing other requests on the connection."""
+        """Cancels an acquire at any stage after its caller has stopped waiting, without disturbing other requests on
+        the connection.
+        """
         def give_up() -> None:
             if request.connection and request.is_open():
                 request.connection.abandon(request)
@@ -123,7 +128,8 @@ class Engine:
 
     async def _accept_grant(self, params: AcquireParams, request: Request) -> Lease | None:
         assert request.response and request.connection
-        if request.response.op == "T":  # the "timeout and busy are definite" rule
+        # Trust a timeout or busy response, however late it arrives (the "timeout and busy are definite" rule).
+        if request.response.op == "T":
             return None
         if request.response.op == "B":
             raise Busy(request.connection.describe(f"is at a resource limit and cannot accept {quoted(params.key)}"))
@@ -134,7 +140,9 @@ class Engine:
                 await self._confirm(lease, params.lease_ms, request.deadline - now())
             if self.closed:
                 raise Closed()
-            if now() >= request.deadline or lease.why_not_held():  # the "release a late grant" rule
+            # Do not return a grant that came after the deadline or has already expired (the "release a late grant"
+            # rule).
+            if now() >= request.deadline or lease.why_not_held():
                 raise Unknown(f"{quoted(params.key)} was granted too late and is being released")
         except (LoquetError, asyncio.CancelledError):
             lease.release_in_background()
@@ -166,7 +174,8 @@ class Engine:
         await lease.renew(lease_ms)
         if self.closed:
             raise Closed()
-        # Other processes that have the token cannot allow for a delayed renewal.
+        # Fail if an unanswered renewal may still shorten the lease: other processes with this token would not know
+        # that.
         lease.check_no_unanswered_renewal(math.inf)
         return lease
 
@@ -193,7 +202,7 @@ class Engine:
     async def drain(self) -> None:
         """Waits briefly for pending cancellations and releases. Does not wait for acquires that still have a caller."""
         deadline, idle_polls = now() + limits.CLOSE, 0
-        # Poll twice, because a response may trigger a release in the next loop iteration.
+        # Require two idle polls in a row, because a response may trigger a release in the next event loop iteration.
         while idle_polls < 2 and now() < deadline:
             idle_polls = idle_polls + 1 if self.pool.load() <= len(self._acquiring) else 0
             await asyncio.sleep(0 if idle_polls else 0.005)
@@ -222,7 +231,8 @@ class Engine:
 
 
 _engines: weakref.WeakSet[Engine] = weakref.WeakSet()
-# Kept alive so that their loops are never closed: the loops share an epoll instance with the parent.
+# Engines inherited through fork(). They are kept alive because closing their event loops would affect the epoll
+# instance that they share with the parent.
 _inherited: list[Engine] = []
 
 

@@ -17,11 +17,13 @@ _VERBS = {"R": "released", "K": "renewed", "L": "renewed"}
 
 class IdempotentRequest:
     sent_at = math.inf  # when the attempt that got a response was sent
-    unanswered = False  # An attempt got no response, so it may have been executed, or may still be.
-    # The unanswered attempt was a plain renewal (K or L) with a lease, so it may override a later renewal.
+    # Whether an attempt got no response, so that it may have been executed or may be executed later.
+    unanswered = False
+    # Whether the unanswered attempt was a plain (not extend-only) renewal, which may shorten the lease if it arrives
+    # late.
     may_shorten = False
     extend_ms: int | None = None  # see Request.extend_ms
-    # If extend-only (X) leaves a longer lease in place, follow it with one plain renewal (L), which is never resent.
+    # If an extend-only renewal (X) leaves a longer lease than requested, send one plain renewal (L), without retries.
     must_shorten = False
 
     def __init__(self, op: str, number: int, key: bytes, lease_ms: int = 0, policy: RetryPolicy = RetryPolicy.UNLESS_DENIED) -> None:
@@ -68,7 +70,7 @@ class IdempotentRequest:
             if request.connection and now() >= until:
                 if len(pool.servers.rotation) > 1:
                     return
-                # There is no other server, but the connection itself may be dead.
+                # There is no other server to try, so keep waiting, but ping in case this connection is dead.
                 request.connection.watch(limits.RESPONSE_MIN, limits.RESPONSE_MIN)
                 until = now() + max((request.deadline - now()) / 3, limits.RESPONSE_MIN)
 

@@ -14,7 +14,7 @@ from ._request import Failure
 if TYPE_CHECKING:
     from ._connection import Connection
 
-# Marks an acquire that was not sent.
+# The failure of an acquire that was not sent because the connections report different instance IDs.
 INSTANCE_CONFLICT = Failure(Unavailable, "connected to two different cluster instances")
 
 

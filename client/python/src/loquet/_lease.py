@@ -46,7 +46,8 @@ class Lease:
     _renew_at = math.inf
     # The shortest lease among unanswered renewals. Such a renewal may arrive at any time and override a longer lease.
     _unanswered_ms = math.inf
-    _capped = False  # The server's max_lease was lowered, so renewals ask for the lease that the lock already has.
+    # Whether the server's max_lease was lowered below this lease. If so, renewals ask to keep the current lease length.
+    _capped = False
     _last_error = ""  # why the last automatic renewal failed
     _notify_loss: Callable[[], None] | None = None
     _timer: asyncio.TimerHandle | None = None
@@ -119,7 +120,7 @@ class Lease:
     # Renewing.
 
     def _renewal_mutex(self) -> asyncio.Lock:
-        """Returns the mutex that serializes renewals. The order of two renewals on different connections would be unknown."""
+        """Returns the mutex that serializes renewals. Concurrent renewals could reach the server in any order."""
         self._renewal_lock = self._renewal_lock or asyncio.Lock()
         return self._renewal_lock
 
@@ -198,7 +199,7 @@ class Lease:
         if not again and (why := self.why_not_held()):
             self.lose(why)
             if why != _NOT_HELD:
-                self.release_in_background()  # The server may still consider the lock held.
+                self.release_in_background()  # Release anyway, because the server may still consider the lock held.
         if self.loss:
             raise self.error(self.loss)
         self.released = True

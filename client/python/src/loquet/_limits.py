@@ -13,16 +13,18 @@ DIALS = 16  # maximum number of concurrent dials to a healthy server
 BACKOFF_MIN, BACKOFF_MAX = 0.02, 1.0  # delay before a failed server is dialed again
 RECONNECT_JITTER = 0.25  # After a server fails, waiting acquires spread their new TLS handshakes over this time.
 
-# A silent server is pinged after the first interval, and considered dead after the second.
+# A silent server is pinged after PING_AFTER, and considered dead after a further PING_TIMEOUT.
 PING_AFTER, PING_TIMEOUT = 2.0, 5.0
-INSTANCE_CHECK = 2.0  # how long a connection has to prove that it is alive when two cluster instances are seen
+INSTANCE_CHECK = 2.0  # If connections report different instance IDs, each has this long to respond to a ping.
 SWEEP = 0.25  # interval between checks of the connections in use
-WAITS_PER_CONNECTION = 8  # Bounded because closing a connection to abort one wait aborts all waits on it.
+# Maximum waiting acquires per connection. Closing a connection to abort one wait aborts all waits on it.
+WAITS_PER_CONNECTION = 8
 IDLE, IDLE_MAX = 10.0, 2  # how long spare connections are kept, and how many
 
 ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
 DAY = 86400  # maximum wait and lease
-# The longest time that the basic A and K frames can encode. A longer lease is acquired in two steps.
+# The longest time that the basic acquire (A) and renew (K) frames can encode. A longer lease is acquired short and then
+# extended.
 BASIC_MAX_MS = 255_000
-FIRST_LEASE_MS = 60_000  # the lease requested in the first of those steps
+FIRST_LEASE_MS = 60_000  # a lease above BASIC_MAX_MS is first acquired for this time
 RENEW_MAX, RETRY_MAX = 60.0, 10.0  # maximum interval between renewals, and maximum delay after a failed renewal

@@ -27,11 +27,11 @@ _CLOSED = Failure(Closed, str(Closed()))
 class Pool:
     def __init__(self, settings: Settings, loop: asyncio.AbstractEventLoop,
                  release_in_background: Callable[[bytes, int, int], None]) -> None:
-        """`release_in_background` is called with the key, token and lease of a grant whose caller has gone."""
+        """`release_in_background` is called with the key, token and lease of a grant that no caller is waiting for."""
         self.settings, self.loop, self.release_in_background = settings, loop, release_in_background
         self.servers = Servers(settings.endpoints, loop)
         self.connections: list[Connection] = []
-        self.may_conflict = False  # The connections had different instance IDs when the last ID arrived.
+        self.may_conflict = False  # Whether the connections' instance IDs differed when they were last compared.
         self._shared: Connection | None = None
         # Both queues are dicts, which keep order and allow removal from the middle.
         self._immediate: dict[Request, None] = {}
@@ -96,13 +96,14 @@ class Pool:
                          if each.load < limits.WAITS_PER_CONNECTION and each.is_usable() and each is not self._shared), None)
         if not (self._shared and self._shared.is_usable()):
             if self._shared and self._shared.load:
-                # Otherwise waiting acquires could share this connection with its pending requests.
+                # Retire the connection. Otherwise waiting acquires could be put on it while its requests are still
+                # pending.
                 self._shared.retire()
             self._shared = next((each for each in self.connections if not each.load and each.is_usable()), None)
         return self._shared
 
     def dispatch(self) -> None:
-        """Sends queued requests on the available connections, and dials for those that remain."""
+        """Sends queued requests on the available connections, and dials new connections for any that are left."""
         for queue in (self._immediate, self._waiting):
             while queue and (connection := self._find(request := next(iter(queue)))):
                 del queue[request]
@@ -196,7 +197,8 @@ class Pool:
         """
         server = connection.server
         if connection.established:
-            is_only = len(self.servers.rotation) == 1  # A single address may be a load balancer for several servers.
+            # If this is the only address, keep its ready connections: it may be a load balancer for several servers.
+            is_only = len(self.servers.rotation) == 1
             for other in list(self.connections):
                 if other is not connection and other.server is server and other.established and not (is_only and other.ready):
                     other.retire()

@@ -27,7 +27,8 @@ class Failure(NamedTuple):
 
     error: type[LoquetError]
     text: str
-    reached: bool = False  # A server reported this failure, which makes it more informative than a connection error.
+    # Whether a server reported this failure. Such a failure is more informative than a connection error.
+    reached: bool = False
 
 
 class RetryPolicy(enum.Enum):
@@ -52,7 +53,7 @@ class Request:
     connection: Connection | None = None
     response: Response | None = None
     failure: Failure | None = None
-    unwanted = False  # The caller has gone, so a grant must be released.
+    unwanted = False  # The caller has stopped waiting, so release the lock if this acquire is granted.
     abandoned = False  # The connection may close without waiting for this response.
     _waiter: asyncio.Future[None] | None = None
 
@@ -65,7 +66,7 @@ class Request:
             return encode(self.op, self.key, self.number)
         if self.op in "KLX":
             return encode(self.op, self.key, self.lease_ms // 1000 if self.op == "K" else self.lease_ms, self.number)
-        # The "recompute the wait" rule.
+        # Send only the part of the wait that is left now (the "recompute the wait" rule).
         left_ms = max(1, math.ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
         if self.op == "A":
             return encode("A", self.key, math.ceil(left_ms / 1000), self.lease_ms // 1000, self.number)

@@ -65,7 +65,7 @@ class Runner:
     async def _serve(self) -> None:
         await self._stopped
         await self.engine.close()
-        while len(asyncio.all_tasks()) > 1:  # Pending calls see that the engine is closed, and finish.
+        while len(asyncio.all_tasks()) > 1:  # Let pending calls see that the engine is closed, and finish.
             await asyncio.sleep(0.001)
 
     def _soon(self, function: Callable[..., object], *arguments: object) -> bool:

@@ -17,7 +17,8 @@ from ._errors import Denied, Unavailable
 from ._request import Failure
 
 Address = tuple[int, tuple[Any, ...]]  # the address family, and the argument for connect()
-rng = random.SystemRandom()  # does not disturb the application's seeded generator, and differs after a fork
+# SystemRandom leaves the application's seeded generator alone, and does not repeat the parent's numbers after a fork.
+rng = random.SystemRandom()
 
 
 class Server:
@@ -72,8 +73,8 @@ class Servers:
     def all_deny(self, since: float) -> bool:
         """Returns whether TLS has failed with every endpoint since the time `since`, or shortly before it.
 
-        An endpoint's other addresses may be unreachable, as is common for localhost. An address that merely has no
-        leader makes the result false, because it is worth waiting for.
+        An endpoint's other addresses may be unreachable, as is common for localhost. The result is false if some server
+        merely has no leader, because that server is worth waiting for.
         """
         denying = {server.endpoint for server in self.rotation if server.is_denied() and since < server.not_before}
         return all(each.failure and each.endpoint in denying and (each.is_denied() or not each.failure.reached) for each in self.rotation)

@@ -35,7 +35,7 @@ class AsyncLock(BaseLock):
         self._engine = engine
         self._lost = asyncio.Event()
         self._body: asyncio.Task[Any] | None = None
-        self._cancelled = False  # This lock cancelled the body of the `async with` block.
+        self._cancelled = False  # Whether losing the lock has cancelled the body of the `async with` block.
         self._cancels_before = 0
         lease.monitor(self._notify_loss, renews=renew)
 
@@ -86,7 +86,7 @@ class AsyncLock(BaseLock):
 
     def _notify_loss(self) -> None:
         self._lost.set()
-        # Deferred, because a body that detected the loss itself may exit before its next await.
+        # Cancel later, not now: if the `async with` body detected the loss itself, it may exit before its next await.
         self._engine.loop.call_soon(self._cancel)
 
     def _cancel(self) -> None:

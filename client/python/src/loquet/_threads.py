@@ -39,7 +39,7 @@ class Lock(BaseLock):
         `lock.lost.wait(5)` sleeps for 5 s, or until the lock is lost.
         """
         if self._lease.loss and not self._lost.is_set():
-            self._lost.set()  # A forked child has no background thread to set the event.
+            self._lost.set()  # Set the event here, because a forked child has no background thread to do so.
         return self._lost
 
     def renew(self, lease: Seconds | None = None) -> None:

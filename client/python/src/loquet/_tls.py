@@ -26,7 +26,11 @@ _REFUSALS = {  # keyed by the suffix of OpenSSL's reason name
 
 
 def refusal(error: BaseException | None) -> str | None:
-    """Returns the text to print after the server's name if retrying with the same files cannot help, or else None."""
+    """If `error` is a TLS refusal that a retry with the same files cannot fix, returns a description of it. Otherwise
+    returns None.
+
+    The description is meant to follow the server's name in a message.
+    """
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"presented a certificate that is not trusted: {printable(error.verify_message)}"
     reason = getattr(error, "reason", None) or ""

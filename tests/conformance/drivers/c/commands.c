@@ -14,8 +14,10 @@ static bool contains(const struct loquet_why *why, const char *phrase)
     return strstr(why->text, phrase) != NULL;
 }
 
-/* Returns the result word for a request that was definitely not executed. The library has fewer
- * result codes than the suite has words, so some cases are distinguished by the error text. */
+/*
+ * Returns the driver protocol's result word for a request that was definitely not executed. The
+ * library has fewer result codes than there are words, so the error text decides between some.
+ */
 static const char *refusal(enum loquet_result result, const struct loquet_why *why)
 {
     if (result == LOQUET_TIMEOUT && contains(why, "is held")) {

@@ -7,8 +7,7 @@
 
 #include <stdatomic.h>
 
-/* A command and the objects it created. A command that later commands can refer to is never freed.
- */
+/* A command and the objects it created. It is never freed if later commands can refer to it. */
 struct lq_command {
     char *text;
     struct lq_line line;

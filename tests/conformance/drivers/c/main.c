@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMES_MAX 1000000 /* enough for hours of hurt.py */
+#define NAMES_MAX 1000000 /* enough for hours of fault injection */
 
 static char *full_name(const char *kind, const char *name)
 {
@@ -38,8 +38,8 @@ static struct lq_command *recall(const struct lq_line *line, const char *kind)
     return entry == NULL ? NULL : entry->data;
 }
 
-/* Looks up and registers the names in a command. This runs before the next line is read, because
- * that line may cancel the command. */
+/* Looks up the names that a command refers to, and registers those that it defines. This runs
+ * before the next line is read, because that line may cancel the command. */
 static void resolve(struct lq_command *command)
 {
     const struct lq_line *line = &command->line;

@@ -16,7 +16,7 @@ FINAL = {1: "denied", 2: "invalid", 3: "invalid"}
 
 
 class CallFailed(Exception):
-    """Ends a call. The argument is the result word."""
+    """Raised when a call fails. The argument is the result to report to the suite, such as "unknown"."""
 
 
 class Link:
