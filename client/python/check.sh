@@ -20,7 +20,7 @@ quietly() {
 
 cd "$root"
 mkdir "$work/examples"
-"$tools" "$here/tests/page.py" "$work/examples"
+"$tools" "$here/tests/doc_examples.py" "$work/examples"
 "$tools" -m flake8 "$here/src" "$here/tests" tests/conformance/drivers/python "$work/examples"
 "$tools" -m mypy --config-file "$here/pyproject.toml" --cache-dir /dev/null "$here/src" "$work/examples"
 

@@ -3,7 +3,7 @@
     {"about": {...}, "probe": {...}, "rounds": [{SHAPE: {SERIES: lq_bench report}}]}
 
 A shape is a workload. It is either a connection count or "contended", with series named SYSTEM-PLACE, or it is
-"tails", with a series for each undisturbed system and for each case in tails.py. Only complete rounds are stored, so
+"tails", with a series for each undisturbed system and for each case in tail_latency.py. Only complete rounds are stored, so
 the reports of two series can be paired round by round.
 """
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 import stall_probe
-import tails
+import tail_latency
 from cluster_results import BESIDE, by_connections, cpu_without_client, p95, series
 from reports import median, rate, ratio, server_cpu
 
@@ -19,9 +19,9 @@ CASES = {
     "floor": ("floor", ""),
     "loquet": ("Loquet, baseline", ""),
     "scrapes": ("every node is scraped once a second", "scrapes"),
-    "segments": ("segments of %s" % tails.SEGMENT_BYTES, "new segments"),
+    "segments": ("segments of %s" % tail_latency.SEGMENT_BYTES, "new segments"),
     "members": ("nodes join, become voters and leave", "changes"),
-    "snapshots": ("{tenth:,} held, snapshots every %d entries" % tails.SNAPSHOT_ENTRIES, "snapshots"),
+    "snapshots": ("{tenth:,} held, snapshots every %d entries" % tail_latency.SNAPSHOT_ENTRIES, "snapshots"),
     "held": ("{held:,} held", "locks"),
     "held-snapshots": ("{held:,} held, the leader takes snapshots continuously", "snapshots"),
 }

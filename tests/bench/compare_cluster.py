@@ -15,7 +15,7 @@ import cluster_results
 import clusters
 import lqbench
 import stall_probe
-import tails
+import tail_latency
 
 SYSTEMS = {
     "thread": lambda folder, options: clusters.Loquet(folder, "--disk-thread"),
@@ -113,7 +113,7 @@ def run_round(number, options, folder):
             for shape, series, report in run_speeds(system, cluster, number, options):
                 found.setdefault(shape, {})[series] = report
     if "loquet" in found["tails"]:
-        found["tails"].update(tails.run(folder, measure_tail, options.held))
+        found["tails"].update(tail_latency.run(folder, measure_tail, options.held))
     return found
 
 

@@ -13,7 +13,7 @@ import cluster_report
 import compare_report
 import lqbench
 import stall_probe
-import tails
+import tail_latency
 
 
 def run(rate=1, p95=2000, cpu=10, kernel=0, **changes):
@@ -64,8 +64,8 @@ class Goals(unittest.TestCase):
 
     def test_events_outside_the_measured_time_do_not_count(self):
         report, spans = {"began_s": 10, "seconds": 2}, ((8, 9), (9, 11), (10.5, 11), (11, 13), (13, 14))
-        self.assertEqual([s for s in spans if tails.inside(report, s)], [spans[2]])
-        self.assertEqual([s for s in spans if tails.overlaps(report, s)], list(spans[1:4]))
+        self.assertEqual([s for s in spans if tail_latency.inside(report, s)], [spans[2]])
+        self.assertEqual([s for s in spans if tail_latency.overlaps(report, s)], list(spans[1:4]))
 
     def test_a_stall_stops_all_writers(self):
         stalled = [0, 0.001, 0.011, 0.012]

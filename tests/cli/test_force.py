@@ -4,7 +4,7 @@ import re
 import socket
 
 from console import Console
-from tellers import EVIL, FakeNodeCase, holder, waiter
+from fake_locks_api import EVIL, FakeNodeCase, holder, waiter
 
 RELEASE = "/v1/lock/release"
 

@@ -4,7 +4,7 @@ import os
 import subprocess
 import time
 
-from tellers import EVIL, NOW, FakeNodeCase, event, holder, waiter
+from fake_locks_api import EVIL, NOW, FakeNodeCase, event, holder, waiter
 
 READERS = (("locks",), ("show", "k"), ("why", "k"), ("top", "--interval", "0.1"))
 

@@ -5,7 +5,7 @@ import signal
 
 from clicase import state_of
 from console import Console
-from tellers import EVIL, FakeNodeCase, holder, waiter
+from fake_locks_api import EVIL, FakeNodeCase, holder, waiter
 
 
 class Top(FakeNodeCase):

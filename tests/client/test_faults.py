@@ -6,8 +6,8 @@ import time
 
 from librarycase import LibraryCase
 from load import verdict
-from stalls import StallMonitor
-from unexcused import STALL_S, Schedule, Unexcused
+from stall_monitor import StallMonitor
+from fault_free_time import STALL_S, Schedule, Unexcused
 
 SECONDS = int(os.environ.get("LQ_LIBRARY_SECONDS") or (600 if os.environ.get("LQ_LONG") else 25))
 GRACE_MS = 3000  # what a fault may still cost a caller when it is over: the margin for an answer, and another connection

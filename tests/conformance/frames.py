@@ -3,7 +3,7 @@
 import dataclasses
 import struct
 
-from program import Failure, need
+from driver_process import Failure, need
 
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")

@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 from time import monotonic as now
 
-from scripted import reset
+from scripted_server import reset
 
 
 class Proxy:

@@ -16,12 +16,12 @@ import traceback
 import zlib
 from time import monotonic as now
 
-import places  # noqa: F401
+import suite_paths  # noqa: F401
 import cases  # noqa: F401
-from mistakes import MISTAKES
-from program import Lie, Program, Failure, drivers, summary
-from scene import CASES, Scene, Skipped, together, until
-from stalls import StallMonitor, cpu_wait
+from mutants import MISTAKES
+from driver_process import Lie, Program, Failure, drivers, summary
+from case_fixture import CASES, Scene, Skipped, together, until
+from stall_monitor import StallMonitor, cpu_wait
 
 START_EVERY = 0.03  # seconds between case starts; cases run concurrently and mostly sleep
 STALL = 0.1  # a failed case is retried only if the machine or the suite stalled for this many seconds

@@ -15,9 +15,9 @@ import contextlib
 import statistics
 import sys
 
-import places
+import suite_paths
 from lqcluster import Cluster
-from program import Client, Program, Failure, drivers, need, summary
+from driver_process import Client, Program, Failure, drivers, need, summary
 
 
 async def rate(client, options):
@@ -32,7 +32,7 @@ async def measure(address, chosen, options):
     async with contextlib.AsyncExitStack() as stack:
         clients, rates = {}, {driver.name: [] for driver in chosen}
         for driver in chosen:
-            clients[driver.name] = await Client(await stack.enter_async_context(Program(driver))).open([address], **places.tls_files())
+            clients[driver.name] = await Client(await stack.enter_async_context(Program(driver))).open([address], **suite_paths.tls_files())
         for number in range(1 + options.rounds):
             for name in sorted(clients, reverse=number % 2 == 1):
                 rates[name].append(await rate(clients[name], options))

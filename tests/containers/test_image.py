@@ -5,7 +5,7 @@ import pathlib
 import re
 import unittest
 
-import disasters
+import recovery_drill
 import lqpages
 from engine import Engine
 from lqpages import covers
@@ -94,12 +94,12 @@ class Compose(Case):
         engine.type("docker compose exec node1 loquet cluster init", status=78)
         engine.type(f"loquet release {ENDPOINTS} kept {token}")
 
-    @covers(disasters.PAGE, *disasters.headings("Compose"))
+    @covers(recovery_drill.PAGE, *recovery_drill.headings("Compose"))
     @isolated
     def test_disasters(self):
         engine = built(self)
         engine.block("export COMPOSE_FILE")
-        drill = disasters.Drill(self, engine, "Compose", "docker compose exec node1 loquet")
+        drill = recovery_drill.Drill(self, engine, "Compose", "docker compose exec node1 loquet")
         drill.hold("saved")
         engine.type("loquet snapshot save --admin 127.0.0.1:7313,127.0.0.1:7323,127.0.0.1:7333 backup.snapshot")
         engine.type("docker compose down --volumes")

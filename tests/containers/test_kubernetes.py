@@ -12,7 +12,7 @@ import sys
 import threading
 import unittest
 
-import disasters
+import recovery_drill
 import lqpages
 from control_plane import ControlPlane
 from kubelet import KUBECTL, Kubelet
@@ -58,11 +58,11 @@ class Kubernetes(Case):
         self.shell.type(KUBECTL)
         self.start_before_names_resolve()
 
-    @covers(disasters.PAGE, *disasters.headings("Kubernetes"))
+    @covers(recovery_drill.PAGE, *recovery_drill.headings("Kubernetes"))
     @isolated
     def test_disasters(self):
         self.begin()
-        drill = disasters.Drill(self, self.shell, "Kubernetes", LOQUET)
+        drill = recovery_drill.Drill(self, self.shell, "Kubernetes", LOQUET)
         drill.hold("saved")
         self.shell.section("Backup")
         self.shell.type("kubectl -n locks delete persistentvolumeclaim,pod -l app.kubernetes.io/name=loquet")

@@ -53,7 +53,7 @@ smoke() {
     inside tests/lib/parts.sh quickstart
     inside tests/lib/parts.sh integration release test_see test_environment
     inside tests/lib/parts.sh cli release test_tls
-    inside tests/lib/parts.sh security release test_certificates test_changes
+    inside tests/lib/parts.sh security release test_certificates test_tls_reconfiguration
 }
 
 packages() {

@@ -16,10 +16,10 @@ from lqshell import LOQUET, LOQUETD, run
 ELSEWHERE = {
     "docs/backup.md": "tests/cli/test_snapshot.py",
     "docs/fencing.md": "tests/fencing/test_fencing.py",
-    "docs/go.md": "client/go/page_test.go",
+    "docs/go.md": "client/go/doc_examples_test.go",
     "docs/install.md": "tests/packages/manual.py",
     "docs/node.md": "client/node/test/package.test.js",
-    "docs/python.md": "client/python/tests/test_page.py",
+    "docs/python.md": "client/python/tests/test_doc_examples.py",
     "docs/security.md": "tests/security/test_manual.py",
 }
 # tests/packages/manual.py runs the commands under headings with this prefix.

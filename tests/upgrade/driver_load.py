@@ -14,9 +14,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
 
-from program import Client, Driver, Program, need  # noqa: E402
-from scene import together  # noqa: E402
-from users import ANSWERS, LEASE, User, nanoseconds  # noqa: E402
+from driver_process import Client, Driver, Program, need  # noqa: E402
+from case_fixture import together  # noqa: E402
+from simulated_users import ANSWERS, LEASE, User, nanoseconds  # noqa: E402
 
 HOUR = 3600
 

@@ -57,7 +57,7 @@ class Connection {
 
   /**
    * @param {import('./pool').Pool} pool
-   * @param {import('./servers').Server} server
+   * @param {import('./server-selection').Server} server
    * @param {import('./pool').ConnectionGroup} group
    */
   constructor(pool, server, group) {

@@ -88,7 +88,7 @@ class Credentials {
     }
   }
 
-  /** @param {import('./servers').Server} server */
+  /** @param {import('./server-selection').Server} server */
   connect({ address, endpoint: { host, port } }) {
     try {
       this.#load();

@@ -10,7 +10,7 @@ const { TlsError } = require('./errors');
 const failures = require('./failures');
 const { conflict } = require('./instances');
 const limits = require('./limits');
-const { Servers } = require('./servers');
+const { Servers } = require('./server-selection');
 const { Alarm, now, onAbort } = require('./time');
 
 /**

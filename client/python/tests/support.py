@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 import loquet
-from page import ROOT
+from doc_examples import ROOT
 
 for name in [name for name in os.environ if name.startswith("LOQUET_") or name == "LQ_TLS"]:
     del os.environ[name]

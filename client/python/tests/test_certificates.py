@@ -5,7 +5,7 @@ import subprocess
 from unittest import mock
 
 import loquet
-from page import ROOT
+from doc_examples import ROOT
 from support import Case
 
 

@@ -4,7 +4,7 @@ import json
 import unittest
 
 from loquet import _wire as wire
-from page import ROOT
+from doc_examples import ROOT
 
 ORDER = ("failed reason number code level ready wait wait_ms lease lease_ms index holders limit waiters held left token owner nonce "
          "instance").split()

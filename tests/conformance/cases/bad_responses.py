@@ -1,8 +1,8 @@
 """Mismatched and malformed responses. They must never produce a lock or a definite result, and the client must recover."""
 
 import frames
-from program import need
-from scene import TRANSPORT, case, took, until
+from driver_process import need
+from case_fixture import TRANSPORT, case, took, until
 
 MISMATCHED = {
     "other_owner": lambda request: frames.grant(request.but(number=request.number ^ 1 << 63), 7),

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from program import need
-from scene import Skipped, between, case, took, until
+from driver_process import need
+from case_fixture import Skipped, between, case, took, until
 
 
 async def start(s, **traits):

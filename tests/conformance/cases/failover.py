@@ -3,8 +3,8 @@
 import asyncio
 
 import frames
-from program import need
-from scene import TRANSPORT, between, case, sleep_until, took
+from driver_process import need
+from case_fixture import TRANSPORT, between, case, sleep_until, took
 
 
 @case("Clients choose their first server at random")

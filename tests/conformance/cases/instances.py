@@ -1,8 +1,8 @@
 """Endpoints that lead to two cluster instances, such as a cluster and its restored backup."""
 
 import frames
-from program import need
-from scene import case, took
+from driver_process import need
+from case_fixture import case, took
 
 OLD, NEW = 0x0A0B0C0D0E0F1011, 0x00000000000000FE
 CHECK = 2  # seconds that a pinged connection may stay silent before the client considers it dead

@@ -9,8 +9,8 @@ import signal
 from time import monotonic as now
 
 import frames
-from program import Client, Lie, Program, need
-from scene import CERTAIN, between, case, sleep_until, until
+from driver_process import Client, Lie, Program, need
+from case_fixture import CERTAIN, between, case, sleep_until, until
 
 
 async def counts_from(client, lock, request):

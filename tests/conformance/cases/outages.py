@@ -3,8 +3,8 @@
 import asyncio
 
 import frames
-from program import need
-from scene import TRANSPORT, case, took
+from driver_process import need
+from case_fixture import TRANSPORT, case, took
 
 from .cancelling import start
 

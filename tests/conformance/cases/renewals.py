@@ -8,8 +8,8 @@ import asyncio
 from time import monotonic as now
 
 import frames
-from program import Lie, need
-from scene import TRANSPORT, case, took, until
+from driver_process import Lie, need
+from case_fixture import TRANSPORT, case, took, until
 
 LEVEL_3 = {"level": 3, "instance": 7}
 

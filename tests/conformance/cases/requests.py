@@ -4,8 +4,8 @@ import asyncio
 from time import monotonic as now
 
 import frames
-from program import need
-from scene import case
+from driver_process import need
+from case_fixture import case
 
 KEYS = {"short": "k", "longest": "é" * 512, "controls": " a\0b\r\t%0A+ ", "astral": "\ufeff🔒/cafe\u0301"}
 WRONG = {

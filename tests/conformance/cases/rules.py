@@ -6,8 +6,8 @@ import signal
 from time import monotonic as now
 
 import frames
-from program import Client, Program, need
-from scene import MARGIN, TRANSPORT, between, case, sleep_until, took, until
+from driver_process import Client, Program, need
+from case_fixture import MARGIN, TRANSPORT, between, case, sleep_until, took, until
 
 BAD_HANDSHAKES = {
     "reset": lambda conn: conn.cut(),

@@ -7,8 +7,8 @@ import ssl
 
 import frames
 import lqpki
-from program import need
-from scene import case, sleep_until, took, until
+from driver_process import need
+from case_fixture import case, sleep_until, took, until
 
 PATTERNS = {  # defect of the client certificate -> pattern that the error message must match
     "expired": "expired", "not_yet_valid": "valid", "other_CA": r"\bCA\b|authority", "self-signed": r"\bCA\b|authority",

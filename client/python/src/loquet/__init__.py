@@ -15,8 +15,8 @@ from ._arguments import SHARED
 from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Lost, Unavailable, Unknown
 from ._holder import Holder, Status
 from ._lock import BaseLock, current_lock
-from ._tasks import AsyncClient, AsyncLock
-from ._threads import Client, Lock
+from ._asyncio_client import AsyncClient, AsyncLock
+from ._blocking_client import Client, Lock
 
 __version__ = "0.2.0"
 __all__ = [

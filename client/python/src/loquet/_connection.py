@@ -17,7 +17,7 @@ from ._errors import Denied, Invalid, Unavailable, Unknown
 from ._holder import printable, quoted
 from ._instances import INSTANCE_CONFLICT, conflict
 from ._request import Failure, RetryPolicy, Request
-from ._servers import Address, Server
+from ._server_selection import Address, Server
 from ._tls import refusal
 
 if TYPE_CHECKING:

@@ -19,7 +19,7 @@ from ._clock import timer_delay, now
 from ._connection import Connection
 from ._errors import Closed, Unavailable
 from ._request import Failure, RetryPolicy, Request
-from ._servers import Server, Servers, rng
+from ._server_selection import Server, Servers, rng
 
 _CLOSED = Failure(Closed, str(Closed()))
 

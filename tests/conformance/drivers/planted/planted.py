@@ -1,4 +1,4 @@
-"""A mutant client that follows the client rules except for one selectable bug, to show that the suite catches it (see mistakes.py).
+"""A mutant client that follows the client rules except for one selectable bug, to show that the suite catches it (see mutants.py).
 
 It is not for real use: it opens a connection per request, and has no automatic renewal, holder names or TLS.
 """

@@ -16,8 +16,8 @@ from time import monotonic as now
 from typing import Callable, NamedTuple
 
 import frames
-from program import TIMEOUT, Client, need
-from scripted import Connection, Server
+from driver_process import TIMEOUT, Client, need
+from scripted_server import Connection, Server
 
 SLACK = 0.6  # timing tolerance in seconds; it does not apply to the end of a lease
 MARGIN = 1.25  # seconds that a client waits for the response to a cancel (the "cancel at the deadline" rule)

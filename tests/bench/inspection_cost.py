@@ -2,7 +2,7 @@
 """Measures the cost of inspecting a million locks once per second: all web UI requests, a listing, a search with no
 matches, and the metrics. Prints a table, and exits with 1 if a goal is missed.
 
-    tests/bench/looking.py [--mode single|cluster] [--seconds S] [--queues N]
+    tests/bench/inspection_cost.py [--mode single|cluster] [--seconds S] [--queues N]
 
 CPU usage is that of the queried server minus its idle usage. Event loop iteration times come from the server's
 histogram, so only an upper bound of the longest one is known. LOQUETD and LQ_BENCH select the binaries.
@@ -83,7 +83,7 @@ def main() -> int:
         for mode in options.mode or servers.MODES:
             measure(goals, mode, options)
     except (*servers.TROUBLE, OSError) as trouble:
-        sys.exit(f"looking: {trouble}")
+        sys.exit(f"inspection_cost: {trouble}")
     return 0 if goals.show() else 1
 
 

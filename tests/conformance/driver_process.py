@@ -11,7 +11,7 @@ import tempfile
 from time import monotonic as now
 from urllib.parse import quote, unquote
 
-from places import BUILD, C_BUILD, HERE, ROOT
+from suite_paths import BUILD, C_BUILD, HERE, ROOT
 
 TIMEOUT = 15  # seconds to wait for any expected event
 TIMES = ("wait", "lease", "time")  # These fields are in seconds here, but in milliseconds in the line protocol.

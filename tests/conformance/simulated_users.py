@@ -8,7 +8,7 @@ import asyncio
 import itertools
 from time import monotonic as now
 
-import scene
+import case_fixture
 from history import ANY_NODE, NS
 
 LEASE = 2
@@ -113,10 +113,10 @@ class User:
                 # Record a release as sent, because a client may release a lock that it considers lost.
                 self.touch(claimed, "send", "R", lock)
                 self.undecided("lost")
-                await scene.until(f"{self.name} reports the loss", lambda: self.client.losses(lock))
+                await case_fixture.until(f"{self.name} reports the loss", lambda: self.client.losses(lock))
                 return
             claimed = asked
-            self.touch(max(lock.began, until - scene.CERTAIN * LEASE), "send", "K", lock)
+            self.touch(max(lock.began, until - case_fixture.CERTAIN * LEASE), "send", "K", lock)
             self.touch(now(), "recv", "K", lock, until=nanoseconds(until))
         self.done["kept"] += 1
 

@@ -5,7 +5,7 @@ import unittest
 
 from case import Case, Limits
 from history import ANY_NODE, NS, History
-from unexcused import MIN_CALLS, Schedule, Unexcused, uncovered
+from fault_free_time import MIN_CALLS, Schedule, Unexcused, uncovered
 
 
 def event(seconds, kind, **fields):

@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 import loquet
-from page import ROOT, blocks
+from doc_examples import ROOT, blocks
 from support import Case
 
 EXAMPLES = blocks("python")

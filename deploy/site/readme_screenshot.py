@@ -79,7 +79,7 @@ def take_screenshot() -> bytes:
         generate_traffic(seconds=62)  # the charts cover one minute
         text = browser.find_element("tag name", "body").text
         if missing := [key for key, *_ in LOCKS if key not in text]:
-            sys.exit(f"screenshot: the web UI does not show {', '.join(missing)}")
+            sys.exit(f"readme_screenshot: the web UI does not show {', '.join(missing)}")
         png: bytes = browser.get_screenshot_as_png()
     return png
 
@@ -90,7 +90,7 @@ def main() -> None:
     file = parser.parse_args().file
     png = take_screenshot()
     if len(png) > MAX_BYTES:
-        sys.exit(f"screenshot: the image has {len(png)} bytes, but the limit is {MAX_BYTES}")
+        sys.exit(f"readme_screenshot: the image has {len(png)} bytes, but the limit is {MAX_BYTES}")
     file.write_bytes(png)
 
 
@@ -98,4 +98,4 @@ if __name__ == "__main__":
     try:
         main()
     except (OSError, subprocess.CalledProcessError) as error:
-        sys.exit(f"screenshot: {error}")
+        sys.exit(f"readme_screenshot: {error}")

@@ -7,9 +7,9 @@ from time import monotonic as now
 import lqpki
 import lqserver
 import lqwire
-from program import Lie, need
+from driver_process import Lie, need
 from proxy import Proxy
-from scene import POLL, SLACK, TRANSPORT, case, sleep_until, together
+from case_fixture import POLL, SLACK, TRANSPORT, case, sleep_until, together
 
 from .tls import PATTERNS, denied, wrong_client
 

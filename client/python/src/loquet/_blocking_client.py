@@ -15,7 +15,7 @@ from ._errors import Closed, Invalid, LoquetError, Lost
 from ._holder import Holder, Status
 from ._lease import Lease
 from ._lock import BaseLock, as_current, refuse_generator, refuse_unstarted
-from ._runner import Runner
+from ._background_thread import Runner
 
 F = TypeVar("F", bound=Callable[..., Any])
 OnLost = Optional["Callable[[Lost], object]"]

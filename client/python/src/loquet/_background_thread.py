@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeVar
 
 from ._arguments import Settings
-from ._engine import Engine
+from ._lock_operations import Engine
 from ._errors import Closed, Unavailable
 
 T = TypeVar("T")

@@ -3,7 +3,7 @@
 stopped and disconnected. The history checker (tests/judge) must find no violation in the results that the clients
 reported.
 
-    tests/conformance/hurt.py [DRIVER...] [--seed N]
+    tests/conformance/fault_injection.py [DRIVER...] [--seed N]
 
 Bursts of faults alternate with quiet periods for LQ_HURT_SECONDS (default 30, or 600 with LQ_LONG=1).
 """
@@ -19,17 +19,17 @@ import sys
 import tempfile
 import time
 
-import places
+import suite_paths
 from case import Limits
 from history import ANY_NODE
 from judge import judge, tell
 from lqcluster import Cluster
-from program import Client, Program, Failure, drivers, summary
+from driver_process import Client, Program, Failure, drivers, summary
 from proxy import Proxy
-from scene import together, until
-from stalls import StallMonitor
-from unexcused import STALL_S, Schedule, Unexcused
-from users import User
+from case_fixture import together, until
+from stall_monitor import StallMonitor
+from fault_free_time import STALL_S, Schedule, Unexcused
+from simulated_users import User
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
 # the same limits as for libloquet in tests/client/test_faults.py
@@ -126,7 +126,7 @@ async def record(cluster, chosen, schedule, seed):
         schedule.monitor.watch_event_loop()
         for program in programs:
             for _ in range(CLIENTS):
-                client = await Client(program).open([proxy.address for proxy in proxies], **places.tls_files())
+                client = await Client(program).open([proxy.address for proxy in proxies], **suite_paths.tls_files())
                 await connect(client)
                 users += [(User(client, events, done[program.driver.name], random.Random(seeds.random())), workload)
                           for workload in WORKLOADS]

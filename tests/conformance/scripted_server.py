@@ -12,7 +12,7 @@ import struct
 from time import monotonic as now
 
 import frames
-from program import Lie, Failure, need
+from driver_process import Lie, Failure, need
 
 TLS_HANDSHAKE = 0x16  # the first byte of a ClientHello
 

@@ -37,5 +37,5 @@ MISTAKES = [Mistake(*row) for row in (
     ("counts_from_answer", "leases.from_the_send,kind=A,lease=8", "too long"),
     ("perfect_clock", "leases.from_the_send,kind=K,lease=200", "too long"),
     ("ignores_key", "bad_responses.to_an_acquire,response=other_key", "gave ok"),
-    ("unknown_is_unsent", "real.at_each_byte,fault=cut,direction=down,wait=0", "which the server contradicts"),
+    ("unknown_is_unsent", "real_server.at_each_byte,fault=cut,direction=down,wait=0", "which the server contradicts"),
 )]

@@ -19,7 +19,7 @@ from ._instances import INSTANCE_CONFLICT, check_instances
 from ._lease import Lease, fits_basic_frame
 from ._pool import Pool
 from ._request import RetryPolicy, Request
-from ._servers import rng
+from ._server_selection import rng
 from ._wire import encode
 
 

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable
 from typing import Any, TypeVar, cast
 
 from ._arguments import File, Seconds, Settings, key_of, milliseconds, acquire_params, token_of, checked_int
-from ._engine import Engine
+from ._lock_operations import Engine
 from ._errors import Closed, Invalid, LoquetError
 from ._holder import Holder, Status
 from ._lease import Lease
