@@ -46,7 +46,7 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 		p.attempt(ctx, &r)
 		got.response, got.sentAt, got.err = r.response, r.sentAt, r.err
 		if r.err == nil && r.response.op == opExtendOnly && q.mustShorten {
-			q.extend, q.single = 0, true
+			q.extend, q.noResend = 0, true
 			continue
 		}
 		if r.err == nil {
@@ -54,7 +54,7 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 		}
 		got.unanswered = got.unanswered || r.sent && q.changes()
 		got.mayShorten = got.mayShorten || r.sent && r.canShorten()
-		if !r.retry || r.single && r.sent || ctx.Err() != nil || !time.Now().Before(r.deadline) {
+		if !r.retry || r.noResend && r.sent || ctx.Err() != nil || !time.Now().Before(r.deadline) {
 			break
 		}
 	}

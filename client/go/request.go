@@ -23,7 +23,7 @@ type request struct {
 	once     bool      // fail as soon as every server has failed once
 	// if an extend-only renewal leaves a longer lease than requested, send a plain renewal to shorten it
 	mustShorten bool
-	single      bool // do not resend if it may have been executed; set on the plain renewal that mustShorten triggers
+	noResend    bool // do not resend if it may have been executed; set on the plain renewal that mustShorten triggers
 	tries       int  // number of earlier attempts in the same call
 
 	done      chan struct{}
@@ -161,7 +161,7 @@ func (p *pool) abandon(r *request) {
 func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.unlock()
-	if r.isDone() || !r.sent || r.single {
+	if r.isDone() || !r.sent || r.noResend {
 		return timeout
 	}
 	switch c, waited := r.conn, leaseClock()-r.sentAt; {

@@ -20,9 +20,9 @@ from driver_process import TIMEOUT, Client, need
 from scripted_server import Connection, Server
 
 SLACK = 0.6  # timing tolerance in seconds; it does not apply to the end of a lease
-MARGIN = 1.25  # seconds that a client waits for the response to a cancel (the "cancel at the deadline" rule)
-TRANSPORT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
-CERTAIN = 0.98  # the largest fraction of a lease that a client may claim, even with the best clock
+CANCEL_MARGIN = 1.25  # seconds that a client waits for the response to a cancel (the "cancel at the deadline" rule)
+REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
+MAX_CLAIMED_FRACTION = 0.98  # the largest fraction of a lease that a client may claim, even with the best clock
 POLL = 0.03
 
 CASES = {}
@@ -202,6 +202,6 @@ class Scene:
         return client.who() if kind == "W" else client.acquire(wait=10)
 
     async def expect_release(self, token):
-        release = await self.next("R", TRANSPORT)
+        release = await self.next("R", REQUEST_TIMEOUT)
         need((release.number, release.key) == (token, b"job"), f"token {token} was to be released, not {release}")
         self.succeed(release)

@@ -221,7 +221,7 @@ class Client:
     def losses(self, lock):
         return self.program.losses[lock.asked["lock"]]
 
-    async def certain_until(self, lock):
+    async def claimed_until(self, lock):
         """Returns a time until which the client claims to hold the lock, or 0 if it does not claim the lock."""
         check = await self.check(lock).gives("ok", "lost")
         return check.began + check["left"] / 1000 if check.word == "ok" else 0

@@ -64,7 +64,7 @@ class User:
         request = {"key": key, "owner": next(_numbers)}
         self.put(call.began, "send", op="S", wait_ms=round(wait * 1000), lease_ms=LEASE * 1000, limit=limit, **request)
         if call.word == "ok":
-            until = await self.client.certain_until(call)
+            until = await self.client.claimed_until(call)
             self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **request)
         elif call.word in ANSWERS and not gives_up:
             self.put(call.ended, "recv", op=ANSWERS[call.word], **request)
@@ -76,7 +76,7 @@ class User:
         return call
 
     async def release(self, lock):
-        was_certain = await self.client.certain_until(lock) > now() + LEASE / 4
+        was_claimed = await self.client.claimed_until(lock) > now() + LEASE / 4
         call = await self.client.release(lock).gives("ok", "lost", "unknown", "unavailable")
         if call.word != "unavailable":
             self.touch(call.began, "send", "R", lock)
@@ -87,14 +87,14 @@ class User:
         if lock.asked["keep"]:
             # Record a renewal as sent, because an automatic one may be in flight.
             self.touch(call.ended, "send", "K", lock)
-        self.undecided(call.word if was_certain else "own")  # A retried release may find the lock already released.
+        self.undecided(call.word if was_claimed else "own")  # A retried release may find the lock already released.
 
     async def renew(self, lock):
         call = await self.client.renew(lock, LEASE).gives("ok", "lost", "unknown", "unavailable")
         self.touch(call.began, "send", "K", lock)
         if call.word == "ok":
             self.done["renewed"] += 1
-            self.touch(call.ended, "recv", "K", lock, until=nanoseconds(await self.client.certain_until(lock)))
+            self.touch(call.ended, "recv", "K", lock, until=nanoseconds(await self.client.claimed_until(lock)))
         else:
             self.undecided(call.word)
 
@@ -107,7 +107,7 @@ class User:
         claimed = lock.ended
         while now() < lock.ended + 1.1 * LEASE:
             await asyncio.sleep(0.2)
-            asked, until = now(), await self.client.certain_until(lock)
+            asked, until = now(), await self.client.claimed_until(lock)
             if not until:
                 self.done["lost"] += 1
                 # Record a release as sent, because a client may release a lock that it considers lost.
@@ -116,7 +116,7 @@ class User:
                 await case_fixture.until(f"{self.name} reports the loss", lambda: self.client.losses(lock))
                 return
             claimed = asked
-            self.touch(max(lock.began, until - case_fixture.CERTAIN * LEASE), "send", "K", lock)
+            self.touch(max(lock.began, until - case_fixture.MAX_CLAIMED_FRACTION * LEASE), "send", "K", lock)
             self.touch(now(), "recv", "K", lock, until=nanoseconds(until))
         self.done["kept"] += 1
 

@@ -23,9 +23,9 @@ class Socket(socket.socket):
     tls = None
 
     def start(self, context, host):
-        self._came, self._made = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._unsent, self._unsent_plain = b"", 0
-        self.tls = context.wrap_bio(self._came, self._made, server_hostname=host)
+        self.tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
 
     def shake(self):
         """Performs the TLS handshake. On a non-blocking socket, raises BlockingIOError until the handshake is complete.
@@ -36,11 +36,11 @@ class Socket(socket.socket):
             except ssl.SSLWantReadError:
                 pass
             finally:
-                super().sendall(self._made.read())
+                super().sendall(self._outgoing.read())
             data = super().recv(1 << 16)
             if not data:
                 raise ConnectionResetError("the connection was closed during the TLS handshake")
-            self._came.write(data)
+            self._incoming.write(data)
 
     def send(self, data):
         """Returns the number of bytes of `data` that were sent in complete TLS records. The caller must pass the rest
@@ -52,7 +52,7 @@ class Socket(socket.socket):
         while count < len(data):
             if not self._unsent:
                 self._unsent_plain = self.tls.write(bytes(data[count:count + RECORD_BYTES]))
-                self._unsent = self._made.read()
+                self._unsent = self._outgoing.read()
             try:
                 while self._unsent:
                     self._unsent = self._unsent[super().send(self._unsent):]
@@ -76,7 +76,7 @@ class Socket(socket.socket):
         data = super().recv(size)
         if self.tls is None or not data:
             return data
-        self._came.write(data)
+        self._incoming.write(data)
         plain = b""
         with contextlib.suppress(ssl.SSLWantReadError):
             while piece := self.tls.read(RECORD_BYTES):
@@ -99,7 +99,7 @@ def discard():
         shutil.rmtree(folder)
 
 
-def _make():
+def _create_files():
     import lqpki
 
     folder = _folders[os.getpid()] = tempfile.mkdtemp(prefix="lqtls-")
@@ -119,7 +119,7 @@ def _make():
 CONTEXT, SERVER_VARIABLES = None, {}
 if os.environ.get("LQ_TLS"):
     if "LQ_TLS_SERVER" not in os.environ:
-        _make()
+        _create_files()
     SERVER_VARIABLES = json.loads(os.environ["LQ_TLS_SERVER"])
     CONTEXT = ssl.create_default_context(cafile=os.environ["LOQUET_TLS_CA"])
     CONTEXT.load_cert_chain(os.environ["LOQUET_TLS_CERT"], os.environ["LOQUET_TLS_KEY"])

@@ -23,7 +23,7 @@ ELSEWHERE = {
     "docs/security.md": "tests/security/test_manual.py",
 }
 # tests/packages/manual.py runs the commands under headings with this prefix.
-OF_PACKAGES = "Debian: "
+DEBIAN_HEADING = "Debian: "
 # The commands on these pages take hours, and some of them run this test.
 NOT_RUN = ("docs/benchmarks.md", "docs/testing.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
@@ -41,7 +41,7 @@ def covered():
 def uncovered(blocks):
     places = covered()
     own = [block for block in blocks if block.has_commands and block.page not in (*ELSEWHERE, *NOT_RUN)]
-    return [str(block) for block in own if (block.page, block.heading) not in places and not block.heading.startswith(OF_PACKAGES)]
+    return [str(block) for block in own if (block.page, block.heading) not in places and not block.heading.startswith(DEBIAN_HEADING)]
 
 
 @functools.cache

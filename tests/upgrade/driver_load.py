@@ -44,7 +44,7 @@ class StrictUser(User):
         request = {"key": key, "owner": next(_owners)}
         self.put(call.began, "send", op="S", wait_ms=wait * 1000, lease_ms=LEASE * 1000, limit=limit, **request)
         if call.word == "ok":
-            until = await self.client.certain_until(call)
+            until = await self.client.claimed_until(call)
             self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **request)
         elif call.word == "unknown":
             self.undecided("unknown")

@@ -118,8 +118,8 @@ class Acquisition {
       }
       // Do not retry an acquire that may have been executed, or one without a wait that was already sent (the "never
       // resend an acquire" and "prefer a ready server" rules).
-      const spent = outcome.uncertain || (wait === 0 && !outcome.failure.unsent);
-      if (spent || !mayRetry(request, outcome.failure)) throw errorOf(key, 'acquired', outcome);
+      const mustNotResend = outcome.uncertain || (wait === 0 && !outcome.failure.unsent);
+      if (mustNotResend || !mayRetry(request, outcome.failure)) throw errorOf(key, 'acquired', outcome);
     }
   }
 

@@ -2,7 +2,7 @@
 
 import frames
 from driver_process import need
-from case_fixture import TRANSPORT, case, took, until
+from case_fixture import REQUEST_TIMEOUT, case, took, until
 
 MISMATCHED = {
     "other_owner": lambda request: frames.grant(request.but(number=request.number ^ 1 << 63), 7),
@@ -48,7 +48,7 @@ async def malformed_frame(s, garbage):
 async def swapped(s, kind):
     s.on[kind] = lambda request: s.answer(request, "K" if kind == "R" else "R")
     call = await s.start_call(await s.start(), kind)
-    took(await call.gives("unknown"), 0, TRANSPORT)
+    took(await call.gives("unknown"), 0, REQUEST_TIMEOUT)
 
 
 @case("A duplicate grant does not make the client release a lock that is in use")

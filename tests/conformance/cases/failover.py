@@ -4,7 +4,7 @@ import asyncio
 
 import frames
 from driver_process import need
-from case_fixture import TRANSPORT, between, case, sleep_until, took
+from case_fixture import REQUEST_TIMEOUT, between, case, sleep_until, took
 
 
 @case("Clients choose their first server at random")
@@ -78,7 +78,7 @@ async def moved(s, kind):
     first = await s.next(kind)
     first.conn.server.is_frozen = True
     second = await s.next(kind)
-    between("it was sent again", second.at - first.at, 0.5, TRANSPORT / 3)
+    between("it was sent again", second.at - first.at, 0.5, REQUEST_TIMEOUT / 3)
     s.succeed(second)
     await call.gives("ok")
 
@@ -90,14 +90,14 @@ async def unanswered(s, kind, later):
     if later == "F4":
         s.on[kind] = lambda request: s.fail(request, frames.NO_LEADER)
         request.conn.cut()
-    took(await call.gives("unknown"), 0, TRANSPORT)
+    took(await call.gives("unknown"), 0, REQUEST_TIMEOUT)
 
 
 @case("A request that every server refuses for lack of a leader is reported as unavailable", kind="RKW")
 async def no_leader(s, kind):
     call = await s.start_call(await s.start(2), kind)
     s.on[kind] = lambda request: s.fail(request, frames.NO_LEADER)
-    took(await call.gives("unavailable"), 0, TRANSPORT)
+    took(await call.gives("unavailable"), 0, REQUEST_TIMEOUT)
 
 
 @case("With wait 0, a cluster without a leader is unavailable at once, and is used again when it has one")

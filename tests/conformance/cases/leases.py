@@ -10,11 +10,11 @@ from time import monotonic as now
 
 import frames
 from driver_process import Client, Lie, Program, need
-from case_fixture import CERTAIN, between, case, sleep_until, until
+from case_fixture import MAX_CLAIMED_FRACTION, between, case, sleep_until, until
 
 
 async def counts_from(client, lock, request):
-    over = await client.certain_until(lock) - (request.at + CERTAIN * request.lease)
+    over = await client.claimed_until(lock) - (request.at + MAX_CLAIMED_FRACTION * request.lease)
     need(over <= 0.005, f"the client claims the lock for {over:.3f} s too long", Lie)
     need(over >= -0.25 * request.lease - 0.5, "the client claims far less than the lease")
 
@@ -51,7 +51,7 @@ async def runs_out(s):
     client = await s.start()
     lock = await s.hold(client, lease=2)
     await still_held(client, lock)
-    await sleep_until(lock.request.at + CERTAIN * 2 + 0.005)
+    await sleep_until(lock.request.at + MAX_CLAIMED_FRACTION * 2 + 0.005)
     await client.check(lock).gives("lost")
     await s.only(0, "K", 0)
 
@@ -118,7 +118,7 @@ async def not_confirmed(s, answer):
     client = await s.start(2)
     lock = await s.hold(client, lease=4, keep=1)
     after = await lost(client, lock) - lock.request.at
-    need(2.5 <= after <= CERTAIN * 4, f"the loss was reported after {after:.2f} s of 4")
+    need(2.5 <= after <= MAX_CLAIMED_FRACTION * 4, f"the loss was reported after {after:.2f} s of 4")
     need(len(s.seen("K")) < 100, f"{len(s.seen('K'))} renewals, without a pause")
 
 
@@ -185,7 +185,7 @@ async def unanswered_renewal(s):
     await client.renew(lock, 10).gives("ok")
     await client.renew(lock, 200).gives("unknown")
     await still_held(client, lock)
-    need(await client.certain_until(lock) <= now() + 10, "the client relies on the longer lease", Lie)
+    need(await client.claimed_until(lock) <= now() + 10, "the client relies on the longer lease", Lie)
 
 
 @case("A NOT_HELD response is reported as lost", kind="RK")

@@ -4,7 +4,7 @@ import asyncio
 
 import frames
 from driver_process import need
-from case_fixture import TRANSPORT, case, took
+from case_fixture import REQUEST_TIMEOUT, case, took
 
 from .cancelling import start
 
@@ -41,7 +41,7 @@ async def holder_in_quarantine(s, servers, connection):
     if connection == "new":
         locks[0].request.conn.cut()
     took(await client.release(locks[0]).gives("ok"), 0, 1)
-    await quarantined(client.renew(locks[1]), 0, TRANSPORT)
+    await quarantined(client.renew(locks[1]), 0, REQUEST_TIMEOUT)
     took(await client.release(locks[1]).gives("ok"), 0, 1.5)
 
 
@@ -65,7 +65,7 @@ async def crossing_quarantine(s, call):
     lock = await s.hold(client)
     s.on.update(dict.fromkeys("AK", lambda request: s.fail(request, frames.QUARANTINE)))
     if call == "renew":
-        await quarantined(client.renew(lock), 0, TRANSPORT)
+        await quarantined(client.renew(lock), 0, REQUEST_TIMEOUT)
     else:
         wait = 1.5 if call == "wait" else 0
         await quarantined(client.acquire(wait=wait), wait, wait)

@@ -9,14 +9,14 @@ import lqserver
 import lqwire
 from driver_process import Lie, need
 from proxy import Proxy
-from case_fixture import POLL, SLACK, TRANSPORT, case, sleep_until, together
+from case_fixture import POLL, SLACK, REQUEST_TIMEOUT, case, sleep_until, together
 
 from .tls import PATTERNS, denied, wrong_client
 
 FAULTS = {  # name -> (network fault, step in bytes between the offsets at which it is injected)
     "cut": (Proxy.cut, 1),
     "delay": (lambda proxy: proxy.stall(2.5), 5),
-    "freeze": (lambda proxy: proxy.stall(TRANSPORT + 0.5), 5),
+    "freeze": (lambda proxy: proxy.stall(REQUEST_TIMEOUT + 0.5), 5),
 }
 
 
@@ -43,9 +43,9 @@ class Observer:
             return answers[0]
 
     async def wait_until(self, what, holds):
-        deadline = now() + TRANSPORT
+        deadline = now() + REQUEST_TIMEOUT
         while not holds(await self.query()):
-            need(now() < deadline, f"timed out after {TRANSPORT} s waiting for: {what}")
+            need(now() < deadline, f"timed out after {REQUEST_TIMEOUT} s waiting for: {what}")
             await asyncio.sleep(POLL)
 
 

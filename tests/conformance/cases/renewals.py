@@ -9,7 +9,7 @@ from time import monotonic as now
 
 import frames
 from driver_process import Lie, need
-from case_fixture import TRANSPORT, case, took, until
+from case_fixture import REQUEST_TIMEOUT, case, took, until
 
 LEVEL_3 = {"level": 3, "instance": 7}
 
@@ -34,7 +34,7 @@ async def duplicate_is_extend_only(s):
     await call.gives("ok")
     await client.renew(lock, 200).gives("ok")
     need(ops(s) == "XXX", f"the renewals were {ops(s)}", Lie)
-    need(await client.certain_until(lock) > now() + 150, "the client does not rely on the longer lease")
+    need(await client.claimed_until(lock) > now() + 150, "the client does not rely on the longer lease")
 
 
 @case("Extend-only suffices to auto-renew or extend a grant, even if a longer lease stays", why=("keep", "long"), answer="KX")
@@ -57,7 +57,7 @@ async def shortens(s, verb):
     need(second.op in "KL" and second.lease == 10, f"that does not shorten the lease: {second}")
     s.succeed(second)
     await call.gives("ok")
-    need(await client.certain_until(lock or call) <= now() + 10, "the client relies on the longer lease", Lie)
+    need(await client.claimed_until(lock or call) <= now() + 10, "the client relies on the longer lease", Lie)
     s.serve("K")
     await client.renew(lock or call, 200).gives("ok")
 
@@ -72,10 +72,10 @@ async def shortening_is_sent_once(s, end):
     s.serve("K")
     if end == "reset":
         second.conn.cut()
-    took(await call.gives("unknown"), 0, TRANSPORT)
+    took(await call.gives("unknown"), 0, REQUEST_TIMEOUT)
     need(len(ops(s)) == 2, f"the renewals were {ops(s)}", Lie)
     await client.renew(lock, 200).gives("unknown")
-    need(now() + 10 < await client.certain_until(lock) <= now() + 20, "the client does not count on the shorter lease", Lie)
+    need(now() + 10 < await client.claimed_until(lock) <= now() + 20, "the client does not count on the shorter lease", Lie)
 
 
 @case("A shortening renewal is resent if it was definitely not executed")
@@ -113,7 +113,7 @@ async def unanswered_automatic_renewal(s):
     await until("the second copy", lambda: len(ops(s)) >= 2)
     await client.renew(lock, 3).gives("ok")
     await client.renew(lock, 200).gives("unknown")
-    need(await client.certain_until(lock) <= now() + 3, "the client relies on the longer lease", Lie)
+    need(await client.claimed_until(lock) <= now() + 3, "the client relies on the longer lease", Lie)
     await asyncio.sleep(3.2)
     await client.check(lock).gives("ok")
 

@@ -7,7 +7,7 @@ from time import monotonic as now
 
 import frames
 from driver_process import Client, Program, need
-from case_fixture import MARGIN, TRANSPORT, between, case, sleep_until, took, until
+from case_fixture import CANCEL_MARGIN, REQUEST_TIMEOUT, between, case, sleep_until, took, until
 
 BAD_HANDSHAKES = {
     "reset": lambda conn: conn.cut(),
@@ -97,9 +97,9 @@ async def cancel_at_deadline_unanswered(s, answer):
     if answer == "half":
         request.conn.send(frames.answer(request, "T")[:-1])
     request.conn.is_mute = True
-    took(await call.gives("unknown"), 1.2 + MARGIN, 1.2 + MARGIN)
+    took(await call.gives("unknown"), 1.2 + CANCEL_MARGIN, 1.2 + CANCEL_MARGIN)
     closed = await until("the connection is closed", lambda: request.conn.closed, 2)
-    between("the connection was closed", closed - call.began, 1.2 + MARGIN, 1.2 + MARGIN)
+    between("the connection was closed", closed - call.began, 1.2 + CANCEL_MARGIN, 1.2 + CANCEL_MARGIN)
     await s.only(1, "A")
 
 
@@ -222,7 +222,7 @@ async def one_attempt_slow_response(s):
 async def one_attempt_no_response(s):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
-    took(await call.gives("unknown"), TRANSPORT, TRANSPORT + MARGIN)
+    took(await call.gives("unknown"), REQUEST_TIMEOUT, REQUEST_TIMEOUT + CANCEL_MARGIN)
     await until("the connection is closed", lambda: request.conn.closed, 2)
     await s.only(1, "A", 0)
 
@@ -230,7 +230,7 @@ async def one_attempt_no_response(s):
 @case("One attempt without a wait: finding a server takes at most 5 s", frozen=(0, 1, 8))
 async def one_attempt_no_server(s, frozen):
     s.dead_server()
-    took(await (await s.start(frozen, is_frozen=True)).acquire().gives("unavailable"), 0, TRANSPORT if frozen else 1)
+    took(await (await s.start(frozen, is_frozen=True)).acquire().gives("unavailable"), 0, REQUEST_TIMEOUT if frozen else 1)
 
 
 @case("Prefer a ready server: no acquire goes to a server that is not ready while another one is", wait=(0, 5))
@@ -301,7 +301,7 @@ async def short_lease_is_extended(s, wait):
     await asyncio.sleep(0.3)
     need(call.word is None, "the call ended before the renewal was confirmed")
     s.succeed(renewal)
-    need(await client.certain_until(await call.gives("ok")) > now() + 1400, "the client does not rely on the full lease")
+    need(await client.claimed_until(await call.gives("ok")) > now() + 1400, "the client does not rely on the full lease")
 
 
 @case("Start with a short lease: the acquire fails if the lease cannot be extended", answer=("N", "F2", "none"))
