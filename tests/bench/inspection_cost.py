@@ -58,7 +58,7 @@ def look(goals: Goals, mode: str, server: servers.Server, seconds: int) -> None:
     new = {bound: count - before[bound] for bound, count in turns(admin).items()}
     longest = min(bound for bound, count in new.items() if count == max(new.values()))
     goals.at_most(f"{mode}: % of a processor", busy - idle, 2, "%.2f")
-    goals.at_most(f"{mode}: no turn is longer than, CPU ms", 1000 * longest, 10, "%.1f")
+    goals.at_most(f"{mode}: upper bound of the longest event loop iteration, CPU ms", 1000 * longest, 10, "%.1f")
 
 
 def measure(goals: Goals, mode: str, options: argparse.Namespace) -> None:

@@ -103,7 +103,7 @@ def hold(cluster: clusters.Loquet, locks: int) -> None:
 def still_held(cluster: clusters.Loquet, locks: int) -> int:
     held = cluster.status()["table"]["keys"]
     if held < locks:
-        raise clusters.ClusterTrouble("only %d of %d locks were held to the end: take a shorter --tail-duration" % (held, locks))
+        raise clusters.ClusterTrouble("only %d of %d locks were held to the end: use a shorter --tail-duration" % (held, locks))
     return held
 
 

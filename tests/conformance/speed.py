@@ -57,7 +57,7 @@ def main():
         print(f"FAILED: {failure}\n{summary(failed=1)}")
         return 1
     failed = 0
-    print("| client | pairs per second | share of C | least and most of the rounds | goal |\n| --- | --- | --- | --- | --- |")
+    print("| client | pairs per second | share of C | range over the rounds | goal |\n| --- | --- | --- | --- | --- |")
     for driver in chosen:
         shares = [its / of_c for its, of_c in zip(rates[driver.name], rates["c"])]
         share, goal = statistics.median(shares), driver.entry.get("speed", 0)

@@ -65,7 +65,7 @@ class Engine(lqshell.Shell):
                 assert not self.containers, "the volumes are in use"
                 remove_volumes(names)
             case _:
-                raise AssertionError(f"the test does not know: {command}")
+                raise AssertionError(f"unsupported by the docker emulation: {command}")
         return 0, ""
 
     def start(self, image, spec, ports):
@@ -102,7 +102,7 @@ class Engine(lqshell.Shell):
     def spec_of(self, name, service, variables):
         """Returns the container spec of a service. `variables` is the shell's environment, which supplies any
         variable that has no value in the Compose file."""
-        assert not (unknown := [key for key in service if service[key] and key not in KNOWN]), f"the test does not know {unknown}"
+        assert not (unknown := [key for key in service if service[key] and key not in KNOWN]), f"unsupported Compose keys: {unknown}"
         image, mounts = self.images[service["image"]], []
         for volume in service["volumes"]:
             if volume["type"] == "volume":

@@ -130,7 +130,7 @@ class Pod:
         while not self.is_deleted:
             assert self.container.runs(), f"{self.name} has ended"
             has_started = has_started or self.probe("startupProbe")
-            assert not has_started or self.probe("livenessProbe"), f"{self.name} does not count as alive"
+            assert not has_started or self.probe("livenessProbe"), f"{self.name} failed its liveness probe"
             failures = 0 if has_started and self.probe("readinessProbe") else failures + 1
             probe = self.wanted.get("readinessProbe", {"failureThreshold": 1, "periodSeconds": 1})
             self.report(failures < (probe["failureThreshold"] if self.is_ready else 1))

@@ -41,14 +41,14 @@ class Image:
             elif instruction == "HEALTHCHECK":
                 self.health = json.loads(rest.partition(" CMD ")[2])
             else:
-                assert instruction == "EXPOSE", f"the test does not know {instruction}"
+                assert instruction == "EXPOSE", f"the image build emulation does not support {instruction}"
 
     def copy(self, build, words):
         user, group, source, target = re.fullmatch(r"--from=build (?:--chown=(\d+):(\d+) )?(\S+) /(\S*)", words).groups("0")
         if f"RUN deploy/container/rootfs.sh {source} " in build:
             run("cp", "-aT", os.environ["LQ_IMAGE"], self.root / target)
         else:
-            assert f"RUN mkdir {source}\n" in build, f"the first stage does not make {source}"
+            assert f"RUN mkdir {source}\n" in build, f"the first build stage does not create {source}"
             (self.root / target).mkdir()
         give(self.root / target, int(user), int(group))
 

@@ -121,7 +121,7 @@ class Machine:
 
     def find_init(self):
         if self.process.poll() is not None:
-            raise RuntimeError("the machine does not boot:\n" + (self.folder / "console").read_text(errors="replace"))
+            raise RuntimeError("the machine failed to boot:\n" + (self.folder / "console").read_text(errors="replace"))
         procs = self.cgroup / "payload/init.scope/cgroup.procs"
         pids = procs.read_text().split() if procs.exists() else []
         assert len(pids) == 1, "systemd does not run"

@@ -33,7 +33,7 @@ def run(*words, status=0, **options):
 def until(what, look):
     end = time.monotonic() + PATIENCE_S
     while not (found := look()):
-        assert time.monotonic() < end, f"waited in vain for {what}"
+        assert time.monotonic() < end, f"timed out waiting for {what}"
         time.sleep(0.1)
     return found
 
