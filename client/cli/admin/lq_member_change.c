@@ -54,8 +54,8 @@ struct round {
     size_t n_answered;
     char denial[400]; /* a node's ACL or certificate error, or "" */
     uint32_t leader;  /* the leader according to some node, or 0 */
-    bool
-        is_leader_hint_stale; /* `leader` itself denied being the leader, so an election is likely */
+    /* `leader` itself denied being the leader, so an election is likely. */
+    bool is_leader_hint_stale;
     uint32_t asked[LQ_ENDPOINTS_MAX];
 };
 

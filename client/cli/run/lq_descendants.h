@@ -10,7 +10,7 @@
 /* Returns true if the calling process has any descendants. */
 bool lq_descendants_exist(void);
 
-/* Sends a signal to all descendants outside the process group `skipped_group`, or to all if it is 0.
+/* Sends a signal to all descendants outside process group `skipped_group`, or to all if it is 0.
  * Processes forked during the call may be missed, so repeat the call until none is left. An
  * unrelated process that reuses a descendant's PID is never signaled. */
 void lq_descendants_signal(int number, pid_t skipped_group);
