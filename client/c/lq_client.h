@@ -13,11 +13,11 @@
  *        | another thread polls  | worker is busy              |
  *        '--------------------> sleeps ------------------------'
  *
- * The worker is the client's background thread (lq_background_thread.c). It is idle while nothing is pending
- * or a caller is polling. It polls on behalf of sleeping callers, automatic renewals and cleanup
- * releases. It also runs callbacks, without holding the mutex, and a caller polls in its place
- * meanwhile. Host names are resolved again in a separate thread (lq_dns_refresh.h), because that
- * may take a long time.
+ * The worker is the client's background thread (lq_background_thread.c). It is idle while nothing
+ * is pending or a caller is polling. It polls on behalf of sleeping callers, automatic renewals and
+ * cleanup releases. It also runs callbacks, without holding the mutex, and a caller polls in its
+ * place meanwhile. Host names are resolved again in a separate thread (lq_dns_refresh.h), because
+ * that may take a long time.
  *
  * All threads share one alarm timer. It is set to the earliest deadline and is never postponed
  * before it fires, so requests that are answered in time cost no system call for the timer. */

@@ -1,6 +1,6 @@
 /* Mutants of the client core: deliberate bugs that the randomized test must detect
- * (tests/unit/client/test_client_random.c). lq_planted_faults.h provides the mechanism. Most of them break
- * one of the client rules in docs/protocol.md. */
+ * (tests/unit/client/test_client_random.c). lq_planted_faults.h provides the mechanism. Most of
+ * them break one of the client rules in docs/protocol.md. */
 #ifndef LQ_CLIENT_PLANTED_FAULTS_H
 #define LQ_CLIENT_PLANTED_FAULTS_H
 

@@ -46,8 +46,8 @@ __attribute__((format(printf, 2, 3))) void lq_out_note(const struct lq_cli *cli,
 /* Prints a note that suggests the `loquet why` command for this grant. */
 void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token);
 
-/* Returns the lq_text_key_warning warning for the command's key, or NULL if there is no warning or no
- * key. */
+/* Returns the lq_text_key_warning warning for the command's key, or NULL if there is no warning or
+ * no key. */
 const char *lq_out_key_warning(const struct lq_cli *cli);
 
 /* Flushes standard output. lq_out_end_json first prints and frees `object`. Both return LQ_EXIT_OK,
