@@ -41,7 +41,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     lq_list_init(&hub->sessions);
     lq_list_init(&hub->touched);
     lq_list_init(&hub->progress);
-    lq_list_init(&hub->fresh);
+    lq_list_init(&hub->unsubmitted);
     lq_list_init(&hub->orphans);
     lq_list_init(&hub->stalled);
     lq_map_init(&hub->by_owner, lq_request_owner_hash, hub);
@@ -64,13 +64,13 @@ static void free_requests(struct lq_hub *hub, struct lq_list *requests)
     }
 }
 
-/* Frees the queued cancels, which are only in the `fresh` list. All other requests are freed
+/* Frees the queued cancels, which are only in the `unsubmitted` list. All other requests are freed
  * through their session's lists. */
-static void free_fresh_cancels(struct lq_hub *hub)
+static void free_unsubmitted_cancels(struct lq_hub *hub)
 {
     struct lq_list *member;
-    while ((member = lq_list_take(&hub->fresh)) != NULL) {
-        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_fresh);
+    while ((member = lq_list_take(&hub->unsubmitted)) != NULL) {
+        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_unsubmitted);
         if (lq_list_is_empty(&request->in_session)) {
             lq_request_free(hub, request);
         }
@@ -92,7 +92,7 @@ void lq_hub_free(struct lq_hub *hub)
     if (hub == NULL) {
         return;
     }
-    free_fresh_cancels(hub);
+    free_unsubmitted_cancels(hub);
     free_requests(hub, &hub->orphans);
     free_sessions(hub);
     lq_map_done(&hub->by_owner);
@@ -124,7 +124,7 @@ static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 static void progress_sessions(struct lq_hub *hub, uint64_t budget)
 {
     struct lq_list *member;
-    while (budget > 0 && hub->n_fresh < LQ_ITERATION_CLOSE_WORK &&
+    while (budget > 0 && hub->n_unsubmitted < LQ_ITERATION_CLOSE_WORK &&
            (member = lq_list_take(&hub->progress)) != NULL) {
         budget = lq_session_progress(LQ_CONTAINER(member, struct lq_session, in_progress), budget);
     }
@@ -203,8 +203,8 @@ uint64_t lq_hub_input_work(const struct lq_hub *hub)
 uint64_t lq_hub_deadline(const struct lq_hub *hub)
 {
     uint64_t deadline = hub->backend->ops->deadline(hub->backend);
-    if (hub->n_fresh > 0 || !lq_list_is_empty(&hub->progress) || !lq_list_is_empty(&hub->stalled) ||
-        !lq_list_is_empty(&hub->touched)) {
+    if (hub->n_unsubmitted > 0 || !lq_list_is_empty(&hub->progress) ||
+        !lq_list_is_empty(&hub->stalled) || !lq_list_is_empty(&hub->touched)) {
         return 0;
     }
     deadline = lq_earlier(deadline, lq_deadlines_first_ms(&hub->waits));
@@ -226,7 +226,8 @@ bool lq_hub_has_stopped(const struct lq_hub *hub)
 
 bool lq_hub_is_empty(const struct lq_hub *hub)
 {
-    return lq_list_is_empty(&hub->sessions) && lq_list_is_empty(&hub->orphans) && hub->n_fresh == 0;
+    return lq_list_is_empty(&hub->sessions) && lq_list_is_empty(&hub->orphans) &&
+           hub->n_unsubmitted == 0;
 }
 
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub)

@@ -38,10 +38,10 @@ struct lq_session {
     struct lq_list in_progress; /* linked in ENDING and GONE, or in OPEN with deferred work */
     struct lq_list requests;    /* pending requests, in arrival order */
     struct lq_list cancelling;  /* pending requests that are already canceled or cannot be */
-    uint64_t n_open;            /* number of requests in both lists; excludes cancels */
-    uint64_t n_changes;         /* how many of `n_open` are releases and renewals */
+    uint64_t n_pending;         /* number of requests in both lists; excludes cancels */
+    uint64_t n_changes;         /* how many of `n_pending` are releases and renewals */
     uint64_t n_unchecked;       /* upper bound on requests still to be checked against a new ACL */
-    uint64_t n_fresh;           /* requests not yet submitted to the backend */
+    uint64_t n_unsubmitted;     /* requests not yet submitted to the backend */
     struct lq_list in_stalled;  /* linked if the session stalled since the last iteration */
     struct lq_heap_node by_stall; /* while stalled: the deadline for the client to read */
     uint8_t *carry; /* undecoded input: a partial frame, or frames that are held back */
@@ -70,10 +70,10 @@ struct lq_hub {
     struct lq_list sessions; /* all sessions, including those whose connection is closed */
     struct lq_list touched;
     struct lq_list progress;
-    struct lq_list fresh; /* requests for the next iteration, in arrival order */
+    struct lq_list unsubmitted; /* requests for the next iteration, in arrival order */
     /* Releases that have no session: those of undelivered grants, and forced releases. */
     struct lq_list orphans;
-    uint64_t n_fresh;
+    uint64_t n_unsubmitted;
     uint64_t input_work; /* input since the last iteration, measured in frames */
     struct lq_map by_owner;
     struct lq_deadlines waits;
@@ -161,7 +161,7 @@ static inline bool lq_session_ended_by_client(const struct lq_session *session)
 /* Returns true if the client ended the session and all its requests have been submitted. */
 static inline bool lq_session_is_drained(const struct lq_session *session)
 {
-    return lq_session_ended_by_client(session) && session->n_fresh == 0;
+    return lq_session_ended_by_client(session) && session->n_unsubmitted == 0;
 }
 
 /* Queues a response. Does nothing if the session can no longer respond. */

@@ -56,7 +56,7 @@ struct lq_request {
     struct lq_request *undoes;      /* for a release, the acquire that waits for it; else NULL */
     uint64_t submitted_ms;          /* when the request was submitted to the backend */
     struct lq_list in_session; /* in the session's `requests` or `cancelling`, or in `orphans` */
-    struct lq_list in_fresh;   /* linked while decoded but not yet submitted */
+    struct lq_list in_unsubmitted; /* linked while decoded but not yet submitted */
     union {
         /* Lets CANCEL find a waiting acquire (oldest duplicate only). */
         struct lq_map_node by_owner;

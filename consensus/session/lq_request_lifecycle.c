@@ -80,8 +80,8 @@ static void unlist_by_owner(struct lq_hub *hub, struct lq_request *request)
 
 static void queue(struct lq_hub *hub, struct lq_request *request)
 {
-    lq_list_append(&hub->fresh, &request->in_fresh);
-    hub->n_fresh++;
+    lq_list_append(&hub->unsubmitted, &request->in_unsubmitted);
+    hub->n_unsubmitted++;
 }
 
 /* Returns the client name to put in commands, or NULL at feature level 1, whose commands have no
@@ -95,10 +95,10 @@ void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struc
 {
     struct lq_request *request = lq_request_new(hub, frame, caller_of(session));
     request->session = session;
-    session->n_fresh++;
+    session->n_unsubmitted++;
     if (frame->op != LQ_OP_CANCEL) {
         lq_list_append(&session->requests, &request->in_session);
-        session->n_open++;
+        session->n_pending++;
         session->n_changes += lq_op_is_change(frame->op);
     }
     queue(hub, request);
@@ -436,7 +436,7 @@ static void submit(struct lq_hub *hub, struct lq_list *batch)
 {
     struct lq_list *member;
     while ((member = lq_list_take(batch)) != NULL) {
-        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_fresh);
+        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_unsubmitted);
         struct lq_session *session = request->session;
         if (request->op == LQ_OP_CANCEL) {
             execute_cancel(hub, request);
@@ -446,7 +446,7 @@ static void submit(struct lq_hub *hub, struct lq_list *batch)
             lq_requests_take_answers(hub);
         }
         if (session != NULL) {
-            session->n_fresh--;
+            session->n_unsubmitted--;
         }
     }
 }
@@ -455,14 +455,14 @@ void lq_requests_submit_ended(struct lq_hub *hub)
 {
     struct lq_list last, *next;
     lq_list_init(&last);
-    for (struct lq_list *at = hub->fresh.next; at != &hub->fresh; at = next) {
+    for (struct lq_list *at = hub->unsubmitted.next; at != &hub->unsubmitted; at = next) {
         const struct lq_session *session =
-            LQ_CONTAINER(at, const struct lq_request, in_fresh)->session;
+            LQ_CONTAINER(at, const struct lq_request, in_unsubmitted)->session;
         next = at->next;
         if (session != NULL && lq_session_ended_by_client(session)) {
             lq_list_remove(at);
             lq_list_append(&last, at);
-            hub->n_fresh--;
+            hub->n_unsubmitted--;
         }
     }
     submit(hub, &last);
@@ -472,8 +472,8 @@ void lq_requests_submit(struct lq_hub *hub)
 {
     struct lq_list batch;
     lq_list_init(&batch);
-    lq_list_splice(&batch, &hub->fresh);
-    hub->n_fresh = 0;
+    lq_list_splice(&batch, &hub->unsubmitted);
+    hub->n_unsubmitted = 0;
     submit(hub, &batch);
 }
 

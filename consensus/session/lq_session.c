@@ -174,7 +174,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     if (lq_op_needs_level_2(frame->op) && refuse_if_invalid(session, frame)) {
         return true;
     }
-    if (session->n_open < hub->options.requests_max || frame->op == LQ_OP_CANCEL) {
+    if (session->n_pending < hub->options.requests_max || frame->op == LQ_OP_CANCEL) {
         lq_requests_add(hub, session, frame);
         return true;
     }
@@ -298,7 +298,7 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
 static void resume(struct lq_session *session)
 {
     size_t len, used;
-    if (!session->is_held_back || session->n_open >= session->hub->options.requests_max) {
+    if (!session->is_held_back || session->n_pending >= session->hub->options.requests_max) {
         return;
     }
     session->is_held_back = false;
@@ -380,8 +380,8 @@ void lq_session_closed(struct lq_session *session)
 
 void lq_session_request_done(struct lq_session *session)
 {
-    LQ_CHECK(session->n_open > 0);
-    session->n_open--;
+    LQ_CHECK(session->n_pending > 0);
+    session->n_pending--;
     if (session->state != LQ_SESSION_OPEN || session->is_held_back) {
         lq_session_schedule_progress(session);
     }
@@ -402,7 +402,7 @@ static uint64_t release_unsent_grants(struct lq_session *session, uint64_t budge
 
 static void advance_ending(struct lq_session *session)
 {
-    if (session->n_open == 0) {
+    if (session->n_pending == 0) {
         finish(session);
     } else if (!lq_list_is_empty(&session->requests)) {
         /* The budget ran out. In the other case, the last answer reschedules the session. */
@@ -412,7 +412,7 @@ static void advance_ending(struct lq_session *session)
 
 static void advance_gone(struct lq_session *session)
 {
-    if (session->n_open == 0 && session->out.unread == 0) {
+    if (session->n_pending == 0 && session->out.unread == 0) {
         lq_session_free(session);
     } else if (!lq_list_is_empty(&session->requests) || session->out.unread > 0) {
         lq_session_schedule_progress(session);

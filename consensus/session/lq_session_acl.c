@@ -67,8 +67,8 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
     hub->acl = acl;
     for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
-        if (session->state == LQ_SESSION_OPEN && session->n_open > 0) {
-            session->n_unchecked = session->n_open;
+        if (session->state == LQ_SESSION_OPEN && session->n_pending > 0) {
+            session->n_unchecked = session->n_pending;
             lq_session_schedule_progress(session);
         }
     }

@@ -91,9 +91,9 @@ static bool has_room_for_waiter(const struct lq_apply *apply, const struct lq_lo
                                 const struct lq_grantee *grantee)
 {
     const struct lq_table *table = apply->table;
-    const struct lq_table_limits *caps = &apply->stamp->limits;
+    const struct lq_table_limits *limits = &apply->stamp->limits;
     uint64_t here = lock->queue == NULL ? 0 : lock->queue->count;
-    return here < caps->waiters_per_key && table->waiters.count < caps->waiters &&
+    return here < limits->waiters_per_key && table->waiters.count < limits->waiters &&
            has_room(apply,
                     lq_waiter_bytes(lock->key_len) + lq_name_added_bytes(table, grantee->name));
 }

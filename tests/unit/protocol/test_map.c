@@ -46,7 +46,7 @@ static hash_fn *const hashes[] = {hash_well, hash_high, hash_poorly};
 
 /* ---- A map paired with a reference array of its items. */
 
-struct both {
+struct checked_map {
     struct lq_map map;
     hash_fn *hash;
     struct item **items;
@@ -55,14 +55,14 @@ struct both {
 
 static uint64_t hash_node(const struct lq_map_node *node, const void *context)
 {
-    const struct both *both = context;
-    return both->hash(LQ_CONTAINER(node, const struct item, node)->key);
+    const struct checked_map *checked = context;
+    return checked->hash(LQ_CONTAINER(node, const struct item, node)->key);
 }
 
-static void both_init(struct both *both, hash_fn *hash)
+static void checked_init(struct checked_map *checked, hash_fn *hash)
 {
-    *both = (struct both){.hash = hash};
-    lq_map_init(&both->map, hash_node, both);
+    *checked = (struct checked_map){.hash = hash};
+    lq_map_init(&checked->map, hash_node, checked);
 }
 
 static void free_item(struct lq_map_node *node, void *argument)
@@ -72,13 +72,13 @@ static void free_item(struct lq_map_node *node, void *argument)
 }
 
 /* Frees the items from within lq_map_each, as the lock table does. */
-static void both_done(struct both *both)
+static void checked_done(struct checked_map *checked)
 {
     size_t freed = 0;
-    lq_map_each(&both->map, free_item, &freed);
-    LQ_FAST_ASSERT(freed == both->n);
-    lq_map_done(&both->map);
-    free(both->items);
+    lq_map_each(&checked->map, free_item, &freed);
+    LQ_FAST_ASSERT(freed == checked->n);
+    lq_map_done(&checked->map);
+    free(checked->items);
 }
 
 /* Checks that one operation migrated at most LQ_MAP_STEP buckets and kept the map's invariants. */
@@ -96,49 +96,49 @@ static void check_step(const struct lq_map *before, const struct lq_map *after)
     LQ_FAST_ASSERT((after->n_buckets & (after->n_buckets - 1)) == 0);
 }
 
-static void both_insert(struct both *both, uint64_t key)
+static void checked_insert(struct checked_map *checked, uint64_t key)
 {
     struct item *item = calloc(1, sizeof *item);
-    struct lq_map before = both->map;
-    if (both->n == both->cap) {
-        both->cap = both->cap == 0 ? 16 : 2 * both->cap;
-        both->items = realloc(both->items, both->cap * sizeof(struct item *));
+    struct lq_map before = checked->map;
+    if (checked->n == checked->cap) {
+        checked->cap = checked->cap == 0 ? 16 : 2 * checked->cap;
+        checked->items = realloc(checked->items, checked->cap * sizeof(struct item *));
     }
     item->key = key;
-    item->at = both->n;
-    both->items[both->n++] = item;
-    lq_map_insert(&both->map, &item->node, both->hash(key));
-    check_step(&before, &both->map);
+    item->at = checked->n;
+    checked->items[checked->n++] = item;
+    lq_map_insert(&checked->map, &item->node, checked->hash(key));
+    check_step(&before, &checked->map);
 }
 
-static void both_remove(struct both *both, size_t at)
+static void checked_remove(struct checked_map *checked, size_t at)
 {
-    struct item *item = both->items[at];
-    struct lq_map before = both->map;
-    lq_map_remove(&both->map, &item->node);
+    struct item *item = checked->items[at];
+    struct lq_map before = checked->map;
+    lq_map_remove(&checked->map, &item->node);
     LQ_FAST_ASSERT(item->node.link == NULL);
-    check_step(&before, &both->map);
-    both->items[at] = both->items[--both->n];
-    both->items[at]->at = at;
+    check_step(&before, &checked->map);
+    checked->items[at] = checked->items[--checked->n];
+    checked->items[at]->at = at;
     free(item);
 }
 
 /* Returns the number of nodes with `key` that a lookup finds. */
-static size_t find(const struct both *both, uint64_t key)
+static size_t find(const struct checked_map *checked, uint64_t key)
 {
     size_t count = 0;
-    for (struct lq_map_node *node = lq_map_chain(&both->map, both->hash(key)); node != NULL;
+    for (struct lq_map_node *node = lq_map_chain(&checked->map, checked->hash(key)); node != NULL;
          node = node->next) {
         count += item_of(node)->key == key;
     }
     return count;
 }
 
-static size_t find_plainly(const struct both *both, uint64_t key)
+static size_t find_plainly(const struct checked_map *checked, uint64_t key)
 {
     size_t count = 0;
-    for (size_t i = 0; i < both->n; i++) {
-        count += both->items[i]->key == key;
+    for (size_t i = 0; i < checked->n; i++) {
+        count += checked->items[i]->key == key;
     }
     return count;
 }
@@ -150,17 +150,18 @@ static void count_visit(struct lq_map_node *node, void *argument)
 }
 
 /* Checks that a lookup finds every node and that lq_map_each visits each node once. */
-static void check_all(struct both *both)
+static void check_all(struct checked_map *checked)
 {
     size_t visited = 0;
-    LQ_FAST_ASSERT(both->map.count == both->n);
-    lq_map_each(&both->map, count_visit, &visited);
-    LQ_FAST_ASSERT(visited == both->n);
-    for (size_t i = 0; i < both->n; i++) {
-        struct lq_map_node *node = lq_map_chain(&both->map, both->hash(both->items[i]->key));
-        LQ_FAST_ASSERT(both->items[i]->n_found == 1);
-        both->items[i]->n_found = 0;
-        while (node != NULL && node != &both->items[i]->node) {
+    LQ_FAST_ASSERT(checked->map.count == checked->n);
+    lq_map_each(&checked->map, count_visit, &visited);
+    LQ_FAST_ASSERT(visited == checked->n);
+    for (size_t i = 0; i < checked->n; i++) {
+        struct lq_map_node *node =
+            lq_map_chain(&checked->map, checked->hash(checked->items[i]->key));
+        LQ_FAST_ASSERT(checked->items[i]->n_found == 1);
+        checked->items[i]->n_found = 0;
+        while (node != NULL && node != &checked->items[i]->node) {
             node = node->next;
         }
         LQ_FAST_ASSERT(node != NULL);
@@ -174,19 +175,19 @@ START_TEST(grows_and_shrinks_without_losing_any)
 {
     static const size_t sizes[] = {1, 15, 16, 17, 18, 31, 32, 33, 40, 65, 129, 200, 257, 700};
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
-        struct both both;
-        both_init(&both, hashes[_i]);
+        struct checked_map checked;
+        checked_init(&checked, hashes[_i]);
         for (size_t key = 0; key < sizes[i]; key++) {
-            LQ_FAST_ASSERT(find(&both, key) == 0);
-            both_insert(&both, key);
-            check_all(&both);
+            LQ_FAST_ASSERT(find(&checked, key) == 0);
+            checked_insert(&checked, key);
+            check_all(&checked);
         }
-        while (both.n > 0) {
-            both_remove(&both, both.n / 2);
-            check_all(&both);
+        while (checked.n > 0) {
+            checked_remove(&checked, checked.n / 2);
+            check_all(&checked);
         }
-        LQ_FAST_ASSERT(find(&both, 0) == 0);
-        both_done(&both);
+        LQ_FAST_ASSERT(find(&checked, 0) == 0);
+        checked_done(&checked);
     }
 }
 END_TEST
@@ -195,112 +196,112 @@ END_TEST
 START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
-    struct both both;
-    both_init(&both, hashes[(size_t)_i % N_HASHES]);
+    struct checked_map checked;
+    checked_init(&checked, hashes[(size_t)_i % N_HASHES]);
     for (int round = 0; round < 20; round++) {
         size_t n_keys = 1 + lq_rand_below(&rand, 400);
         uint64_t grow = 1 + lq_rand_below(&rand, 9);
         for (int i = 0; i < 400; i++) {
             uint64_t key = lq_rand_below(&rand, n_keys);
-            if (both.n == 0 || lq_rand_below(&rand, 10) < grow) {
-                both_insert(&both, key);
+            if (checked.n == 0 || lq_rand_below(&rand, 10) < grow) {
+                checked_insert(&checked, key);
             } else {
-                both_remove(&both, lq_rand_below(&rand, both.n));
+                checked_remove(&checked, lq_rand_below(&rand, checked.n));
             }
-            LQ_FAST_ASSERT(find(&both, key) == find_plainly(&both, key));
+            LQ_FAST_ASSERT(find(&checked, key) == find_plainly(&checked, key));
         }
-        check_all(&both);
+        check_all(&checked);
     }
-    both_done(&both);
+    checked_done(&checked);
 }
 END_TEST
 
 START_TEST(duplicate_keys_coexist)
 {
-    struct both both;
-    both_init(&both, hash_well);
+    struct checked_map checked;
+    checked_init(&checked, hash_well);
     for (size_t i = 0; i < 100; i++) {
-        both_insert(&both, 7);
-        both_insert(&both, i + 1000);
-        LQ_FAST_ASSERT(find(&both, 7) == i + 1);
+        checked_insert(&checked, 7);
+        checked_insert(&checked, i + 1000);
+        LQ_FAST_ASSERT(find(&checked, 7) == i + 1);
     }
     for (size_t i = 100; i > 0; i--) {
         size_t at = 0;
-        while (both.items[at]->key != 7) {
+        while (checked.items[at]->key != 7) {
             at++;
         }
-        both_remove(&both, at);
-        LQ_FAST_ASSERT(find(&both, 7) == i - 1);
+        checked_remove(&checked, at);
+        LQ_FAST_ASSERT(find(&checked, 7) == i - 1);
     }
-    check_all(&both);
-    both_done(&both);
+    check_all(&checked);
+    checked_done(&checked);
 }
 END_TEST
 
 START_TEST(shrinks_after_removals)
 {
-    struct both both;
+    struct checked_map checked;
     size_t most;
-    both_init(&both, hash_well);
+    checked_init(&checked, hash_well);
     for (size_t i = 0; i < 20000; i++) {
-        both_insert(&both, i);
+        checked_insert(&checked, i);
     }
-    most = both.map.n_buckets;
+    most = checked.map.n_buckets;
     LQ_FAST_ASSERT(most >= 16384);
-    while (both.n > 10) {
-        both_remove(&both, both.n - 1);
+    while (checked.n > 10) {
+        checked_remove(&checked, checked.n - 1);
     }
     for (size_t i = 0; i < 40000; i++) { /* any operation advances the pending resizes */
-        both_insert(&both, i);
-        both_remove(&both, both.n - 1);
+        checked_insert(&checked, i);
+        checked_remove(&checked, checked.n - 1);
     }
-    LQ_FAST_ASSERT(both.map.n_buckets == 2048);
-    LQ_FAST_ASSERT(both.map.old == NULL);
-    check_all(&both);
-    both_done(&both);
+    LQ_FAST_ASSERT(checked.map.n_buckets == 2048);
+    LQ_FAST_ASSERT(checked.map.old == NULL);
+    check_all(&checked);
+    checked_done(&checked);
 }
 END_TEST
 
 START_TEST(reserving_avoids_resizes)
 {
-    struct both both;
+    struct checked_map checked;
     size_t reserved;
-    both_init(&both, hash_well);
-    lq_map_reserve(&both.map, 20000);
-    reserved = both.map.n_buckets;
+    checked_init(&checked, hash_well);
+    lq_map_reserve(&checked.map, 20000);
+    reserved = checked.map.n_buckets;
     LQ_FAST_ASSERT(reserved >= 20000 && reserved < 40000);
     for (size_t i = 0; i < 20000; i++) {
-        both_insert(&both, i);
-        LQ_FAST_ASSERT(both.map.n_buckets == reserved && both.map.old == NULL);
+        checked_insert(&checked, i);
+        LQ_FAST_ASSERT(checked.map.n_buckets == reserved && checked.map.old == NULL);
     }
-    check_all(&both);
-    while (both.n > 10) {
-        both_remove(&both, both.n - 1);
+    check_all(&checked);
+    while (checked.n > 10) {
+        checked_remove(&checked, checked.n - 1);
     }
     for (size_t i = 0; i < 40000; i++) {
-        both_insert(&both, i);
-        both_remove(&both, both.n - 1);
+        checked_insert(&checked, i);
+        checked_remove(&checked, checked.n - 1);
     }
-    LQ_FAST_ASSERT(both.map.n_buckets == 2048);
-    both_done(&both);
+    LQ_FAST_ASSERT(checked.map.n_buckets == 2048);
+    checked_done(&checked);
 }
 END_TEST
 
 /* With a good hash function, chains stay short at every stage of a resize. */
 START_TEST(chains_stay_short)
 {
-    struct both both;
-    both_init(&both, hash_well);
+    struct checked_map checked;
+    checked_init(&checked, hash_well);
     for (size_t i = 0; i < 30000; i++) {
         size_t len = 0;
-        both_insert(&both, i);
-        for (struct lq_map_node *node = lq_map_chain(&both.map, hash_well(i)); node != NULL;
+        checked_insert(&checked, i);
+        for (struct lq_map_node *node = lq_map_chain(&checked.map, hash_well(i)); node != NULL;
              node = node->next) {
             len++;
         }
         LQ_FAST_ASSERT(len <= 16);
     }
-    both_done(&both);
+    checked_done(&checked);
 }
 END_TEST
 

@@ -19,16 +19,16 @@ static void queue_many(struct lq_rig_client *client)
  * until none is left. */
 static void check_batches(void)
 {
-    unsigned turns = 0;
+    unsigned n_iterations = 0;
     while (lq_rig_counts(rig).waiters > 0) {
         uint64_t before = lq_rig_counts(rig).waiters;
         lq_rig_iterate(rig);
         ck_assert(lq_rig_counts(rig).waiters == 0 || lq_hub_deadline(rig->hub) <= rig->now_ms);
         ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_ITERATION_CLOSE_WORK);
         ck_assert_uint_lt(lq_rig_counts(rig).waiters, before);
-        turns++;
+        n_iterations++;
     }
-    ck_assert_uint_ge(turns, N_WAITERS / LQ_ITERATION_CLOSE_WORK / 2);
+    ck_assert_uint_ge(n_iterations, N_WAITERS / LQ_ITERATION_CLOSE_WORK / 2);
     lq_rig_go(rig);
     lq_trio_check_idle(2);
 }

@@ -33,7 +33,7 @@ START_TEST(eof_after_requests)
 END_TEST
 
 /* The acquire and the EOF arrive in one iteration, before the acquire reaches the table. */
-START_TEST(eof_in_the_same_turn)
+START_TEST(eof_in_the_same_iteration)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
     lq_trio_hold();
@@ -65,7 +65,7 @@ END_TEST
 
 /* A waiter's EOF and the holder's release arrive in one iteration. The lock goes to the next
  * waiter. */
-START_TEST(eof_in_the_turn_of_its_grant)
+START_TEST(eof_in_the_iteration_of_its_grant)
 {
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
@@ -80,7 +80,7 @@ START_TEST(eof_in_the_turn_of_its_grant)
 }
 END_TEST
 
-START_TEST(eof_in_the_turn_of_an_expiry)
+START_TEST(eof_in_the_iteration_of_an_expiry)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_go(rig);
@@ -213,7 +213,7 @@ END_TEST
 
 /* Requests received just before the break are still executed, but waits are canceled and grants are
  * released. */
-START_TEST(broken_before_the_turn)
+START_TEST(broken_before_the_iteration)
 {
     struct lq_rig_bytes bytes = {0};
     lq_trio_hold();
@@ -245,7 +245,7 @@ END_TEST
 
 /* The release and the break happen in one iteration. If the dead client gets the lock, it must be
  * released right away. */
-START_TEST(broken_in_the_turn_of_its_grant)
+START_TEST(broken_in_the_iteration_of_its_grant)
 {
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
@@ -260,7 +260,7 @@ START_TEST(broken_in_the_turn_of_its_grant)
 END_TEST
 
 /* Like the previous test, but the holder's lease expires. */
-START_TEST(broken_in_the_turn_of_an_expiry)
+START_TEST(broken_in_the_iteration_of_an_expiry)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_go(rig);
@@ -378,10 +378,10 @@ static Suite *session_close_suite(void)
     TCase *stop = lq_trio_case(suite, "stop");
     tcase_add_test(eof, eof_after_nothing);
     tcase_add_test(eof, eof_after_requests);
-    tcase_add_test(eof, eof_in_the_same_turn);
+    tcase_add_test(eof, eof_in_the_same_iteration);
     tcase_add_test(eof, eof_cancels_waiting_acquires);
-    tcase_add_test(eof, eof_in_the_turn_of_its_grant);
-    tcase_add_test(eof, eof_in_the_turn_of_an_expiry);
+    tcase_add_test(eof, eof_in_the_iteration_of_its_grant);
+    tcase_add_test(eof, eof_in_the_iteration_of_an_expiry);
     tcase_add_test(eof, acquire_eof_and_release_in_one_iteration);
     tcase_add_test(eof, eof_with_many_waiters_during_a_release);
     tcase_add_test(eof, eof_closes_after_the_last_answer);
@@ -389,10 +389,10 @@ static Suite *session_close_suite(void)
     tcase_add_test(eof, error_cancels_waiting_acquires_silently);
     tcase_add_test(broken, broken_while_idle);
     tcase_add_test(broken, broken_with_half_a_frame);
-    tcase_add_test(broken, broken_before_the_turn);
+    tcase_add_test(broken, broken_before_the_iteration);
     tcase_add_test(broken, broken_while_waiting);
-    tcase_add_test(broken, broken_in_the_turn_of_its_grant);
-    tcase_add_test(broken, broken_in_the_turn_of_an_expiry);
+    tcase_add_test(broken, broken_in_the_iteration_of_its_grant);
+    tcase_add_test(broken, broken_in_the_iteration_of_an_expiry);
     tcase_add_test(broken, broken_while_ending);
     tcase_add_test(broken, broken_with_input_held_back);
     tcase_add_test(stop, stop_notifies_all_clients);

@@ -47,8 +47,9 @@ static const char *const ends[] = {"", "A", "?", "A\x0A\x0A", "R\n\n\n\n\n\n\n\n
 #define N_ENDS (sizeof ends / sizeof *ends)
 
 /* Returns a new server's responses to `bytes`, split after every byte whose entry in `cut` is
- * nonzero. If `with_turns` is set, an iteration runs after each piece. */
-static char *answers_to(const struct lq_rig_bytes *bytes, const uint8_t *cut, bool with_turns)
+ * nonzero. If `iterates_between_pieces` is set, an iteration runs after each piece. */
+static char *answers_to(const struct lq_rig_bytes *bytes, const uint8_t *cut,
+                        bool iterates_between_pieces)
 {
     struct lq_rig *fresh = lq_rig_new(NULL);
     struct lq_rig_client *client = lq_rig_connect(fresh);
@@ -58,7 +59,7 @@ static char *answers_to(const struct lq_rig_bytes *bytes, const uint8_t *cut, bo
         if (cut[at] != 0 || at + 1 == bytes->len) {
             lq_session_input(client->session, bytes->at + from, at + 1 - from);
             from = at + 1;
-            if (with_turns) {
+            if (iterates_between_pieces) {
                 lq_rig_iterate(fresh);
             }
         }

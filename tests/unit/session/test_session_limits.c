@@ -368,7 +368,7 @@ END_TEST
 static Suite *session_limits_suite(void)
 {
     Suite *suite = suite_create("session_caps");
-    TCase *tcase = tcase_create("caps");
+    TCase *tcase = tcase_create("limits");
     tcase_add_checked_fixture(tcase, NULL, lq_trio_teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, acquire_over_the_limit_is_busy);

@@ -226,7 +226,7 @@ END_TEST
 
 static void setup_one_request(void)
 {
-    lq_script_setup_capped(1);
+    lq_script_setup_with_limit(1);
 }
 
 START_TEST(request_limit_applies_to_level_2_requests)

@@ -303,7 +303,7 @@ END_TEST
 START_TEST(held_back_input_is_not_executed)
 {
     lq_script_teardown();
-    lq_script_setup_capped(1);
+    lq_script_setup_with_limit(1);
     lq_script_begin("A 9 5 1 k; R 9 j");
     ck_assert_uint_eq(lq_script.n_submitted, 1);
     lq_script_answer(0, LQ_ANSWER_LOST, 0);

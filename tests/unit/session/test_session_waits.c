@@ -285,7 +285,7 @@ static Suite *session_waits_suite(void)
     Suite *suite = suite_create("session_waits");
     TCase *waits = lq_trio_case(suite, "waits");
     TCase *expiry = lq_trio_case(suite, "expiry");
-    TCase *turn = lq_trio_case(suite, "turn");
+    TCase *order = lq_trio_case(suite, "order");
     TCase *sweep = lq_trio_case(suite, "sweep");
     tcase_add_test(waits, a_wait_ends_in_time);
     tcase_add_test(waits, a_wait_counts_from_its_request);
@@ -296,10 +296,10 @@ static Suite *session_waits_suite(void)
     tcase_add_test(expiry, a_lease_counts_from_its_grant);
     tcase_add_test(expiry, a_renewal_holds_waiters_off);
     tcase_add_test(expiry, many_locks_expire_in_batches);
-    tcase_add_test(turn, a_grant_wins_over_a_timeout);
-    tcase_add_test(turn, a_release_wins_over_a_timeout);
-    tcase_add_test(turn, an_ending_wins_over_a_timeout);
-    tcase_add_test(turn, expiry_goes_ahead_of_requests);
+    tcase_add_test(order, a_grant_wins_over_a_timeout);
+    tcase_add_test(order, a_release_wins_over_a_timeout);
+    tcase_add_test(order, an_ending_wins_over_a_timeout);
+    tcase_add_test(order, expiry_goes_ahead_of_requests);
     tcase_add_test(sweep, the_sweep_removes_what_has_expired);
     tcase_add_test(sweep, release_succeeds_until_the_sweep);
     return suite;

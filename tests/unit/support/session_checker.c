@@ -14,10 +14,10 @@
 struct watched {
     struct lq_rig_client *client;
     struct lq_pending pending;
-    size_t n_checked;  /* bytes of the client's responses checked so far */
-    bool is_over;      /* an ERROR frame was received */
-    bool was_paused;   /* its input was paused at some point, so timing and order are unchecked */
-    bool is_gone_seen; /* the grants lost with the connection have been recorded */
+    size_t n_checked;        /* bytes of the client's responses checked so far */
+    bool has_received_error; /* an ERROR frame was received */
+    bool was_paused; /* its input was paused at some point, so timing and order are unchecked */
+    bool is_loss_recorded; /* the grants lost with the connection have been recorded */
 };
 
 struct lq_watch {
@@ -74,10 +74,10 @@ uint64_t lq_watch_seen(const struct lq_watch *watch, uint8_t op)
 static void record_grant(struct lq_watch *watch, const struct watched *watched,
                          const struct lq_pending_request *request)
 {
-    bool is_left = watched->client->had_eof || watched->client->session == NULL;
+    bool is_departing = watched->client->is_eof_delivered || watched->client->session == NULL;
     /* A departing client's requests may run out of order, so they are exempt from the FIFO
          * check. */
-    if (watched->was_paused || request->has_duplicate || is_left) {
+    if (watched->was_paused || request->has_duplicate || is_departing) {
         return;
     }
     if (watch->n_granted == watch->cap_granted) {
@@ -96,11 +96,11 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
     uint64_t now_ms = watch->rig->now_ms;
     struct lq_pending_request request;
     watch->seen[answer->op]++;
-    if (watched->is_over) {
+    if (watched->has_received_error) {
         return "response after ERROR";
     }
     if (answer->op == LQ_OP_ERROR) {
-        watched->is_over = true;
+        watched->has_received_error = true;
         return answer->code == watched->pending.fault ||
                        (watch->is_stopping && answer->code == LQ_WIRE_SHUTTING_DOWN)
                    ? NULL
@@ -218,8 +218,9 @@ static bool was_held_back(const struct watched *watched)
 
 static bool has_strict_checks(const struct watched *watched)
 {
-    return watched->client->session != NULL && !watched->was_paused && !watched->is_over &&
-           watched->pending.fault == 0 && !watched->client->had_eof;
+    return watched->client->session != NULL && !watched->was_paused &&
+           !watched->has_received_error && watched->pending.fault == 0 &&
+           !watched->client->is_eof_delivered;
 }
 
 /* Checks that none of this client's waiting acquires was overtaken by a later one in this
@@ -245,22 +246,22 @@ static const char *check_fifo(const struct lq_watch *watch, const struct watched
 
 static const char *check_pending(const struct lq_watch *watch, const struct watched *watched)
 {
-    uint64_t n_open = 0;
+    uint64_t n_pending = 0;
     for (size_t i = 0; i < watched->pending.n; i++) {
-        n_open += watched->pending.items[i].frame.op != LQ_OP_PING;
+        n_pending += watched->pending.items[i].frame.op != LQ_OP_PING;
         if (watched->pending.items[i].must_cancel) {
             return "CANCEL had no effect";
         }
     }
-    return n_open > watch->requests_max ? "pending requests exceed the limit" : NULL;
+    return n_pending > watch->requests_max ? "pending requests exceed the limit" : NULL;
 }
 
 static const char *check_client(struct lq_watch *watch, struct watched *watched)
 {
     const char *fault = NULL;
-    if (watched->client->session == NULL && !watched->is_gone_seen) {
+    if (watched->client->session == NULL && !watched->is_loss_recorded) {
         record_lost(watch, watched);
-        watched->is_gone_seen = true;
+        watched->is_loss_recorded = true;
     }
     if (watched->client->session != NULL && was_held_back(watched)) {
         watched->was_paused = true;
@@ -327,7 +328,7 @@ static const char *check_quiet(const struct lq_watch *watch)
         const struct watched *watched = &watch->clients[i];
         bool is_served =
             watched->client->session != NULL && lq_session_wants_input(watched->client->session);
-        if (watched->client->session != NULL && watched->client->had_eof &&
+        if (watched->client->session != NULL && watched->client->is_eof_delivered &&
             watched->pending.n > 0) {
             return "request has no response after EOF";
         }
@@ -348,10 +349,10 @@ static const char *check_quiet(const struct lq_watch *watch)
 const char *lq_watch_go(struct lq_watch *watch)
 {
     const char *fault;
-    int turns = 0;
+    int n_iterations = 0;
     do {
         fault = lq_watch_iterate(watch);
-        if (++turns > 100000) {
+        if (++n_iterations > 100000) {
             return "hub never becomes idle";
         }
     } while (fault == NULL && lq_rig_is_busy(watch->rig));
@@ -379,13 +380,13 @@ static const char *check_ended(const struct watched *watched)
     if (watched->client->end == LQ_RIG_CONNECTED) {
         return "session did not close";
     }
-    if (watched->client->end == LQ_RIG_CLOSED && is_bad && !watched->is_over) {
+    if (watched->client->end == LQ_RIG_CLOSED && is_bad && !watched->has_received_error) {
         return "malformed frame did not cause an ERROR";
     }
     for (size_t i = 0; i < watched->pending.n && watched->client->end == LQ_RIG_CLOSED; i++) {
         const struct lq_pending_request *request = &watched->pending.items[i];
         bool is_unambiguous = !watched->was_paused && !request->has_duplicate;
-        if (!watched->is_over || (is_unambiguous && lq_pending_is_immediate(request))) {
+        if (!watched->has_received_error || (is_unambiguous && lq_pending_is_immediate(request))) {
             return "request has no response when the connection closes";
         }
     }

@@ -217,7 +217,7 @@ static bool may_time_out(const struct lq_pending *pending, const struct lq_pendi
                          uint64_t now_ms)
 {
     return request->wait_ms == 0 || request->has_duplicate || request->may_cancel ||
-           pending->client->had_eof || now_ms >= lq_pending_deadline_ms(request);
+           pending->client->is_eof_delivered || now_ms >= lq_pending_deadline_ms(request);
 }
 
 bool lq_pending_take(struct lq_pending *pending, const struct lq_frame *answer, uint64_t now_ms,

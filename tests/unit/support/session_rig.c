@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* The hub is considered stuck after this many iterations without time advancing. */
-#define TURNS_MAX 100000
+#define ITERATIONS_MAX 100000
 
 /* Initial number of output views to request. */
 #define N_VIEWS 16
@@ -93,7 +93,7 @@ void lq_rig_send(struct lq_rig_client *client, const void *bytes, size_t len)
 
 void lq_rig_send_eof(struct lq_rig_client *client)
 {
-    client->has_eof = true;
+    client->is_eof_sent = true;
 }
 
 static void end(struct lq_rig_client *client, enum lq_rig_end how)
@@ -176,7 +176,8 @@ void lq_rig_break(struct lq_rig_client *client)
 /* Returns true if the session wants input and there is data or an EOF to deliver. */
 static bool is_readable(const struct lq_rig_client *client)
 {
-    return client->session != NULL && (client->arrived < client->requests.len || client->has_eof) &&
+    return client->session != NULL &&
+           (client->arrived < client->requests.len || client->is_eof_sent) &&
            lq_session_wants_input(client->session);
 }
 
@@ -187,8 +188,8 @@ static void read_once(struct lq_rig_client *client)
     size_t len = client->requests.len - client->arrived;
     uint8_t *bytes;
     if (len == 0) {
-        client->has_eof = false;
-        client->had_eof = true;
+        client->is_eof_sent = false;
+        client->is_eof_delivered = true;
         lq_session_eof(client->session);
         return;
     }
@@ -245,10 +246,10 @@ bool lq_rig_is_busy(const struct lq_rig *rig)
 
 void lq_rig_go(struct lq_rig *rig)
 {
-    int turns = 0;
+    int n_iterations = 0;
     do {
         lq_rig_iterate(rig);
-        LQ_CHECK(++turns < TURNS_MAX);
+        LQ_CHECK(++n_iterations < ITERATIONS_MAX);
     } while (lq_rig_is_busy(rig));
 }
 

@@ -42,11 +42,11 @@ struct lq_rig_client {
     enum lq_rig_end end;
     struct lq_rig_bytes requests; /* everything that the client has sent */
     size_t arrived;               /* bytes of `requests` delivered to the session */
-    bool has_eof;                 /* EOF follows the last byte of `requests` */
-    bool had_eof;                 /* the session has received the EOF */
+    bool is_eof_sent;             /* EOF follows the last byte of `requests` */
+    bool is_eof_delivered;        /* the session has received the EOF */
     struct lq_rig_bytes answers;  /* every response that the session has produced */
     size_t delivered;             /* bytes of `answers` that the simulated kernel accepted */
-    size_t heard;                 /* bytes of `answers` that the test has consumed */
+    size_t consumed;              /* bytes of `answers` that the test has consumed */
     uint64_t window;              /* bytes that the simulated kernel will still accept */
     struct lq_rig_bytes text;     /* responses as text; see session_text.h */
     uint64_t token_base;          /* tokens in the text format are relative to this */

@@ -55,7 +55,7 @@ static const struct lq_backend_ops script_ops = {
     .deadline = script_deadline,
 };
 
-void lq_script_setup_capped(uint64_t requests_max)
+void lq_script_setup_with_limit(uint64_t requests_max)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.requests_max = requests_max;
@@ -69,7 +69,7 @@ void lq_script_setup_capped(uint64_t requests_max)
 
 void lq_script_setup(void)
 {
-    lq_script_setup_capped(LQ_REQUESTS_DEFAULT);
+    lq_script_setup_with_limit(LQ_REQUESTS_DEFAULT);
 }
 
 void lq_script_teardown(void)

@@ -22,7 +22,7 @@ extern struct lq_script lq_script;
 
 /* Setup and teardown functions. `requests_max` is the per-connection request limit. */
 void lq_script_setup(void);
-void lq_script_setup_capped(uint64_t requests_max);
+void lq_script_setup_with_limit(uint64_t requests_max);
 void lq_script_teardown(void);
 
 /* Queues an answer to the submitted request with index `at`. */

@@ -132,13 +132,14 @@ static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 bool lq_rig_next(struct lq_rig_client *client, struct lq_frame *ret_answer)
 {
     size_t used = 0;
-    enum lq_decoded decoded = lq_response_decode(
-        client->answers.at + client->heard, client->delivered - client->heard, ret_answer, &used);
+    enum lq_decoded decoded =
+        lq_response_decode(client->answers.at + client->consumed,
+                           client->delivered - client->consumed, ret_answer, &used);
     LQ_CHECK(decoded != LQ_DECODED_BAD);
     if (decoded == LQ_DECODED_FRAME) {
         rebase_token(client->token_base, ret_answer);
     }
-    client->heard += decoded == LQ_DECODED_FRAME ? used : 0;
+    client->consumed += decoded == LQ_DECODED_FRAME ? used : 0;
     return decoded == LQ_DECODED_FRAME;
 }
 
@@ -218,7 +219,7 @@ const char *lq_rig_recv_text(struct lq_rig_client *client)
     while (lq_rig_next(client, &answer)) {
         write_answer(&client->text, &answer);
     }
-    if (client->heard < client->delivered) {
+    if (client->consumed < client->delivered) {
         append_text(&client->text, "...");
     }
     lq_rig_append(&client->text, "", 1);

@@ -13,26 +13,27 @@ struct item {
     uint32_t exact_ms; /* not running if this and `length` are both 0 */
 };
 
-struct both {
+struct checked_queue {
     struct lq_deadlines deadlines;
     struct item *items;
     size_t n;
     uint64_t now_ms;
 };
 
-static void both_init(struct both *both, size_t n)
+static void checked_init(struct checked_queue *checked, size_t n)
 {
-    *both = (struct both){.items = calloc(n, sizeof *both->items), .n = n, .now_ms = 100};
-    lq_deadlines_init(&both->deadlines);
+    *checked =
+        (struct checked_queue){.items = calloc(n, sizeof *checked->items), .n = n, .now_ms = 100};
+    lq_deadlines_init(&checked->deadlines);
     for (size_t i = 0; i < n; i++) {
-        lq_deadline_init(&both->items[i].deadline);
+        lq_deadline_init(&checked->items[i].deadline);
     }
 }
 
-static void both_done(struct both *both)
+static void checked_done(struct checked_queue *checked)
 {
-    lq_deadlines_done(&both->deadlines);
-    free(both->items);
+    lq_deadlines_done(&checked->deadlines);
+    free(checked->items);
 }
 
 static bool is_running(const struct item *item)
@@ -40,49 +41,49 @@ static bool is_running(const struct item *item)
     return item->length != 0 || item->exact_ms != 0;
 }
 
-static void begin(struct both *both, size_t at, uint16_t length)
+static void begin(struct checked_queue *checked, size_t at, uint16_t length)
 {
-    struct item *item = &both->items[at];
+    struct item *item = &checked->items[at];
     item->length = length;
-    item->end_ms = both->now_ms + lq_deadline_ms(length) + 1;
-    lq_deadlines_begin(&both->deadlines, &item->deadline, both->now_ms, length);
+    item->end_ms = checked->now_ms + lq_deadline_ms(length) + 1;
+    lq_deadlines_begin(&checked->deadlines, &item->deadline, checked->now_ms, length);
     LQ_FAST_ASSERT(item->deadline.end_ms == item->end_ms);
     LQ_FAST_ASSERT(lq_deadline_is_running(&item->deadline));
 }
 
-static void begin_exact(struct both *both, size_t at, uint32_t ms)
+static void begin_exact(struct checked_queue *checked, size_t at, uint32_t ms)
 {
-    struct item *item = &both->items[at];
+    struct item *item = &checked->items[at];
     item->exact_ms = ms;
-    item->end_ms = both->now_ms + ms + 1;
-    lq_deadlines_begin_exact(&both->deadlines, &item->deadline, both->now_ms, ms);
+    item->end_ms = checked->now_ms + ms + 1;
+    lq_deadlines_begin_exact(&checked->deadlines, &item->deadline, checked->now_ms, ms);
     LQ_FAST_ASSERT(item->deadline.end_ms == item->end_ms);
     LQ_FAST_ASSERT(lq_deadline_is_running(&item->deadline));
 }
 
-static void drop(struct both *both, size_t at)
+static void drop(struct checked_queue *checked, size_t at)
 {
-    struct item *item = &both->items[at];
+    struct item *item = &checked->items[at];
     if (item->exact_ms != 0) {
-        lq_deadlines_remove_exact(&both->deadlines, &item->deadline, item->exact_ms);
+        lq_deadlines_remove_exact(&checked->deadlines, &item->deadline, item->exact_ms);
     } else {
-        lq_deadlines_remove(&both->deadlines, &item->deadline, item->length);
+        lq_deadlines_remove(&checked->deadlines, &item->deadline, item->length);
     }
     item->exact_ms = item->length = 0;
     LQ_FAST_ASSERT(!lq_deadline_is_running(&item->deadline));
 }
 
 /* Checks the queue's earliest deadline against a linear search. */
-static void check_first(const struct both *both)
+static void check_first(const struct checked_queue *checked)
 {
-    const struct lq_deadline *first = lq_deadlines_first(&both->deadlines);
+    const struct lq_deadline *first = lq_deadlines_first(&checked->deadlines);
     uint64_t end_ms = LQ_NEVER;
-    for (size_t i = 0; i < both->n; i++) {
-        if (is_running(&both->items[i]) && both->items[i].end_ms < end_ms) {
-            end_ms = both->items[i].end_ms;
+    for (size_t i = 0; i < checked->n; i++) {
+        if (is_running(&checked->items[i]) && checked->items[i].end_ms < end_ms) {
+            end_ms = checked->items[i].end_ms;
         }
     }
-    LQ_FAST_ASSERT(lq_deadlines_first_ms(&both->deadlines) == end_ms);
+    LQ_FAST_ASSERT(lq_deadlines_first_ms(&checked->deadlines) == end_ms);
     LQ_FAST_ASSERT((first == NULL) == (end_ms == LQ_NEVER));
     LQ_FAST_ASSERT(first == NULL || first->end_ms == end_ms);
 }
@@ -111,18 +112,19 @@ START_TEST(lengths_are_rounded_up)
 }
 END_TEST
 
-static void begin_some(struct both *both, size_t at, struct lq_rand *rand, uint64_t n_lengths)
+static void begin_some(struct checked_queue *checked, size_t at, struct lq_rand *rand,
+                       uint64_t n_lengths)
 {
     uint32_t ms = 1000 * (uint32_t)(1 + lq_rand_below(rand, n_lengths));
     switch (lq_rand_below(rand, 3)) {
     case 0:
-        begin_exact(both, at, ms - (uint32_t)lq_rand_below(rand, 1000));
+        begin_exact(checked, at, ms - (uint32_t)lq_rand_below(rand, 1000));
         break;
     case 1:
-        begin(both, at, lq_deadline_length(ms + (uint32_t)lq_rand_below(rand, 1000)));
+        begin(checked, at, lq_deadline_length(ms + (uint32_t)lq_rand_below(rand, 1000)));
         break;
     default:
-        begin(both, at, lq_deadline_length(ms));
+        begin(checked, at, lq_deadline_length(ms));
     }
 }
 
@@ -132,43 +134,43 @@ START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     uint64_t n_lengths = _i % 2 == 0 ? 3 : 255;
-    struct both both;
-    both_init(&both, 1 + lq_rand_below(&rand, 50));
+    struct checked_queue checked;
+    checked_init(&checked, 1 + lq_rand_below(&rand, 50));
     for (int i = 0; i < 5000; i++) {
-        size_t at = lq_rand_below(&rand, both.n);
-        both.now_ms += lq_rand_below(&rand, 3) == 0 ? lq_rand_below(&rand, 700) : 0;
-        if (is_running(&both.items[at])) {
-            drop(&both, at);
+        size_t at = lq_rand_below(&rand, checked.n);
+        checked.now_ms += lq_rand_below(&rand, 3) == 0 ? lq_rand_below(&rand, 700) : 0;
+        if (is_running(&checked.items[at])) {
+            drop(&checked, at);
         }
         if (lq_rand_below(&rand, 3) != 0) {
-            begin_some(&both, at, &rand, n_lengths);
+            begin_some(&checked, at, &rand, n_lengths);
         }
-        check_first(&both);
+        check_first(&checked);
     }
-    both_done(&both);
+    checked_done(&checked);
 }
 END_TEST
 
 /* Deadlines of the same duration expire in FIFO order, even if their expiry times are equal. */
 START_TEST(equal_lengths_keep_their_order)
 {
-    struct both both;
-    both_init(&both, 100);
+    struct checked_queue checked;
+    checked_init(&checked, 100);
     for (size_t i = 0; i < 100; i++) {
-        both.now_ms += i % 3;
-        begin(&both, i, 7);
+        checked.now_ms += i % 3;
+        begin(&checked, i, 7);
     }
     for (size_t i = 0; i < 100; i += 5) {
-        drop(&both, i);
+        drop(&checked, i);
     }
     for (size_t i = 0; i < 100; i++) {
         if (i % 5 != 0) {
-            ck_assert_ptr_eq(lq_deadlines_first(&both.deadlines), &both.items[i].deadline);
-            drop(&both, i);
+            ck_assert_ptr_eq(lq_deadlines_first(&checked.deadlines), &checked.items[i].deadline);
+            drop(&checked, i);
         }
     }
-    check_first(&both);
-    both_done(&both);
+    check_first(&checked);
+    checked_done(&checked);
 }
 END_TEST
 
@@ -182,24 +184,24 @@ static void record_expired(const struct lq_deadline *deadline, void *argument)
 START_TEST(expired_deadlines_are_visited_round_robin)
 {
     static const uint32_t lengths_ms[] = {1000, 1000, 1000, 2000, 2000, 1500, 9000};
-    struct both both;
+    struct checked_queue checked;
     uint64_t ends_ms[16] = {0}, *next = ends_ms;
-    both_init(&both, 7);
+    checked_init(&checked, 7);
     for (size_t i = 0; i < 7; i++) {
-        both.now_ms++;
-        begin(&both, i, lq_deadline_length(lengths_ms[i]));
+        checked.now_ms++;
+        begin(&checked, i, lq_deadline_length(lengths_ms[i]));
     }
     ck_assert_uint_eq(
-        lq_deadlines_each_expired(&both.deadlines, 100 + 1001, 9, record_expired, &next), 0);
-    ck_assert_uint_eq(lq_deadlines_each_expired(&both.deadlines, 5000, 4, record_expired, &next),
+        lq_deadlines_each_expired(&checked.deadlines, 100 + 1001, 9, record_expired, &next), 0);
+    ck_assert_uint_eq(lq_deadlines_each_expired(&checked.deadlines, 5000, 4, record_expired, &next),
                       4);
     ck_assert_uint_eq(ends_ms[0], 101 + 1001);
     ck_assert_uint_eq(ends_ms[1], 104 + 2001);
     ck_assert_uint_eq(ends_ms[2], 106 + 1505);
     ck_assert_uint_eq(ends_ms[3], 102 + 1001);
-    ck_assert_uint_eq(lq_deadlines_each_expired(&both.deadlines, 5000, 9, record_expired, &next),
+    ck_assert_uint_eq(lq_deadlines_each_expired(&checked.deadlines, 5000, 9, record_expired, &next),
                       6);
-    both_done(&both);
+    checked_done(&checked);
 }
 END_TEST
 

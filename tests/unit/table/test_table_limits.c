@@ -127,7 +127,7 @@ END_TEST
 static Suite *table_caps_suite(void)
 {
     Suite *suite = suite_create("table_caps");
-    TCase *tcase = tcase_create("caps");
+    TCase *tcase = tcase_create("limits");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, keys);
