@@ -13,8 +13,8 @@ struct lq_origin_id {
     uint64_t incarnation;
 };
 
-/* Limits of the lock table. They are part of each command's stamp, so that all replicas enforce the
- * leader's limits. */
+/* Limits of the lock table. The leader attaches them to each command (struct lq_stamp), so that all
+ * replicas enforce the leader's limits. */
 struct lq_table_limits {
     uint64_t keys;
     uint64_t waiters_per_key;
@@ -36,13 +36,13 @@ enum lq_command_type {
     LQ_COMMAND_RENEW = 3,
     LQ_COMMAND_CANCEL = 4,        /* removes a queued acquire */
     LQ_COMMAND_EXPIRE = 5,        /* from the leader: a lease has expired */
-    LQ_COMMAND_ORIGIN_OPEN = 6,   /* from the leader: allows an origin to submit commands */
-    LQ_COMMAND_ORIGIN_CLOSE = 7,  /* from the leader: closes an origin and drops its waiters */
+    LQ_COMMAND_ORIGIN_OPEN = 6,   /* from the leader: lets a node incarnation submit commands */
+    LQ_COMMAND_ORIGIN_CLOSE = 7,  /* from the leader: undoes ORIGIN_OPEN and drops its waiters */
     LQ_COMMAND_FORCE_RELEASE = 8, /* an operator's release; token 0 selects the oldest holder */
     LQ_COMMAND_LOOK = 9,          /* queries the holders of a key; read-only */
-    LQ_COMMAND_ADMIT = 10,        /* from the leader: grants the key to waiters that now fit */
-    LQ_COMMAND_EXTEND_ONLY = 11,  /* a renewal that never shortens the lease */
-    LQ_COMMAND_QUARANTINE = 12,   /* from the leader: see enum lq_quarantine_action */
+    LQ_COMMAND_ADMIT = 10,       /* from the leader: grants the key to waiters that now have room */
+    LQ_COMMAND_EXTEND_ONLY = 11, /* a renewal that never shortens the lease */
+    LQ_COMMAND_QUARANTINE = 12,  /* from the leader: see enum lq_quarantine_action */
 };
 
 /* The values are part of the log format. */
@@ -50,7 +50,7 @@ enum lq_quarantine_action {
     LQ_QUARANTINE_RESTART = 1,   /* another cluster instance responded: restart the quarantine */
     LQ_QUARANTINE_EXPIRE = 2,    /* end the quarantine if its time has elapsed */
     LQ_QUARANTINE_END = 3,       /* an operator ends the quarantine */
-    LQ_QUARANTINE_FORCE_END = 4, /* like END, and also stop probing the former members */
+    LQ_QUARANTINE_FORCE_END = 4, /* like END, and stop probing the pre-restore cluster */
 };
 
 /* A decoded command. Fields that its type does not use are 0. */
@@ -62,13 +62,14 @@ struct lq_command {
     uint16_t key_len;   /* 1 to LQ_KEY_MAX; CANCEL, QUARANTINE and ORIGIN_* have no key */
     uint16_t limit;     /* ACQUIRE: maximum number of holders, including this one; 1 to 65535 */
     uint16_t index;     /* LOOK: index of the holder; 0 is the oldest */
-    /* ACQUIRE: 0 means do not queue; otherwise the origin enforces this timeout */
+    /* ACQUIRE: how long to wait; 0 means do not queue. The submitting node enforces this timeout,
+     * not the table. */
     uint32_t wait_ms;
     /* ACQUIRE, RENEW, EXTEND_ONLY: LQ_LEASE_MIN_MS to LQ_LEASE_MAX_MS. A renewal may pass 0 to
      * reuse the current lease duration. */
     uint32_t lease_ms;
-    struct lq_origin_id origin; /* all types except EXPIRE, ADMIT and QUARANTINE */
-    uint64_t seq;               /* the origin's sequence number; increases by exactly 1 */
+    struct lq_origin_id origin; /* the submitting node; unused in EXPIRE, ADMIT and QUARANTINE */
+    uint64_t seq;               /* numbers the submitting node's commands consecutively */
     uint64_t owner;             /* ACQUIRE: the client's correlation id */
     uint64_t token;             /* RELEASE, RENEW, EXTEND_ONLY, EXPIRE, FORCE_RELEASE */
     uint64_t target;            /* CANCEL: `seq` of the acquire to cancel */
@@ -78,8 +79,8 @@ struct lq_command {
     const uint8_t *reason; /* FORCE_RELEASE: the operator's explanation; not owned */
 };
 
-/* Returns true if commands of this type come from an origin and have a sequence number, and false
- * if the leader generates them. */
+/* Returns true if commands of this type come from an origin (a node that submits its clients'
+ * commands) and have a sequence number. Returns false if the leader generates them. */
 static inline bool lq_command_is_from_origin(uint8_t type)
 {
     return (type >= LQ_COMMAND_ACQUIRE && type <= LQ_COMMAND_CANCEL) ||

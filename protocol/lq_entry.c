@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* Bit of the type byte that marks a command encoded in its long form. */
+/* Bit of the type byte that marks a command's long form, the encoding with the additional fields of
+ * feature level 2. */
 #define LONG 0x80
 
 /* Name length that means "same name as the previous one in this segment". */
@@ -74,7 +75,8 @@ static bool has_short_lease(const struct lq_command *command)
     return command->lease_ms > 0 && is_seconds(command->lease_ms);
 }
 
-/* Returns true if the short form cannot represent the command. */
+/* Returns true if the command uses fields or values that its short (feature level 1) encoding
+ * cannot represent. */
 static bool needs_long_form(const struct lq_command *command)
 {
     switch (command->type) {
@@ -259,8 +261,9 @@ static bool skip_zeros(struct lq_reader *reader)
     return bytes != NULL && bytes[0] == 0 && bytes[1] == 0 && bytes[2] == 0;
 }
 
-/* Validates a segment header: the kind is known, a leader segment has no origin, the sequence
- * numbers do not overflow, and there is at least one byte per command. */
+/* Validates a segment header. The kind must be known, a segment of the leader's own commands must
+ * not name a submitting node, the sequence numbers must not overflow, and there must be at least
+ * one byte per command. */
 static bool is_valid_segment(const struct lq_segment *segment)
 {
     bool is_origin = segment->kind == LQ_SEGMENT_ORIGIN;

@@ -55,8 +55,8 @@
 /* Size of the largest encoded command: a FORCE_RELEASE with the longest name, reason and key. */
 #define LQ_COMMAND_MAX (13 + 2 * LQ_NAME_MAX + LQ_KEY_MAX)
 
-/* Upper bounds on the encoded size for a given key length: of any command, and of an EXPIRE or
- * ADMIT. */
+/* Upper bounds on the encoded size of a command with a key of `key_len` bytes. The first macro
+ * covers all commands, and the second only EXPIRE and ADMIT. */
 #define LQ_COMMAND_BYTES(key_len) (LQ_COMMAND_MAX - LQ_KEY_MAX + (size_t)(key_len))
 #define LQ_EXPIRE_BYTES(key_len)  (11 + (size_t)(key_len))
 
@@ -92,7 +92,7 @@ void lq_segment_add(struct lq_buffer *out, struct lq_segment_writer *at,
                     const struct lq_command *command);
 
 /* Writes an entry header in the format of feature level `level` to `out`, which must be empty.
- * Level 1 omits caps.lease_ms. */
+ * Level 1 omits stamp->limits.lease_ms. */
 void lq_entry_begin(struct lq_buffer *out, const struct lq_stamp *stamp, uint8_t level);
 
 /* Increments the entry's segment count. Call it for each segment that is encoded or copied into

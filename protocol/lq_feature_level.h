@@ -36,12 +36,13 @@ struct lq_level_entry {
     uint64_t instance;      /* the cluster's instance id; never 0 */
     uint64_t max_lease_ms;  /* the leader's max_lease; 0 means unlimited */
     uint64_t time_ms;       /* cluster time at which the entry was created */
-    uint64_t quarantine_ms; /* quarantine of a new cluster, measured from time_ms; 0 if none */
+    uint64_t quarantine_ms; /* how long after time_ms a new cluster grants no locks, or 0 */
 };
 
-/* Returns the initial "last token" for a cluster created at wall clock time `wall_us`, or 0 if that
- * time is implausible. The token is the number of microseconds since 1970, which exceeds all
- * earlier tokens because no cluster issues more than a million tokens per second. */
+/* Returns the value after which a cluster created at wall clock time `wall_us` starts its fencing
+ * tokens, or 0 if that time is implausible. The value is the number of microseconds since 1970. It
+ * exceeds the tokens of all earlier clusters, because no cluster issues more than a million tokens
+ * per second. */
 uint64_t lq_level_token(uint64_t wall_us);
 
 /* Appends the encoded entry to `out`. */

@@ -75,8 +75,8 @@ struct lq_frame {
     uint8_t op;      /* enum lq_op; any byte value if decoding failed */
     uint8_t wait_s;  /* ACQUIRE request */
     uint8_t lease_s; /* ACQUIRE and RENEW requests */
-    /* ERROR: enum lq_wire_error. FAILED: enum lq_wire_reason. After LQ_DECODED_BAD: the error code
-     * to respond with. */
+    /* In ERROR, an enum lq_wire_error. In FAILED, an enum lq_wire_reason. If decoding returned
+     * LQ_DECODED_BAD, the error code to respond with. */
     uint8_t code;
     uint8_t level;     /* INFO response: the feature level that clients may use */
     uint8_t ready;     /* INFO response: 1 if the server is ready, 0 to try another server */
@@ -85,14 +85,13 @@ struct lq_frame {
     uint8_t name_len;  /* WHO response: length of `name` */
     uint16_t limit; /* SHARE: maximum number of holders. WHO response: the holders' lowest limit */
     uint16_t index; /* WHO: index of the holder; 0 is the oldest */
-    uint16_t
-        /* WHO response: number of holders. If 0, the key is free and only `waiters` is meaningful.
-         */
-        holders;
+    /* WHO response: number of holders. If 0, the key is free and only `waiters` is meaningful.
+     */
+    uint16_t holders;
     uint32_t waiters; /* WHO response: number of waiters */
     uint32_t wait_ms; /* SHARE request */
-    /* SHARE, EXTEND, EXTEND_ONLY: the lease; 0 in a renewal reuses the current duration. WHO
-     * response: the remaining lease. */
+    /* In SHARE, EXTEND and EXTEND_ONLY: the requested lease. A renewal passes 0 to reuse the
+     * current duration. In a WHO response: the remaining lease. */
     uint32_t lease_ms;
     uint64_t held_ms; /* WHO response: time since the grant, or LQ_HELD_UNKNOWN */
     /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL: the correlation id of the acquire. PING: the nonce.
@@ -102,8 +101,8 @@ struct lq_frame {
     /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY and the ACQUIRE response.
      */
     uint64_t token;
-    const uint8_t
-        *name; /* WHO response: the holder's name (lq_holder_name.h); not owned, like `key` */
+    /* WHO response: the holder's name (lq_holder_name.h); not owned, like `key` */
+    const uint8_t *name;
     /* Not owned: points into the decoded bytes or to the caller's memory. ERROR and INFO frames
      * carry their text here. */
     const uint8_t *key;
@@ -112,7 +111,7 @@ struct lq_frame {
 enum lq_decoded {
     LQ_DECODED_FRAME, /* a complete, valid frame */
     LQ_DECODED_MORE,  /* the frame is incomplete */
-    LQ_DECODED_BAD,   /* the frame is invalid whatever follows; `code` holds the error */
+    LQ_DECODED_BAD,   /* invalid, regardless of any later bytes; `code` holds the error */
 };
 
 /* Decodes the request at the start of `bytes`. Returns one of:

@@ -30,7 +30,7 @@ static ucs4_t printable(ucs4_t character)
         return ' '; /* any whitespace, including line breaks */
     }
     if (uc_is_property_variation_selector(character)) {
-        return 0; /* only selects a glyph variant */
+        return 0; /* a variation selector only chooses a glyph, so drop it */
     }
     return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
                    uc_is_property_zero_width(character) ||
@@ -110,7 +110,7 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
     uint8_t text[LQ_NAME_MAX];
     size_t len = put(known, known_len, ret_name, LQ_NAME_MAX), text_len;
     for (size_t i = 0; i < len; i++) {
-        /* the first part must be a single word */
+        /* Replace spaces, because the server's part of the name must be a single word. */
         ret_name[i] = ret_name[i] == ' ' ? '_' : ret_name[i];
     }
     text_len = put(claim, claim_len, text, len + 1 < LQ_NAME_MAX ? LQ_NAME_MAX - len - 1 : 0);
@@ -118,7 +118,7 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
         return len;
     }
     if (len == 0) {
-        ret_name[len++] = '?'; /* the self-reported part must never be the first word */
+        ret_name[len++] = '?'; /* placeholder, so that the client cannot choose the first word */
         text_len = truncated_len(text, text_len, LQ_NAME_MAX - 2);
     }
     ret_name[len] = ' ';

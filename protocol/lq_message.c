@@ -17,7 +17,7 @@
 #define OUTCOME_BYTES   26
 #define OUTCOME_2_BYTES 29
 
-/* The highest outcome kind that OUTCOMES and OUTCOMES_2 may carry, respectively. */
+/* The highest enum lq_outcome_kind that an OUTCOMES or an OUTCOMES_2 message may carry. */
 #define OUTCOME_KIND_LAST   15
 #define OUTCOME_2_KIND_LAST 20
 

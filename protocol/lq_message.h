@@ -77,18 +77,18 @@
  * run of the node's process. Its boot number is greater than that of every earlier boot on the same
  * disk. */
 struct lq_hello {
-    bool is_blank; /* the sender has never been part of a cluster */
-    bool is_fresh; /* the sender's cluster has had no activity yet */
+    bool is_blank; /* the sender has no Raft state: no cluster and term 0 */
+    bool is_fresh; /* the sender has only the state that cluster creation writes */
     bool is_probe; /* a probe: the sender wants only the peer's HELLO, not a link */
-    uint8_t
-        /* The highest feature level that the sender supports. Level 1 implies a version 1 HELLO,
-         * which lacks the fields after `boot`. */
-        level;
+    /* The highest feature level that the sender supports. Level 1 implies a version 1 HELLO,
+     * which lacks the fields after `boot`. */
+    uint8_t level;
     uint64_t cluster;
     uint32_t from, to;
     uint64_t boot; /* number of the current boot */
-    /* The last active boot before this one (lq_boot_number.h), or 0 if none. At feature level 2: the last
-     * boot that wrote more than its boot number to the disk. */
+    /* The latest earlier boot that was active, or 0 if none. A boot is active if its number may
+     * have entered the Raft log (lq_boot_number.h). A sender of feature level 2 instead reports the
+     * last boot that wrote more than its boot number to the disk. */
     uint64_t before;
     uint64_t since; /* the first boot after `before` */
     uint64_t near;  /* bit i is set if boot number `boot` - 1 - i also ran on this disk */
@@ -122,8 +122,8 @@ enum lq_message_kind {
     LQ_MESSAGE_APPEND = 3,
     LQ_MESSAGE_APPEND_RESULT = 4,
     LQ_MESSAGE_TIMEOUT_NOW = 5,
-    LQ_MESSAGE_OPEN = 6,      /* to the leader: open this incarnation as the sender's origin */
-    LQ_MESSAGE_CLOSE = 7,     /* to the leader: close the origin; the sender is stopping */
+    LQ_MESSAGE_OPEN = 6,      /* to the leader: let this incarnation submit commands */
+    LQ_MESSAGE_CLOSE = 7,     /* to the leader: undo OPEN, because the sender is stopping */
     LQ_MESSAGE_SUBMIT = 8,    /* to the leader of `term`: commands from the sender */
     LQ_MESSAGE_RESEND = 9,    /* from the leader: resend commands starting at `next_seq` */
     LQ_MESSAGE_OUTCOMES = 10, /* from the leader: outcomes of the receiver's commands */
@@ -133,7 +133,7 @@ enum lq_message_kind {
     LQ_MESSAGE_CHUNK = 14,        /* a chunk of the snapshot at (`index`, `index_term`) */
     LQ_MESSAGE_CHUNK_RESULT = 15, /* the next offset to send; `total` once complete */
     LQ_MESSAGE_OUTCOMES_2 = 16,
-    LQ_MESSAGE_LAST_BOOT = 17, /* the receiver's latest boot in the sender's log or state */
+    LQ_MESSAGE_LAST_BOOT = 17, /* the receiver's latest boot number that the sender has stored */
 };
 
 static inline bool lq_message_has_outcomes(uint8_t kind)
@@ -197,9 +197,9 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello);
 /* Returns `hello` reduced to the fields of a version 1 HELLO. */
 struct lq_hello lq_hello_to_v1(const struct lq_hello *hello);
 
-/* Returns true if LQ_REFUSAL_OLD_DISK in response to version 1 of this HELLO proves a disk
- * rollback. Release 0.2.0 also refuses a healthy node that has sent it both versions, if they imply
- * different values of `since`. */
+/* Returns true if a peer that refuses version 1 of this HELLO with LQ_REFUSAL_OLD_DISK has proved a
+ * disk rollback. Otherwise the refusal may be a false alarm: release 0.2.0 also refuses a healthy
+ * node that has sent it both HELLO versions, if the two imply different values of `since`. */
 static inline bool lq_hello_trusts_v1_refusal(const struct lq_hello *hello)
 {
     return hello->level <= 1 || hello->since == hello->boot;
@@ -208,8 +208,9 @@ static inline bool lq_hello_trusts_v1_refusal(const struct lq_hello *hello)
 /* Appends a REFUSAL. `reason` must be an enum lq_refusal_reason. */
 void lq_refusal_put(struct lq_buffer *out, const struct lq_refusal *refusal);
 
-/* Appends a message. For APPEND, `entries` holds message->count items, and for OUTCOMES and
- * OUTCOMES_2, `outcomes` does. Both are NULL otherwise. The body must not exceed LQ_MESSAGE_MAX. */
+/* Appends a message. An APPEND takes message->count items from `entries`, and an OUTCOMES or
+ * OUTCOMES_2 takes them from `outcomes`. An unused array is NULL. The body must not exceed
+ * LQ_MESSAGE_MAX. */
 void lq_message_put(struct lq_buffer *out, const struct lq_message *message,
                     const struct lq_message_entry *entries,
                     const struct lq_message_outcome *outcomes);

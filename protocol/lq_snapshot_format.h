@@ -22,7 +22,8 @@
 #define LQ_SNAPFILE_CHECKSUM_LEN   8U
 #define LQ_SNAPFILE_TRAILER_LEN    16U
 
-/* The pointers refer to the bytes being read, and are NULL if those ended too early. */
+/* A snapshot file header as read, not yet validated. Its pointers point into the input, and are
+ * NULL if the input is too short. */
 struct lq_snapfile_raw_header {
     const uint8_t *magic;
     uint8_t version;
@@ -77,10 +78,11 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 
 /* ---- Header of the table state. */
 
-#define LQ_SNAPSHOT_VERSION_MAX    2
-#define LQ_SNAPSHOT_RESERVED_LEN   6U
-#define LQ_SNAPSHOT_HEADER         36 /* size in bytes */
-#define LQ_SNAPSHOT_INSTANCE_LEVEL 3  /* from this feature level on, the instance record follows */
+#define LQ_SNAPSHOT_VERSION_MAX  2
+#define LQ_SNAPSHOT_RESERVED_LEN 6U
+#define LQ_SNAPSHOT_HEADER       36 /* size in bytes */
+/* lowest feature level with an instance record after the header */
+#define LQ_SNAPSHOT_INSTANCE_LEVEL 3
 
 struct lq_snapshot_header {
     uint8_t version;

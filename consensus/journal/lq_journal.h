@@ -18,7 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The unit that a disk writes atomically. Headers, batches and seals are aligned to it. */
+/* The unit that a disk writes atomically. Everything in a segment file is aligned to it. */
 #define LQ_SECTOR 512
 
 /* Bounds on the size of a segment file, which must be a multiple of LQ_SECTOR. The minimum is meant
@@ -32,13 +32,12 @@ enum lq_journal_kind {
     LQ_JOURNAL_ENTRY = 1, /* a log entry; replaces any entries from its index onward */
     LQ_JOURNAL_TERM = 2,  /* the current term and the vote cast in it */
     LQ_JOURNAL_BOOT = 3,  /* the boot number, which increases with every start of the node */
-    /* This node has written a durable snapshot. The snapshot's last entry is in the log, and the
-     * log is kept. */
+    /* This node has written a durable snapshot of its own log, up to the entry (`index`, `term`).
+     * The log is not discarded. */
     LQ_JOURNAL_MARK = 4,
-    LQ_JOURNAL_RESTART =
-        /* A durable snapshot was installed. The log is discarded and restarts after the snapshot.
-         */
-    5,
+    /* A durable snapshot was installed. The log is discarded and restarts after the snapshot.
+     */
+    LQ_JOURNAL_RESTART = 5,
 };
 
 /* A journal record. Fields that its kind does not use are 0. */
@@ -70,7 +69,8 @@ struct lq_journal_point {
     uint64_t index, term; /* both 0 if there is no such entry */
 };
 
-/* The state that each segment header repeats, so that older segments can be deleted. */
+/* The Raft state at the end of the journal. Each segment header stores a copy, so that older
+ * segments can be deleted. */
 struct lq_journal_tail {
     uint64_t term, vote, boot;
     struct lq_journal_point mark; /* last entry covered by the newest snapshot */
@@ -81,14 +81,15 @@ struct lq_journal_state {
     struct lq_journal_tail tail;
     uint64_t first_index; /* the log holds first_index .. tail.last.index, which may be empty */
     /* Run-length encoding of the entries' terms: the first index and the term of each run. It
-     * covers at least the entries from the snapshot mark to the end of the log. */
+     * covers at least the entries from the newest snapshot to the end of the log. */
     struct lq_journal_point *runs;
     size_t n_runs, runs_cap;
 };
 
-/* Returns true if the log is known to contain this entry, at or after the newest snapshot mark.
- * Call it at startup if the snapshot is newer than the mark. If the result is true, write a MARK
- * record. Otherwise the log is obsolete, so write a RESTART record. */
+/* Returns true if the log is known to contain the entry (`index`, `term`), at or after the last
+ * snapshot recorded in the journal. Call it at startup if the snapshot file is newer than that. If
+ * the result is true, write a MARK record. Otherwise the log is obsolete, so write a RESTART
+ * record. */
 bool lq_journal_state_has(const struct lq_journal_state *state, uint64_t index, uint64_t term);
 
 /* ---- Kinds of corruption. */
@@ -97,9 +98,10 @@ enum lq_journal_fault {
     LQ_JOURNAL_OK = 0,
     /* Missing segments. */
     LQ_JOURNAL_SEGMENT_MISSING = 1, /* there is a gap in the segment numbers */
-    LQ_JOURNAL_NEWEST_MISSING = 2,  /* the last segment's seal names a successor */
+    LQ_JOURNAL_NEWEST_MISSING = 2,  /* the last segment says that a newer one exists */
     LQ_JOURNAL_OLDEST_MISSING = 3,  /* there is a gap between the snapshot and the log */
-    /* Errors in a segment's size, header or seal. */
+    /* Errors in a segment's size, its header or its seal (the trailer that is written once the next
+     * segment exists). */
     LQ_JOURNAL_SIZE = 4,
     LQ_JOURNAL_HEADER = 5,
     LQ_JOURNAL_VERSION = 6,
@@ -140,7 +142,7 @@ struct lq_journal_header {
     uint64_t segment_bytes; /* size of the file */
     uint64_t cluster, node;
     uint64_t number; /* segments are numbered consecutively from 1 */
-    uint64_t salt;   /* seeds every checksum and sector stamp in the segment; never 0 */
+    uint64_t salt;   /* random and never 0; seeds every checksum and sector tag in the segment */
     /* The next three fields describe the end of the previous segment, and are 0 in segment 1. */
     uint64_t prev_salt;
     uint64_t prev_end; /* file offset at which its last batch ends */
@@ -168,7 +170,7 @@ typedef void lq_journal_on_record(void *context, const struct lq_journal_record 
 enum lq_journal_verdict {
     LQ_JOURNAL_BLANK,  /* there are no segments */
     LQ_JOURNAL_CLEAN,  /* every byte is valid */
-    LQ_JOURNAL_TORN,   /* valid except for a torn last batch, which was never acknowledged */
+    LQ_JOURNAL_TORN,   /* valid except for a partially written, unacknowledged last batch */
     LQ_JOURNAL_CORRUPT /* the node must not start; struct lq_journal_finding has the details */
 };
 
@@ -185,14 +187,14 @@ struct lq_journal_scan {
     uint64_t cluster, node;
     struct lq_journal_state state;
     struct lq_journal_ends ends;
-    struct lq_journal_header header;   /* header of the newest segment so far; number 0 if none */
-    uint64_t end;                      /* file offset at which the last valid batch ends */
-    uint64_t seq;                      /* sequence number of the last valid batch */
-    uint64_t successor_salt;           /* from the segment's seal; 0 if it is not sealed */
-    bool is_torn;                      /* a partially written batch follows `end` */
-    bool follows_sealed;               /* the previous segment is sealed or was deleted */
+    struct lq_journal_header header; /* header of the newest segment so far; number 0 if none */
+    uint64_t end;                    /* file offset at which the last valid batch ends */
+    uint64_t seq;                    /* sequence number of the last valid batch */
+    uint64_t successor_salt; /* next segment's salt, from this one's seal; 0 if not sealed */
+    bool is_torn;            /* a partially written batch follows `end` */
+    bool follows_sealed;     /* the previous segment has its seal (trailer) or was deleted */
     struct lq_journal_finding finding; /* set when a torn batch or corruption is found */
-    uint8_t *body;                     /* scratch buffer: one batch without its sector stamps */
+    uint8_t *body;                     /* scratch buffer: one batch without its per-sector stamps */
     size_t body_cap;
 };
 
@@ -219,18 +221,18 @@ enum lq_journal_verdict lq_journal_scan_end(struct lq_journal_scan *scan,
 struct lq_journal_batch {
     uint8_t *sectors;
     size_t cap;  /* capacity of `sectors` in bytes */
-    size_t used; /* bytes of batch head and records, excluding the sector stamps */
+    size_t used; /* bytes of batch header and records, excluding the per-sector stamps */
 };
 
 struct lq_journal {
-    struct lq_journal_state state; /* includes every record added so far */
-    struct lq_journal_tail placed; /* includes only the finished batches */
-    uint64_t durable_mark;         /* index of the newest durable snapshot mark */
+    struct lq_journal_state state; /* the state after every record added so far */
+    struct lq_journal_tail placed; /* the state without the records of the pending batch */
+    uint64_t durable_mark;         /* snapshot index in the newest durable MARK record */
     struct lq_journal_ends ends;
     uint64_t cluster, node;
     uint64_t segment_bytes; /* size of new segments */
     struct {
-        uint64_t number; /* 0 before the first segment */
+        uint64_t number; /* segment number; 0 before the first segment */
         uint64_t salt, bytes;
         uint64_t end; /* file offset of the next batch */
         uint64_t seq; /* sequence number of the last finished batch */
@@ -284,8 +286,8 @@ bool lq_journal_finish(struct lq_journal *journal, struct lq_journal_write *ret_
 void lq_journal_durable(struct lq_journal *journal);
 
 /* Returns the file size of the next segment: `segment_bytes`, or more if the pending batch is a
- * single oversized entry. The result does not change between a failed lq_journal_finish and
- * lq_journal_begin_segment. */
+ * single oversized entry. After lq_journal_finish has returned false, the result stays the same
+ * until lq_journal_begin_segment. */
 uint64_t lq_journal_next_segment_bytes(const struct lq_journal *journal);
 
 /* Starts the next segment. No batch may be in flight, and `salt` must be random and nonzero. The

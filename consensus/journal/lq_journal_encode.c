@@ -28,8 +28,8 @@ static void reserve(struct lq_journal_batch *batch, size_t more)
     }
 }
 
-/* Appends bytes to the batch, skipping the stamp at the end of each sector. The space must already
- * be reserved. */
+/* Appends bytes to the batch, leaving room for the 4-byte stamp that ends each sector. The space
+ * must already be reserved. */
 static void append(struct lq_journal_batch *batch, const uint8_t *bytes, size_t len)
 {
     while (len > 0) {
@@ -61,9 +61,11 @@ void lq_journal_init(struct lq_journal *journal, uint64_t cluster, uint64_t node
     init_batches(journal);
 }
 
-/* The next batch starts a new segment in two cases. A torn batch is never overwritten, because its
- * remains could be mistaken for part of a later batch. A segment whose predecessor is not sealed
- * must not receive batches. */
+/* After a resume, the next batch goes into a new segment in two cases:
+ * - The segment ends with a torn batch. That batch is never overwritten, because its remains could
+ *   be mistaken for part of a later batch.
+ * - The previous segment lacks its seal (trailer). A segment may receive batches only once its
+ *   predecessor is sealed. */
 void lq_journal_resume(struct lq_journal *journal, struct lq_journal_scan *scan,
                        uint64_t segment_bytes)
 {
@@ -158,8 +160,8 @@ static struct lq_journal_write sector_write(uint64_t number, uint64_t offset, co
         .number = number, .offset = offset, .bytes = sector, .len = LQ_SECTOR};
 }
 
-/* Encodes the seal of the current segment, if there is a segment, and records its last log index.
- */
+/* Encodes the seal (trailer) of the current segment and remembers the segment's last log index.
+ * Returns an empty write if there is no segment yet. */
 static struct lq_journal_write seal_segment(struct lq_journal *journal, uint64_t successor_salt)
 {
     struct lq_journal_seal seal = {.number = journal->segment.number,
@@ -177,7 +179,7 @@ static struct lq_journal_write seal_segment(struct lq_journal *journal, uint64_t
 
 uint64_t lq_journal_next_segment_bytes(const struct lq_journal *journal)
 {
-    /* plus header and seal */
+    /* The segment needs two more sectors, for its header and its seal (trailer). */
     uint64_t needed = lq_batch_bytes(journal->pending.used) + 2 * LQ_SECTOR;
     LQ_CHECK(needed <= LQ_JOURNAL_SEGMENT_MAX);
     return needed > journal->segment_bytes ? needed : journal->segment_bytes;

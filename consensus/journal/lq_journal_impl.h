@@ -20,8 +20,8 @@
 
 #define LQ_SECTOR_STAMP 4
 #define LQ_SECTOR_BODY  (LQ_SECTOR - LQ_SECTOR_STAMP)
-#define LQ_BATCH_HEAD   28 /* size of the head at the start of a batch's first sector */
-#define LQ_RECORD_HEAD  30 /* size of the largest record head, that of an ENTRY */
+#define LQ_BATCH_HEAD   28 /* size of the batch header, which starts a batch's first sector */
+#define LQ_RECORD_HEAD  30 /* size of the largest record header (an ENTRY without its payload) */
 
 /* Upper bound on indexes, terms and similar counters, so that incrementing them cannot overflow. */
 #define LQ_JOURNAL_NUMBER_MAX (UINT64_C(1) << 62)
@@ -31,19 +31,20 @@
 /* Returns true if all `len` bytes are zero. `len` must be at least 1. */
 bool lq_journal_is_zero(const uint8_t *bytes, size_t len);
 
-/* Returns the on-disk size of a batch whose head and records total `body` bytes. */
+/* Returns the on-disk size of a batch whose header and records total `body` bytes. */
 static inline uint64_t lq_batch_bytes(uint64_t body)
 {
     return (body + LQ_SECTOR_BODY - 1) / LQ_SECTOR_BODY * LQ_SECTOR;
 }
 
-/* Returns the file offset at which the space for batches ends and the seal starts. */
+/* Returns the file offset at which the space for batches ends. Only the seal (trailer) sector
+ * follows. */
 static inline uint64_t lq_segment_data_end(uint64_t segment_bytes)
 {
     return segment_bytes - LQ_SECTOR;
 }
 
-/* Returns the maximum size of a batch's head and records in a segment of `segment_bytes`. */
+/* Returns the maximum size of a batch's header and records in a segment of `segment_bytes`. */
 static inline size_t lq_batch_body_max(uint64_t segment_bytes)
 {
     return (size_t)((segment_bytes - 2 * LQ_SECTOR) / LQ_SECTOR * LQ_SECTOR_BODY);
@@ -61,15 +62,17 @@ struct lq_batch_head {
     uint64_t seq;
 };
 
-/* Completes a batch whose sectors already hold `len` bytes of records after the space for the head.
- * Zeroes the rest of the last sector, and writes the stamps, the head and the checksum. */
+/* Completes a batch whose sectors already hold `len` bytes of records after the space for the batch
+ * header. Zeroes the rest of the last sector, and writes each sector's stamp, the header and the
+ * checksum. */
 void lq_batch_complete(uint8_t *sectors, size_t len, uint64_t salt, uint64_t seq);
 
-/* Decodes the head in a batch's first sector. Returns false if its magic number or check is wrong.
- */
+/* Decodes the batch header in a batch's first sector. Returns false if its magic number or its own
+ * checksum is wrong. */
 bool lq_batch_head_read(const uint8_t *sector, uint64_t salt, struct lq_batch_head *ret_head);
 
-/* Computes the head check, which covers the magic number, the length and the sequence number. */
+/* Computes the batch header's own checksum, which covers the magic number, the length and the
+ * sequence number. */
 uint32_t lq_batch_head_check(const uint8_t *sector, uint64_t salt);
 
 /* Computes the checksum of a batch whose on-disk size is `bytes`. */
@@ -112,8 +115,8 @@ enum lq_journal_fault lq_journal_record_read(struct lq_reader *reader,
 void lq_journal_state_init(struct lq_journal_state *state);
 void lq_journal_state_done(struct lq_journal_state *state);
 
-/* Initializes a fresh state from a segment header. The log is empty and continues after
- * `tail->last`. */
+/* Sets up a newly initialized `state` from the `tail` in a segment header. The log is empty and
+ * continues after `tail->last`. */
 void lq_journal_state_begin(struct lq_journal_state *state, const struct lq_journal_tail *tail);
 
 /* Returns true if the state from a segment header is internally consistent. */

@@ -44,7 +44,8 @@ void lq_journal_scan_done(struct lq_journal_scan *scan)
     scan->body_cap = 0;
 }
 
-/* Records a finding and returns false. Any fault but LQ_JOURNAL_OK marks the journal as corrupt. */
+/* Stores the fault and its location in scan->finding, and returns false. Any fault other than
+ * LQ_JOURNAL_OK makes the journal corrupt. */
 static bool refuse(struct lq_journal_scan *scan, enum lq_journal_fault fault, uint64_t number,
                    uint64_t offset)
 {
@@ -62,7 +63,8 @@ static enum step refuse_batch(struct lq_journal_scan *scan, enum lq_journal_faul
 
 /* ---- Records of a batch. */
 
-/* Copies a batch into scan->body without its stamps, and returns its `len` bytes of records. */
+/* Copies a batch into scan->body without the stamp that ends each sector, and returns its `len`
+ * bytes of records. */
 static const uint8_t *gather_body(struct lq_journal_scan *scan, const uint8_t *sectors, size_t len)
 {
     size_t n = (size_t)lq_batch_bytes(LQ_BATCH_HEAD + len) / LQ_SECTOR;
@@ -101,7 +103,7 @@ static enum step scan_records(struct lq_journal_scan *scan, const uint8_t *secto
 /* Classification of a range of sectors that could belong to the next batch. */
 struct survey {
     bool has_written, has_zero;
-    uint64_t bad_stamp_at; /* offset of the first nonzero sector with a wrong stamp, or 0 */
+    uint64_t bad_stamp_at; /* offset of the first nonzero sector not stamped for this batch, or 0 */
 };
 
 static struct survey survey(const struct lq_journal_scan *scan, const uint8_t *segment,
@@ -222,8 +224,8 @@ static bool scan_batches(struct lq_journal_scan *scan, const uint8_t *segment)
 
 /* ---- Segments. */
 
-/* Verifies the segment's seal, if any. The seal must agree with the scan on where the segment ends.
- */
+/* Verifies the segment's seal (trailer), if it has one. The end of the data according to the seal
+ * must be the end that the scan found. */
 static bool scan_seal(struct lq_journal_scan *scan, const uint8_t *segment)
 {
     uint64_t at = lq_segment_data_end(scan->header.segment_bytes);

@@ -108,7 +108,8 @@ static enum lq_journal_fault fold_entry(struct lq_journal_state *state, uint64_t
         push_run(state, index, term);
     }
     if (index < state->first_index) {
-        state->first_index = index; /* the entry replaces entries of a deleted segment */
+        /* this entry overwrites entries that were in a deleted segment */
+        state->first_index = index;
     }
     tail->last = (struct lq_journal_point){.index = index, .term = term};
     return LQ_JOURNAL_OK;
@@ -136,8 +137,8 @@ static enum lq_journal_fault fold_boot(struct lq_journal_tail *tail, uint64_t bo
     return LQ_JOURNAL_OK;
 }
 
-/* Returns true if the snapshot's last entry can be in the log. If that entry was in a deleted
- * segment, its term is only checked against the earliest known term. */
+/* Returns true if `mark`, the last entry of a snapshot, is consistent with the log. If that entry
+ * was in a deleted segment, its term is only checked against the earliest known term. */
 static bool has_mark(const struct lq_journal_state *state, struct lq_journal_point mark)
 {
     size_t known = runs_up_to(state, mark.index);
@@ -164,7 +165,7 @@ static enum lq_journal_fault fold_mark(struct lq_journal_state *state,
     tail->mark = mark;
     if (record->kind == LQ_JOURNAL_RESTART) {
         begin_log_after(state, mark);
-    } else if (known > 1) { /* runs before the snapshot mark are no longer needed */
+    } else if (known > 1) { /* drop the term runs that end before the snapshot */
         state->n_runs -= known - 1;
         memmove(state->runs, state->runs + known - 1, state->n_runs * sizeof *state->runs);
     }

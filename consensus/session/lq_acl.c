@@ -22,7 +22,7 @@ struct rule {
 };
 
 struct lq_acl {
-    struct rule *rules; /* exact-name rules, sorted by name, then wildcard-name rules */
+    struct rule *rules; /* first the rules for exact names, sorted; then those for wildcard names */
     size_t n, n_exact, cap;
     uint8_t text[];
 };

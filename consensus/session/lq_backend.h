@@ -16,7 +16,7 @@ enum lq_answer_kind {
     LQ_ANSWER_TIMEOUT,   /* acquire without a wait: definitely not granted */
     LQ_ANSWER_BUSY,      /* acquire: definitely not granted, because a limit was reached */
     LQ_ANSWER_CANCELLED, /* acquire: definitely not granted, and never will be */
-    LQ_ANSWER_WITHDRAWN, /* like CANCELLED, but no leader saw it, so the key may be free */
+    LQ_ANSWER_WITHDRAWN, /* like CANCELLED, but no leader saw the acquire; the key may be free */
     LQ_ANSWER_RELEASED,
     LQ_ANSWER_RENEWED,
     LQ_ANSWER_UNCHANGED, /* EXTEND_ONLY: the lease already expires later than requested */
@@ -24,8 +24,8 @@ enum lq_answer_kind {
     LQ_ANSWER_FOUND,       /* WHO: the result is in the request's `found` */
     LQ_ANSWER_REFUSED,     /* not executed and never will be: this node is not ready */
     LQ_ANSWER_TOO_LONG,    /* like REFUSED, because the lease is out of range */
-    LQ_ANSWER_QUARANTINED, /* like REFUSED, because of a quarantine */
-    LQ_ANSWER_OVERDUE,     /* not final: the outcome was still unknown at the timeout */
+    LQ_ANSWER_QUARANTINED, /* like REFUSED, because earlier locks may still be held */
+    LQ_ANSWER_OVERDUE,     /* not final: the backend timed out waiting for the outcome */
     LQ_ANSWER_LOST,        /* the request may or may not have taken effect; we will never know */
 };
 
@@ -42,8 +42,8 @@ struct lq_answer {
 struct lq_backend;
 
 struct lq_backend_ops {
-    /* Starts an iteration at `now_ms`, which never decreases. Runs the work that is due, before the
-     * iteration's requests. */
+    /* Starts an event loop iteration at `now_ms`, which never decreases. Runs the work that is due
+     * before any request is submitted. */
     void (*begin)(struct lq_backend *backend, uint64_t now_ms);
 
     /* Submits any request other than a cancel. The backend owns the request until its final answer
@@ -60,16 +60,16 @@ struct lq_backend_ops {
     /* Stores the next answer in `ret_answer`, or returns false if there is none. */
     bool (*take)(struct lq_backend *backend, struct lq_answer *ret_answer);
 
-    /* Returns when the backend next needs an iteration if no input arrives: a time in ms, 0 for
-     * immediately, or LQ_NEVER. */
+    /* Returns the time in ms at which the backend must run again even if no input arrives. 0 means
+     * immediately, and LQ_NEVER means that nothing is scheduled. */
     uint64_t (*deadline)(const struct lq_backend *backend);
 };
 
 /* The base struct, embedded as the first field of every backend. */
 struct lq_backend {
     const struct lq_backend_ops *ops;
-    /* Time of the current iteration. The hub sets it, because it may call `cancel` before `begin`.
-     */
+    /* Time of the current event loop iteration. The hub sets this field directly, because it may
+     * call `cancel` before `begin`. */
     uint64_t now_ms;
     /* The active feature level (lq_feature_level.h), which determines the supported requests.
          * `begin` may raise it. */

@@ -37,8 +37,8 @@ struct lq_force_release {
     uint8_t reason[LQ_NAME_MAX];
 };
 
-/* Queues a forced release for the next iteration. Requires feature level 2 or higher. The caller
- * must pass the result to lq_force_release_drop. */
+/* Queues a forced release for the next event loop iteration. Requires feature level 2 or higher.
+ * The caller must pass the result to lq_force_release_drop. */
 struct lq_force_release *lq_force_release_begin(struct lq_hub *hub,
                                                 const struct lq_force_release_params *params);
 

@@ -19,14 +19,14 @@
 #include "lq_mem.h"
 #include "lq_request.h"
 
-/* Free objects that each pool caches: enough for the requests of a busy iteration, and for one
- * response on each of a few hundred connections. */
+/* Number of free objects that each pool caches. This is enough for the requests of a busy event
+ * loop iteration, and for one response on each of a few hundred connections. */
 #define KEEP_REQUESTS 8192
 #define KEEP_CHUNKS   512
 #define KEEP_CARRIES  512
 
-/* The longest key of each request size class. The sizes double, so a request has room for at most
- * twice its key. */
+/* The longest key of each request size class. The sizes double, so a request allocates at most
+ * twice the space that a long key needs. */
 static const size_t request_key_len[REQUEST_SIZES] = {64, 128, 256, 512, LQ_KEY_MAX};
 
 struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend)
@@ -106,9 +106,9 @@ void lq_hub_free(struct lq_hub *hub)
     lq_free(hub);
 }
 
-/* Cancels up to `budget` waiting requests of ended sessions and returns the remaining budget.
- * Visiting a session is not charged, so that budget remains for the cancels when thousands of
- * sessions end together. */
+/* Cancels up to `budget` waiting requests of ended sessions and returns the remaining budget. Only
+ * requests count against the budget. If sessions counted too, thousands of sessions ending together
+ * would leave nothing for the cancels. */
 static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 {
     for (struct lq_list *at = hub->progress.next; at != &hub->progress && budget > 0;

@@ -15,9 +15,9 @@
 
 struct lq_hub_options {
     uint64_t requests_max; /* pending requests per connection; at least 1 */
-    uint64_t unread_max;   /* unsent response bytes at which a connection is paused */
-    /* Unsent response bytes of all connections together. At this limit, every connection that has
-     * unsent responses is paused. */
+    uint64_t unread_max;   /* unsent response bytes at which reading from a client pauses */
+    /* Limit on the unsent response bytes of all connections together. At this limit, the server
+     * stops reading from every connection that has unsent responses. */
     uint64_t unread_total_max;
     uint64_t unread_timeout_ms; /* a connection that stays paused this long is aborted */
     uint8_t secret[16];         /* hash key for the `by_owner` map */
@@ -27,8 +27,8 @@ struct lq_hub_options {
      * NULL; `error` is the code of the ERROR frame. */
     void (*on_bad_frame)(void *context, const struct lq_caller *caller, uint8_t error);
     void *context;
-    /* Optional callback for a request that the ACL denies. `link` is the session's lq_session_link.
-     */
+    /* Optional callback for a request that the ACL denies. `link` is the pointer that was passed to
+     * lq_session_new. */
     void (*on_denied)(void *link, const struct lq_need *need);
 };
 
@@ -41,7 +41,7 @@ struct lq_hub_counters {
     uint64_t errors;     /* ERROR frames caused by a malformed frame */
     uint64_t taken_back; /* grants released because they could not be delivered */
     uint64_t overdue;    /* requests whose outcome was still unknown at the timeout */
-    uint64_t lost;       /* other requests whose outcome will never be known */
+    uint64_t lost;       /* requests with a permanently unknown outcome, except the overdue */
     struct lq_histogram until_granted, until_not_granted; /* acquire latency, by outcome */
 };
 
@@ -53,23 +53,23 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
 void lq_hub_free(struct lq_hub *hub);
 
 /* Replaces the ACL, which the caller continues to own. NULL allows everything. Waiting acquires
- * that the new ACL denies are canceled over the next iterations. */
+ * that the new ACL denies are canceled over the next event loop iterations. */
 void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl);
 
-/* Runs one iteration at `now_ms`, which must never decrease. The caller must then drain
- * lq_hub_take_touched. */
+/* Runs the hub's part of an event loop iteration at `now_ms`, which must never decrease. The caller
+ * must then call lq_hub_take_touched until it returns NULL. */
 void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms);
 
 /* Returns the next session that has output to write or whose lq_session_action may have changed, or
  * NULL if none is left. */
 struct lq_session *lq_hub_take_touched(struct lq_hub *hub);
 
-/* Returns the amount of input, measured in frames, received since the last iteration. The I/O layer
- * runs an iteration early when this approaches LQ_ITERATION_WORK. */
+/* Returns the amount of input, measured in frames, received since the last lq_hub_iterate. When
+ * this approaches LQ_ITERATION_WORK, the I/O layer stops reading and calls lq_hub_iterate. */
 uint64_t lq_hub_input_work(const struct lq_hub *hub);
 
-/* Returns when the next iteration is due if no event arrives: a time in ms, 0 for immediately, or
- * LQ_NEVER. */
+/* Returns the time in ms at which lq_hub_iterate must be called even if no event arrives. 0 means
+ * immediately, and LQ_NEVER means that nothing is scheduled. */
 uint64_t lq_hub_deadline(const struct lq_hub *hub);
 
 /* Notifies clients that the server is about to stop, so that they switch to another server.
@@ -90,7 +90,7 @@ bool lq_hub_is_empty(const struct lq_hub *hub);
 /* Returns the number of sessions whose connection is still open. */
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub);
 
-/* Returns true if `nonce` is that of the latest PING on some open session. Only the newest
+/* Returns true if the latest PING on some open session carried `nonce`. Only the newest
  * LQ_ITERATION_SEARCHED sessions are searched. */
 bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce);
 

@@ -27,23 +27,25 @@ struct lq_session {
     uint64_t id;
     enum lq_session_state state;
     uint8_t error;         /* in ENDING: code of the final ERROR frame, or 0 for none */
-    bool has_probed;       /* the client sent a probe PING, so it receives INFO frames */
-    bool supports_level_3; /* the probe also requested INSTANCE frames */
-    /* The client understands FAILED frames: it has sent a probe or a level 2 request. */
+    bool has_probed;       /* the client sent a PING that opts in to INFO frames */
+    bool supports_level_3; /* that PING also opted in to INSTANCE frames */
+    /* The client understands FAILED frames. It has shown this with an opt-in PING or with a request
+     * of feature level 2. */
     bool supports_failed;
-    /* A frame is parked in `carry` until a request slot is free or earlier requests complete. */
+    /* Decoding is paused. The next frame stays in `carry` until the session is below its request
+     * limit, or until earlier requests complete. */
     bool is_held_back;
     struct lq_list in_hub;
     struct lq_list in_touched;
-    struct lq_list in_progress; /* linked in ENDING and GONE, or in OPEN with deferred work */
+    struct lq_list in_progress; /* in hub->progress if ENDING, GONE, or OPEN with deferred work */
     struct lq_list requests;    /* pending requests, in arrival order */
-    struct lq_list cancelling;  /* pending requests that are already canceled or cannot be */
-    uint64_t n_pending;         /* number of requests in both lists; excludes cancels */
+    struct lq_list cancelling;  /* pending requests that are being canceled or are not cancelable */
+    uint64_t n_pending;         /* length of `requests` plus `cancelling`; excludes CANCEL frames */
     uint64_t n_changes;         /* how many of `n_pending` are releases and renewals */
     uint64_t n_unchecked;       /* upper bound on requests still to be checked against a new ACL */
     uint64_t n_unsubmitted;     /* requests not yet submitted to the backend */
-    struct lq_list in_stalled;  /* linked if the session stalled since the last iteration */
-    struct lq_heap_node by_stall; /* while stalled: the deadline for the client to read */
+    struct lq_list in_stalled;  /* in hub->stalled if the client just stopped reading */
+    struct lq_heap_node by_stall; /* deadline by which a stalled client must read its responses */
     uint8_t *carry; /* undecoded input: a partial frame, or frames that are held back */
     size_t carry_len;
     struct lq_caller *caller; /* the client's name, or NULL if unknown */
@@ -70,14 +72,16 @@ struct lq_hub {
     struct lq_list sessions; /* all sessions, including those whose connection is closed */
     struct lq_list touched;
     struct lq_list progress;
-    struct lq_list unsubmitted; /* requests for the next iteration, in arrival order */
-    /* Releases that have no session: those of undelivered grants, and forced releases. */
+    struct lq_list unsubmitted; /* requests for the next event loop iteration, in arrival order */
+    /* Release requests that belong to no session: forced releases, and releases of locks whose
+     * grant could not be delivered. */
     struct lq_list orphans;
     uint64_t n_unsubmitted;
     uint64_t input_work; /* input since the last iteration, measured in frames */
     struct lq_map by_owner;
     struct lq_deadlines waits;
-    struct lq_list stalled; /* sessions whose stall timer starts in the next iteration */
+    /* newly stalled sessions, whose abort timeout is not running yet */
+    struct lq_list stalled;
     struct lq_heap stalls;
     struct lq_pool requests[REQUEST_SIZES];
     struct lq_pool chunks;
@@ -109,13 +113,13 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request);
 /* Hash function of the `by_owner` map of waiting acquires. */
 uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
 
-/* Creates a request from a decoded frame and queues it for the next iteration. */
+/* Creates a request from a decoded frame and queues it for the next event loop iteration. */
 void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame);
 
 /* Queues a release that belongs to no session. */
 void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
 
-/* Like lq_requests_submit, but only for sessions that their clients have ended. */
+/* Like lq_requests_submit, but only for the sessions whose client has disconnected or sent EOF. */
 void lq_requests_submit_ended(struct lq_hub *hub);
 
 /* Submits all queued requests to the backend in order, collecting answers after each one. */
@@ -173,18 +177,18 @@ void lq_session_put_busy(struct lq_session *session, const struct lq_frame *fram
 /* Updates the session after one of its requests has received its final answer. */
 void lq_session_request_done(struct lq_session *session);
 
-/* Does up to `budget` units of the session's deferred work, such as shutting it down, and returns
- * the remaining budget. May free the session. */
+/* Does up to `budget` units of the session's deferred work, such as canceling its waits when it
+ * ends. Returns the remaining budget. May free the session. */
 uint64_t lq_session_progress(struct lq_session *session, uint64_t budget);
 
 /* Tells the I/O layer to close the connection without further responses. Call at most once, while
  * the connection exists. */
 void lq_session_abort(struct lq_session *session);
 
-/* Schedules a call to lq_session_progress in this iteration or the next. */
+/* Schedules a call to lq_session_progress in this event loop iteration or the next. */
 void lq_session_schedule_progress(struct lq_session *session);
 
-/* Adds the session to the list that lq_hub_take_touched drains. */
+/* Flags the session for the I/O layer's attention, so that lq_hub_take_touched returns it. */
 void lq_session_touch(struct lq_session *session);
 
 /* Starts or stops the timeout for a client that is not reading its responses. */
@@ -207,8 +211,9 @@ uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
 
 /* ---- lq_session_notifications.c: status notifications and rejections. */
 
-/* Responds to a PING, or stores the client name from an INFO frame. A probe PING also subscribes
- * the client to this server's readiness, which is sent now and on every change. */
+/* Responds to a PING, or stores the client name from an INFO frame. A PING with an opt-in nonce
+ * (LQ_PROBE_NONCE) also subscribes the client to this server's readiness, which is sent now and on
+ * every change. */
 void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_frame *frame);
 
 /* Reports that `request` was not executed and never will be, using a frame that the client

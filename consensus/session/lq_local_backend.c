@@ -29,18 +29,19 @@ struct lq_local {
     struct lq_stamp stamp;
     struct lq_outcomes outcomes; /* outcomes of the command being applied */
     uint64_t last_seq;
-    uint64_t last_token;  /* the highest token that may be issued */
+    uint64_t last_token;  /* the token limit: no higher fencing token may be issued */
     struct lq_map by_seq; /* queued acquires, by sequence number */
 
-    struct lq_answer *answers; /* FIFO: the first `n_taken` are consumed; reset when all are */
+    struct lq_answer *answers; /* FIFO queue; the first `n_taken` have been consumed */
     size_t n_answers, cap_answers, n_taken;
 
     uint64_t start_ms;
     uint64_t sweep_ms;
     uint64_t next_sweep_ms;
-    bool is_sweeping; /* a sweep is unfinished and continues in the next iteration */
+    bool is_sweeping; /* the removal of expired locks continues in the next iteration */
 
-    uint64_t quarantine_end_ms; /* 0 if there is no quarantine or it has ended */
+    /* no lock is granted before this time; 0 if no quarantine is active */
+    uint64_t quarantine_end_ms;
     struct lq_list held;
     uint64_t n_held;
 };
@@ -149,7 +150,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_TOO_LONG:
         answer(local, submitted, LQ_ANSWER_TOO_LONG, 0);
         break;
-    case LQ_OUTCOME_NOT_QUEUED: /* the cancel lost to a grant in this iteration, already answered */
+    case LQ_OUTCOME_NOT_QUEUED: /* the cancel came too late; the acquire already got its grant */
     case LQ_OUTCOME_EXPIRED:
     case LQ_OUTCOME_STALE:
     case LQ_OUTCOME_OPENED:
@@ -222,8 +223,8 @@ static bool in_quarantine(const struct lq_local *local)
     return local->quarantine_end_ms != 0;
 }
 
-/* Repeats the table's lease limit check, so that the request fails now and not after the
- * quarantine. */
+/* Returns true if the lease exceeds max_lease. The table checks this too, but a request that is
+ * held back should fail now and not after the quarantine. */
 static bool is_too_long(const struct lq_local *local, const struct lq_request *request)
 {
     uint64_t max_ms = local->stamp.limits.lease_ms;
@@ -254,9 +255,9 @@ static struct lq_request *take_held(struct lq_local *local, struct lq_list *memb
     return LQ_CONTAINER(member, struct lq_request, in_held);
 }
 
-/* Applies the held-back acquires in order, one batch per iteration, once the quarantine period has
- * elapsed. The quarantine ends only when none is left, so that new acquires cannot overtake them.
- */
+/* Once the quarantine period has elapsed, applies the acquires that were held back during it, in
+ * order and one batch per event loop iteration. The quarantine ends only when none is left, so that
+ * new acquires cannot overtake them. */
 static void end_quarantine(struct lq_local *local)
 {
     if (!in_quarantine(local) || local->backend.now_ms < local->quarantine_end_ms) {
@@ -289,8 +290,8 @@ static bool expire_due(struct lq_local *local, enum lq_which which)
     return true;
 }
 
-/* Grants locks to one batch of waiters that became eligible earlier. Batching matters because
- * 10,000 readers may be waiting for one writer. */
+/* Grants locks to one batch of the waiters that have room but were not granted yet. Batching
+ * matters because 10,000 readers may be waiting for one writer. */
 static void admit(struct lq_local *local)
 {
     struct lq_command admit;
@@ -300,9 +301,10 @@ static void admit(struct lq_local *local)
     }
 }
 
-/* Returns the time of the next sweep. An acquire expires all overdue holders of its key in one
- * step. If there are more shared holders than one iteration can expire, they are swept on time, so
- * that they cannot accumulate. */
+/* Returns the time of the next sweep, which removes expired leases. Sweeps are normally periodic.
+ * If the table has more shared holders than one event loop iteration can expire, the sweep runs as
+ * soon as a lease expires. Otherwise expired holders could pile up on a key, and the next acquire
+ * would have to remove them all at once. */
 static uint64_t sweep_at_ms(const struct lq_local *local)
 {
     bool has_many_holders = lq_table_counts(local->table).sharers > LQ_ITERATION_EXPIRES;
@@ -329,7 +331,8 @@ static void local_begin(struct lq_backend *backend, uint64_t now_ms)
 {
     struct lq_local *local = local_of(backend);
     backend->now_ms = now_ms;
-    /* If more are due, `deadline` requests another iteration. */
+    /* The result is ignored: if more leases have expired, the `deadline` operation requests another
+     * event loop iteration. */
     (void)expire_due(local, LQ_WHICH_CONTENDED);
     admit(local);
     end_quarantine(local);

@@ -12,11 +12,11 @@
 
 struct lq_local_options {
     struct lq_table_limits limits;
-    uint64_t sweep_ms;          /* interval between expiry sweeps; at least 1 */
-    uint64_t quarantine_s;      /* no lock is granted for this long after startup; 0 disables it */
-    uint64_t first_token;       /* at least 1, and greater than every token of an earlier run */
-    uint64_t last_token;        /* initial token limit (lq_local_set_token_limit); 0 for none */
-    uint8_t secret[16];         /* hash key for the lock table */
+    uint64_t sweep_ms;     /* interval between expiry sweeps; at least 1 */
+    uint64_t quarantine_s; /* no lock is granted for this long after startup; 0 disables it */
+    uint64_t first_token;  /* at least 1, and greater than every token of an earlier run */
+    uint64_t last_token;   /* highest token allowed (lq_local_set_token_limit); 0 for no limit */
+    uint8_t secret[16];    /* hash key for the lock table */
     struct lq_monitor *monitor; /* owned by the caller; may be NULL */
 };
 
@@ -27,9 +27,9 @@ struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t
 /* Frees the backend, but not the requests that it still holds. Accepts NULL. */
 void lq_local_free(struct lq_backend *backend);
 
-/* Returns the highest token committed so far: the last one issued, plus one for each waiter. An
- * acquire that would raise this above the token limit gets BUSY, so even a later grant to a waiter
- * stays within the limit. */
+/* Returns the highest token that is issued or reserved: the last token issued, plus one for each
+ * waiter. An acquire that would raise this above the token limit gets BUSY, so even a later grant
+ * to a waiter stays within the limit. */
 uint64_t lq_local_tokens(const struct lq_backend *backend);
 
 /* Raises the token limit: tokens up to and including `last_token` may now be issued. */

@@ -98,8 +98,8 @@ void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_pool *pool, size_t len)
     LQ_CHECK(out->first != NULL || (out->sent == 0 && out->unread == 0));
 }
 
-/* Only the first chunk can be partially written. A chunk starts on a frame boundary, so decode from
- * its start to find the first frame that is entirely unwritten. */
+/* Only the first chunk can be partially written. A chunk starts on a frame boundary, so this
+ * function decodes from the chunk's start to find the first frame of which no byte was written. */
 void lq_outbuf_drop_partial(struct lq_outbuf *out)
 {
     size_t at = 0, used = 0;

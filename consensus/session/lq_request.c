@@ -1,5 +1,5 @@
 /* Creates requests from frames and converts them into commands. ACQUIRE and SHARE become one kind
- * of request, as do RENEW, EXTEND and EXTEND_ONLY; `asked_op` keeps the original opcode. */
+ * of request, as do RENEW, EXTEND and EXTEND_ONLY; `frame_op` keeps the original opcode. */
 #include "lq_request.h"
 
 #include "lq_check.h"

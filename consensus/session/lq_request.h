@@ -29,13 +29,14 @@ struct lq_found {
 };
 
 struct lq_request {
-    /* ---- Copied from the frame. Constant, except that an acquire whose grant cannot be delivered
-     * is turned into a release. */
+    /* ---- Copied from the frame. These fields change only if a grant cannot be delivered: the
+     * acquire is then turned into a release. */
     /* An enum lq_op. SHARE is stored as ACQUIRE, and EXTEND and EXTEND_ONLY as RENEW. */
     uint8_t op;
     uint8_t frame_op; /* the frame's original opcode */
-    bool
-        has_invalid_lease; /* an extend whose lease is out of range, queued only to be rejected in order */
+    /* A renewal with an out-of-range lease. It is queued only so that its rejection stays in
+     * order with other responses. */
+    bool has_invalid_lease;
     uint16_t key_len;
     uint16_t limit;
     uint16_t index; /* WHO: which holder to report */
@@ -53,28 +54,31 @@ struct lq_request {
     struct lq_session *session;     /* NULL if no response is to be sent */
     struct lq_caller *caller;       /* the client's name; NULL if unknown or at feature level 1 */
     struct lq_force_release *force; /* NULL unless this is a forced release */
-    struct lq_request *undoes;      /* for a release, the acquire that waits for it; else NULL */
+    struct lq_request *undoes;      /* the acquire whose grant this release takes back, or NULL */
     uint64_t submitted_ms;          /* when the request was submitted to the backend */
     struct lq_list in_session; /* in the session's `requests` or `cancelling`, or in `orphans` */
     struct lq_list in_unsubmitted; /* linked while decoded but not yet submitted */
     union {
-        /* Lets CANCEL find a waiting acquire (oldest duplicate only). */
+        /* Node in hub->by_owner, where CANCEL looks up a waiting acquire. Of several acquires with
+         * the same owner and key, only the oldest is in the map. */
         struct lq_map_node by_owner;
-        struct lq_map_node by_token; /* owned by the backend: renewals with a sequence number */
+        struct lq_map_node by_token; /* used by the backend to find submitted renewals by token */
     };
     struct lq_list same_owner; /* waiting acquires with this session, owner and key, oldest first */
-    struct lq_deadline wait;   /* wait deadline; runs until it expires or a cancel starts */
+    struct lq_deadline wait;   /* the wait timeout; stopped when a cancel starts */
 
     /* ---- Owned by the backend. */
-    struct lq_map_node by_seq; /* has a sequence number and awaits its outcome */
-    struct lq_list in_held;    /* held back, without a sequence number yet */
-    struct lq_list in_timer;   /* in the list of requests ordered by timeout */
-    uint64_t timeout_at_ms;    /* when the backend stops waiting for the outcome */
+    /* indexes the request by sequence number until its outcome arrives */
+    struct lq_map_node by_seq;
+    struct lq_list in_held;  /* linked while the backend delays assigning a sequence number */
+    struct lq_list in_timer; /* in the list of requests ordered by timeout */
+    uint64_t timeout_at_ms;  /* when the backend stops waiting for the outcome */
     uint64_t seq;
     uint8_t backend_state; /* a backend-specific enum */
     bool was_queued;       /* an acquire that had to wait in a queue */
     bool is_overdue;       /* the backend has reported LQ_ANSWER_OVERDUE */
-    bool is_followed; /* a renewal followed by another request of its session for the same token */
+    /* Set on a renewal once the same session has sent a later request for the same token. */
+    bool is_followed;
     struct lq_found *found; /* the result of a WHO query; freed with the request */
 
     uint8_t key[];
@@ -91,7 +95,8 @@ static inline bool lq_op_is_change(uint8_t op)
     return op == LQ_OP_RELEASE || op == LQ_OP_RENEW || lq_op_renews_in_ms(op);
 }
 
-/* Returns true for a release or a renewal. These name a token and get their responses in order. */
+/* Returns true for a release or a renewal. Such requests carry a token, and those for the same
+ * token get their responses in order. */
 static inline bool lq_request_is_change(const struct lq_request *request)
 {
     return request->op == LQ_OP_RELEASE || request->op == LQ_OP_RENEW;

@@ -1,8 +1,8 @@
-/* The life cycle of a request: it is created from a frame, queued for the next iteration ("fresh"),
- * submitted to the backend, possibly left waiting ("open", acquires only), answered once, and
- * freed. Until then, every request except a cancel counts against its connection's limit. A wait
- * can end by grant, timeout or cancel; the backend resolves any race among them and answers exactly
- * once. */
+/* The life cycle of a request. It is created from a frame, queued for the next event loop
+ * iteration, submitted to the backend, answered once, and freed. An acquire may also wait for its
+ * lock in between, and is then called "open". Until it is answered, every request except a cancel
+ * counts against its connection's limit. A wait can end by grant, timeout or cancel; the backend
+ * resolves any race among them and answers exactly once. */
 #include "lq_check.h"
 #include "lq_hub_impl.h"
 #include "lq_limits.h"
@@ -239,9 +239,9 @@ static void put_answer(const struct lq_request *request, const struct lq_answer 
     }
 }
 
-/* Starts the wait of an acquire. OPEN is reported a second time when an acquire moves from
- * quarantine into a queue. If the session started ending after the request was decoded, the request
- * is scheduled for cancellation. */
+/* Starts the wait of an acquire when the backend answers LQ_ANSWER_OPEN. The backend repeats that
+ * answer when an acquire that was held back by a quarantine enters a wait queue. If the session
+ * started ending after the request was decoded, the request is scheduled for cancellation. */
 static void on_open(struct lq_hub *hub, struct lq_request *request)
 {
     if (request->is_open || request->is_cancelled) {
@@ -291,9 +291,9 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
     }
 }
 
-/* Releases a grant that raced with the cancel of a half-closed connection. A timeout (T) promises
- * that the request does not hold the lock, so the acquire gets its response only after the release
- * has taken effect. */
+/* Releases a lock that was granted while its acquire was being canceled because the client
+ * half-closed. The acquire gets its TIMEOUT response only after the release has taken effect,
+ * because TIMEOUT promises that the request does not hold the lock. */
 static void begin_undo(struct lq_hub *hub, struct lq_request *acquire, uint64_t token)
 {
     struct lq_frame grant = {
@@ -413,7 +413,8 @@ void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
     }
     request->is_cancelled = true;
     end_wait(hub, request);
-    /* A second CANCEL for this owner and key targets the next acquire. */
+    /* Remove the acquire from the index, so that a second CANCEL with the same owner and key finds
+     * the next acquire. */
     unlist_by_owner(hub, request);
     request->is_open = false;
     hub->backend->ops->cancel(hub->backend, request);

@@ -76,8 +76,8 @@ static void stop_stall_timer(struct lq_session *session)
     }
 }
 
-/* Events carry no timestamp, so a newly stalled session is only listed here. Its timer starts in
- * the next iteration. */
+/* I/O events carry no timestamp, so the timeout cannot start here. The session is added to
+ * hub->stalled, and the next event loop iteration starts its timer. */
 void lq_session_update_stall_timer(struct lq_session *session)
 {
     if (!is_stalled(session)) {
@@ -164,7 +164,8 @@ static bool refuse_if_invalid(struct lq_session *session, const struct lq_frame 
     return fault != LQ_REASON_NONE;
 }
 
-/* Queues or rejects the request in `frame`. Returns false if the frame must be held back. */
+/* Queues or rejects the request in `frame`. Returns false if the frame cannot be handled yet and
+ * must be retried later. */
 static bool take_request(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
@@ -185,7 +186,8 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     return true;
 }
 
-/* Processes one frame. Returns false if the frame must be held back. */
+/* Processes one frame. Returns false if the frame cannot be handled yet and must be retried later.
+ */
 static bool take_frame(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
@@ -293,8 +295,8 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
     save_carry(session, bytes + used, len - used);
 }
 
-/* Resumes processing held-back input once a request slot is free. EOF may have arrived in the
- * meantime. */
+/* Resumes decoding the saved input once the session is below its request limit again. EOF may have
+ * arrived in the meantime. */
 static void resume(struct lq_session *session)
 {
     size_t len, used;
@@ -405,7 +407,8 @@ static void advance_ending(struct lq_session *session)
     if (session->n_pending == 0) {
         finish(session);
     } else if (!lq_list_is_empty(&session->requests)) {
-        /* The budget ran out. In the other case, the last answer reschedules the session. */
+        /* Some requests are not canceled yet because the budget ran out, so continue later. Once
+         * all are canceled, the backend's last answer reschedules the session instead. */
         lq_session_schedule_progress(session);
     }
 }

@@ -55,12 +55,13 @@ void lq_session_set_names(struct lq_session *session, const char *names);
 
 void *lq_session_link(const struct lq_session *session);
 
-/* Consumes up to LQ_READ_BYTES of input. The bytes are executed in the next iteration, buffered, or
- * ignored if the session is ending. Call only while lq_session_wants_input is true. */
+/* Consumes up to LQ_READ_BYTES of input. Complete requests are executed in the next event loop
+ * iteration, and the rest is buffered. Input is ignored if the session is ending. Call only while
+ * lq_session_wants_input is true. */
 void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t len);
 
-/* Returns true if the I/O layer should read. It should not while requests are held back, while too
- * many responses are unsent, or once the session is ending. */
+/* Returns true if the I/O layer should read from the connection. Returns false while earlier input
+ * is waiting to be decoded, while too many responses are unsent, and once the session is ending. */
 bool lq_session_wants_input(const struct lq_session *session);
 
 /* Reports that the client has closed the connection or its sending side. Call only while

@@ -74,8 +74,8 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
     }
 }
 
-/* Each checked request is rotated to the end of the list, so no cursor into the list has to survive
- * between iterations. */
+/* Each checked request is moved to the end of the list, so the next call can continue at the front
+ * without a saved cursor. */
 uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget)
 {
     for (; budget > 0 && session->n_unchecked > 0; budget--, session->n_unchecked--) {

@@ -117,9 +117,9 @@ void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *
                                                .key_len = frame->key_len});
 }
 
-/* NOT_HELD would claim that a release or renewal came too late, which is not known. For a client
- * that does not understand FAILED, the only way to reject one is therefore to close the connection.
- */
+/* A client that does not understand FAILED has no response that rejects a release or renewal, so
+ * its connection is closed instead. NOT_HELD would be wrong, because the client may still hold the
+ * lock. */
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
                        enum lq_wire_reason reason)
 {
@@ -134,7 +134,8 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
     } else if (request->op == LQ_OP_ACQUIRE) {
         lq_session_put_busy(session, &frame);
     } else if (session->n_changes > 1) {
-        /* The client would mistake the response to a later release or renewal for this one's. */
+        /* More releases or renewals are pending. Abort at once, or the client would mistake the
+         * next response for the response to this request. */
         lq_session_abort(session);
     } else {
         lq_session_end(session,

@@ -75,7 +75,7 @@ void lq_instance_quarantine(struct lq_apply *apply)
     struct lq_instance *instance = &table->instance;
     switch ((enum lq_quarantine_action)apply->command->action) {
     case LQ_QUARANTINE_RESTART:
-        if (lq_instance_is_probing(instance)) { /* false if a FORCE_END was applied first */
+        if (lq_instance_is_probing(instance)) { /* false if an operator's FORCE_END came first */
             restart(apply);
         }
         break;

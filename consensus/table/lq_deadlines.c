@@ -2,7 +2,7 @@
 
 #include "lq_check.h"
 
-/* An iterator over the deadlines of one length class. */
+/* An iterator over the deadlines that have the same duration (length class). */
 struct cursor {
     const struct lq_deadline_list *length;
     const struct lq_deadline *next;
@@ -13,7 +13,7 @@ static struct lq_deadline *first_of(const struct lq_deadline_list *length)
     return LQ_CONTAINER(length->deadlines.next, struct lq_deadline, in_length);
 }
 
-/* Returns true if `ms` is a whole number of seconds that has its own length class. */
+/* Returns true if `ms` is a whole number of seconds up to 255. Such a duration is never rounded. */
 static bool is_whole(uint32_t ms)
 {
     return ms % 1000 == 0 && ms <= 1000 * LQ_SECONDS_MAX;
@@ -29,7 +29,7 @@ uint16_t lq_deadline_length(uint32_t ms)
     shift = 25 - (uint32_t)__builtin_clz(ms); /* keep the 7 most significant bits */
     number = (ms + (1U << shift) - 1) >> shift;
     if (is_whole(number << shift)) {
-        return (uint16_t)((number << shift) / 1000); /* a duration must map to a single class */
+        return (uint16_t)((number << shift) / 1000); /* rounded to whole seconds: use that class */
     }
     return (uint16_t)(256 + 64 * (shift - 3) + number - 64);
 }
@@ -153,8 +153,8 @@ static const struct lq_deadline *expired_at(const struct lq_deadline_list *lengt
     return at == &length->deadlines || deadline->end_ms > time_ms ? NULL : deadline;
 }
 
-/* Stores a cursor for each length class that has an expired deadline. Returns the number of
- * cursors. */
+/* Stores a cursor for each duration (length class) that has an expired deadline. Returns the number
+ * of cursors. */
 static size_t find_expired(const struct lq_deadlines *deadlines, uint64_t time_ms,
                            struct cursor *ret_cursors)
 {
@@ -181,7 +181,7 @@ size_t lq_deadlines_each_expired(const struct lq_deadlines *deadlines, uint64_t 
 {
     struct cursor cursors[LQ_DEADLINE_CLASSES];
     size_t n = find_expired(deadlines, time_ms, cursors), visited = 0;
-    while (n > 0) { /* each pass visits one deadline per length class */
+    while (n > 0) { /* each pass visits one deadline of each duration */
         size_t n_left = 0;
         for (size_t i = 0; i < n; i++) {
             struct cursor cursor = cursors[i];

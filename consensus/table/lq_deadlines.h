@@ -22,22 +22,23 @@
  * durations, and 0 is invalid. */
 #define LQ_DEADLINE_CLASSES 1408
 
-/* The longest duration: one day, rounded up to its length class. */
+/* The longest duration: one day, rounded up to 7 significant bits like any other lease. */
 #define LQ_DEADLINE_MAX_MS 87031808
 
-/* A deadline. It is embedded in its owner, which must also store the length class. */
+/* A deadline. It is embedded in its owner, which must also store the deadline's duration as a
+ * length class (lq_deadline_length). */
 struct lq_deadline {
     union {
         struct lq_list in_length;
         struct {
-            struct lq_list *no_list; /* always NULL; distinguishes the two variants */
+            struct lq_list *no_list; /* always NULL, which tells `exact` from a list link */
             struct lq_heap_node by_end;
         } exact; /* for an unrounded deadline, which is in the heap and not in a list */
     };
     uint64_t end_ms;
 };
 
-/* The running deadlines of one length class. */
+/* The running deadlines that have the same duration (length class), in order of expiry. */
 struct lq_deadline_list {
     struct lq_list deadlines;
     struct lq_heap_node by_first; /* keyed by the first deadline; in the heap while not empty */
@@ -45,7 +46,7 @@ struct lq_deadline_list {
 
 struct lq_deadlines {
     struct lq_deadline_list lengths[LQ_DEADLINE_CLASSES];
-    /* bitmap of the length classes whose list is not empty */
+    /* Bitmap over `lengths`: a bit is set if that list is not empty. */
     uint64_t used[LQ_DEADLINE_CLASSES / 64];
     struct lq_heap heap; /* lists and unrounded deadlines, by expiry time */
     uint64_t now_ms;     /* most recent start time */
@@ -53,8 +54,8 @@ struct lq_deadlines {
 
 /* ---- Length classes. */
 
-/* Returns the shortest length class that lasts at least `ms`, which must be between LQ_LEASE_MIN_MS
- * and LQ_DEADLINE_MAX_MS. */
+/* Rounds `ms` up to the next supported duration and returns that duration's number, its length
+ * class. `ms` must be between LQ_LEASE_MIN_MS and LQ_DEADLINE_MAX_MS. */
 uint16_t lq_deadline_length(uint32_t ms);
 
 /* Returns the duration of a length class in milliseconds. */
@@ -78,8 +79,8 @@ static inline uint64_t lq_deadline_start(uint64_t end_ms, uint16_t length)
     return end_ms - lq_deadline_end(0, length);
 }
 
-/* Returns the remaining time without the extra millisecond, but at least 1 until the deadline
- * expires. */
+/* Returns the time left until `end_ms`, excluding the safety millisecond that lq_deadline_end adds.
+ * The result is at least 1 until the deadline expires. */
 static inline uint32_t lq_deadline_left_ms(uint64_t end_ms, uint64_t now_ms)
 {
     uint64_t left = end_ms > now_ms ? end_ms - now_ms : 0;

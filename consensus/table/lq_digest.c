@@ -46,8 +46,8 @@ static uint64_t digest_of_name(const struct lq_table *table, uint32_t number)
     return name == NULL ? 0 : name->digest;
 }
 
-/* Writes a lease of whole seconds as feature level 1 did. Any other lease is written as 0 here and
- * hashed with the fields of level 2. */
+/* Writes a lease in whole seconds as one byte, to match the digest of feature level 1. Any other
+ * lease is written as 0 here, and mix_new_fields covers it instead. */
 static void write_length(struct lq_writer *writer, uint16_t length)
 {
     lq_write_u8(writer, length <= LQ_SECONDS_MAX ? (uint8_t)length : 0);
@@ -147,7 +147,8 @@ static uint64_t hash_instance(const struct lq_instance *instance)
     return end(&hasher);
 }
 
-/* Combines the sum of the lock and waiter hashes with the origins and the global values. */
+/* Returns the final digest: a hash of `sum` (the lock and waiter hashes), the table's global values
+ * and the state of each origin (node that submits commands). */
 static uint64_t finish(const struct lq_table *table, uint64_t sum)
 {
     struct hasher hasher;

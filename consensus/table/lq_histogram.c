@@ -12,7 +12,7 @@ void lq_histogram_add(struct lq_histogram *histogram, uint64_t us)
 {
     size_t i = 0;
     while (i < LQ_HISTOGRAM_BOUNDS && us > lq_histogram_bounds_us[i]) {
-        i++; /* a linear search suffices, because frequent events are short */
+        i++; /* a linear search suffices: most durations fall in the first buckets */
     }
     histogram->counts[i]++;
     histogram->sum_us += us;

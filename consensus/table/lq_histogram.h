@@ -1,5 +1,5 @@
-/* A histogram of durations. All histograms use the same bucket bounds, which range from a write to
- * a fast disk to the longest lease. */
+/* A histogram of durations. All histograms use the same bucket bounds. The lowest bound is about
+ * one write to a fast disk, and the highest is the longest lease. */
 #ifndef LQ_HISTOGRAM_H
 #define LQ_HISTOGRAM_H
 

@@ -14,7 +14,8 @@
 /* Number of hash chains per ring: few enough that their heads stay in the CPU cache. */
 #define CHAINS 512
 
-/* Number of timestamped positions per ring, used to report how far back the ring reaches. */
+/* Number of (position, time) checkpoints per ring buffer. They are used to report how far back in
+ * time the buffer reaches. */
 #define MARKS 64
 
 /* Prefetch distance ahead of the write position. */
@@ -37,7 +38,8 @@ struct ring {
     uint8_t *bytes; /* records do not wrap, so the last one may extend past `size` */
     size_t size;
     size_t at; /* head % size */
-    /* Position of the next record. It starts at 2 * size, so position 0 counts as overwritten. */
+    /* Position of the next record, counted in bytes without wrapping. It starts at 2 * size, so
+     * that position 0 always looks overwritten and can end a chain. */
     uint64_t head;
     uint64_t next_mark, n_marks;
     uint64_t chains[CHAINS];
@@ -193,8 +195,8 @@ static const struct record *record_at(const struct ring *ring, uint64_t position
                : NULL;
 }
 
-/* Consumes and returns the newer of the next records in the two chains, or NULL if both are
- * exhausted. */
+/* Consumes and returns the newest record that the search has not examined, from either ring buffer.
+ * Returns NULL if none is left. */
 static const struct record *take_next(struct lq_history_search *search,
                                       const struct lq_history *history)
 {
@@ -235,9 +237,9 @@ static bool is_wanted(const struct lq_history_search *search, const struct recor
            !is_outdated(search, &record->facts);
 }
 
-/* Makes room for an older late renewal of `token` by dropping the second such result. The results
- * thus keep the latest late renewal and the earliest, which shows by how much the client missed its
- * deadline. */
+/* Drops the second late renewal (one refused because the lock was lost) of `token` from the
+ * results, to make room for an older one. The results thus keep only the latest and the earliest.
+ * The earliest shows by how much the client missed its deadline. */
 static void drop_late_between(struct lq_history_search *search, uint64_t token)
 {
     struct lq_buffer *found = &search->found;

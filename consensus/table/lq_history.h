@@ -15,9 +15,9 @@ enum lq_event_kind {
     LQ_EVENT_RELEASED,
     LQ_EVENT_RENEWED,   /* renewed by a client other than the holder */
     LQ_EVENT_CANCELLED, /* a waiter canceled its acquire */
-    LQ_EVENT_DROPPED,   /* a waiter was dropped because its origin was closed */
-    /* Loss events. They are stored separately, so that the far more frequent events above do not
-     * evict them. */
+    LQ_EVENT_DROPPED,   /* a waiter was dropped because its node's origin was closed */
+    /* The remaining events report lost locks. They are stored separately, so that the far more
+     * frequent events above do not evict them. */
     LQ_EVENT_EXPIRED,
     LQ_EVENT_FORCED,
     LQ_EVENT_LATE_RENEWAL, /* a renewal was refused because the lock was no longer held */
@@ -27,7 +27,8 @@ enum lq_event_kind {
 struct lq_event_fields {
     uint64_t index, time_ms;
     uint64_t token; /* 0 if the event concerns a waiter */
-    /* Grant time, or the time of queueing for HANDED_ON and waiter events. LQ_NEVER if unknown. */
+    /* When the lock was granted. For LQ_EVENT_GRANTED_AFTER_WAIT and for events about a waiter,
+     * when the acquire was queued. LQ_NEVER if unknown. */
     uint64_t since_ms;
     uint64_t end_ms;   /* expiry time of the grant's lease */
     uint32_t lease_ms; /* 0 if unknown */
@@ -58,14 +59,15 @@ void lq_history_free(struct lq_history *history);
  * hashes. */
 void lq_history_add(struct lq_history *history, const struct lq_event *event, uint64_t key_hash);
 
-/* How far back the history is complete: it holds every event after `all_ms` and every loss event
- * after `losses_ms`. A time is 0 if nothing has been overwritten yet. */
+/* How far back the history is complete. It holds every event after `all_ms`, and every event about
+ * a lost lock after `losses_ms`. A time is 0 if nothing has been overwritten yet. */
 struct lq_history_reach {
     uint64_t all_ms, losses_ms;
 };
 struct lq_history_reach lq_history_reach(const struct lq_history *history);
 
-/* ---- Incremental search for the events of a key. Events may be added between the steps. */
+/* ---- Incremental search for the events of a key. Events may be added between the calls to
+ * lq_history_search_step. */
 
 struct lq_history_search {
     /* Query parameters, set by the caller. */
@@ -88,7 +90,8 @@ void lq_history_search_begin(struct lq_history_search *search, const struct lq_h
                              uint64_t key_hash);
 
 /* Examines up to `budget` events, and returns true once the search is complete. For each token, the
- * results include only the last renewal, and only the first and last late renewal. */
+ * results include only the last successful renewal, and only the first and last
+ * LQ_EVENT_LATE_RENEWAL. */
 bool lq_history_search_step(struct lq_history_search *search, const struct lq_history *history,
                             uint64_t budget);
 

@@ -18,7 +18,7 @@
 #define VISIT_COST 4
 
 struct lq_lister {
-    struct lq_query query; /* query of the queue scan in progress; `number` is 0 if none */
+    struct lq_query query; /* the query that is scanning the wait queues; `number` is 0 if none */
     struct lq_listing listing;
     struct lq_row rows[LQ_PAGE_MAX + 1];
 };

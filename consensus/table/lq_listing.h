@@ -43,7 +43,7 @@ struct lq_row {
 };
 
 struct lq_listing {
-    struct lq_moment as_of; /* the `now` argument of the call whose state the page shows */
+    struct lq_moment as_of; /* the point in time that the page shows: `now` of one of the calls */
     struct lq_table_counts counts;
     size_t n; /* number of rows; the query's limit plus 1 if more locks match */
     struct lq_row *rows[LQ_PAGE_MAX + 1];

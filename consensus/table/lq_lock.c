@@ -46,7 +46,8 @@ static uint64_t lock_bytes(const struct lq_lock *lock)
 
 /* ---- Grants. */
 
-/* Initializes a grant with the next fencing token, starts its lease and emits GRANTED. */
+/* Initializes a grant with the next fencing token, starts its lease and emits LQ_OUTCOME_GRANTED.
+ */
 static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
                         const struct lq_grantee *grantee)
 {

@@ -50,7 +50,8 @@ void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin)
     }
 }
 
-/* Closes an origin and drops its waiters, so that no lock is granted to a disconnected client. */
+/* Closes an origin (a node incarnation that submits commands) and drops its waiters, so that no
+ * lock is granted to a disconnected client. */
 static void close_origin(struct lq_table *table, struct lq_origin *origin)
 {
     lq_origin_drop_waiters(table, origin);
@@ -67,7 +68,7 @@ static struct lq_origin *new_origin(void)
 static struct lq_origin *add_origin(struct lq_table *table, uint32_t node)
 {
     struct lq_origin *origin = new_origin();
-    lq_list_append(place_of(table, node), &origin->in_table); /* inserts before that entry */
+    lq_list_append(place_of(table, node), &origin->in_table); /* keeps the list sorted by node id */
     return origin;
 }
 

@@ -14,7 +14,7 @@ struct restore {
     struct lq_table *table;
     struct lq_reader reader;
     uint8_t version;
-    struct lq_grant **grants; /* all grants, collected to be sorted before their leases start */
+    struct lq_grant **grants; /* all grants; sorted by expiry to start their leases in order */
     size_t n_grants, cap_grants;
 };
 
@@ -44,8 +44,8 @@ static bool read_origin(struct restore *restore)
 
 /* ---- Fields common to holders and waiters. */
 
-/* Reads a lease duration and returns its length class, or 0 if no class has exactly that duration.
- */
+/* Reads a lease duration and returns its length class (lq_deadlines.h). Returns 0 if the duration
+ * is not one to which leases are rounded. */
 static uint16_t read_length(struct restore *restore)
 {
     uint32_t ms = restore->version == 1 ? 1000 * (uint32_t)lq_read_u8(&restore->reader)

@@ -9,7 +9,7 @@
 #include "lq_planted_faults.h"
 #include "lq_snapshot_impl.h"
 
-/* The encoded state that a lock had when the snapshot started. */
+/* A saved copy of a lock, encoded as the lock was when the snapshot started. */
 struct preserved {
     struct lq_heap_node by_token;
     uint64_t token;
@@ -21,7 +21,7 @@ struct lq_snapshot {
     struct lq_list *next; /* the cursor: the next lock to write, or the list head at the end */
     uint64_t last_token;  /* grants with a higher token are not part of the snapshot */
     uint64_t digest;
-    uint8_t level;            /* feature level at the start; the table's may since be higher */
+    uint8_t level;            /* feature level when the snapshot started; the table's may rise */
     struct lq_heap preserved; /* struct preserved, keyed by token */
     bool is_complete;
 };

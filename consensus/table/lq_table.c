@@ -204,9 +204,9 @@ static uint32_t rounded_ms(uint64_t lease_ms)
     return lq_deadline_ms(lq_deadline_length((uint32_t)lease_ms));
 }
 
-/* Returns true if a renewal that reuses the grant's current duration exceeds max_lease, which
- * applies from feature level 3. The comparison allows for rounding: the grant's lease was rounded
- * up, and a lease just below a max_lease of whole seconds can round up to more than max_lease. */
+/* Returns true if a renewal that reuses the grant's current duration exceeds max_lease. This check
+ * exists from feature level 3. It allows for rounding, because the grant's lease was rounded up: a
+ * requested lease just below max_lease may have become slightly longer than max_lease. */
 static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
 {
     uint64_t max_ms = apply->stamp->limits.lease_ms;
@@ -265,7 +265,7 @@ static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
                                                          .seq = waiter->seq});
     if (!LQ_PLANTED(LQ_PLANT_GRANT_CANCELLED)) {
         lq_waiter_remove(apply->table, waiter);
-        /* the waiters after the canceled one may now fit */
+        /* The canceled waiter may have been blocking the waiters after it, so try to grant them. */
         lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
     }
 }
@@ -308,8 +308,8 @@ static void expire(struct lq_apply *apply)
     }
 }
 
-/* Applies an ADMIT command, which grants the waiters left over when an earlier command reached its
- * limit of grants. */
+/* Applies an ADMIT command. One command grants only a limited number of waiters, and ADMIT grants
+ * those that an earlier command left over. */
 static void admit(struct lq_apply *apply)
 {
     struct lq_lock *lock = find_lock(apply);
@@ -319,8 +319,8 @@ static void admit(struct lq_apply *apply)
     }
 }
 
-/* Returns true if the quarantine blocks the command. Any holder in a restored table may have been
- * replaced since the backup, so the table cannot confirm any holder. */
+/* Returns true if the quarantine blocks the command. Renewals and queries are blocked as well as
+ * acquires, because a lock in a restored table may have changed hands since the backup. */
 static bool is_quarantined(const struct lq_apply *apply)
 {
     uint8_t type = apply->command->type;
@@ -328,7 +328,8 @@ static bool is_quarantined(const struct lq_apply *apply)
            (type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_LOOK || lq_command_is_renewal(type));
 }
 
-/* Applies a client's command exactly once, in the sequence order of its origin. */
+/* Applies a client's command exactly once, in the order in which the submitting node numbered it.
+ */
 static void apply_from_origin(struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
@@ -451,7 +452,8 @@ void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *e
 {
     LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
     if (table->level < 3 && entry->level >= 3) {
-        /* A quarantine requires empty queues. Only a new cluster requests a quarantine here. */
+        /* A quarantined table must have no waiters, so the quarantine starts only if there are
+         * none. Only the level entry of a new cluster requests a quarantine. */
         table->instance = (struct lq_instance){.id = entry->instance,
                                                .max_lease_ms = entry->max_lease_ms,
                                                .quarantine_ms = entry->quarantine_ms,

@@ -20,9 +20,9 @@
 #include <stdint.h>
 
 /* ---- Bytes that each object counts toward the limit on the state's size. Each value is an upper
- * bound that includes the object's share of maps and heaps. For a waiter it also covers the pending
- * request at its origin, which holds a copy of the key. These values are part of the state machine,
- * so all replicas must agree on them. */
+ * bound that includes the object's share of maps and heaps. For a waiter, the value also covers the
+ * pending request on the client's node, which holds a copy of the key. These values are part of the
+ * state machine, so all replicas must agree on them. */
 #define LQ_LOCK_BYTES   160 /* plus the key length */
 #define LQ_SHARER_BYTES 480 /* per shared holder (limit above 1), in addition to the lock */
 #define LQ_WAITER_BYTES 480 /* plus twice the key length */
@@ -40,8 +40,10 @@ static inline uint64_t lq_waiter_bytes(size_t key_len)
 #define LQ_ADMIT_MAX    256
 
 enum lq_outcome_kind {
-    LQ_OUTCOME_GRANTED = 1,    /* ACQUIRE: granted with `token`, at once or after waiting */
-    LQ_OUTCOME_QUEUED = 2,     /* ACQUIRE: GRANTED or CANCELLED follows, unless the origin closes */
+    LQ_OUTCOME_GRANTED = 1, /* ACQUIRE: granted with `token`, at once or after waiting */
+    /* ACQUIRE: waiting. GRANTED or CANCELLED follows, unless the waiter is dropped because the
+     * origin that submitted it is closed. */
+    LQ_OUTCOME_QUEUED = 2,
     LQ_OUTCOME_TIMEOUT = 3,    /* ACQUIRE with a wait of 0: the key is already held */
     LQ_OUTCOME_BUSY = 4,       /* ACQUIRE: a limit of the table was reached */
     LQ_OUTCOME_RELEASED = 5,   /* RELEASE, FORCE_RELEASE */
@@ -49,24 +51,22 @@ enum lq_outcome_kind {
     LQ_OUTCOME_RENEWED = 7,    /* RENEW, EXTEND_ONLY */
     LQ_OUTCOME_CANCELLED = 8,  /* addressed to an ACQUIRE that a CANCEL removed from the queue */
     LQ_OUTCOME_NOT_QUEUED = 9, /* CANCEL: the acquire is no longer queued */
-    LQ_OUTCOME_SKIPPED = 10,   /* no effect: `seq` is out of order, or the origin is not open */
+    LQ_OUTCOME_SKIPPED = 10,   /* no effect: `seq` is out of order, or the node may not submit */
     LQ_OUTCOME_OPENED = 11,    /* ORIGIN_OPEN: the origin is now open */
     LQ_OUTCOME_REFUSED = 12,   /* ORIGIN_OPEN: the incarnation is closed or superseded */
     LQ_OUTCOME_CLOSED = 13,    /* ORIGIN_CLOSE: the origin is now closed, or was not open */
     LQ_OUTCOME_EXPIRED = 14,   /* EXPIRE: all expired grants of the key were ended */
-    LQ_OUTCOME_STALE =
-        /* EXPIRE had no effect: the named lease has not expired or, from feature level 3, no lease
-         * of the key has. */
-    15,
+    /* EXPIRE had no effect, because the lease with its token has not expired. From feature
+     * level 3, this means that no lease of the key has expired. */
+    LQ_OUTCOME_STALE = 15,
     LQ_OUTCOME_LOOKED = 16,   /* LOOK: call lq_table_holder before applying the next command */
     LQ_OUTCOME_TOO_LONG = 17, /* ACQUIRE, RENEW: no effect, the lease exceeds max_lease */
     LQ_OUTCOME_ADMITTED = 18, /* ADMIT: a GRANTED follows for each admitted waiter */
-    LQ_OUTCOME_UNCHANGED =
-        19, /* EXTEND_ONLY: the lease already ends later. The fields are set as for RENEWED. */
-    LQ_OUTCOME_QUARANTINED =
-        /* ACQUIRE (even if already queued), RENEW, EXTEND_ONLY, LOOK: refused during a quarantine.
-         */
-    20,
+    /* EXTEND_ONLY: the lease already ends later. The fields are set as for RENEWED. */
+    LQ_OUTCOME_UNCHANGED = 19,
+    /* The command was refused because the table is quarantined. This applies to ACQUIRE (even
+     * if already queued), RENEW, EXTEND_ONLY and LOOK. */
+    LQ_OUTCOME_QUARANTINED = 20,
 };
 
 /* A result of applying a command. `origin` and `seq` identify the command that the outcome responds
@@ -175,9 +175,9 @@ void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size
                           uint64_t time_ms, struct lq_expired *ret_expired);
 
 /* Calls `visit` with an EXPIRE command for up to `max` leases that have expired at `time_ms`, and
- * returns their number. Does not change the table. The order depends only on the state, and if more
- * than `max` leases have expired, every lease duration gets a share. Keys are valid until the next
- * command is applied, which `visit` must not do. */
+ * returns their number. Does not change the table. The order is the same on all replicas. If more
+ * than `max` leases have expired, some of every lease duration are visited. The commands' keys are
+ * valid until the next command is applied. `visit` must not apply a command. */
 size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t max,
                         void (*visit)(void *context, const struct lq_command *expire),
                         void *context);
@@ -186,7 +186,7 @@ size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t m
  */
 struct lq_holder {
     uint16_t n_holders; /* if 0, the key is free and only `n_waiters` is meaningful */
-    uint16_t limit;     /* lowest limit of all holders, which bounds their number */
+    uint16_t limit;     /* maximum number of holders: the lowest limit that any holder requested */
     uint32_t n_waiters;
     uint64_t token;
     uint64_t granted_ms; /* cluster time; LQ_NEVER if granted at feature level 1 */
@@ -210,7 +210,8 @@ bool lq_table_grant(const struct lq_table *table, const uint8_t *key, size_t key
 
 /* Describes one waiter of a key. */
 struct lq_waiting {
-    /* cluster time; if queued at feature level 1, LQ_NEVER (and wait_ms is 0) */
+    /* Cluster time at which the acquire was queued. For an acquire queued at feature level 1, this
+     * is LQ_NEVER and `wait_ms` is 0. */
     uint64_t queued_ms;
     uint32_t wait_ms, lease_ms;
     uint32_t node;
@@ -234,9 +235,9 @@ size_t lq_table_waiters(const struct lq_table *table, const uint8_t *key, size_t
 /* Returns the hash of `key`, which is the same in all tables with the same secret. */
 uint64_t lq_key_hash(const struct lq_table *table, const uint8_t *key, size_t key_len);
 
-/* If a key can admit more waiters, stores an ADMIT command for it in `ret_admit` and returns true.
- * This happens because one command grants only a limited number of waiters. The command's key is
- * valid until the next command is applied. */
+/* If a key has waiters that could be granted now, stores an ADMIT command for it in `ret_admit` and
+ * returns true. Such waiters exist because one command grants only a limited number of waiters. The
+ * command's key is valid until the next command is applied. */
 bool lq_table_admit(const struct lq_table *table, struct lq_command *ret_admit);
 
 /* Calls `visit` with ADMIT commands for keys that can admit more waiters, until their queues total
@@ -256,7 +257,8 @@ struct lq_table_counts {
 };
 struct lq_table_counts lq_table_counts(const struct lq_table *table);
 
-/* A node's current origin: the highest incarnation that the node has ever opened. */
+/* A node's current origin (the identity under which it submits commands). This is the highest
+ * incarnation that the node has ever opened. */
 struct lq_origin_state {
     struct lq_origin_id id;
     bool is_open;
@@ -274,7 +276,8 @@ bool lq_table_next_origin(const struct lq_table *table, uint32_t after,
 /* Copies up to `max` origins in ascending order of node id, and returns their number. */
 size_t lq_table_origins(const struct lq_table *table, struct lq_origin_state *ret, size_t max);
 
-/* The status of an ACQUIRE whose outcomes were missed because a snapshot was installed. */
+/* The status of an ACQUIRE. A node needs it after installing a snapshot, because it has then missed
+ * the outcomes of the skipped commands. */
 enum lq_acquire_status {
     LQ_ACQUIRE_WAITING, /* the acquire is queued */
     LQ_ACQUIRE_HOLDING, /* the acquire was granted and still holds the key */
@@ -299,9 +302,9 @@ void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *e
 
 /* ---- Cluster instance state, added by feature level 3. All fields are 0 at lower levels. */
 
-/* A restarted quarantine begins this long after the other cluster instance responded, because that
- * instance may keep granting locks until the next probe. This value is part of the state machine.
- */
+/* When another instance of the cluster responds to a probe, the quarantine restarts after this
+ * delay, because that instance may keep granting locks until the next probe. This value is part of
+ * the state machine. */
 #define LQ_QUARANTINE_RESTART_MS 5000
 
 struct lq_instance {
@@ -310,8 +313,8 @@ struct lq_instance {
     uint64_t quarantine_ms;       /* quarantine duration; kept after it ends, in case it restarts */
     uint64_t quarantine_since_ms; /* cluster time at which the quarantine starts */
     bool is_quarantined;          /* only releases succeed, and all wait queues are empty */
-    bool is_restored;             /* restored from a backup or a surviving node; see FORCE_END */
-    bool is_drill;                /* restored for a drill; does not probe for other instances */
+    bool is_restored;             /* restored from a backup or a survivor; FORCE_END clears this */
+    bool is_drill;                /* a practice restore; does not probe for other instances */
     uint16_t former_len;
     /* Encoded members (lq_members.h) of the cluster that this one was restored from, or NULL. */
     const uint8_t *former_members;
@@ -334,8 +337,9 @@ const struct lq_instance *lq_table_instance(const struct lq_table *table);
  * for restores. */
 void lq_table_set_instance(struct lq_table *table, const struct lq_instance *instance);
 
-/* Records the leader's max_lease from an entry header. Does nothing below feature level 3. Also
- * ignores 0, because an entry created at level 1 may be committed after the level was raised. */
+/* Stores the leader's max_lease from an entry header. Does nothing below feature level 3. Also
+ * ignores 0, because an entry created at level 1 has no max_lease and may be committed after the
+ * level was raised. */
 void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms);
 
 /* Returns the longest lease of any holder or waiter, or 0 if there is none. Visits every waiter. */
@@ -349,10 +353,11 @@ uint32_t lq_table_longest_lease_ms(const struct lq_table *table);
  * applied to the same state on all replicas, or on the one replica that the others copy. */
 void lq_table_disaster_recovery(struct lq_table *table, uint64_t token_raise, uint64_t token_floor);
 
-/* Frees all node ids for reuse in a new cluster; call it after lq_table_disaster_recovery. Only `first`
- * remains, as a closed origin, because a table without origins is treated as never used. Locks stay
- * held but are detached from their acquire commands, because a node that reuses an id also repeats
- * its predecessor's incarnation numbers. */
+/* Frees all node ids for reuse in a new cluster by deleting the origins (the per-node records of
+ * submitted commands). Call it after lq_table_disaster_recovery. Only `first` remains, as a closed
+ * origin, because a table without origins is treated as never used. Locks stay held, but no longer
+ * refer to the commands that acquired them, because a new node with a reused id would issue
+ * commands with the same ids. */
 void lq_table_forget_origins(struct lq_table *table, struct lq_origin_id first);
 
 /* ---- Comparing replicas. */

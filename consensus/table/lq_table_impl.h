@@ -16,11 +16,11 @@ struct lq_grant {
     struct lq_deadline lease; /* expired once cluster time reaches lease.end_ms */
     uint64_t token;
     uint64_t owner;       /* correlation id of the acquire */
-    uint64_t incarnation; /* incarnation of the acquire's origin */
+    uint64_t incarnation; /* incarnation of the node that submitted the acquire */
     uint64_t seq;         /* sequence number of the acquire */
     uint64_t granted_ms;  /* LQ_NEVER if granted at feature level 1 */
-    uint32_t node;        /* node of the acquire's origin */
-    uint16_t length;      /* length class of the lease (lq_deadlines.h) */
+    uint32_t node;        /* node that submitted the acquire */
+    uint16_t length;      /* lease duration, as a length class (lq_deadlines.h) */
     uint16_t limit;
 };
 
@@ -32,7 +32,7 @@ struct lq_queue {
     struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
     struct lq_list in_admits;        /* in table->admits while the first waiter can be granted */
     struct lq_list in_queues;
-    uint64_t scan_id; /* id of the last queue scan that visited this queue, or saw it created */
+    uint64_t scan_id; /* the latest listing scan that has visited this queue or predates it */
 };
 
 /* A held key. The fields are ordered to minimize padding, since a table may hold millions of locks.
@@ -53,7 +53,7 @@ struct lq_lock {
     uint8_t key[];
 };
 
-/* The shared holders of a key, each of which has a limit above 1. */
+/* The holders of a shared lock. Each has requested a holder limit above 1. */
 struct lq_shared_holders {
     uint64_t token;         /* token of the first shared grant; the lock's sort key */
     struct lq_list sharers; /* in ascending token order, so the oldest is first */
@@ -63,7 +63,9 @@ struct lq_shared_holders {
 };
 
 struct lq_sharer {
-    struct lq_list in_shared;    /* fields that neighbors modify are adjacent, for cache locality */
+    /* The links come first and are adjacent, so that updating a neighbor touches few cache lines.
+     */
+    struct lq_list in_shared;
     struct lq_map_node by_token; /* in table->by_token */
     struct lq_heap_node by_end;
     struct lq_heap_node by_limit;
@@ -79,7 +81,7 @@ struct lq_waiter {
     struct lq_list in_queue;
     struct lq_list in_origin;
     struct lq_lock *lock;
-    struct lq_origin *origin; /* always open, because closing an origin drops its waiters */
+    struct lq_origin *origin; /* the submitting node; always open, as closing drops its waiters */
     uint64_t seq;
     uint64_t owner;
     uint64_t queued_ms; /* LQ_NEVER if queued at feature level 1 */
@@ -94,7 +96,7 @@ struct lq_name {
     struct lq_map_node by_text;
     uint64_t count;  /* references from locks, shared holders and waiters */
     uint64_t digest; /* hash of the text, for the state digest */
-    uint32_t number; /* name id, which those references store */
+    uint32_t number; /* the id by which locks, holders and waiters refer to the name */
     uint16_t place;  /* slot in the cache of recent names */
     uint8_t len;
     uint8_t text[];
@@ -118,8 +120,8 @@ struct lq_names {
     struct lq_name *recent[LQ_NAMES_RECENT];
 };
 
-/* The origin record of a node that has served clients. It is never deleted, so that an incarnation
- * cannot be reused. */
+/* An origin: the incarnation under which a node submits its clients' commands. The record is never
+ * deleted, so that an incarnation cannot be reused. */
 struct lq_origin {
     struct lq_list in_table;
     struct lq_origin_id id; /* the node's highest incarnation */
@@ -156,7 +158,7 @@ struct lq_table {
     struct lq_searches *searches; /* NULL until first used (lq_prefix_search.c) */
     struct lq_lister *lister;     /* NULL until first used (lq_listing.c) */
     struct lq_list queues;        /* every struct lq_queue */
-    uint64_t scan_id;             /* id of the latest queue scan (lq_listing.c) */
+    uint64_t scan_id;             /* id of the latest listing scan of `queues` (lq_listing.c) */
 };
 
 /* The context of the command that is being applied. */
@@ -273,24 +275,26 @@ struct lq_grantee {
 /* Creates the lock for an ACQUIRE of a free key, grants it and emits GRANTED. */
 void lq_lock_register(struct lq_apply *apply, const struct lq_grantee *grantee);
 
-/* Returns true if the lock can take another holder with this `limit`. Ignores the wait queue. */
+/* Returns true if the lock has room for another holder that allows at most `limit` holders. Ignores
+ * the wait queue. */
 bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit);
 
 /* Adds a shared holder and emits GRANTED. lq_lock_fits must be true for the grantee. */
 void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee);
 
-/* Ends a grant, then grants the lock to waiters that fit, as lq_lock_admit does. Deletes the lock
- * if it has no holders or waiters left. */
+/* Ends a grant, then grants the lock to the waiters that now have room, as lq_lock_admit does.
+ * Deletes the lock if it has no holders or waiters left. */
 void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
 
 /* Like lq_lock_end_grant, for all expired grants of a shared lock. At least one must be expired. */
 void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock);
 
-/* Grants the lock to up to `max` waiters from the head of the queue, stopping at the first that
- * does not fit. Emits GRANTED for each. */
+/* Grants the lock to up to `max` waiters from the head of the queue, stopping at the first waiter
+ * that would exceed a holder limit. Emits GRANTED for each. */
 void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max);
 
-/* Restarts the grant's lease at the current time, with the length class `length`. */
+/* Restarts the grant's lease at the current time. `length` is the new duration, as a length class
+ * (lq_deadlines.h). */
 void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
                    uint16_t length);
 
@@ -328,8 +332,8 @@ void lq_shared_holders_end(struct lq_lock *lock);
  * `name`. */
 struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name);
 
-/* These functions link a shared holder whose grant is filled in, and unlink and free a shared
- * holder. The caller starts and stops the lease. */
+/* lq_shared_holders_add links a shared holder whose grant is filled in. lq_shared_holders_remove
+ * unlinks and frees a shared holder. The caller starts and stops the lease. */
 void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer);
 void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer);
 
@@ -367,8 +371,8 @@ void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock);
 /* Removes a waiter from its queue and frees it. */
 void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter);
 
-/* Removes and frees `first` and the waiters of the same origin that directly follow it. This is
- * cheaper than removing them one by one. */
+/* Removes and frees `first`, and the waiters directly after it that the same node submitted. This
+ * is cheaper than removing them one by one. */
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first);
 
 /* ---- lq_table_read.c */
@@ -398,7 +402,7 @@ void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue);
 void lq_searches_forget(struct lq_table *table, struct lq_lock *lock);
 
-/* Notifies incremental readers. Call it before modifying a lock or its queue. */
+/* Notifies any snapshot or listing in progress. Call it before modifying a lock or its queue. */
 static inline void lq_lock_will_change(struct lq_table *table, struct lq_lock *lock)
 {
     if (table->snapshot != NULL) {
@@ -409,8 +413,8 @@ static inline void lq_lock_will_change(struct lq_table *table, struct lq_lock *l
     }
 }
 
-/* Notifies incremental readers. Call it after lq_lock_will_change and before removing a lock from
- * table->in_order. */
+/* Notifies any snapshot or prefix search in progress. Call it after lq_lock_will_change and before
+ * removing a lock from table->in_order. */
 static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *lock)
 {
     if (table->snapshot != NULL) {
@@ -441,14 +445,14 @@ void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin);
 
 /* ---- lq_digest.c */
 
-/* These functions return an object's contribution to the digest: of a grant, of a shared lock
- * excluding its holders, and of a waiter at its position in the queue. */
+/* These functions return what one object contributes to the digest. The objects are a grant, a
+ * shared lock without its holders, and a waiter at its position in the queue. */
 uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant);
 uint64_t lq_digest_shared_lock(const struct lq_lock *lock);
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter);
 
-/* These functions add an object's contribution to the digest, or subtract it. Call *_leave before
- * modifying the object and *_enter afterward. */
+/* These functions add an object's contribution to the digest, or subtract it. Call *_remove before
+ * modifying the object and *_add afterward. */
 static inline void lq_digest_grant_add(struct lq_table *table, const struct lq_grant *grant)
 {
     table->digest += table->is_standalone ? 0 : lq_digest_grant(table, grant);

@@ -12,7 +12,7 @@ uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_which whic
                                  : lq_heap_first_ms(&table->contended);
 }
 
-/* Returns the selected grant whose lease expires first, or NULL. */
+/* Returns the grant whose lease expires first among the locks that `which` selects, or NULL. */
 static const struct lq_grant *first_grant(const struct lq_table *table, enum lq_which which)
 {
     struct lq_deadline *lease = lq_deadlines_first(&table->leases);

@@ -16,9 +16,11 @@
 struct lq_monitor_counts {
     uint64_t acquires, grants, handovers, releases, expiries, forced, renewals, late_renewals;
     struct lq_histogram hold, expiry_delay;
-    /* Renewals by the tenth of the lease in which they arrived. The last element stays 0. */
+    /* Histogram of renewals by how much of the lease had elapsed, in tenths. The last element stays
+     * 0. */
     uint64_t renewed_in[LQ_MONITOR_TENTHS + 1];
-    uint64_t renewed_sum_ppm; /* sum of the lease fractions used up at renewal, in ppm */
+    /* sum over all renewals of the elapsed fraction of the lease, in ppm */
+    uint64_t renewed_sum_ppm;
 };
 
 enum lq_gap_kind {
@@ -37,7 +39,7 @@ struct lq_monitor {
     struct lq_history *history; /* NULL if the history is disabled */
     struct lq_hot *hot;
     struct lq_monitor_counts counts;
-    uint64_t from_ms; /* cluster time when the table was attached; no event since was missed */
+    uint64_t from_ms; /* cluster time of lq_monitor_attach; no later event was missed */
     struct lq_gap gaps[LQ_MONITOR_GAPS]; /* gaps in the history, newest first */
     size_t n_gaps;
     /* Optional callback for a grant that expires or is force-released. It must not access the

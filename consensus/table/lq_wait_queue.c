@@ -36,8 +36,8 @@ static struct lq_waiter *first_of(const struct lq_queue *queue)
     return LQ_CONTAINER(queue->waiters.next, struct lq_waiter, in_queue);
 }
 
-/* Creates the queue for a lock's first waiter, and starts tracking the lock's expiry as contended.
- */
+/* Creates the queue for a lock's first waiter, and adds it to table->contended, which orders the
+ * locks with waiters by expiry. */
 static void make_queue(struct lq_table *table, struct lq_lock *lock)
 {
     struct lq_queue *queue = lq_malloc(sizeof *queue);
@@ -95,7 +95,8 @@ void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock)
     }
 }
 
-/* Returns the next waiter in the queue, or NULL. That waiter's digest hash depends on `waiter`. */
+/* Returns the waiter after `waiter` in the queue, or NULL. The successor's hash in the state digest
+ * depends on `waiter`. */
 static struct lq_waiter *successor(const struct lq_waiter *waiter)
 {
     const struct lq_list *next = waiter->in_queue.next;

@@ -36,8 +36,8 @@ static void advance(struct lq_conf *conf, size_t len)
     }
 }
 
-/* ---- Tokens. Each function consumes the token at conf->at, and returns LQ_CONF_END if it has
- * nothing to report. */
+/* ---- Tokens. Each function consumes the token at conf->at. It returns LQ_CONF_END if the token is
+ * neither an error nor an @include. */
 
 static enum lq_conf_result scan_string(struct lq_conf *conf)
 {

@@ -94,7 +94,7 @@ LQ_CURSOR_FN void lq_write_bytes(struct lq_writer *writer, const void *bytes, si
         return;
     }
     if (len == 0) {
-        return; /* `bytes` may be NULL if `len` is 0 */
+        return; /* avoid memcpy, because `bytes` may be NULL if `len` is 0 */
     }
     memcpy(writer->at, bytes, len);
     writer->at += len;

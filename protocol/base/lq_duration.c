@@ -118,7 +118,8 @@ bool lq_duration_parse(const char *text, uint64_t max_ms, uint64_t *ret_ms)
         if (at == NULL || part.unit_ms >= unit_ms || (part.unit_ms == 0 && !is_first)) {
             return false;
         }
-        /* units must decrease, so a component without a unit (0) is the last */
+        /* Each unit must be smaller than the previous unit. A component without a unit has unit_ms
+         * 0, so no component can follow it. */
         unit_ms = part.unit_ms;
         sum_ms += part.ms;
         if (sum_ms > max_ms) {
@@ -131,8 +132,8 @@ bool lq_duration_parse(const char *text, uint64_t max_ms, uint64_t *ret_ms)
 
 /* ---- Formatting. */
 
-/* Durations up to this length are printed in seconds. It is the longest lease of release 0.1.0,
- * which printed all leases in seconds. */
+/* Durations up to this length are printed in seconds. Release 0.1.0 printed all leases in seconds,
+ * and this was its longest lease. */
 #define SECONDS_MS (255 * SECOND_MS)
 
 /* Appends formatted text, preceded by a space if `text` is not empty. */

@@ -5,8 +5,9 @@
 /* Maximum number of attempts to sample the suspended time without being preempted. */
 #define SAMPLE_ATTEMPTS 4
 
-/* An offset of one year that keeps the result positive. In a time namespace CLOCK_BOOTTIME may be
- * close to zero, while the raw clock lags the adjusted clock by a few thousandths of the uptime. */
+/* One year, added to the lease clock to keep it positive. The sum could otherwise be negative in a
+ * time namespace: CLOCK_BOOTTIME may be close to zero there, while the raw clock lags the
+ * NTP-adjusted clock by a few thousandths of the uptime. */
 #define EPOCH_OFFSET_US INT64_C(31536000000000)
 
 /* Raises the recorded suspended time, unless another thread has stored a larger value. */
@@ -19,8 +20,9 @@ static void raise_suspended(struct lq_lease_clock *lease_clock, int64_t suspende
     }
 }
 
-/* Samples the suspended time and dates the sample `raw_ns`, so that the sample is already stale if
- * the thread is preempted meanwhile. Returns a new reading of the raw clock. */
+/* Measures how long the machine has been suspended in total. The sample gets the timestamp
+ * `raw_ns`, which was read beforehand, so a sample during which the thread was preempted is stale
+ * at once. Returns a new reading of the raw clock. */
 static int64_t sample(struct lq_lease_clock *lease_clock, int64_t raw_ns,
                       lq_lease_clock_read_fn *read, void *context)
 {

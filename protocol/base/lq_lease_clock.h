@@ -26,7 +26,8 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* How long a sample of the suspended time stays valid, and also the sample's precision. */
+/* How long a measurement of the machine's total suspended time stays valid. This is also the
+ * measurement's precision. */
 #define LQ_LEASE_CLOCK_SAMPLE_NS 1000000
 
 enum lq_lease_clock_source {
@@ -54,7 +55,7 @@ struct lq_lease_clock {
 uint64_t lq_lease_clock_us(struct lq_lease_clock *lease_clock, lq_lease_clock_read_fn *read,
                            void *context);
 
-/* Returns how much faster the adjusted clock ran than the raw clock, in parts per million. The
+/* Returns how much faster the NTP-adjusted clock ran than the raw clock, in parts per million. The
  * arguments are the time that elapsed on each clock. `raw_ns` must be at least one millisecond. */
 int64_t lq_lease_clock_slew_ppm(int64_t raw_ns, int64_t monotonic_ns);
 

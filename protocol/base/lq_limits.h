@@ -13,7 +13,7 @@
  * space and the client's self-reported name. Longer names are truncated. */
 #define LQ_NAME_MAX 200
 
-/* Size of the largest frame header, which is that of the WHO response. */
+/* Size of the largest frame header. The WHO response has the largest header. */
 #define LQ_HEADER_MAX 24
 
 /* Size of the largest frame in either direction: a WHO response with a name (whose length is a
@@ -50,7 +50,8 @@
  * must wait as long. */
 #define LQ_LEASE_DEFAULT_MS 3600000
 
-/* Maximum quarantine. It exceeds the longest lease plus rounding and the margin for clock drift. */
+/* Maximum quarantine (the period after a restart or restore in which no lock is granted). It
+ * exceeds the longest lease plus rounding and the margin for clock drift. */
 #define LQ_QUARANTINE_MAX_MS (2 * LQ_LEASE_MAX_MS)
 
 /* ---- Limits of client connections. */
@@ -73,8 +74,9 @@
 /* ---- Work per event loop iteration, which must stay under 10 ms of CPU time. One unit of work is
  * about one microsecond. */
 
-/* Units of input that an iteration accepts before it processes them. A frame counts as one unit:
- * most frames cost less, and a queued acquire costs up to 4 microseconds. */
+/* Units of input work that an event loop iteration reads before it starts processing. A frame
+ * counts as one unit (1 us), although most frames cost less and a queued acquire costs up to 4 us.
+ */
 #define LQ_ITERATION_WORK 1024
 
 /* Units of work charged for a system call (read, write, accept or close). */
@@ -88,22 +90,23 @@
  * iteration handles the remainder before any new requests. */
 #define LQ_ITERATION_EXPIRES 512
 
-/* Maximum number of waiters that one iteration admits as additional shared holders, not counting
- * those admitted by a release or an expiry. The next iteration admits the remainder. Each waiter
- * may have its own connection and therefore cost a system call. */
+/* Maximum number of waiters that one event loop iteration turns into additional holders of shared
+ * locks. Waiters granted directly by a release or an expiry do not count. The next iteration
+ * handles the remainder. Each waiter may have its own connection and therefore cost a system call.
+ */
 #define LQ_ITERATION_ADMITS 512
 
 /* Maximum number of waits that time out in one iteration. The next iteration handles the remainder.
  */
 #define LQ_ITERATION_TIMEOUTS 512
 
-/* Maximum number of requests canceled and unsent responses inspected for closing sessions in one
- * iteration. */
+/* Work that one event loop iteration spends on closing sessions. Canceling a request and inspecting
+ * an unsent response each count as one. */
 #define LQ_ITERATION_CLOSE_WORK 512
 
-/* Number of hash buckets that each operation migrates while a map is being resized. At this rate a
- * doubling completes halfway to the next doubling. A bucket costs two cache misses, about 0.3 us.
- */
+/* Number of hash buckets that each insertion or removal migrates while a map is being resized. At
+ * this rate, the migration finishes after half of the insertions that trigger the next doubling. A
+ * bucket costs two cache misses, about 0.3 us. */
 #define LQ_MAP_STEP 2
 
 /* Maximum number of locks or history events that a search examines in one iteration. Each costs up
@@ -112,8 +115,8 @@
 
 /* ---- Lock inspection API (docs/locks-api.md). */
 
-/* Number of locks, waiters or events per response, and the total size of its keys. These are
- * bounded because a response is built in a single iteration. */
+/* Limits of one response page: the number of locks, waiters or events, and the total size of their
+ * keys. A page is bounded because it is built in a single event loop iteration. */
 #define LQ_PAGE_DEFAULT   50
 #define LQ_PAGE_MAX       250
 #define LQ_PAGE_KEY_BYTES 32768
@@ -126,8 +129,8 @@
  */
 #define LQ_SEARCH_CACHE_SIZE 16
 
-/* Minimum size of the event history. The quarter that is reserved for lost locks must hold several
- * events of the maximum size. */
+/* Minimum size of the event history. A quarter of the history is reserved for events about lost
+ * locks, and that quarter must hold several events of the maximum size. */
 #define LQ_HISTORY_BYTES_MIN 65536
 
 /* Maximum number of log lines per second for each kind of message about locks or clients. Further
@@ -152,8 +155,9 @@
  * handshakes queued ahead. */
 #define LQ_HANDSHAKE_MS 10000
 
-/* Minimum interval between the TLS alerts for failed handshakes on one port, and the maximum delay
- * of an alert. The delay is shorter than a client's 5 s timeout for a connection attempt. */
+/* TLS alerts for failed handshakes are rate-limited per port. These are the minimum interval
+ * between two alerts and the longest that an alert is delayed. The delay is shorter than a client's
+ * 5 s timeout for a connection attempt. */
 #define LQ_ALERT_GAP_MS  20
 #define LQ_ALERT_LATE_MS 4000
 

@@ -10,14 +10,14 @@
 #define CONSOLIDATE_FREES 128
 #define CONSOLIDATE_BYTES ((size_t)256 << 10)
 
-/* The client library counts nothing, because it keeps no global state and any thread may call it.
- */
+/* The client library does not count allocations or frees, because it keeps no global state and any
+ * thread may call it. */
 #ifdef LOQUET_LIBRARY
 #define COUNT(counter) ((void)0)
 #else
 #define COUNT(counter) ((counter)++)
-/* The counters are per thread: the event loop acts on its own frees, and a test checks its own
- * allocations. */
+/* The counters are per thread, so that the event loop consolidates only after its own frees and a
+ * test sees only its own allocations. */
 static _Thread_local uint64_t allocations, frees;
 #endif
 

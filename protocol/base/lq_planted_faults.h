@@ -6,32 +6,32 @@
 
 enum lq_planted_fault {
     LQ_PLANT_NONE = 0,
-    LQ_PLANT_COMMIT_ALONE = 1,         /* commits entries that only the leader has */
-    LQ_PLANT_NO_DEDUPLICATION = 2,     /* applies a duplicate command */
-    LQ_PLANT_EXPIRE_ANY_TOKEN = 3,     /* EXPIRE ends the current grant regardless of its token */
-    LQ_PLANT_EXPIRE_EARLY = 4,         /* EXPIRE ends a lease that has not expired */
-    LQ_PLANT_TOKEN_AGAIN = 5,          /* issues the same token twice */
-    LQ_PLANT_SNAPSHOT_FORGETS = 6,     /* a snapshot omits a waiter */
-    LQ_PLANT_REBASE = 7,               /* cluster time is rebased on every applied entry */
-    LQ_PLANT_ANSWER_EARLY = 8,         /* responds before the entry is committed */
-    LQ_PLANT_VOTE_FORGOTTEN = 9,       /* the vote is not persisted */
-    LQ_PLANT_NEW_NUMBER = 10,          /* resends a command with a new sequence number */
-    LQ_PLANT_GRANT_CANCELLED = 11,     /* a canceled waiter stays in the queue */
-    LQ_PLANT_BAD_CHECKSUM = 12,        /* accepts an entry with a bad checksum */
-    LQ_PLANT_STALE_WRITE = 13,         /* acknowledges a write whose entries were replaced */
-    LQ_PLANT_STALE_GRANT = 14,         /* delivers a grant regardless of its age */
-    LQ_PLANT_EARLY_MESSAGE = 15,       /* sends messages before term and vote are durable */
-    LQ_PLANT_OLD_CLOCK = 16,           /* the leader sends the time at which the iteration began */
-    LQ_PLANT_EXPIRES_FIRST = 17,       /* expires leases before cancels that already arrived */
-    LQ_PLANT_SLEWED_CLOCK = 18,        /* measures leases with an NTP-adjusted clock */
-    LQ_PLANT_TAKEN_BACK = 19,          /* reports a cancellation before it has taken effect */
-    LQ_PLANT_KEEP_FOR_NOBODY = 20,     /* does not release a grant for a closed connection */
-    LQ_PLANT_OVERTAKE = 21,            /* a reader overtakes a waiting writer */
-    LQ_PLANT_LIMIT_FORGOTTEN = 22,     /* a cancel admits waiters beyond the holder limit */
-    LQ_PLANT_LEVEL_EARLY = 23,         /* writes entries of feature level 2 before it is active */
-    LQ_PLANT_TOKENS_KEPT = 24,         /* raising the feature level does not raise the tokens */
-    LQ_PLANT_ENTRY_UNBOUNDED = 25,     /* EXPIRE commands inflate an entry beyond a segment */
-    LQ_PLANT_SEGMENT_FIXED = 26,       /* a node stops on an entry larger than its segment size */
+    LQ_PLANT_COMMIT_ALONE = 1,     /* commits entries that only the leader has */
+    LQ_PLANT_NO_DEDUPLICATION = 2, /* applies a duplicate command */
+    LQ_PLANT_EXPIRE_ANY_TOKEN = 3, /* EXPIRE ends the current grant regardless of its token */
+    LQ_PLANT_EXPIRE_EARLY = 4,     /* EXPIRE ends a lease that has not expired */
+    LQ_PLANT_TOKEN_AGAIN = 5,      /* issues the same token twice */
+    LQ_PLANT_SNAPSHOT_FORGETS = 6, /* a snapshot omits a waiter */
+    LQ_PLANT_REBASE = 7,           /* the leader resets its clock to each applied timestamp */
+    LQ_PLANT_ANSWER_EARLY = 8,     /* responds before the entry is committed */
+    LQ_PLANT_VOTE_FORGOTTEN = 9,   /* the vote is not persisted */
+    LQ_PLANT_NEW_NUMBER = 10,      /* resends a command with a new sequence number */
+    LQ_PLANT_GRANT_CANCELLED = 11, /* a canceled waiter stays in the queue */
+    LQ_PLANT_BAD_CHECKSUM = 12,    /* accepts an entry with a bad checksum */
+    LQ_PLANT_STALE_WRITE = 13,     /* acknowledges a write whose entries were replaced */
+    LQ_PLANT_STALE_GRANT = 14,     /* delivers a grant regardless of its age */
+    LQ_PLANT_EARLY_MESSAGE = 15,   /* sends messages before term and vote are durable */
+    LQ_PLANT_OLD_CLOCK = 16,       /* the leader sends a clock reading from the iteration's start */
+    LQ_PLANT_EXPIRES_FIRST = 17,   /* expires leases before applying cancels that have arrived */
+    LQ_PLANT_SLEWED_CLOCK = 18,    /* measures leases with an NTP-adjusted clock */
+    LQ_PLANT_TAKEN_BACK = 19,      /* reports a cancellation before it has taken effect */
+    LQ_PLANT_KEEP_FOR_NOBODY = 20, /* does not release a grant for a closed connection */
+    LQ_PLANT_OVERTAKE = 21,        /* a reader overtakes a waiting writer */
+    LQ_PLANT_LIMIT_FORGOTTEN = 22, /* a cancel admits waiters beyond the holder limit */
+    LQ_PLANT_LEVEL_EARLY = 23,     /* writes entries of feature level 2 before it is active */
+    LQ_PLANT_TOKENS_KEPT = 24,     /* a feature level upgrade does not raise the last token */
+    LQ_PLANT_ENTRY_UNBOUNDED = 25, /* EXPIRE commands make an entry larger than a journal segment */
+    LQ_PLANT_SEGMENT_FIXED = 26,   /* a node stops on an entry larger than its segment size */
     LQ_PLANT_EXPIRE_FIRST_ONLY = 27,   /* EXPIRE considers only the earliest shared lease */
     LQ_PLANT_EXPIRE_APPLIED_ONLY = 28, /* the leader ignores leases in uncommitted entries */
     LQ_PLANT_EXTEND_SHORTENS = 29,     /* an extend-only renewal shortens a lease */
@@ -49,7 +49,7 @@ enum lq_planted_server_fault {
 };
 
 #ifdef LOQUET_PLANTED
-extern int lq_planted; /* the active mutant */
+extern int lq_planted; /* the mutant that is enabled */
 #define LQ_PLANTED(fault) (lq_planted == (fault))
 #else
 #define LQ_PLANTED(fault) 0

@@ -5,7 +5,7 @@
 
 #define SEGMENT ((uint64_t)16 * LQ_SECTOR)
 
-/* Payload size at which one entry and the batch head exactly fill a sector's body. */
+/* Payload size at which one entry and the batch header exactly fill one sector. */
 #define ONE_SECTOR (LQ_SECTOR_BODY - LQ_BATCH_HEAD - LQ_RECORD_HEAD)
 
 /* Checks that a scan replays all written records and reaches the same state as the writer. */
@@ -303,7 +303,7 @@ END_TEST
 
 /* ---- Segments. */
 
-/* Writes six segments, then deletes one by one those that a snapshot mark covers. */
+/* Writes six segments, then deletes the segments that a snapshot covers, one by one. */
 START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
 {
     uint64_t last[7] = {0}, number;
@@ -317,13 +317,13 @@ START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
         last[rig.files.n] = rig.journal.placed.last.index;
     }
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, 1), 0);
-    ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0); /* there is no mark yet */
+    ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0); /* no snapshot yet */
     rig_put_term(&rig, 9, 3);
     rig_put_mark(&rig, last[2], 1);
-    /* the mark is not durable yet */
+    /* The snapshot's MARK record is not durable yet. */
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0);
     rig_flush(&rig);
-    /* still needed for followers */
+    /* The caller still needs the segment's last entry for followers, so the segment must stay. */
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, last[1]), 0);
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, last[1] + 1), 1);
     while ((number = lq_journal_deletable(&rig.journal, UINT64_MAX)) != 0) {
@@ -339,7 +339,8 @@ START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
 }
 END_TEST
 
-/* A mark that is added while a batch is in flight does not become durable with that batch. */
+/* A snapshot's MARK record that is added during a write belongs to the next batch, so it is not
+ * durable when that write completes. */
 START_TEST(a_mark_counts_when_its_own_batch_is_durable)
 {
     struct lq_journal_write write;
@@ -365,7 +366,7 @@ START_TEST(a_mark_counts_when_its_own_batch_is_durable)
 }
 END_TEST
 
-/* The newest segment's header alone restores the term, vote, boot number and snapshot mark. */
+/* The newest segment's header alone restores the term, vote, boot number and snapshot position. */
 START_TEST(the_newest_segment_is_enough_when_the_mark_is_at_the_end)
 {
     struct reading reading;
@@ -448,8 +449,8 @@ START_TEST(a_torn_journal_resumes_in_a_new_segment)
 }
 END_TEST
 
-/* Simulates a crash after a segment was renamed into place, but before its predecessor was sealed.
- */
+/* Simulates a crash after a new segment was renamed into place, but before the previous segment got
+ * its seal (trailer). */
 START_TEST(a_segment_without_a_sealed_predecessor_takes_no_batches)
 {
     struct rig rig;

@@ -51,7 +51,8 @@ static void replay(struct plain_log *log, const struct trace *trace)
     }
 }
 
-/* The log that a scan callback builds by following the contract of lq_journal_on_record. */
+/* The log as rebuilt by a scan callback, which treats the records as lq_journal_on_record
+ * specifies. */
 struct built_log {
     struct reading reading;
     struct plain_log log;
@@ -85,8 +86,8 @@ static void check_log(const struct built_log *built, const struct trace *trace)
 
 /* ---- Crashes. */
 
-/* Simulates a restart: scans and checks the journal, then resumes it. Drops the records that did
- * not reach the disk from the trace. */
+/* Simulates a restart: scans and checks the journal, then resumes it. Records that did not reach
+ * the disk are removed from the test's list of written records. */
 static void recover(struct crash *crash)
 {
     static struct built_log built;

@@ -91,8 +91,8 @@ START_TEST(any_subset_of_the_sectors_of_the_last_batch)
 }
 END_TEST
 
-/* A torn batch's head gives its length. A sector beyond that length is corruption, even if it has
- * the batch's stamp. */
+/* The header of a torn batch still gives the batch's length. A sector beyond that length is
+ * corruption, even if it is stamped as part of the batch. */
 START_TEST(data_after_a_torn_batch_is_corruption)
 {
     struct lq_writer writer;
@@ -105,7 +105,8 @@ START_TEST(data_after_a_torn_batch_is_corruption)
     writer = lq_writer_of(newest(&rig) + end + LQ_SECTOR_BODY, LQ_SECTOR_STAMP);
     lq_write_u32(&writer, lq_batch_stamp(rig.journal.segment.salt, rig.journal.segment.seq, 3));
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_STRAY);
-    /* without the head, the length is unknown */
+    /* Without the batch header the length is unknown, so the same sector can be part of the torn
+     * batch. */
     memset(newest(&rig) + end - (size_t)3 * LQ_SECTOR, 0, LQ_SECTOR);
     expect(&rig.files, LQ_JOURNAL_TORN, LQ_JOURNAL_OK);
     rig_done(&rig);
@@ -163,7 +164,8 @@ START_TEST(every_flipped_bit_is_found)
 END_TEST
 
 /* Flips bits in a journal whose last batch is torn. A flip inside the torn batch may go undetected,
- * because the batch is dropped anyway, but it never revives that batch or loses another record. */
+ * because the batch is dropped anyway. No flip may make the torn batch valid or lose another
+ * record. */
 START_TEST(a_flipped_bit_beside_a_torn_batch_changes_no_record)
 {
     struct rig rig;
@@ -257,8 +259,8 @@ START_TEST(a_wrong_file_size_is_found)
 }
 END_TEST
 
-/* ---- Seals. The end of a segment with a successor is known, so its last batch cannot pass as
- * torn. */
+/* ---- Seals. A segment's seal (trailer) says where its data ends, so a damaged last batch in a
+ * sealed segment cannot be mistaken for a torn write. */
 
 START_TEST(a_lost_batch_before_a_seal_is_found)
 {

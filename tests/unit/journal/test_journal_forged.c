@@ -4,7 +4,7 @@
 
 #define SEGMENT ((uint64_t)16 * LQ_SECTOR)
 
-/* Builds a journal with 9 entries in terms 1 and 3, a snapshot mark at index 4, boot number 7, and
+/* Builds a journal with 9 entries in terms 1 and 3, a snapshot at index 4, boot number 7, and
  * current term 5 with a vote for node 2. */
 static void build(struct rig *rig)
 {
@@ -211,7 +211,8 @@ START_TEST(heads_of_batches)
 }
 END_TEST
 
-/* A batch length that extends past the segment is rejected, even if the head check is correct. */
+/* A batch length that extends past the segment is rejected, even if the batch header's checksum is
+ * correct. */
 START_TEST(lengths_of_batches)
 {
     static const uint32_t lens[] = {LQ_SECTOR_BODY * 12, LQ_SECTOR_BODY * 14, 1U << 20, 1U << 31,
@@ -320,11 +321,11 @@ START_TEST(a_newer_format_version_is_reported)
     lq_journal_sum_sector(rig.files.bytes[0]);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_VERSION);
     rig.files.bytes[0][11] = 1;
-    rig.files.bytes[0][15] = 1; /* reserved */
+    rig.files.bytes[0][15] = 1; /* set a reserved byte */
     lq_journal_sum_sector(rig.files.bytes[0]);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_HEADER);
     rig.files.bytes[0][15] = 0;
-    rig.files.bytes[0][400] = 1; /* reserved */
+    rig.files.bytes[0][400] = 1; /* set a reserved byte */
     lq_journal_sum_sector(rig.files.bytes[0]);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_HEADER);
     rig_done(&rig);

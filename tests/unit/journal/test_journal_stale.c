@@ -56,7 +56,8 @@ START_TEST(an_unreferenced_newest_segment_may_be_missing)
 }
 END_TEST
 
-/* Segments are deleted oldest first, so any prefix that a snapshot mark covers may be missing. */
+/* Segments are deleted oldest first, so any number of the oldest segments may be missing if a
+ * snapshot covers them. */
 START_TEST(deleted_segments_leave_no_gap)
 {
     struct rig rig;
@@ -212,7 +213,7 @@ START_TEST(a_seal_of_another_segment_is_found)
     EXPECT_SEAL_WITH(LQ_JOURNAL_CHAIN, seal.successor_salt++);
     EXPECT_SEAL_WITH(LQ_JOURNAL_SEAL, seal.successor_salt = 0);
     lq_journal_seal_write(&good, rig.files.bytes[0] + SEGMENT - LQ_SECTOR);
-    rig.files.bytes[0][SEGMENT - 100] = 1; /* reserved */
+    rig.files.bytes[0][SEGMENT - 100] = 1; /* set a reserved byte */
     lq_journal_sum_sector(rig.files.bytes[0] + SEGMENT - LQ_SECTOR);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_SEAL);
     rig_done(&rig);
@@ -221,8 +222,8 @@ END_TEST
 
 /* ---- A torn batch followed by a later segment. */
 
-/* Builds a journal that was resumed after a torn batch. Returns the complete write that was torn.
- */
+/* Builds a journal that was resumed after a torn batch. Returns the write as it would have been
+ * without the tear. */
 static struct lq_journal_write build_torn(struct rig *rig, uint8_t ret_whole[4 * LQ_SECTOR])
 {
     struct lq_journal_write write;
@@ -280,8 +281,8 @@ START_TEST(the_remains_of_a_torn_batch_are_zeros_or_what_they_were)
 }
 END_TEST
 
-/* If a segment were started while a batch is in flight, its header could refer to a batch that then
- * tears. */
+/* Starting a segment during a write must abort, because the new header could refer to a batch that
+ * a crash then tears. */
 START_TEST(starting_a_segment_during_a_write_aborts)
 {
     struct lq_journal_write header, seal;

@@ -6,7 +6,7 @@
 struct model {
     uint64_t term, vote, boot, first, last;
     struct lq_journal_point mark;
-    uint64_t terms[LOG_MAX]; /* 0 if unknown */
+    uint64_t terms[LOG_MAX]; /* term of each entry, by index; 0 if unknown */
 };
 
 static void model_begin(struct model *model, const struct lq_journal_tail *tail)
@@ -40,8 +40,8 @@ static bool accepts_entry(struct model *model, uint64_t index, uint64_t term)
     return true;
 }
 
-/* Returns true if the mark matches the term of its entry or, if that is unknown, does not exceed
- * the next known term. */
+/* Returns true if `mark`, a snapshot's last entry, has the same term as that entry in the model. If
+ * the model does not know that term, the mark's term must not exceed the next known term. */
 static bool fits(const struct model *model, struct lq_journal_point mark)
 {
     for (uint64_t i = mark.index; i <= model->last; i++) {
@@ -238,8 +238,8 @@ START_TEST(an_entry_can_replace_some_of_a_deleted_segment)
 }
 END_TEST
 
-/* Replaces an entry of a deleted segment with one in the mark's term. The entry's term is then
- * known. */
+/* Overwrites an entry of a deleted segment with an entry of the snapshot's last term. The state
+ * then knows the term at that index. */
 START_TEST(an_entry_of_the_term_of_the_mark_is_known)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 2}, .last = {8, 2}};
@@ -253,7 +253,8 @@ START_TEST(an_entry_of_the_term_of_the_mark_is_known)
 }
 END_TEST
 
-/* The mark names an entry of a deleted segment, so only an upper bound on its term is known. */
+/* The snapshot's last entry is in a deleted segment, so only an upper bound on its term is known.
+ */
 START_TEST(a_mark_can_lie_in_a_deleted_segment)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};

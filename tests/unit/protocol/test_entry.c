@@ -23,7 +23,8 @@ static const uint8_t origin_types[] = {LQ_COMMAND_ACQUIRE,       LQ_COMMAND_RELE
 static const uint8_t leader_types[] = {LQ_COMMAND_EXPIRE, LQ_COMMAND_ORIGIN_OPEN,
                                        LQ_COMMAND_ORIGIN_CLOSE, LQ_COMMAND_ADMIT};
 
-/* Two of the names have the same length. */
+/* Client names for random commands. Two have the same length, so that comparing lengths alone
+ * cannot tell them apart. */
 static const uint8_t *const names[] = {(const uint8_t *)"10.0.0.1 web-3/4711 deploy",
                                        (const uint8_t *)"10.0.0.2 web-4/4711 deploy",
                                        (const uint8_t *)"\xc3\xa9"};

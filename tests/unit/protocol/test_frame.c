@@ -165,7 +165,7 @@ END_TEST
 struct fault {
     const struct lq_direction *direction;
     const uint8_t *bytes;
-    size_t len; /* the shortest input in which the error can be detected */
+    size_t len; /* number of bytes after which the error can be detected */
     uint8_t code;
 };
 
@@ -285,7 +285,8 @@ START_TEST(the_earlier_fault_wins)
     expect_bad(&lq_requests, bytes, sizeof bytes, LQ_WIRE_KEY_TOO_LONG);
     bytes[sizeof bytes - 1] = '\n';
     expect_bad(&lq_requests, bytes, sizeof bytes, LQ_WIRE_KEY_TOO_LONG);
-    /* A zero byte at the offset of another opcode's lease field is not an error. */
+    /* These opcodes have no lease field, so a zero byte where ACQUIRE or RENEW has its lease is not
+     * an error. */
     expect_more(&lq_requests, BYTES("R\0\0"));
     expect_more(&lq_responses, BYTES("K\0"));
     expect_more(&lq_responses, BYTES("A\0\0"));

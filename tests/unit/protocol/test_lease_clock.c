@@ -127,8 +127,8 @@ START_TEST(advances_during_suspend)
 }
 END_TEST
 
-/* Pauses or suspends the process before each clock read in turn. The result may be as old as the
- * start of the call, but no older, and the next call is exact again. */
+/* Tries a pause or a suspend before each of the call's clock reads. The returned time must be no
+ * earlier than the start of the call, and the next call must be exact again. */
 START_TEST(recovers_from_a_pause_between_reads)
 {
     for (int slew_ppm = -100000; slew_ppm <= 100000; slew_ppm += 100000) {
@@ -149,7 +149,8 @@ START_TEST(recovers_from_a_pause_between_reads)
 }
 END_TEST
 
-/* A sample that was interrupted by a pause is never trusted, however often this happens. */
+/* A measurement of the suspended time is never trusted if a pause interrupted it, however often
+ * this happens. */
 START_TEST(an_interrupted_sample_is_retaken)
 {
     struct machine machine = machine_new(100000);
@@ -168,8 +169,8 @@ START_TEST(an_interrupted_sample_is_retaken)
 }
 END_TEST
 
-/* Reads the time in a tight loop while every sample is paused for slightly less than the time that
- * would invalidate it. */
+/* Reads the time in a tight loop. Every measurement of the suspended time is paused, but just too
+ * briefly to be rejected. */
 START_TEST(never_goes_back)
 {
     struct machine machine = machine_new(_i == 0 ? 100000 : -100000);

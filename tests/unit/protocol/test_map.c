@@ -251,7 +251,7 @@ START_TEST(shrinks_after_removals)
     while (checked.n > 10) {
         checked_remove(&checked, checked.n - 1);
     }
-    for (size_t i = 0; i < 40000; i++) { /* any operation advances the pending resizes */
+    for (size_t i = 0; i < 40000; i++) { /* extra operations let the pending resizes finish */
         checked_insert(&checked, i);
         checked_remove(&checked, checked.n - 1);
     }

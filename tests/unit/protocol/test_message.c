@@ -137,7 +137,7 @@ static bool has_bytes(uint8_t kind)
     return kind == LQ_MESSAGE_SUBMIT || kind == LQ_MESSAGE_CHUNK;
 }
 
-/* These comparisons avoid Check's assertions, which are slow. */
+/* Compares two messages without the Check framework's assertions, which are slow. */
 static bool is_equal(const struct lq_message *got, const struct lq_message *wanted)
 {
     /* The 64-bit fields are contiguous, so compare them all at once. Unused fields are 0. */

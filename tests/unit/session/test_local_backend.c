@@ -100,7 +100,8 @@ START_TEST(tokens_start_at_first_token)
 }
 END_TEST
 
-/* Each waiter reserves a token, so granting it the lock later cannot exceed the limit. */
+/* Each waiter reserves a fencing token, so granting it the lock later cannot exceed the token
+ * limit. */
 START_TEST(tokens_never_exceed_the_limit)
 {
     struct lq_local_options options = lq_local_rig_defaults();
@@ -144,7 +145,7 @@ START_TEST(an_expired_key_is_taken_over_by_the_next_acquire)
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_TIMEOUT, 0);
     lq_local_rig_end(&rig);
     lq_local_rig_begin(&rig, START + 2001);
-    /* Expired, but kept because it has no waiters. */
+    /* The lock has expired, but it has no waiters, so it stays in the table for now. */
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 1);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_GRANTED, 2);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_TIMEOUT, 0);
@@ -209,8 +210,8 @@ static size_t find_due(size_t n)
     return n;
 }
 
-/* More locks expire than one iteration can process. An acquire on one of the remaining keys must
- * first pass that lock to its waiter. */
+/* More locks expire than one event loop iteration can process. If an acquire arrives for a key that
+ * was not processed yet, the lock must go to the key's existing waiter first. */
 START_TEST(contended_locks_expire_in_batches)
 {
     size_t n = LQ_ITERATION_EXPIRES + 7, at;
@@ -243,7 +244,7 @@ END_TEST
 
 /* ---- The sweep. */
 
-/* Sweeps run at fixed intervals from the start, even if an iteration is late. */
+/* Sweeps for expired locks run at fixed intervals from startup, even if one of them is late. */
 START_TEST(sweep_keeps_a_fixed_schedule)
 {
     lq_local_rig_begin(&rig, START);
@@ -305,8 +306,8 @@ START_TEST(sweep_runs_in_batches)
 }
 END_TEST
 
-/* Many shared holders expire without waiting for the sweep. Otherwise, a single acquire would have
- * to expire them all in one iteration. */
+/* When there are many shared holders, they are removed as they expire and not by the periodic
+ * sweep. Otherwise, a single acquire would have to remove them all in one event loop iteration. */
 START_TEST(many_shared_holders_expire_on_time)
 {
     lq_local_rig_begin(&rig, START);
@@ -390,8 +391,8 @@ START_TEST(quarantine_holds_back)
 }
 END_TEST
 
-/* Without waiters, the backend requests no iteration for the end of the quarantine, but the
- * quarantine still ends. */
+/* If no acquire is waiting, the backend sets no timer for the end of the quarantine. The quarantine
+ * must still end. */
 START_TEST(quarantine_ends_without_waiters)
 {
     begin_in_quarantine();

@@ -69,7 +69,8 @@ static void wrote(struct model *model, size_t len)
     model->written += len;
 }
 
-/* Checks that any number of views returns the next unwritten bytes. */
+/* Checks that lq_outbuf_views returns the next unwritten bytes, however many views are requested.
+ */
 static void check_views(const struct model *model)
 {
     struct lq_view views[64];

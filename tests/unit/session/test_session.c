@@ -117,7 +117,7 @@ START_TEST(requests_may_be_pipelined)
 }
 END_TEST
 
-/* Sends more requests than fit into one read or one iteration. */
+/* Sends more requests than fit into one read or one event loop iteration. */
 START_TEST(ten_thousand_requests_in_one_write)
 {
     struct lq_frame answer;
@@ -187,7 +187,7 @@ START_TEST(renew_is_refused_without_the_grant)
     lq_rig_go(rig);
     LQ_RECEIVES(a, "K 1 k");
     lq_rig_advance(rig, 2001);
-    lq_rig_send_text(a, "K 2 1 k"); /* expired, though not yet swept */
+    lq_rig_send_text(a, "K 2 1 k"); /* the lease has expired, but the lock is still in the table */
     lq_rig_go(rig);
     LQ_RECEIVES(a, "N 1 k");
 }

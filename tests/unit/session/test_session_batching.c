@@ -50,7 +50,8 @@ START_TEST(eof_with_many_waiters)
 }
 END_TEST
 
-/* All sessions close at shutdown, even if there are more than one iteration can close. */
+/* All sessions close at shutdown, even if there are more than one event loop iteration can close.
+ */
 START_TEST(a_stop_with_many_clients)
 {
     enum { N_CLIENTS = 3 * LQ_ITERATION_CLOSE_WORK };
@@ -69,7 +70,8 @@ START_TEST(a_stop_with_many_clients)
 }
 END_TEST
 
-/* Responses that an iteration had no time to write make the hub request another one. */
+/* If an event loop iteration has no time to write all responses, the hub requests another
+ * iteration. */
 START_TEST(unwritten_responses_request_an_iteration)
 {
     lq_rig_send_text(a, "A 0 255 1 k");
@@ -92,8 +94,8 @@ START_TEST(broken_with_many_waiters)
 }
 END_TEST
 
-/* The connection breaks after the first batch. The remaining waiters are canceled without
- * responses. */
+/* The connection breaks after the first batch of its waiters was canceled. The remaining waiters
+ * are canceled without responses. */
 START_TEST(broken_between_batches)
 {
     hold_four();

@@ -32,7 +32,8 @@ START_TEST(eof_after_requests)
 }
 END_TEST
 
-/* The acquire and the EOF arrive in one iteration, before the acquire reaches the table. */
+/* The acquire and the EOF arrive in the same event loop iteration, before the acquire reaches the
+ * table. */
 START_TEST(eof_in_the_same_iteration)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
@@ -63,8 +64,8 @@ START_TEST(eof_cancels_waiting_acquires)
 }
 END_TEST
 
-/* A waiter's EOF and the holder's release arrive in one iteration. The lock goes to the next
- * waiter. */
+/* A waiter's EOF and the holder's release arrive in the same event loop iteration. The lock goes to
+ * the next waiter. */
 START_TEST(eof_in_the_iteration_of_its_grant)
 {
     lq_trio_hold();
@@ -97,8 +98,8 @@ START_TEST(eof_in_the_iteration_of_an_expiry)
 }
 END_TEST
 
-/* An acquire, its client's EOF and the holder's release arrive in one iteration. The departed
- * client must not end up with the lock. */
+/* An acquire, its client's EOF and the holder's release arrive in the same event loop iteration.
+ * The departed client must not end up with the lock. */
 START_TEST(acquire_eof_and_release_in_one_iteration)
 {
     static const uint8_t acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x02k\n";
@@ -116,7 +117,8 @@ START_TEST(acquire_eof_and_release_in_one_iteration)
 }
 END_TEST
 
-/* The client has more waiters than one iteration can cancel. None of them may keep the lock. */
+/* The client has more waiters than one event loop iteration can cancel. None of them may end up
+ * with the lock. */
 START_TEST(eof_with_many_waiters_during_a_release)
 {
     lq_trio_hold();
@@ -211,8 +213,8 @@ START_TEST(broken_with_half_a_frame)
 }
 END_TEST
 
-/* Requests received just before the break are still executed, but waits are canceled and grants are
- * released. */
+/* Requests received just before the connection breaks are still executed, but waits are canceled
+ * and grants are released. */
 START_TEST(broken_before_the_iteration)
 {
     struct lq_rig_bytes bytes = {0};
@@ -243,8 +245,8 @@ START_TEST(broken_while_waiting)
 }
 END_TEST
 
-/* The release and the break happen in one iteration. If the dead client gets the lock, it must be
- * released right away. */
+/* The holder releases the lock in the same event loop iteration in which the waiter's connection
+ * breaks. If the dead client gets the lock, the server must release it right away. */
 START_TEST(broken_in_the_iteration_of_its_grant)
 {
     lq_trio_hold();
@@ -259,7 +261,8 @@ START_TEST(broken_in_the_iteration_of_its_grant)
 }
 END_TEST
 
-/* Like the previous test, but the holder's lease expires. */
+/* The holder's lease expires in the same event loop iteration in which the waiter's connection
+ * breaks. The dead client must not keep the lock. */
 START_TEST(broken_in_the_iteration_of_an_expiry)
 {
     lq_rig_send_text(a, "A 0 2 1 k");

@@ -25,9 +25,9 @@ static void teardown(void)
 
 /* ---- Split input. */
 
-/* Returns input with all basic opcodes, keys of several lengths, header bytes equal to a newline
- * (owner, token and lease 10), and order-dependent requests. The last acquire waits. `end` is
- * appended. */
+/* Returns a stream of requests, followed by the bytes `end`. The stream has all basic opcodes, keys
+ * of several lengths, and requests whose result depends on their order. Some owners, tokens and
+ * leases contain the byte 10, a newline. The last acquire has to wait. */
 static struct lq_rig_bytes conversation(const char *end, size_t end_len)
 {
     struct lq_rig_bytes bytes = {0};
@@ -46,8 +46,9 @@ static struct lq_rig_bytes conversation(const char *end, size_t end_len)
 static const char *const ends[] = {"", "A", "?", "A\x0A\x0A", "R\n\n\n\n\n\n\n\n\n", "P 1234567x"};
 #define N_ENDS (sizeof ends / sizeof *ends)
 
-/* Returns a new server's responses to `bytes`, split after every byte whose entry in `cut` is
- * nonzero. If `iterates_between_pieces` is set, an iteration runs after each piece. */
+/* Sends `bytes` to a new server in pieces and returns the responses as text. A piece ends after
+ * byte i if cut[i] is nonzero. If `iterates_between_pieces` is true, the server runs an event loop
+ * iteration after each piece. Otherwise it gets all pieces before it executes any request. */
 static char *answers_to(const struct lq_rig_bytes *bytes, const uint8_t *cut,
                         bool iterates_between_pieces)
 {
@@ -95,7 +96,8 @@ static char *sorted(char *answers)
     return text;
 }
 
-/* Without iterations between the pieces, even the order of the responses is the same. */
+/* If the server gets all pieces before it executes any request, the responses and their order do
+ * not depend on the split. */
 START_TEST(any_cut_gives_the_same_answers)
 {
     const char *end = ends[_i];
@@ -117,7 +119,8 @@ START_TEST(any_cut_gives_the_same_answers)
 }
 END_TEST
 
-/* With iterations between the pieces, the responses are the same but their order may differ. */
+/* If the server executes requests between the pieces, the responses are the same but their order
+ * may differ. */
 START_TEST(any_pieces_give_the_same_answers)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -253,8 +256,8 @@ START_TEST(an_error_has_a_text)
 }
 END_TEST
 
-/* An acquire that the client canceled before the malformed frame gets TIMEOUT. One that the error
- * cancels gets no response. */
+/* An acquire that the client canceled before the malformed frame gets TIMEOUT. An acquire that is
+ * canceled because of the malformed frame gets no response. */
 START_TEST(a_cancel_before_a_bad_frame_is_answered)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; C 2 k");

@@ -94,7 +94,8 @@ START_TEST(releases_over_the_limit_are_held_back)
 }
 END_TEST
 
-/* With a limit of one, a long run of releases executes in order, one per iteration. */
+/* With a limit of one pending request, a long run of releases executes in order, one per event loop
+ * iteration. */
 START_TEST(held_back_input_resumes_incrementally)
 {
     struct lq_frame answer;
@@ -127,8 +128,8 @@ START_TEST(bad_frame_after_held_back_input)
 }
 END_TEST
 
-/* A held-back acquire may start waiting once it is resumed. The malformed frame after it must
- * cancel it. */
+/* An acquire that was delayed by the request limit starts waiting once input is resumed. The
+ * malformed frame that follows must cancel that wait. */
 START_TEST(bad_frame_after_a_held_back_acquire)
 {
     begin_with_requests_max(3);
@@ -144,7 +145,8 @@ START_TEST(bad_frame_after_a_held_back_acquire)
 }
 END_TEST
 
-/* An EOF after held-back input is noticed only once that input has been processed. */
+/* If the request limit has delayed some input, a later EOF is noticed only once that input has been
+ * processed. */
 START_TEST(eof_after_held_back_input)
 {
     begin_with_requests_max(1);
@@ -197,7 +199,8 @@ START_TEST(reading_pauses_while_answers_pile_up)
 }
 END_TEST
 
-/* A client that stays over the limit for 30 s is aborted, and its unsent grant is released. */
+/* A client that has too many unread responses for 30 s is aborted, and its unsent grant is
+ * released. */
 START_TEST(a_client_that_does_not_read_is_aborted)
 {
     begin_with_unread_max(30, 1000000);
@@ -214,8 +217,8 @@ START_TEST(a_client_that_does_not_read_is_aborted)
 }
 END_TEST
 
-/* Dropping below the limit restarts the timeout. Reading a little while staying above it does not.
- */
+/* The abort timeout restarts when a client's unread responses drop below the limit. It does not
+ * restart if the client reads a little but stays above the limit. */
 START_TEST(stall_timer_runs_while_over_the_limit)
 {
     begin_with_unread_max(30, 1000000);
@@ -239,15 +242,15 @@ START_TEST(stall_timer_runs_while_over_the_limit)
 }
 END_TEST
 
-/* After a long idle period, the timeout must start at the current time, not at the previous
- * iteration. */
+/* After a long idle period, the abort timeout must start at the current time, not at the time of
+ * the previous event loop iteration. */
 START_TEST(the_stall_time_counts_from_now)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "P 1; P 2");
     lq_rig_go(rig);
-    rig->now_ms += 100000; /* time passes without an iteration */
+    rig->now_ms += 100000; /* time passes while the server is idle */
     lq_rig_send_text(a, "P 3");
     lq_rig_go(rig);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
@@ -270,7 +273,7 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
     lq_rig_send_eof(a);
     lq_rig_send_eof(b);
     lq_rig_go(rig);
-    rig->now_ms += 29000; /* time passes without an iteration */
+    rig->now_ms += 29000; /* time passes while the server is idle */
     lq_rig_set_window(b, 5);
     lq_rig_go(rig);
     lq_rig_advance(rig, 999);

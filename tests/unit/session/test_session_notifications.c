@@ -1,5 +1,5 @@
-/* Tests the INFO and FAILED frames sent to clients that have probed, and the fallbacks for older
- * clients. */
+/* Tests the INFO and FAILED frames, which go to clients that have opted in with a probe PING, and
+ * the fallbacks for older clients. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_script.h"
@@ -107,7 +107,8 @@ START_TEST(old_clients_get_busy_or_error)
 }
 END_TEST
 
-/* The rejected renewal has no response, so the client would mistake "N 4 k" for it. */
+/* An older client gets no response to a rejected renewal. The response to the release that follows
+ * ("N 4 k") must be withheld too, or the client would take it for the renewal's response. */
 START_TEST(no_response_follows_an_omitted_one)
 {
     lq_script_begin("K 5 4 k; R 4 k");
@@ -170,7 +171,8 @@ START_TEST(stop_cancels_waiting_acquires)
 }
 END_TEST
 
-/* A grant that beat the cancel but could not be delivered is released before the server exits. */
+/* A lock is granted before the shutdown's cancel takes effect, and the grant cannot be delivered.
+ * The server must release the lock before it exits. */
 START_TEST(stop_releases_undelivered_grants)
 {
     lq_script_begin("A 9 5 1 k");

@@ -53,7 +53,8 @@ START_TEST(quarantine_grants_nothing)
 }
 END_TEST
 
-/* An acquire that moves from quarantine into a queue keeps its original deadline. */
+/* An acquire that waits through the quarantine and then joins a wait queue keeps its original
+ * deadline. */
 START_TEST(quarantine_does_not_lengthen_waits)
 {
     lq_rig_send_text(a, "A 9 50 1 k; A 4 5 2 k; A 9 5 3 k; A 5 5 4 k");
@@ -109,8 +110,8 @@ START_TEST(quarantine_enforces_the_waiter_limit)
 }
 END_TEST
 
-/* More acquires are held back than one iteration can apply. They are still applied in order, and a
- * new acquire cannot overtake them. */
+/* More acquires wait for the end of the quarantine than one event loop iteration can apply. They
+ * are still applied in order, and a new acquire cannot overtake them. */
 START_TEST(many_leave_quarantine_in_order)
 {
     unsigned n = LQ_ITERATION_EXPIRES + 100;

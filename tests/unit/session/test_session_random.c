@@ -178,7 +178,7 @@ static void send_requests(struct run *run, struct lq_rig_client *client)
     }
 }
 
-/* Sends a request in two pieces, with an iteration between them. */
+/* Sends a request in two pieces, with an event loop iteration between them. */
 static void send_in_pieces(struct run *run, struct lq_rig_client *client)
 {
     uint8_t bytes[LQ_FRAME_MAX];
@@ -197,7 +197,7 @@ static void pass_time(struct run *run)
     if (chance(run, 60) && deadline_ms > now_ms && deadline_ms - now_ms < 300000) {
         ms = deadline_ms - now_ms + below(run, 3) - 1;
     }
-    if (chance(run, 20)) { /* simulate a late iteration */
+    if (chance(run, 20)) { /* simulate a server that wakes up late */
         run->rig->now_ms += ms;
         check(run, lq_watch_iterate(run->watch));
     } else {
@@ -263,7 +263,7 @@ static Suite *session_random_suite(void)
 {
     Suite *suite = suite_create("session_random");
     TCase *tcase = tcase_create("random");
-    tcase_set_timeout(tcase, 0); /* as long as LQ_OPS asks for */
+    tcase_set_timeout(tcase, 0); /* no timeout, because LQ_OPS sets the test's length */
     tcase_add_test(tcase, invariants_hold_under_random_clients);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -36,7 +36,8 @@ START_TEST(a_cancelled_writer_lets_readers_in)
 }
 END_TEST
 
-/* When a disconnect admits a waiter, its lease starts then, not at the hub's previous iteration. */
+/* When a disconnect lets a waiter acquire the lock, the lease starts at the time of the disconnect,
+ * not at the time of the previous event loop iteration. */
 START_TEST(disconnect_admits_waiters_with_a_full_lease)
 {
     lq_rig_send_text(a, "S 0 60000 9 1 k");
@@ -45,7 +46,7 @@ START_TEST(disconnect_admits_waiters_with_a_full_lease)
     lq_rig_go(rig);
     lq_rig_send_text(c, "S 9000 1000 9 3 k; S 9000 1000 9 4 j");
     lq_rig_go(rig);
-    rig->now_ms += 700; /* time passes without an iteration */
+    rig->now_ms += 700; /* time passes while the server is idle */
     lq_rig_break(b);
     lq_rig_iterate(rig);
     LQ_RECEIVES(c, "A 2 4 j; A 3 3 k");
@@ -200,7 +201,8 @@ START_TEST(level_1_rejects_level_2_requests)
 }
 END_TEST
 
-/* After a level 2 request, the client gets FAILED for all its rejected requests. */
+/* A client that has sent a request of feature level 2 gets FAILED for all its rejected requests,
+ * including those of level 1. */
 START_TEST(level_2_requests_enable_failed_frames)
 {
     lq_script_begin("S 0 1000 1 1 k; L 0 2 k; W 3 k; A 0 5 4 k; K 5 5 k");

@@ -5,8 +5,8 @@
 #include "lq_test.h"
 #include "support/session_script.h"
 
-/* Asserts that the latest submission is a release of `token` without a session, and completes it.
- */
+/* Asserts that the hub's latest request to the backend is its own release of `token`, which has no
+ * session, and answers that request. */
 static void check_released(size_t n_submitted, uint64_t token)
 {
     const struct lq_request *last = lq_script.submitted[n_submitted - 1];
@@ -62,7 +62,8 @@ START_TEST(overdue_then_cancelled)
 }
 END_TEST
 
-/* The request becomes overdue before the backend has reported it as waiting. */
+/* The backend times out on the request (OVERDUE) before it has reported the request as waiting
+ * (OPEN). */
 START_TEST(overdue_while_it_is_not_open)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 j");
@@ -90,7 +91,8 @@ START_TEST(overdue_release_and_renewal)
 }
 END_TEST
 
-/* This happens without a leader: the wait expires, but the cancel cannot be committed. */
+/* The wait expires, but the cancel cannot be committed in time, as happens when there is no leader.
+ */
 START_TEST(overdue_after_its_timeout)
 {
     lq_script_begin("A 1 5 1 k");
@@ -134,7 +136,8 @@ START_TEST(lost_with_others_open)
 }
 END_TEST
 
-/* All requests are lost in one iteration, as when the cluster closes this node's origin. */
+/* The outcomes of all requests become unknown at once, as when the cluster stops accepting commands
+ * from this node's incarnation. */
 START_TEST(all_are_lost)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k; R 9 k; K 5 9 k; A 0 5 2 j");
@@ -181,7 +184,7 @@ START_TEST(lost_after_a_bad_frame)
 }
 END_TEST
 
-/* The lost request is the hub's own release of an undelivered grant. */
+/* The request with the unknown outcome is the hub's own release of an undelivered grant. */
 START_TEST(lost_release_without_a_session)
 {
     lq_script_begin("A 9 5 1 k");
@@ -299,7 +302,8 @@ START_TEST(aborted_session_ignores_all_events)
 }
 END_TEST
 
-/* Held-back input is not resumed when a request slot becomes free after the abort. */
+/* Input that the request limit has delayed is not executed after the abort, even when pending
+ * requests complete. */
 START_TEST(held_back_input_is_not_executed)
 {
     lq_script_teardown();
@@ -321,9 +325,10 @@ START_TEST(freed_in_the_middle)
 }
 END_TEST
 
-/* ---- A grant that crosses the cancel of a half-closed connection. */
+/* ---- A grant that races with the cancel of a half-closed connection's wait. */
 
-/* The backend grants token 7 to a waiter whose cancel is under way; the release is submission 1. */
+/* Makes the backend grant token 7 to a waiter that is being canceled. The hub then submits a
+ * release, which becomes lq_script.submitted[1]. */
 static void grant_after_eof(void)
 {
     lq_script_begin("A 9 5 1 k");
@@ -336,7 +341,7 @@ static void grant_after_eof(void)
     ck_assert_int_eq(lq_script.submitted[1]->op, LQ_OP_RELEASE);
     ck_assert_uint_eq(lq_script.submitted[1]->token, 7);
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 1);
-    LQ_RECEIVES(a, ""); /* T would be false: the request holds the lock */
+    LQ_RECEIVES(a, ""); /* no TIMEOUT yet, because the request still holds the lock */
 }
 
 static const enum lq_answer_kind lock_is_gone[] = {LQ_ANSWER_RELEASED, LQ_ANSWER_NOT_HELD};
@@ -344,7 +349,7 @@ static const enum lq_answer_kind lock_is_gone[] = {LQ_ANSWER_RELEASED, LQ_ANSWER
 START_TEST(timeout_follows_the_release_of_a_crossed_grant)
 {
     grant_after_eof();
-    lq_rig_advance(rig, 9001); /* the end of the wait cancels nothing a second time */
+    lq_rig_advance(rig, 9001); /* the wait expires, but must not trigger a second cancel */
     lq_script_answer(1, lock_is_gone[_i], 0);
     LQ_RECEIVES(a, "T 1 k");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);

@@ -54,7 +54,7 @@ START_TEST(exactly_the_unsent_grants_are_released)
         lq_rig_break(client);
         lq_rig_go(rig);
         ck_assert_uint_eq(lq_rig_counts(rig).keys, n_stand);
-        for (size_t i = 0; i < n; i++) { /* the surviving locks are the first ones */
+        for (size_t i = 0; i < n; i++) { /* exactly the first `n_stand` locks are still held */
             char key[8];
             (void)snprintf(key, sizeof key, "k%03u", (unsigned)i);
             ck_assert_uint_eq(lq_rig_holder(rig, key, 4) != 0, i < n_stand);

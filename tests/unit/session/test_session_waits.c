@@ -7,8 +7,8 @@
 
 /* ---- Waits. */
 
-/* A wait never times out early, even with a millisecond clock, and times out in the first iteration
- * after its deadline. */
+/* A wait never times out early, even with a millisecond clock. It times out in the first event loop
+ * iteration after its deadline. */
 START_TEST(a_wait_ends_in_time)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 255 5 4 k");
@@ -34,7 +34,7 @@ START_TEST(a_wait_ends_in_time)
 }
 END_TEST
 
-/* A wait is measured from the iteration that received the request, not from server startup. */
+/* A wait is measured from the arrival of the request, not from server startup. */
 START_TEST(a_wait_counts_from_its_request)
 {
     lq_rig_send_text(a, "A 0 255 1 k");
@@ -49,7 +49,7 @@ START_TEST(a_wait_counts_from_its_request)
 }
 END_TEST
 
-/* A late iteration times out all waits that have expired. */
+/* If the server wakes up late, it times out all waits that have expired in the meantime. */
 START_TEST(late_iteration_times_out_all_expired_waits)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 30 5 4 k");
@@ -61,8 +61,8 @@ START_TEST(late_iteration_times_out_all_expired_waits)
 }
 END_TEST
 
-/* If more waits expire than one iteration can handle, the hub requests more iterations immediately.
- */
+/* If more waits expire than one event loop iteration can handle, the hub requests more iterations
+ * immediately. */
 START_TEST(many_waits_time_out_in_batches)
 {
     unsigned n = 3 * LQ_ITERATION_TIMEOUTS + 10;
@@ -167,7 +167,7 @@ START_TEST(a_renewal_holds_waiters_off)
 }
 END_TEST
 
-/* More contended locks expire at once than one iteration can process. */
+/* More contended locks expire at once than one event loop iteration can process. */
 START_TEST(many_locks_expire_in_batches)
 {
     unsigned n = 2 * LQ_ITERATION_EXPIRES + 10;
@@ -200,7 +200,8 @@ START_TEST(a_grant_wins_over_a_timeout)
 }
 END_TEST
 
-/* If a release arrives in the iteration in which the wait expires, the waiter gets the lock. */
+/* If a release arrives in the event loop iteration in which the wait expires, the waiter gets the
+ * lock. */
 START_TEST(a_release_wins_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 9 1 k");
@@ -213,8 +214,8 @@ START_TEST(a_release_wins_over_a_timeout)
 }
 END_TEST
 
-/* Sessions close before waits time out, so a client that sends a malformed frame at its deadline
- * gets only ERROR. */
+/* A client sends a malformed frame just as its wait expires. It gets only ERROR and no TIMEOUT,
+ * because the hub ends sessions before it times out waits. */
 START_TEST(an_ending_wins_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 9 1 k");
@@ -227,7 +228,8 @@ START_TEST(an_ending_wins_over_a_timeout)
 }
 END_TEST
 
-/* Expiry runs before an iteration's requests, whether they are releases, renewals or acquires. */
+/* In each event loop iteration, leases expire before any release, renewal or acquire is executed.
+ */
 START_TEST(expiry_goes_ahead_of_requests)
 {
     lq_rig_send_text(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");
@@ -235,7 +237,8 @@ START_TEST(expiry_goes_ahead_of_requests)
     lq_rig_go(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 1 j; A 3 1 i");
     rig->now_ms += 2001;
-    /* I has expired but is not swept yet, so its release succeeds. */
+    /* The lease on key "i" has expired, but the lock is still in the table, so its release
+     * succeeds. */
     lq_rig_send_text(a, "R 1 k; K 9 2 j; R 3 i");
     lq_rig_send_text(c, "A 0 5 3 k; A 0 5 3 j");
     lq_rig_iterate(rig);
@@ -261,7 +264,7 @@ START_TEST(the_sweep_removes_what_has_expired)
     lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
     LQ_RECEIVES(a, "N 1 k");
-    lq_rig_advance(rig, 9999); /* j expired 1 ms after the previous sweep */
+    lq_rig_advance(rig, 9999); /* key "j" expired 1 ms after the previous sweep */
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_rig_advance(rig, 1);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);

@@ -108,7 +108,8 @@ uint64_t term_at(const struct lq_journal_state *state, uint64_t index)
     return 0;
 }
 
-/* Generates a valid MARK record, or a RESTART record at some index after the current mark. */
+/* Generates a valid snapshot record: either a MARK, or a RESTART at some index after the current
+ * snapshot. */
 static struct lq_journal_record random_mark(struct lq_rand *rand,
                                             const struct lq_journal_state *state)
 {

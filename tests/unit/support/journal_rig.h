@@ -58,8 +58,8 @@ struct lq_journal_record entry_of(uint64_t index, uint64_t term, const uint8_t *
 /* Returns the term of the entry at `index`, or 0 if the state does not know it. */
 uint64_t term_at(const struct lq_journal_state *state, uint64_t index);
 
-/* Generates a random record of any kind that is valid after `state`. An entry's payload is at most
- * the first `len_max` bytes of `bytes`. */
+/* Generates a random record, of any kind, that can validly follow `state`. An entry's payload is a
+ * prefix of `bytes`, at most `len_max` bytes long. */
 struct lq_journal_record random_record(struct lq_rand *rand, const struct lq_journal_state *state,
                                        const uint8_t *bytes, size_t len_max);
 

@@ -16,8 +16,8 @@ struct watched {
     struct lq_pending pending;
     size_t n_checked;        /* bytes of the client's responses checked so far */
     bool has_received_error; /* an ERROR frame was received */
-    bool was_paused; /* its input was paused at some point, so timing and order are unchecked */
-    bool is_loss_recorded; /* the grants lost with the connection have been recorded */
+    bool was_paused;         /* its input was once delayed, so timing and order are not checked */
+    bool is_loss_recorded;   /* record_lost has run for the closed connection */
 };
 
 struct lq_watch {
@@ -185,8 +185,8 @@ static const char *check_answers(struct lq_watch *watch, struct watched *watched
 
 /* ---- Checks at the end of an iteration. */
 
-/* Marks a closed connection's tokens as possibly released: grants that were never written, and
- * tokens with an unanswered release or renewal. */
+/* Marks the tokens that the server may have released when a connection closed. These are the tokens
+ * of grants that were never written, and tokens with an unanswered release or renewal. */
 static void record_lost(struct lq_watch *watch, const struct watched *watched)
 {
     const struct lq_rig_client *client = watched->client;
@@ -204,8 +204,8 @@ static void record_lost(struct lq_watch *watch, const struct watched *watched)
     }
 }
 
-/* Returns true if the client's input is held back, or was until this iteration. The checker then
- * cannot tell when a request executes. */
+/* Returns true if the session is delaying the client's input, or was until this event loop
+ * iteration. The checker then cannot tell when a request executes. */
 static bool was_held_back(const struct watched *watched)
 {
     for (size_t i = 0; i < watched->pending.n; i++) {

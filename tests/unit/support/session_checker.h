@@ -19,7 +19,7 @@ void lq_watch_free(struct lq_watch *watch);
 /* ---- Checked versions of the lq_rig functions. Each returns a description of the first violation,
  * or NULL. */
 
-/* Runs one iteration. */
+/* Runs one event loop iteration. */
 const char *lq_watch_iterate(struct lq_watch *watch);
 
 /* Runs iterations until the hub is idle, then checks that no response is overdue. */

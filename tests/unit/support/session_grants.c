@@ -95,9 +95,9 @@ void lq_grants_lost(struct lq_grants *grants, uint64_t token)
     }
 }
 
-/* Applies a release or renewal. An unknown token is ignored: it was granted to a disconnected
- * client, and another client may have guessed it. Of several renewals in one iteration the shortest
- * wins, because their order is unknown. */
+/* Applies a release or renewal. An unknown token is ignored, because it was granted to a
+ * disconnected client and another client may have guessed it. If a token is renewed several times
+ * in one event loop iteration, the order is unknown, so the shortest lease is assumed. */
 static const char *apply_change(struct lq_grants *grants, const struct lq_grant_change *change)
 {
     struct lq_grant *grant = find(grants, change->token);
@@ -145,7 +145,8 @@ static bool is_held(const struct lq_grant *grant, uint64_t now_ms)
     return grant->is_known && !grant->is_released && !grant->is_lost && grant->deadline_ms > now_ms;
 }
 
-/* Returns true if the grant of `token` respects the limits of all earlier holders of its key. */
+/* Returns true if the grant of `token` does not exceed the holder limit that any earlier, still
+ * valid holder of its key requested. */
 static bool is_within_limit(const struct lq_grants *grants, uint64_t token, uint64_t now_ms)
 {
     const struct lq_grant *grant = &grants->by_token[token];

@@ -48,8 +48,8 @@ static void record_cancel(struct lq_pending *pending, const struct lq_frame *fra
     }
 }
 
-/* Marks `request` and the pending acquires with the same owner and key as duplicates. The mark
- * stays until they complete. `request` is not in `pending` yet. */
+/* Flags `request`, and the pending acquires with the same owner and key, as duplicates. The flag
+ * stays set until they complete. `request` is not in `pending` yet. */
 static void mark_duplicates(struct lq_pending *pending, struct lq_pending_request *request,
                             const uint8_t *key)
 {
@@ -160,8 +160,9 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
 
 /* ---- Responses. */
 
-/* Returns true if the FAILED frame `answer` matches `request`. Duplicates match either acquire
- * opcode, because one may be an ACQUIRE and the other, already removed, a SHARE. */
+/* Returns true if the FAILED frame `answer` matches `request`. An acquire with a duplicate (same
+ * owner and key) matches both ACQUIRE and SHARE, because an earlier response may have been
+ * attributed to the wrong one of the two. */
 static bool is_failed(const struct lq_pending_request *request, const struct lq_frame *answer)
 {
     bool is_acquire = answer->failed_op == LQ_OP_ACQUIRE || answer->failed_op == LQ_OP_SHARE;

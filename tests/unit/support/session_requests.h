@@ -14,12 +14,12 @@ struct lq_pending_request {
     uint8_t kind;          /* the opcode, with SHARE as ACQUIRE and both extends as RENEW */
     bool is_invalid;       /* a field is out of range; expect FAILED with LQ_REASON_RANGE */
     uint32_t wait_ms;
-    uint32_t lease_ms; /* the guaranteed lease: the shortest among pending duplicates */
-    uint16_t limit;    /* the largest limit among duplicates */
+    uint32_t lease_ms; /* shortest lease among pending acquires with this owner and key */
+    uint16_t limit;    /* largest holder limit among acquires with this owner and key */
     /* Another acquire has the same owner and key, so their responses cannot be told apart. */
     bool has_duplicate;
     bool may_cancel;  /* a CANCEL matched it, so TIMEOUT is allowed at any time */
-    bool must_cancel; /* a CANCEL matched only this one; it must complete in this iteration */
+    bool must_cancel; /* a CANCEL matched only this request, so TIMEOUT is due at once */
 };
 
 struct lq_pending {
@@ -27,7 +27,7 @@ struct lq_pending {
     size_t n_read;                    /* bytes of the client's `requests` decoded so far */
     struct lq_pending_request *items; /* in arrival order */
     size_t n, cap;
-    bool has_probed; /* the client may receive INFO frames */
+    bool has_probed; /* the client has opted in to INFO frames */
     bool supports_failed;
     bool supports_instance;
     uint8_t fault; /* error code of a malformed frame, or 0; later input is ignored */
@@ -53,7 +53,8 @@ const uint8_t *lq_pending_key(const struct lq_pending *pending,
 /* Returns the time at which the request's wait expires. */
 uint64_t lq_pending_deadline_ms(const struct lq_pending_request *request);
 
-/* Returns true if the request must get its response in the iteration that executes it. */
+/* Returns true if the request never waits, so it must get its response in the event loop iteration
+ * that executes it. */
 bool lq_pending_is_immediate(const struct lq_pending_request *request);
 
 #endif

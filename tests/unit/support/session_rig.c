@@ -126,7 +126,8 @@ static void copy_answers(struct lq_rig_client *client)
     free(more);
 }
 
-/* Writes as much as the window allows, then carries out the session's requested action. */
+/* Writes as much output as the simulated send window allows, then closes or aborts the connection
+ * if the session asks for that. */
 static void serve(struct lq_rig_client *client)
 {
     size_t len;

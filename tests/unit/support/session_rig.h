@@ -84,14 +84,14 @@ void lq_rig_break(struct lq_rig_client *client);
 /* Sets the send window to `len` bytes, and writes as much pending output as now fits. */
 void lq_rig_set_window(struct lq_rig_client *client, uint64_t len);
 
-/* Runs one iteration as the server does: reads input up to the work limit, runs the hub, and writes
- * the responses. */
+/* Runs one event loop iteration as the server does: reads input up to the work limit, runs the hub,
+ * and writes the responses. */
 void lq_rig_iterate(struct lq_rig *rig);
 
-/* Returns true if another iteration is due at the current time. */
+/* Returns true if another event loop iteration is due at the current time. */
 bool lq_rig_is_busy(const struct lq_rig *rig);
 
-/* Runs iterations, without advancing time, until no work is left. */
+/* Runs event loop iterations, without advancing time, until no work is left. */
 void lq_rig_go(struct lq_rig *rig);
 
 /* Advances time by `ms`, running iterations only at the hub's deadlines, and then finishes all work

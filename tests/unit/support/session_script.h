@@ -31,8 +31,8 @@ void lq_script_give(size_t at, enum lq_answer_kind kind, uint64_t token);
 /* Like lq_script_give, and also runs the hub until it is idle. */
 void lq_script_answer(size_t at, enum lq_answer_kind kind, uint64_t token);
 
-/* Sends the requests in `script` from client `a`, and answers OPEN to each acquire that has a wait.
- */
+/* Sends the requests in `script` from client `a`. The backend reports each acquire with a nonzero
+ * wait as waiting (LQ_ANSWER_OPEN). */
 void lq_script_begin(const char *script);
 
 #endif

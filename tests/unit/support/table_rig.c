@@ -110,7 +110,8 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
     return command;
 }
 
-/* Consumes an "I name" directive if one comes next. Returns true if it did. */
+/* If the script continues with "I name", which sets the client name, consumes it and returns true.
+ */
 static bool take_name(struct lq_table_rig *rig, const char **at)
 {
     const char *word = *at + strspn(*at, " ");

@@ -35,7 +35,7 @@
 
 struct lq_table_rig {
     struct lq_table *table;
-    struct lq_stamp stamp;       /* used for all later commands; a test may change it */
+    struct lq_stamp stamp;       /* time and limits of all later commands; a test may change them */
     struct lq_outcomes outcomes; /* outcomes of the last command */
     uint64_t seqs[LQ_TABLE_RIG_NODES];
     char name[64];
@@ -45,7 +45,8 @@ struct lq_table_rig {
 /* Returns table limits that can never be reached. */
 struct lq_table_limits lq_table_rig_no_limits(void);
 
-/* Creates a table at time 1000 whose first token is 1, with origins 1 and 2 open. */
+/* Creates a table at time 1000 whose first token is 1. Nodes 1 and 2 may already submit commands.
+ */
 void lq_table_rig_init(struct lq_table_rig *rig);
 void lq_table_rig_done(struct lq_table_rig *rig);
 

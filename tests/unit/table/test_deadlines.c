@@ -10,7 +10,7 @@ struct item {
     struct lq_deadline deadline;
     uint64_t end_ms;
     uint16_t length;
-    uint32_t exact_ms; /* not running if this and `length` are both 0 */
+    uint32_t exact_ms; /* duration if unrounded; if this and `length` are 0, not running */
 };
 
 struct checked_queue {
@@ -95,7 +95,8 @@ START_TEST(a_deadline_never_expires_early)
 }
 END_TEST
 
-/* A length class is never shorter than the requested duration, and exceeds it by less than 1/64. */
+/* A rounded duration is never shorter than the requested duration, and exceeds it by less than
+ * 1/64. */
 START_TEST(lengths_are_rounded_up)
 {
     for (uint32_t ms = LQ_LEASE_MIN_MS; ms <= LQ_LEASE_MAX_MS; ms += 1 + ms / 3000) {
@@ -128,8 +129,8 @@ static void begin_some(struct checked_queue *checked, size_t at, struct lq_rand 
     }
 }
 
-/* Even runs use few durations, which produces ties and long lists because the time often stands
- * still. Odd runs use many durations. */
+/* Runs with an even `_i` use few distinct durations, which produces long lists and, because the
+ * time often stands still, ties. Runs with an odd `_i` use many durations. */
 START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -180,7 +181,7 @@ static void record_expired(const struct lq_deadline *deadline, void *argument)
     *(*ends_ms)++ = deadline->end_ms;
 }
 
-/* Expired deadlines are visited round-robin by length class, so that no class starves. */
+/* Expired deadlines are visited round-robin by duration, so that no duration starves. */
 START_TEST(expired_deadlines_are_visited_round_robin)
 {
     static const uint32_t lengths_ms[] = {1000, 1000, 1000, 2000, 2000, 1500, 9000};

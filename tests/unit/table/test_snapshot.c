@@ -329,7 +329,7 @@ int main(void)
     tcase_set_timeout(tests, 300);
     tcase_add_test(tests, an_incremental_snapshot_has_the_state_at_its_start);
     tcase_add_test(tests, a_restored_table_behaves_like_the_original);
-    /* one run per level */
+    /* Each loop test runs once per feature level. */
     tcase_add_loop_test(tests, every_bit_flip_and_truncation_is_rejected, 0, 2);
     tcase_add_test(tests, an_empty_table_has_a_snapshot_too);
     suite_add_tcase(suite, tests);

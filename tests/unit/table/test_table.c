@@ -205,7 +205,8 @@ START_TEST(cancel_of_what_is_not_queued)
 {
     DO("A 1 0 5 1 k; C 1 1; C 1 99; C 1 2", "1/1 granted 1; 1/2 not queued; 1/3 not queued; "
                                             "1/4 not queued");
-    DO("A 2 9 5 2 k; C 1 1", "2/1 queued; 1/5 not queued"); /* seq 1 is queued by origin 2 */
+    /* node 1 cannot cancel node 2's acquire */
+    DO("A 2 9 5 2 k; C 1 1", "2/1 queued; 1/5 not queued");
     ck_assert_uint_eq(counts().waiters, 1);
     DO("C 2 1", "2/1 cancelled");
     DO("R 1 1 k", "1/6 released");

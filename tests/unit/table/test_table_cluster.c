@@ -216,19 +216,20 @@ START_TEST(acquire_status)
     check_status(1, 5, "k", LQ_ACQUIRE_GONE); /* not applied yet */
     check_status(1, 1, "j", LQ_ACQUIRE_GONE); /* wrong key */
     check_status(2, 9, "i", LQ_ACQUIRE_GONE);
-    check_status(3, 1, "k", LQ_ACQUIRE_GONE); /* unknown origin */
+    check_status(3, 1, "k", LQ_ACQUIRE_GONE); /* unknown node */
     ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_ACQUIRE_GONE);
     ck_assert_int_eq(status_of(1, 2, 2, "k", &outcome), LQ_ACQUIRE_GONE);
     (void)lq_table_rig_after(&rig, 700, "R 1 1 k");
     check_status(1, 1, "k", LQ_ACQUIRE_GONE);
     check_holds(1, 2, "k", 3, 6, 1700);
-    (void)lq_table_rig_after(&rig, 50, "K 2 9 3 k; C 2 1"); /* renewed through another origin */
+    (void)lq_table_rig_after(&rig, 50, "K 2 9 3 k; C 2 1"); /* renewed through another node */
     check_holds(1, 2, "k", 3, 9, 1750);
     check_status(2, 1, "k", LQ_ACQUIRE_GONE); /* canceled */
 }
 END_TEST
 
-/* An expired lease is held until its EXPIRE is applied, and a grant outlives its origin. */
+/* A lock with an expired lease counts as held until its EXPIRE is applied. A lock also stays held
+ * after the origin (node incarnation) that acquired it is closed. */
 START_TEST(acquire_status_after_expiry_and_close)
 {
     struct lq_outcome outcome;
@@ -329,7 +330,7 @@ START_TEST(closing_removes_runs_of_waiters)
         run_script(script);
     }
     if (_i % 2 == 1) {
-        run_script("A 1 9 5 7 j"); /* odd runs also wait for a second key */
+        run_script("A 1 9 5 7 j"); /* with odd `_i`, node 1 also waits for a second key */
         n_gone++;
     }
     DO("Q 1", "1/0 closed");
@@ -340,7 +341,8 @@ START_TEST(closing_removes_runs_of_waiters)
 }
 END_TEST
 
-/* A snapshot in progress keeps the waiters that a later close removes. */
+/* Closing an origin drops its waiters from the table, but not from a snapshot that is already in
+ * progress. */
 START_TEST(closing_during_a_snapshot)
 {
     struct lq_buffer bytes = {0};

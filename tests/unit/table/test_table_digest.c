@@ -34,12 +34,12 @@ static const char *const others[] = {
     "A 1 0 5 7 key; A 1 9 6 8 key; A 1 9 8 10 key; A 2 9 7 9 key",  /* order at the tail */
     "A 2 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* holder's origin */
     "A 1 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key",                  /* number of waiters */
-    BASE "; A 1 0 5 9 key",                                         /* an extra seq */
+    BASE "; A 1 0 5 9 key",                                         /* one more command */
     BASE "; A 1 0 5 9 j; R 1 2 j",                                  /* last token */
     BASE "; O 3",                                                   /* an extra origin */
     BASE "; Q 3; O 3; Q 3",                                         /* a closed origin */
     BASE "; O 3.2",                                                 /* incarnation */
-    BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 3 0 5 9 key", /* origins' seqs */
+    BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 3 0 5 9 key", /* per-node seqs */
     BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 4 0 5 9 key",
     BASE "; K 1 6 1 key", /* a renewed lease */
 };
@@ -87,7 +87,7 @@ static const char *const others_2[] = {
     "I a; S 1 0 5000 2 7 key; S 1 9 5000 1 8 key",      /* limit of the holder */
     "I a; S 1 0 5000 3 7 key; S 1 9 5000 1 8 key",
     "I a; S 1 0 5000 3 7 key; S 1 0 5000 3 8 key",            /* one more holder */
-    "S 1 0 5000 3 6 key; I a; S 1 0 5000 3 7 key; R 1 1 key", /* first shared token */
+    "S 1 0 5000 3 6 key; I a; S 1 0 5000 3 7 key; R 1 1 key", /* the lock's first token */
     "S 1 0 5000 3 6 j; I a; S 1 0 5000 3 7 key; R 1 1 j",
 };
 
@@ -116,8 +116,8 @@ START_TEST(does_not_depend_on_command_history)
 }
 END_TEST
 
-/* A refused command changes only its origin's sequence number. A skipped command or a stale EXPIRE
- * changes nothing. */
+/* A refused command changes only the submitting node's sequence number. A skipped command or a
+ * stale EXPIRE changes nothing. */
 START_TEST(what_has_no_effect_shows_only_in_seqs)
 {
     ck_assert_uint_eq(digest_at(1000, BASE), digest_at(1000, BASE "; X 1 key; X 9 key; X 1 j"));

@@ -1,5 +1,5 @@
 /* Tests of the lock table's limits: each limit at its exact boundary, the order in which an acquire
- * checks them, and changes from one command's stamp to the next. */
+ * checks them, and limits that change between commands. */
 #include "lq_test.h"
 #include "support/table_rig.h"
 
@@ -24,7 +24,7 @@ START_TEST(keys)
        "1/1 granted 1; 1/2 granted 2; 1/3 busy; 1/4 busy");
     DO("A 1 0 5 5 a; A 1 9 5 6 a", "1/5 timeout; 1/6 queued"); /* these acquires add no key */
     DO("R 1 2 b; A 1 0 5 7 c; A 1 0 5 8 b", "1/7 released; 1/8 granted 3; 1/9 busy");
-    /* The key passes to the waiter, so it still counts. */
+    /* The released key passes to its waiter, so it still counts toward the key limit. */
     DO("R 1 1 a; A 1 0 5 9 b", "1/10 released; 1/6 granted 4; 1/11 busy");
 }
 END_TEST
@@ -57,7 +57,7 @@ START_TEST(no_waiters_at_all)
 }
 END_TEST
 
-/* Next to the lock "abc", the size limit leaves room for exactly one lock with a 4-byte key. */
+/* The size limit has room for the lock "abc" and exactly one more lock with a 4-byte key. */
 START_TEST(state_bytes_for_a_key)
 {
     rig.stamp.limits.state_bytes = 2 * LQ_LOCK_BYTES + 3 + 4;

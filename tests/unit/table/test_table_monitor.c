@@ -154,8 +154,8 @@ static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_
     lq_history_add(monitor.history, &event, 1);
 }
 
-/* While the ring buffers wrap around during a search, the search returns only intact events,
- * including all events within the history's reported reach. */
+/* The ring buffers wrap around during a search. The search must return only intact events, and must
+ * return all events of the period for which the history claims to be complete. */
 START_TEST(a_search_survives_ring_wraparound)
 {
     static const uint8_t key[LQ_KEY_MAX];

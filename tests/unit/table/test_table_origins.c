@@ -66,8 +66,8 @@ START_TEST(a_closed_origin_cannot_reopen)
     DO("Q 1; O 1; A 1/1 0 5 1 a", "1/0 closed; 1/0 refused; 1/1 skipped");
     DO("O 1.2; O 1.1; O 1.2; A 1.2/1 0 5 1 a; A 1.1/2 0 5 1 b",
        "1.2/0 opened; 1/0 refused; 1.2/0 opened; 1.2/1 granted 1; 1/2 skipped");
-    DO("Q 1.1; A 1.2/2 0 5 2 b", "1/0 closed; 1.2/2 granted 2"); /* closing an old one is a no-op */
-    DO("Q 1.3; A 1.2/3 0 5 2 c", "1.3/0 closed; 1.2/3 granted 3"); /* so is closing a future one */
+    DO("Q 1.1; A 1.2/2 0 5 2 b", "1/0 closed; 1.2/2 granted 2");   /* old incarnation: no-op */
+    DO("Q 1.3; A 1.2/3 0 5 2 c", "1.3/0 closed; 1.2/3 granted 3"); /* future incarnation: no-op */
     DO("O 1.3; O 1.2; A 1.3/1 0 5 2 d", "1.3/0 opened; 1.2/0 refused; 1.3/1 granted 4");
     DO("Q 5; O 5.0; A 5.0/1 0 5 1 e", "5/0 closed; 5.0/0 opened; 5.0/1 granted 5");
 }
@@ -85,7 +85,8 @@ START_TEST(a_new_incarnation_replaces_the_old)
 }
 END_TEST
 
-/* A closed origin gets no new grants, but its existing grants stay until released or expired. */
+/* Once an origin (a node incarnation) is closed, its waiters are dropped. Its existing grants stay
+ * until they are released or expire. */
 START_TEST(closing_removes_the_waiters_only)
 {
     DO("A 1/1 0 5 1 a; A 1/2 9 5 2 a; A 2/1 9 5 3 a; A 1/3 9 5 4 a; A 2/2 0 5 5 b; A 1/4 9 5 6 b",
@@ -102,7 +103,7 @@ END_TEST
 START_TEST(closing_twice_is_closed)
 {
     DO("Q 1; Q 1; Q 4; A 1/1 0 5 1 a", "1/0 closed; 1/0 closed; 4/0 closed; 1/1 skipped");
-    /* closing an unknown origin left no record */
+    /* Closing node 4 before it was ever opened had no effect, so it can still be opened. */
     DO("O 4; A 4/1 0 5 1 a", "4/0 opened; 4/1 granted 1");
 }
 END_TEST

@@ -42,10 +42,10 @@ START_TEST(the_lowest_limit_bounds_the_holders)
     DO("S 1 0 5000 3 1 k; S 1 0 5000 9 2 k; S 2 0 5000 3 3 k",
        "1/1 granted 1; 1/2 granted 2; 2/1 granted 3");
     DO("S 1 0 5000 9 4 k; S 1 0 5000 3 5 k", "1/3 timeout; 1/4 timeout");
-    /* the acquire's own limit applies */
+    /* An acquire is also refused if it would exceed the holder limit that it requests itself. */
     DO("R 1 1 k; S 1 0 5000 2 6 k", "1/5 released; 1/6 timeout");
     DO("S 1 0 5000 9 7 k; R 2 3 k; S 1 0 5000 9 8 k; S 1 0 5000 9 9 k",
-       /* no holder with limit 3 remains */
+       /* Once the holder with limit 3 has released the lock, a fourth holder may join. */
        "1/7 granted 4; 2/2 released; 1/8 granted 5; 1/9 granted 6");
     ck_assert_uint_eq(holder(0).limit, 9);
     ck_assert_uint_eq(holder(0).n_holders, 4);
@@ -101,7 +101,8 @@ START_TEST(what_makes_no_room)
 }
 END_TEST
 
-/* Closing an origin drops all of its waiters but grants nothing. A separate ADMIT does that. */
+/* Closing an origin (a node incarnation) drops all of its waiters, but does not grant the lock to
+ * the waiters behind them. That takes a separate ADMIT command. */
 START_TEST(closing_an_origin_admits_no_waiter)
 {
     DO("S 2 0 5000 9 1 k; A 2 9 5 2 k; S 2 900 5000 9 3 k; S 1 900 5000 9 4 k; Q 2",
