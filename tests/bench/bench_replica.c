@@ -47,7 +47,8 @@ struct result {
     struct run median;
     double slowest, fastest; /* pairs/s */
     uint64_t n_snapshots;
-    double part_ns[2][CLUSTER_PARTS]; /* per pair, from the last run rather than the median run */
+    /* time per acquire/release pair in each phase, from the last run rather than the median run */
+    double part_ns[2][CLUSTER_PARTS];
     double written_bytes, sent_bytes, writes, sends;
 };
 

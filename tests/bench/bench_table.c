@@ -22,7 +22,7 @@
 #define KEY_LEN  32
 #define NAME_LEN 40
 #define BATCH    LQ_ITERATION_WORK
-#define BLOCKS   21 /* pairs are timed in this many separate blocks */
+#define BLOCKS   21 /* the acquire/release pairs are timed in this many separate blocks */
 
 struct options {
     uint64_t few, many, most, pairs, seed, names;
@@ -231,7 +231,7 @@ static struct batches run_in_batches(struct bench *bench, uint64_t n,
         for (uint64_t i = 0; i < batch; i++) {
             step(bench);
         }
-        lq_mem_consolidate(); /* as the server does in each iteration */
+        lq_mem_consolidate(); /* as the server does in each event loop iteration */
         batches_ms[at] = (double)(cpu_ns() - begun_ns) / 1e6;
         done += batch;
         bench->stamp.time_ms++;

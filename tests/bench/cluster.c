@@ -97,7 +97,7 @@ static void read_snapshot(struct cluster_node *node, const struct lq_effect *eff
     }
 }
 
-/* ---- Effects. */
+/* ---- Effects: the I/O that a replica requests. */
 
 static void send(struct cluster_node *node, const struct lq_effect *effect)
 {
@@ -200,7 +200,7 @@ static void turn(struct cluster_node *node)
     while (lq_replica_next_effect(node->replica, &effect)) {
         run_effect(node, &effect);
     }
-    lq_mem_consolidate(); /* as the server does in each iteration */
+    lq_mem_consolidate(); /* as the server does in each event loop iteration */
     lap(node, CLUSTER_EFFECTS);
 }
 
@@ -291,7 +291,8 @@ void cluster_start(struct cluster *cluster, const struct cluster_options *option
     for (uint32_t id = 1; id <= CLUSTER_NODES; id++) {
         start_node(cluster, id, options);
     }
-    cluster_step(cluster); /* makes the boot counters durable */
+    /* lets each node persist its start counter, which it needs for the handshake */
+    cluster_step(cluster);
     link_all(cluster);
     for (int i = 0; i < STEPS_MAX && !is_serving(cluster); i++) {
         cluster_step(cluster);

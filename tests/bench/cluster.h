@@ -1,5 +1,5 @@
 /* A cluster of three replicas in one thread, for bench_replica. Links, disks and snapshots are in
- * memory and every effect completes immediately, so only the CPU cost of the replication core is
+ * memory and all I/O completes immediately, so only the CPU cost of the replication core is
  * measured. */
 #ifndef LQ_BENCH_CLUSTER_H
 #define LQ_BENCH_CLUSTER_H
@@ -19,16 +19,18 @@ enum cluster_part {
     CLUSTER_RECEIVE, /* lq_replica_receive: decoding, raft, applying */
     /* sessions or direct requests, from submitting commands to reading responses */
     CLUSTER_CLIENTS,
-    CLUSTER_FLUSH,   /* building command batches, entries, messages and the journal batch */
-    CLUSTER_WRITTEN, /* lq_replica_written: raft's response, applying */
-    CLUSTER_EFFECTS, /* executing effects, copying messages to their receivers */
+    CLUSTER_FLUSH, /* building command batches, entries, messages and the journal batch */
+    /* lq_replica_written: Raft's handling of a completed write, and applying entries */
+    CLUSTER_WRITTEN,
+    CLUSTER_EFFECTS, /* executing I/O requests, including copying messages to their receivers */
     CLUSTER_PARTS,
 };
 
 struct cluster;
 struct cluster_node;
 
-/* Runs a node's clients once per iteration, after the node's events and before its flush. */
+/* Runs a node's clients once per event loop iteration, after the node has handled its events and
+ * before lq_replica_flush(). */
 typedef void cluster_clients_turn(void *clients, struct cluster_node *node);
 
 struct cluster_file {
@@ -44,7 +46,7 @@ struct cluster_node {
     struct lq_buffer inbox[CLUSTER_NODES]; /* indexed by sender ID - 1 */
     struct cluster_file own, incoming;     /* snapshots being written */
     struct cluster_file newest, second;    /* the two latest finished snapshots */
-    bool is_leader; /* selects the profile row that this node's time is added to */
+    bool is_leader; /* whether this node's time is profiled as the leader's or a follower's */
     bool has_more;  /* the node's clients have more requests ready to send */
 };
 

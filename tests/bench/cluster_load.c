@@ -105,7 +105,8 @@ static void turn_bare(struct cluster_load *load, struct cluster_clients *clients
     read_responses(load, clients, backend);
     while ((member = lq_list_take(&clients->ready)) != NULL) {
         submit(load, LQ_CONTAINER(member, struct cluster_worker, in_ready), backend);
-        read_responses(load, clients, backend); /* as the hub does after each request */
+        /* as the server's session code does after each request */
+        read_responses(load, clients, backend);
     }
     backend->ops->end(backend);
     read_responses(load, clients, backend);
@@ -194,7 +195,7 @@ static void on_turn(void *context, struct cluster_node *node)
 
 /* ---- Setup and teardown. */
 
-/* Starts a worker. Half of a node's workers start one step late, so that acquires and releases are
+/* Starts a worker. Half of a node's workers start 1 ms late, so that acquires and releases are
  * about evenly mixed. Otherwise all workers would acquire and release in lockstep. */
 static void start_worker(struct cluster_load *load, struct cluster_clients *clients,
                          struct cluster_worker *worker)

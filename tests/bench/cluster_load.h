@@ -18,7 +18,7 @@ struct cluster_worker {
     /* Linked while the worker's release is in flight on a session. Responses arrive in order. */
     struct lq_list in_releases;
     uint32_t number, key;
-    bool is_second; /* the current request is the second of its pair */
+    bool is_second; /* the current request is the second of an acquire/release pair */
     struct lq_request *request;
 };
 
@@ -30,7 +30,7 @@ struct cluster_key {
 /* The workers of one node. */
 struct cluster_clients {
     struct lq_list ready, releases;
-    struct lq_list late;        /* the half of the workers that starts one step later */
+    struct lq_list late;        /* the half of the workers that starts 1 ms later */
     struct lq_session *session; /* NULL if the workers call the backend directly */
     struct lq_buffer input;     /* responses not yet decoded */
     struct lq_buffer output;    /* requests not yet passed to the session */
@@ -41,7 +41,8 @@ struct cluster_load {
     uint32_t n_workers;
     struct cluster_key *keys;
     uint32_t n_keys;
-    uint32_t n_to_fill; /* keys left to acquire before the measured pairs start */
+    /* with --held, the number of keys still to acquire before measuring starts */
+    uint32_t n_to_fill;
     uint64_t random;
     uint64_t pairs;
     uint64_t late_from_ms; /* time at which the `late` workers start */

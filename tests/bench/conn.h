@@ -30,7 +30,7 @@ struct lq_bench_conn {
     struct lq_bench_slot *first, *last;
     void *reader; /* per-connection driver state, if any */
     struct lq_bench_load *load;
-    uint32_t active; /* number of this connection's slots with a request in flight */
+    uint32_t active; /* number of requests in flight on this connection */
     char error[160];
 };
 
@@ -58,7 +58,7 @@ int lq_bench_conn_flush(struct lq_bench_conn *conn);
 int lq_bench_conn_fail(struct lq_bench_conn *conn, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Push to and pop from the queue of requests in flight. */
+/* These two functions append to and remove from the queue of requests in flight. */
 void lq_bench_conn_push(struct lq_bench_conn *conn, struct lq_bench_slot *slot);
 struct lq_bench_slot *lq_bench_conn_pop(struct lq_bench_conn *conn); /* NULL if empty */
 

@@ -89,7 +89,7 @@ struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_sample begin,
         double idle_s = ((double)end.idle_ns - (double)begin.idle_ns) / 1e9;
         double all_s = u.seconds * (double)sysconf(_SC_NPROCESSORS_ONLN) - idle_s;
         double ours_s = u.client_s + u.server_s;
-        /* Ticks are coarse, so all_s can be less than ours_s. */
+        /* /proc/stat counts coarse clock ticks, so all_s can be less than ours_s. */
         u.machine_s = all_s > ours_s ? all_s : ours_s;
         u.others_s = u.machine_s - ours_s;
     }

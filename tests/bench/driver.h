@@ -29,11 +29,11 @@ struct lq_bench_driver {
     int (*attach)(struct lq_bench_conn *conn);
     void (*detach)(struct lq_bench_conn *conn);
 
-    /* Return the maximum size of a request and of a response. */
+    /* These return the maximum size of a request and of a response, in bytes. */
     size_t (*request_bytes)(const struct lq_bench_load *load);
     size_t (*response_bytes)(const struct lq_bench_load *load);
 
-    /* Encode the slot's request at `out` and return a pointer past its last byte. */
+    /* These encode the slot's request at `out` and return a pointer past its last byte. */
     uint8_t *(*put_acquire)(struct lq_bench_slot *slot, uint8_t *out);
     uint8_t *(*put_release)(struct lq_bench_slot *slot, uint8_t *out);
 

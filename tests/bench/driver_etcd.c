@@ -46,7 +46,8 @@ enum step {
     DELETING,
 };
 
-/* A slot's request. All steps reuse the same call with a different path. */
+/* The state of one acquire or release. It may take several gRPC calls, which all reuse `call` with
+ * a different method path. */
 struct attempt {
     struct lq_bench_grpc_call call;
     enum step step;
@@ -55,7 +56,8 @@ struct attempt {
     size_t name_len, prefix_len; /* prefix_len is 0 with --keys own */
 };
 
-/* Per-connection state. With shared keys a connection has one slot, so one watch is enough. */
+/* Per-connection state. With shared keys a connection has only one request in flight, so one watch
+ * is enough. */
 struct client {
     struct lq_bench_grpc grpc;
     struct lq_bench_grpc_call granting;

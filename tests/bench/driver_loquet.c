@@ -13,7 +13,7 @@ enum {
     ACQUIRE_HEADER = 1 + 1 + 1 + 8,
     RELEASE_HEADER = 1 + 8,
     GRANT_HEADER = 1 + 8 + 8,
-    SHORT_HEADER = 1 + 8, /* timeout, busy, released and not held */
+    SHORT_HEADER = 1 + 8, /* header size of the timeout, busy, released and not-held responses */
 };
 
 static int init(struct lq_bench_load *load)
@@ -77,8 +77,8 @@ static uint8_t *put_acquire(struct lq_bench_slot *slot, uint8_t *out)
     return put_key(slot, out + ACQUIRE_HEADER);
 }
 
-/* Encodes a release. Only releases are queued, because their responses carry the token instead of
- * the owner ID that identifies the slot. */
+/* Encodes a release, and queues its slot so that the response can be matched by token. Acquires
+ * need no queue, because their responses carry the owner ID, which identifies the slot. */
 static uint8_t *put_release(struct lq_bench_slot *slot, uint8_t *out)
 {
     lq_bench_conn_push(slot->conn, slot);

@@ -249,7 +249,8 @@ int lq_bench_etcd_get_created(const uint8_t *bytes, size_t len, struct lq_bench_
         if (f.number == TXN_RESPONSE_SUCCEEDED)
             created.succeeded = f.value != 0;
         else if (f.number == TXN_RESPONSE_RESPONSES && f.bytes != NULL)
-            created.oldest = creation_of(&f); /* the last response wins */
+            /* overwritten by each response, so the last one counts */
+            created.oldest = creation_of(&f);
     }
     if (in.bad || created.revision <= 0)
         return -1;

@@ -52,7 +52,7 @@ int lq_bench_etcd_get_deleted(const uint8_t *bytes, size_t len, uint64_t *ret_co
 size_t lq_bench_etcd_put_grant(struct lq_bench_etcd_buffer buffer, uint32_t ttl_s);
 int lq_bench_etcd_get_granted(const uint8_t *bytes, size_t len, int64_t *ret_lease);
 
-/* Encode requests to watch a key starting at `revision`, and to cancel a watch. */
+/* These encode requests to watch a key starting at `revision`, and to cancel a watch. */
 size_t lq_bench_etcd_put_watch(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key key,
                                int64_t revision);
 size_t lq_bench_etcd_put_unwatch(struct lq_bench_etcd_buffer buffer, int64_t watch);

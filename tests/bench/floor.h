@@ -1,14 +1,13 @@
-/* The durable floor is a benchmark baseline: three processes that do only the work that no
- * replicated, durable server can avoid. Any cost above this baseline is the lock service's own
- * overhead.
+/* A minimal durable server, used as a benchmark baseline (lq_bench --floor). Its three processes do
+ * only the work that no replicated, durable server can avoid. Any cost above this baseline is the
+ * lock service's own overhead.
  *
  * A request is a 64-byte operation, and the response echoes those bytes. Node 0 is the leader. The
  * operations returned by one epoll_wait() form a batch, which all three nodes append to a prefilled
  * file and sync. The leader responds once the batch is durable on the leader and on one follower.
  * There is no consensus, checksum or lock table. A follower forwards its clients' operations to the
- * leader and relays the responses.
- *
- * There is no fault tolerance: if one node fails, all nodes exit. */
+ * leader and relays the responses. There is no fault tolerance: if one node fails, all nodes exit.
+ */
 #ifndef LQ_BENCH_FLOOR_H
 #define LQ_BENCH_FLOOR_H
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 enum {
-    FILE_BYTES = 16 << 20, /* the most that 1024 connections can send in one iteration */
+    FILE_BYTES = 16 << 20, /* the most that 1024 connections can send in one event loop iteration */
     FILL_BYTES = 1 << 16,
 };
 

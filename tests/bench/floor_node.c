@@ -32,12 +32,14 @@ struct node {
     bool leads;
     struct lq_bench_floor_journal journal;
     struct lq_bench_floor_peer *logs[LQ_BENCH_FLOOR_FOLLOWERS]; /* a follower uses only [0] */
-    struct lq_bench_floor_peer *upstream; /* a follower's relay link to the leader */
+    /* on a follower, the connection that forwards client operations to the leader */
+    struct lq_bench_floor_peer *upstream;
     struct lq_bench_floor_peer *first_dirty;
-    struct lq_bench_floor_bytes batch; /* operations to append at the end of this iteration */
-    struct waiting *queue;             /* entries from `head` to `tail`, oldest first */
+    /* operations to append at the end of this event loop iteration */
+    struct lq_bench_floor_bytes batch;
+    struct waiting *queue; /* entries from `head` to `tail`, oldest first */
     size_t head, tail, size;
-    uint64_t durable, responded; /* counts of operations */
+    uint64_t durable, responded; /* numbers of operations synced and responded to so far */
 };
 
 static void die(const char *what)
@@ -96,7 +98,7 @@ static void respond(struct node *node)
     lq_bench_floor_peer_release(w->from);
 }
 
-/* Closes a failed connection. Losing a client is harmless, but losing a link is fatal. */
+/* Closes a failed connection. Losing a client is harmless, but losing another node is fatal. */
 static void drop_peer(struct lq_bench_floor_peer *peer)
 {
     if (peer->kind != LQ_BENCH_FLOOR_CLIENT)

@@ -10,9 +10,10 @@
 struct lq_bench_floor_fds {
     int listener;
     int journal;
-    /* Carry operations to the follower, and the count of durable operations back to the leader. */
+    /* Sockets that carry operations to a follower, and its count of durable operations back. */
     int logs[LQ_BENCH_FLOOR_FOLLOWERS];
-    /* Carry the operations of a follower's clients to the leader, and the responses back. */
+    /* Sockets that carry the operations of a follower's clients to the leader, and the responses
+     * back. */
     int relays[LQ_BENCH_FLOOR_FOLLOWERS];
 };
 

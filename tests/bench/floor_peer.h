@@ -17,10 +17,11 @@ enum lq_bench_floor_kind {
     LQ_BENCH_FLOOR_LISTENER,
     /* The peer sends operations. It is a client, or a follower that relays for its clients. */
     LQ_BENCH_FLOOR_CLIENT,
-    LQ_BENCH_FLOOR_UPSTREAM, /* A follower's relay link, on which responses arrive. */
-    /* The leader's log link, on which a follower reports its count of durable operations. */
+    /* On a follower: the leader's responses to forwarded operations arrive here. */
+    LQ_BENCH_FLOOR_UPSTREAM,
+    /* On the leader: a follower reports its count of durable operations here. */
     LQ_BENCH_FLOOR_FOLLOWER,
-    LQ_BENCH_FLOOR_LEADER, /* A follower's log link, on which the operations to append arrive. */
+    LQ_BENCH_FLOOR_LEADER, /* On a follower: the operations to append to the log arrive here. */
 };
 
 struct lq_bench_floor_bytes {

@@ -45,7 +45,7 @@ static void unlist_first(struct lq_bench_grpc *grpc)
 
 /* NOLINTBEGIN(readability-function-size) */
 
-/* Appends to the connection's output, which is sized to hold a request from every slot. */
+/* Appends to the connection's output buffer, which has room for all requests in flight. */
 static ssize_t write_bytes(nghttp2_session *session, const uint8_t *bytes, size_t len, int flags,
                            void *user)
 {
@@ -231,7 +231,8 @@ int lq_bench_grpc_receive(struct lq_bench_grpc *grpc)
     conn->in_len = 0;
     if (pump(grpc) != 0)
         return -1;
-    /* Invalid input ends the session without an error code. */
+    /* On invalid input, libnghttp2 ends the session without returning an error, so check for that.
+     */
     if (!nghttp2_session_want_read(grpc->session))
         return lq_bench_conn_fail(conn, "HTTP/2: the session has ended");
     return 0;

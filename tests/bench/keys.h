@@ -2,8 +2,9 @@
  * the key's number as eight hex digits. The letter keeps the workload's keys distinct from those of
  * --hold.
  *
- * With --keys own, slot s of n uses the numbers s, s + n, s + 2n, ... up to the size of the key
- * set, so slots never contend. With --keys shared, any slot may use any number in the set. */
+ * A slot is one acquire/release loop (see load.h). With --keys own, slot s of n uses the numbers s,
+ * s + n, s + 2n, ... up to the size of the key set, so slots never contend. With --keys shared, any
+ * slot may use any number in the set. */
 #ifndef LQ_BENCH_KEYS_H
 #define LQ_BENCH_KEYS_H
 

@@ -122,9 +122,9 @@ static uint64_t turn_for(struct lq_bench_load *load, uint64_t now_ns, double sec
     return now_ns;
 }
 
-/* Returns true if there are at least as many results as slots. A short run may have no results if
- * the disk stalls. Also requires an acquire sample, because a counted pair may have been acquired
- * before the measurement started. */
+/* Returns true if there are at least as many results as concurrent request loops (slots). A short
+ * run may have no results if the disk stalls. If any acquire/release pair completed, an acquire
+ * latency sample is required too, because that acquire may predate the measurement. */
 static bool has_results(const struct lq_bench_load *load)
 {
     const struct lq_bench_load_counts *counts = &load->counts;
@@ -190,8 +190,8 @@ static int allocate(struct lq_bench_load *load)
     return 0;
 }
 
-/* Returns an input buffer size that holds the responses of all slots, up to a limit. Any excess is
- * read in the next iteration. */
+/* Returns an input buffer size that fits the responses to all of a connection's requests in flight,
+ * up to a limit. Any excess is read in the next event loop iteration. */
 static size_t input_bytes(const struct lq_bench_load *load)
 {
     size_t one = load->driver->response_bytes(load), all = one * load->options->depth;

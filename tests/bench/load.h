@@ -63,7 +63,7 @@ enum lq_bench_phase {
     LQ_BENCH_PHASE_DRAIN,   /* no new acquires are started */
 };
 
-/* Per-key state for measuring handovers of a shared key. */
+/* Per-key state for measuring the time from a release to the next waiter's grant (a handover). */
 struct lq_bench_key_state {
     uint64_t released_ns; /* when the last holder sent its release; reset to 0 by the next grant */
     uint64_t last_token;
@@ -85,7 +85,8 @@ struct lq_bench_load {
     struct lq_bench_slot *slots;
     uint32_t n_slots;
     uint8_t *texts;
-    struct lq_bench_key_state *keys; /* one per key; NULL if handovers are not measured */
+    /* one per key; NULL if release-to-grant latency is not measured */
+    struct lq_bench_key_state *keys;
     uint64_t random;
     enum lq_bench_phase phase;
     uint32_t live;   /* connections that have not failed */

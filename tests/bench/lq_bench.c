@@ -2,7 +2,7 @@
  * the workload runs.
  *
  *   options -> [hold keys] -> [warm up, measure, drain] -> report
- *   options -> run a baseline server (echo, or the durable floor) */
+ *   options -> run a baseline server (echo, or the minimal durable server) */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -21,7 +21,7 @@ enum lq_bench_protocol {
     LQ_BENCH_FLOOR = 4,
 };
 
-/* Whether slots contend for keys. See keys.h. */
+/* Whether concurrent requests use separate keys or contend for the same keys. See keys.h. */
 enum lq_bench_sharing {
     LQ_BENCH_OWN = 0,
     LQ_BENCH_SHARED = 1,
@@ -46,7 +46,8 @@ struct lq_bench_options {
     uint32_t keys;      /* enum lq_bench_sharing */
     uint32_t connections;
     uint32_t depth; /* requests in flight per connection */
-    /* Number of distinct keys. 0 means one per slot (own keys) or one in total (shared keys). */
+    /* Number of distinct keys. 0 means one per request in flight (--keys own) or one in total
+     * (--keys shared). */
     uint32_t key_set;
     uint32_t key_bytes;
     uint32_t wait_s;

@@ -31,8 +31,8 @@ void lq_bench_pb_put_number(struct lq_bench_pb_out *out, uint32_t field, uint64_
 void lq_bench_pb_put_bytes(struct lq_bench_pb_out *out, uint32_t field, const uint8_t *bytes,
                            size_t len);
 
-/* Open and close a nested message of up to 16,383 bytes, which contains everything written between
- * the two calls. `begin` is the return value of lq_bench_pb_open(). */
+/* These two functions open and close a nested message of up to 16,383 bytes, which contains
+ * everything written between the two calls. `begin` is the return value of lq_bench_pb_open(). */
 uint8_t *lq_bench_pb_open(struct lq_bench_pb_out *out, uint32_t field);
 void lq_bench_pb_close(struct lq_bench_pb_out *out, const uint8_t *begin);
 

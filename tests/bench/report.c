@@ -23,7 +23,7 @@ static double per_second(const struct lq_bench_load *load)
     return measured(load) ? (double)load->counts.pairs / load->usage.seconds : 0;
 }
 
-/* Returns the CPU microseconds per pair, or a negative value if unknown. */
+/* Returns the CPU microseconds per acquire/release pair, or a negative value if unknown. */
 static double per_pair_us(const struct lq_bench_load *load, double cpu_s)
 {
     return load->counts.pairs > 0 && cpu_s >= 0 ? cpu_s * 1e6 / (double)load->counts.pairs : -1;
@@ -117,7 +117,7 @@ static json_t *latency_json(const struct lq_bench_histogram *h)
     return o;
 }
 
-/* Returns the timeline as a JSON array, with null for each slice that had no response. */
+/* Returns the timeline as a JSON array, with null for each interval that had no response. */
 static json_t *slices_json(const struct lq_bench_timeline *t)
 {
     json_t *all = json_array();

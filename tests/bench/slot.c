@@ -1,4 +1,5 @@
-/* The state machine of a slot. See the diagram in load.h. */
+/* The state machine of a slot: one loop that acquires a key, releases it, and moves on to the next
+ * key. See the diagram in load.h. */
 #include "keys.h"
 #include "load.h"
 

@@ -33,7 +33,7 @@
 
 #define LQ_FAULTS_SECTOR     512u
 #define LQ_FAULTS_PATH       256 /* maximum size of a path relative to the watched directory */
-#define LQ_FAULTS_PER_RECORD 64u /* sectors per record, one for each bit of a 64-bit mask */
+#define LQ_FAULTS_PER_RECORD 64u /* sectors per undo record, one for each bit of a 64-bit mask */
 
 /* ---- Paths and files (faults_paths.c). */
 
@@ -71,11 +71,11 @@ bool lq_faults_is_inside(int fd, struct lq_faults_file *ret_file);
  * false, a final symbolic link is not resolved. The file does not have to exist. */
 bool lq_faults_resolve(int at, const char *path, bool follow, struct lq_faults_file *ret_file);
 
-/* Starts tracking the file that `fd` refers to and sets file->reader. The reader stays open until
- * the file is deleted, which also prevents reuse of its inode number. The caller must hold the
- * lock. */
+/* Starts tracking the file that `fd` refers to, and opens a read-only descriptor for it in
+ * file->reader. That descriptor stays open until the file is deleted, which also prevents reuse of
+ * the inode number. The caller must hold the lock. */
 void lq_faults_track(int fd, struct lq_faults_file *file);
-/* Stops tracking a permanently deleted file and closes its reader. */
+/* Stops tracking a permanently deleted file and closes the layer's descriptor for it. */
 void lq_faults_untrack(uint64_t ino);
 
 /* ---- The undo log (faults_undo_log.c). These functions require the lock, except for
@@ -85,8 +85,8 @@ enum lq_faults_kind {
     LQ_FAULTS_DATA = 1,   /* sectors starting at `at`; their old contents follow the record */
     LQ_FAULTS_SIZE = 2,   /* `at` is the old size */
     LQ_FAULTS_CREATE = 3, /* the new file's path follows the record */
-    LQ_FAULTS_UNLINK = 4, /* the path follows; `backup` preserves the file */
-    /* The old and new paths follow. `backup` preserves the replaced file, or is 0. */
+    LQ_FAULTS_UNLINK = 4, /* the path follows the record; `backup` preserves the removed file */
+    /* The old and new paths follow the record. `backup` preserves the replaced file, or is 0. */
     LQ_FAULTS_RENAME = 5,
     LQ_FAULTS_MKDIR = 6, /* the path follows the record */
     LQ_FAULTS_LINK = 7,  /* the new path follows the record */
@@ -98,29 +98,33 @@ struct lq_faults_record {
     uint32_t kind;
     uint64_t seq; /* strictly increasing, never reused */
     uint64_t ino;
-    /* Bit mask of the parts that are not yet durable. DATA has one bit per sector. For names, 1 is
-     * the first path's directory and 2 is the second path's. 0 means that the record is retired. */
+    /* Bit mask of the parts of the change that are not yet durable. A DATA record has one bit per
+     * sector. For a directory change, the value 1 stands for the first path's directory and 2 for
+     * the second path's. If the mask is 0, the record is retired: there is nothing left to undo. */
     uint64_t live;
-    /* Bits of `live` whose sync failed. They reach the disk only if they are written again. */
+    /* The bits of `live` whose sync failed. Those parts reach the disk only if they are written
+     * again. */
     uint64_t lost;
     uint64_t at;
-    uint64_t zero;   /* for DATA, the sectors that were all zero and are not stored */
-    uint64_t backup; /* number of a hard link in the state directory */
+    /* for DATA, a mask of the sectors whose old contents were all zero and are not stored */
+    uint64_t zero;
+    /* number of the hard link in the state directory that preserves a removed file */
+    uint64_t backup;
 };
 
 void lq_faults_lock(void);
 void lq_faults_unlock(void);
 
-/* Returns a new zeroed record with `extra` bytes of payload. The record takes effect only after
- * lq_faults_publish(). */
+/* Returns a new zeroed undo record with `extra` bytes of payload. The record takes effect only
+ * after lq_faults_publish(). */
 struct lq_faults_record *lq_faults_append(enum lq_faults_kind kind, uint64_t ino, size_t extra);
 void lq_faults_publish(struct lq_faults_record *record);
 
 /* Returns the sequence number that the next record will get. */
 uint64_t lq_faults_next_seq(void);
 
-/* The records that a sync covers: those with a sequence number below `mark` that belong to one file
- * or to the entries of one directory. */
+/* Selects the undo records that a sync makes durable. They have a sequence number below `mark`, and
+ * belong to one file or to the entries of one directory. */
 struct lq_faults_scope {
     uint64_t mark;
     uint64_t ino;    /* 0 matches no file */
@@ -131,13 +135,14 @@ struct lq_faults_scope {
 };
 
 enum lq_faults_outcome {
-    LQ_FAULTS_DURABLE, /* the sync succeeded, so the change is retired */
+    LQ_FAULTS_DURABLE, /* the sync succeeded, so the change can no longer be undone */
     LQ_FAULTS_LOST,    /* the sync failed and dropped the data; a later sync does not restore it */
     LQ_FAULTS_DIRTY,   /* the range was rewritten, so the next sync also writes the lost data */
 };
 void lq_faults_settle(const struct lq_faults_scope *scope, enum lq_faults_outcome outcome);
 
-/* Retires the data and size records of a deleted file, because its inode number may be reused. */
+/* Discards the data and size undo records of a deleted file, because its inode number may be
+ * reused. */
 void lq_faults_drop_file(uint64_t ino);
 
 /* ---- Fault rules set by a test (faults_control.c). */

@@ -34,7 +34,7 @@ static bool is_zero(const uint8_t *sector)
     return memcmp(sector, zeros, sizeof zeros) == 0;
 }
 
-/* Saves `count` sectors, starting at sector `first`, in a single record. */
+/* Saves the current contents of `count` sectors, starting at sector `first`, in one undo record. */
 static void capture_some(const struct lq_faults_file *file, uint64_t first, uint64_t count)
 {
     uint8_t old[CHUNK];
@@ -155,7 +155,7 @@ static bool needs_space(const struct lq_faults_file *file, uint64_t offset, uint
     return st.st_blocks * 512 < st.st_size && has_hole(file->reader, offset, len) == 1;
 }
 
-/* Applies the fault rules to an allocation. The lock is not held then, because a rule may stall. */
+/* Applies the fault rules to an allocation. A rule may stall, so the lock is released first. */
 static int inject_allocation(int fd, enum lq_faults_op op, off_t offset, size_t len)
 {
     struct lq_faults_file file;
@@ -177,7 +177,7 @@ static int fail(int error)
     return -1;
 }
 
-/* Syncs the file, or injects a sync failure, and updates the records in `scope`. The scope was
+/* Syncs the file, or injects a sync failure, and updates the undo records in `scope`. The scope was
  * determined before the sync, so it does not cover concurrent writes. */
 static int sync_scope(int fd, bool only_data, const char *path, const struct lq_faults_scope *scope)
 {
@@ -272,8 +272,8 @@ static size_t len_without_growth(const struct lq_faults_file *file, off_t at, si
     return needs_space(file, (uint64_t)at, within) ? 0 : within;
 }
 
-/* Logs and performs a write, and stores the range that a sync of it covers in `ret_scope`.
- * `is_full` simulates a full disk. The caller must hold the lock. */
+/* Logs and performs a write. Sets `ret_scope` to the range that a sync of this write would make
+ * durable. `is_full` simulates a full disk. The caller must hold the lock. */
 static ssize_t write_locked(const struct lq_faults_write_args *args,
                             const struct lq_faults_file *file, bool is_full,
                             struct lq_faults_scope *ret_scope)

@@ -218,7 +218,7 @@ int syncfs(int fd)
     return 0;
 }
 
-/* ---- Names. */
+/* ---- Directory entries. */
 
 int unlinkat(int at, const char *path, int flags)
 {

@@ -42,8 +42,8 @@ void lq_faults_drop_backup(uint64_t backup)
     }
 }
 
-/* Hard-links a file into the state directory and returns the backup's number. The next record's
- * sequence number is used because it is unique. */
+/* Hard-links a file into the state directory as a backup, and returns the backup's number. That
+ * number is the next undo record's sequence number, which is unique. */
 static uint64_t create_backup(const char *path)
 {
     char name[BACKUP_NAME];
@@ -59,8 +59,8 @@ static uint64_t create_backup(const char *path)
     return backup;
 }
 
-/* Marks the lost entries in the parent directory of `path` as dirty, because any change to a
- * directory causes it to be written again. */
+/* Lets the next sync of the parent directory of `path` also persist entries that an earlier failed
+ * sync dropped. Any change to a directory causes it to be written again. */
 static void dirty_parent(const char *path)
 {
     char dir[LQ_FAULTS_PATH];
@@ -89,7 +89,7 @@ static struct lq_faults_record *record_names(enum lq_faults_kind kind, uint64_t 
     return record;
 }
 
-/* Retires the record of an operation that failed. */
+/* Discards the undo record of an operation that failed. */
 static void cancel_record(struct lq_faults_record *record)
 {
     int saved = errno;
@@ -119,7 +119,7 @@ static int open_new(int at, const char *path, int flags, mode_t mode)
         cancel_record(record);
         return fd;
     }
-    /* Discard the records of an earlier file with the same inode number. */
+    /* Discard the undo records of an earlier file with the same inode number. */
     lq_faults_drop_file(st.st_ino);
     record->ino = st.st_ino;
     return fd;

@@ -23,10 +23,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define MAGIC             "lqfault1"
-#define HEAD_BYTES        4096u
-#define ARENA_BYTES       (UINT64_C(128) << 20)
-#define COMPACT_THRESHOLD 4096u /* number of retired records above which the log is compacted */
+#define MAGIC       "lqfault1"
+#define HEAD_BYTES  4096u
+#define ARENA_BYTES (UINT64_C(128) << 20)
+/* the log is compacted once more than this many records have nothing left to undo */
+#define COMPACT_THRESHOLD 4096u
 
 struct head {
     char magic[8];
@@ -38,7 +39,7 @@ struct head {
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct head *head; /* NULL until the log is mapped */
-static bool has_lost;     /* some record may have `lost` bits set */
+static bool has_lost;     /* a sync has failed, so some record may have bits set in `lost` */
 
 static void *arena(uint64_t which)
 {
@@ -117,7 +118,8 @@ static void store(uint64_t *where, uint64_t value)
     __atomic_store_n(where, value, __ATOMIC_RELEASE);
 }
 
-/* Copies the live records to the other arena and makes that arena active. */
+/* Copies the records that can still be undone to the log's other half (arena), and makes that half
+ * active. */
 static void compact(void)
 {
     uint64_t other = 1 - head->active;
@@ -200,7 +202,7 @@ static uint64_t names_within(const struct lq_faults_record *record, const char *
     return bits;
 }
 
-/* Returns the mask of the record's bits that `scope` covers. */
+/* Returns the bits of record->live that a sync of `scope` applies to. */
 static uint64_t covers(const struct lq_faults_scope *scope, const struct lq_faults_record *record)
 {
     if (record->seq >= scope->mark) {

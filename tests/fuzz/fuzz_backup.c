@@ -56,7 +56,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     lq_snapfile_free(writer);
     LQ_CHECK(compare(file.bytes, file.len));
 
-    head_len = 44U + file.bytes[43]; /* includes the member list */
+    head_len = 44U + file.bytes[43]; /* length of the file header, including the member list */
     for (size_t i = 0; i + 1 < len; i += 2) {
         file.bytes[bytes[i] % file.len] ^= bytes[i + 1];
     }

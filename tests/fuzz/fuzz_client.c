@@ -24,7 +24,7 @@
 #define ADDRESSES    3
 #define DRAINS_MAX   10000
 
-/* Allowance for the I/O driver running one step late. */
+/* Extra time allowed for closing, because the I/O driver may call the core late. */
 #define LATE_MS 100
 
 enum event {
@@ -32,13 +32,13 @@ enum event {
     EVENT_GIVE_UP,  /* abandons a request */
     EVENT_ACCEPT,   /* completes a pending connect, or its TLS handshake */
     EVENT_BREAK,    /* breaks a connection; one byte selects the error */
-    EVENT_BYTES,    /* n, then n bytes from the server */
+    EVENT_BYTES,    /* a length byte, then that many arbitrary bytes from the server */
     EVENT_RESPONSE, /* a well-formed response; two bytes select the opcode and the request */
     EVENT_CORRUPT,  /* like EVENT_RESPONSE, with one more byte that corrupts the frame */
     EVENT_SLOW,     /* toggles whether output is sent only on EVENT_WRITE */
-    EVENT_WRITE,    /* n: sends n bytes of output */
-    EVENT_TIME,     /* n: advances the clock by 4n ms */
-    EVENT_LONG,     /* n: advances the clock by 256n ms without a tick */
+    EVENT_WRITE,    /* argument n: sends n bytes of the client's output */
+    EVENT_TIME,     /* argument n: advances the clock by 4n ms */
+    EVENT_LONG,     /* argument n: advances the clock by 256n ms without running timers meanwhile */
     EVENT_DUE,      /* advances the clock to the core's next deadline */
     EVENT_ADDRESSES,
     EVENT_SHUT,
@@ -210,8 +210,8 @@ static void fill_failed_frame(struct input *input, const struct call *call, stru
     }
 }
 
-/* Returns the token for a response to `call`. A pending acquire uses token 0 to check whether its
- * lease duration is allowed. */
+/* Returns the token for a response to `call`. The token can be 0 for a pending acquire, because the
+ * client uses token 0 to ask whether its lease duration is allowed. */
 static uint64_t token_of(const struct call *call, uint8_t op)
 {
     if (op == LQ_OP_ACQUIRE) {
@@ -257,7 +257,8 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
         count_possible_responses(bytes, len);
     } else if (call->responses[op] < UINT8_MAX) {
         call->responses[op]++;
-        /* Released, renewed and not-held responses are matched by key and token. */
+        /* The client matches released, renewed and not-held responses by key and token, so count
+         * this response for other calls that it could match. */
         for (size_t i = 0; i < n_calls; i++) {
             if (calls[i].responses[op] < UINT8_MAX && op != LQ_OP_ACQUIRE && op != LQ_OP_TIMEOUT &&
                 op != LQ_OP_BUSY &&

@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 #define FILES_MAX   6
 #define RECORDS_MAX 512
 
-/* Fewer edits than a checksum has bytes, so that the fuzzer cannot forge a checksum. */
+/* Allow fewer edits than a checksum has bytes, so that the fuzzer cannot forge a checksum. */
 #define CHANGES_MAX 6
 
 enum mode { RAW, FORGED, DAMAGED, MODES };
@@ -155,7 +155,8 @@ static bool flush(struct lq_journal *journal, struct files *files)
     return true;
 }
 
-/* Checks that a journal accepted by the scan can be appended to and then scans clean. */
+/* Checks that a journal that passed the startup scan can be appended to, and that a second scan
+ * then finds no damage. */
 static void resume_writing(struct lq_journal_scan *scan, struct files *files,
                            struct fingerprints *fingerprints)
 {
@@ -187,7 +188,7 @@ static void scan_and_resume(struct files *files)
     }
 }
 
-/* ---- RAW. */
+/* ---- Mode RAW: the input is used unchanged as segment files. */
 
 static void try_raw(struct lq_reader *input, struct files *files)
 {
@@ -200,7 +201,7 @@ static void try_raw(struct lq_reader *input, struct files *files)
     scan_and_resume(files);
 }
 
-/* ---- FORGED. */
+/* ---- Mode FORGED: arbitrary records with valid checksums. */
 
 static void forge_header(struct lq_reader *input, uint8_t *file)
 {
@@ -271,7 +272,7 @@ static void try_forged(struct lq_reader *input, struct files *files)
     scan_and_resume(files);
 }
 
-/* ---- DAMAGED. */
+/* ---- Mode DAMAGED: a valid journal with a few edits. */
 
 static struct lq_journal_record read_record(struct lq_reader *input, uint8_t op,
                                             const struct lq_journal_tail *tail)

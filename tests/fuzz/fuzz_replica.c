@@ -34,14 +34,14 @@
 enum event {
     EVENT_HELLO,   /* two bytes select the fields of a HELLO */
     EVENT_DOWN,    /* a link breaks */
-    EVENT_RAW,     /* n, then n bytes as a message */
+    EVENT_RAW,     /* a length byte, then that many arbitrary bytes as a message */
     EVENT_MESSAGE, /* a message of any kind; see send_message() */
     EVENT_VOTE,    /* the peer grants its vote */
     EVENT_ACK,     /* the peer acknowledges the node's whole log */
     EVENT_ECHO,    /* the peer echoes the node's ping with no delay */
     EVENT_CLIENT,  /* one byte selects a client request */
-    EVENT_TIME,    /* n: advances the clock by n ms */
-    EVENT_LONG,    /* n: advances the clock by 20n ms */
+    EVENT_TIME,    /* argument n: advances the clock by n ms */
+    EVENT_LONG,    /* argument n: advances the clock by 20n ms */
     EVENT_DISK,    /* stalls or resumes the disk */
     EVENT_KILL,    /* kills and restarts the node */
     EVENT_FULL,    /* marks the send queue to a peer as full or not full */
@@ -100,7 +100,8 @@ static void start(void)
         LQ_CHECK(now.last_index >= before.durable_index || now.last_index >= before.commit_index);
     }
     before = (struct lq_replica_status){.term = now.term, .boot = now.boot};
-    lq_nodes_advance(&nodes, 2); /* Let the boot counter become durable. */
+    /* Give the node time to persist its start counter (boot number). */
+    lq_nodes_advance(&nodes, 2);
     check_status();
 }
 

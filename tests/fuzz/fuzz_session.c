@@ -17,16 +17,17 @@
 #define N_CLIENTS 4
 
 enum event {
-    EVENT_BYTES,   /* n, then n bytes to send unchanged */
-    EVENT_REQUEST, /* three bytes select a valid request; half of the pings are probes */
-    EVENT_WINDOW,  /* n: the client accepts n bytes of responses; 255 means unlimited */
+    EVENT_BYTES, /* a length byte, then that many bytes to send unchanged */
+    /* three bytes select a valid request; half of the pings probe for protocol features */
+    EVENT_REQUEST,
+    EVENT_WINDOW, /* argument n: the client accepts n bytes of responses; 255 means unlimited */
     EVENT_EOF,
     EVENT_BREAK,
     EVENT_TURN,
     EVENT_GO,
-    EVENT_TIME,     /* n: advances the clock by 20n ms while the event loop runs */
-    EVENT_LATE,     /* n: advances the clock by 20n ms without running the event loop */
-    EVENT_DEADLINE, /* advances the clock to the hub's next deadline */
+    EVENT_TIME,     /* argument n: advances the clock by 20n ms while the event loop runs */
+    EVENT_LATE,     /* argument n: advances the clock by 20n ms without running the event loop */
+    EVENT_DEADLINE, /* advances the clock to the server's next timer */
     EVENT_STOP,
     EVENT_SHARED, /* four bytes select a request for send_shared() */
     N_EVENTS,
@@ -192,7 +193,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     while (play.input.left > 0) {
         play_event(&play);
     }
-    if (len % 8 != 0) { /* Otherwise, test freeing the hub with work still pending. */
+    /* Usually finish all work first. The other inputs test freeing the sessions with work still
+     * pending. */
+    if (len % 8 != 0) {
         check(lq_watch_finish(play.watch));
     }
     lq_watch_free(play.watch);

@@ -202,7 +202,8 @@ static bool is_same(const struct lq_buffer *out, const struct golden_bytes *byte
     return out->len == bytes->len && memcmp(out->bytes, bytes->at, bytes->len) == 0;
 }
 
-/* Checks a HELLO in either format. The first format has no feature level and ends after `boot`. */
+/* Checks a HELLO handshake of version 1 or 2. Version 1 has no feature level and ends after the
+ * `boot` field. */
 static const char *check_hello(const struct golden_bytes *bytes, const json_t *json)
 {
     bool is_first = json_object_get(json, "level") == NULL;

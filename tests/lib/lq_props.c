@@ -54,7 +54,7 @@ static uint16_t draw_key(struct lq_rand *rand, size_t lowest, uint8_t ret_key[LQ
     return (uint16_t)len;
 }
 
-/* The holder's name in a WHO (W) response. */
+/* The lock holder's name in a generated response to a WHO (W) query. */
 static const char client_name[] = "10.0.0.1 h\xC3\xB4te/4711 deploy";
 
 struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_rand *rand,
@@ -127,7 +127,7 @@ bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b)
 
 /* ---- Properties of any stream. */
 
-/* The size of the smallest frame, a name request (I) with an empty name. */
+/* The size of the smallest frame: a request (I) that sets an empty client name. */
 #define SMALLEST 2
 
 /* The result of one decoder call. */

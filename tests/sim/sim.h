@@ -67,18 +67,19 @@ struct lq_replica *sim_node_replica(struct sim *sim, uint32_t node);
 /* Returns the current time on the node's own clock, in ms. */
 uint64_t sim_node_clock_ms(const struct sim *sim, uint32_t node);
 
-/* Return the time of the node's last start, and whether the node is currently paused. */
+/* The first function returns the time of the node's last start. The second returns whether the
+ * node's process is paused. */
 uint64_t sim_node_started_us(const struct sim *sim, uint32_t node);
 bool sim_node_is_paused(const struct sim *sim, uint32_t node);
 
 /* Returns whether the run is in its final, fault-free phase. */
 bool sim_is_calm(const struct sim *sim);
 
-/* Return the times at which fault injection stops and at which the run ends. */
+/* These two functions return when fault injection stops and when the run ends. */
 uint64_t sim_calm_us(const struct sim *sim);
 uint64_t sim_end_us(const struct sim *sim);
 
-/* Returns the longest lease that is allowed regardless of which node is the leader. */
+/* Returns the longest lease that every node accepts as leader. Nodes may differ in max_lease. */
 uint32_t sim_safe_lease_ms(const struct sim *sim);
 
 /* Returns whether clients should use keys and names of the maximum length. */
@@ -91,8 +92,9 @@ uint64_t sim_far_us(const struct sim *sim);
 struct lq_replica_options;
 const struct lq_replica_options *sim_replica_options(const struct sim *sim);
 
-/* Returns how long the node was stalled between reading its clock and responding, if the responses
- * of that event loop iteration are arriving now. Otherwise returns 0. */
+/* Returns how long the node's last slow event loop iteration stalled between reading the clock and
+ * responding. Returns 0 if that iteration was over 5 ms ago, so its responses have already arrived.
+ */
 uint64_t sim_lag_us(const struct sim *sim, uint32_t node);
 
 /* Returns the target number of requests per simulated minute, summed over all clients. */
@@ -106,7 +108,7 @@ bool sim_node_is_expected(const struct sim *sim, uint32_t node);
  * corruption and stop. Until then, the checks must ignore its state. */
 bool sim_node_is_corrupted(const struct sim *sim, uint32_t node);
 
-/* Returns the node's session hub, or NULL while the node is down. */
+/* Returns the node's hub, which manages its client sessions, or NULL while the node is down. */
 struct lq_hub *sim_node_hub(struct sim *sim, uint32_t node);
 
 /* Returns the run's invariant checker (sim_checks.h), or NULL if the run has none. */
@@ -132,8 +134,8 @@ struct sim_conn *sim_connect(struct sim *sim, uint32_t node, const struct sim_co
 void sim_conn_send(struct sim_conn *conn, const void *bytes, size_t len);
 void sim_conn_send_eof(struct sim_conn *conn);
 
-/* Makes the client stop reading. The server's kernel accepts `bytes` more bytes, which are
- * delivered when the client resumes. UINT64_MAX (the initial setting) resumes reading. Data already
+/* Makes the client stop reading. The server can still write `bytes` more bytes, which are delivered
+ * when the client resumes. Passing UINT64_MAX (the initial setting) resumes reading. Data already
  * in flight is not lost. */
 void sim_conn_set_window(struct sim_conn *conn, uint64_t bytes);
 

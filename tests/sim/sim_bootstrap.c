@@ -1,10 +1,10 @@
-/* The "founders" scenario. Several or all initial members start on empty directories with
- * `bootstrap` still set, as if their volumes were not mounted. Members that joined later (the
- * survivors) keep running with their state. The initial members must not create a second cluster.
- * After a while, the operator mounts the real disks again.
+/* The empty-disk scenario (--profile founders). Several or all initial members start on empty
+ * directories with `bootstrap` still set, as if their volumes were not mounted. Members that joined
+ * later (the survivors) keep running with their state. The initial members must not create a second
+ * cluster. After a while, the operator mounts the real disks again.
  *
- * Nodes can detect the existing cluster only if they hear from it, so the network lets a survivor
- * reach one or all of them before they can all connect to each other. */
+ * An empty node learns of the existing cluster only from a survivor. The network therefore lets a
+ * survivor reach one or all of the empty nodes before they can all connect to each other. */
 #include "sim_world.h"
 
 #define STEP_US (50 * SIM_MS)
@@ -25,7 +25,7 @@ bool sim_bootstrap_may_link(const struct sim_node *a, const struct sim_node *b)
            (!b->is_unmounted || b->is_in_survivors_reach);
 }
 
-/* ---- Steps. */
+/* ---- Stages of the scenario. */
 
 static void unmount(struct sim *sim, struct sim_node *node, bool is_in_survivors_reach)
 {

@@ -1,7 +1,8 @@
-/* The "dead waiters" check: an expiring lease must not pass its key to a waiter whose cancel the
- * leader already had when it built the entry. The exception is an expiry that an acquire, release
- * or WHO query triggers. It is ordered before that command, and so before any cancels that arrived
- * later. */
+/* The "dead waiters" check. When a lease expires, the key must not be granted to a waiter that is
+ * canceled later in the same log entry: the leader already had that cancel when it built the entry.
+ *
+ * There is one exception. An acquire, release or WHO (holder query) command can trigger the expiry.
+ * The expiry is then placed before that command, and so before any cancels that arrived later. */
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>

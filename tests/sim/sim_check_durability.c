@@ -1,6 +1,7 @@
-/* Checks a node's reported durable index. If written entries were later replaced, their indexes are
- * not durable until the replacements are. This is the only check that inspects replica internals,
- * because a false report is invisible from outside until several nodes fail. */
+/* Checks the index up to which a node claims that its log is durable. If entries were overwritten
+ * after a leader change, their indexes are not durable until the new entries are on disk. This is
+ * the only check that inspects replica internals, because a false claim is invisible from outside
+ * until several nodes fail. */
 #include "lq_replica_impl.h"
 #include "sim_checks_impl.h"
 

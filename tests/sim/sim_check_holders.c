@@ -1,6 +1,6 @@
-/* Checks that a key never has more holders than any of them allows, and that waiters are granted in
- * FIFO order. The reference model's rules should guarantee both; this file checks the properties
- * directly. */
+/* Checks that a key never has more holders than the smallest limit that those holders requested,
+ * and that waiters are granted in FIFO order. The reference model's rules should guarantee both;
+ * this file checks the properties directly. */
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-/* Checks lease durations in real time. An entry is timestamped before it is first applied, and
- * after clients sent all the requests that precede it in the log. These two times bound the start
- * of each lease, so a lease that is reported as too short or too long really was. */
+/* Checks lease durations in real time. The exact start of a lease is unknown, but it has two
+ * bounds. The lease starts after clients sent all requests that precede it in the log, and before
+ * any node applies its entry. The checks use these bounds, so they raise no false alarms. */
 #include "lq_entry.h"
 #include "lq_heap.h"
 #include "lq_journal.h"
@@ -22,7 +22,8 @@
 /* The cluster must recover within this time after the last disturbance. */
 #define SETTLE_US (UINT64_C(5) * SIM_S)
 
-/* An EXPIRE must enter the log before any entry timestamped this long after the expiry was due. */
+/* Once the leader could know that a lease has ended, it must log the EXPIRE command within this
+ * much cluster time. */
 #define OVERDUE_MS 1500
 
 void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us)
@@ -41,7 +42,8 @@ static void begin_lease(struct sim_checks *checks, const struct sim_fact *fact)
     grant->due_ms = 0;
 }
 
-/* Returns whether no node has been disturbed since SETTLE_US before `us`. */
+/* Returns whether there has been no fault, node start, node stop or election since the time `us` -
+ * SETTLE_US. */
 static bool was_quiet_since(const struct sim_checks *checks, uint64_t us)
 {
     return !checks->is_disturbed || checks->disturbed_us + SETTLE_US < us;
@@ -94,7 +96,7 @@ void sim_leases_command(struct sim_checks *checks, const struct lq_command *comm
     }
 }
 
-/* Returns the highest current cluster time on any node. */
+/* Returns the highest cluster time (the replicated clock that measures leases) of any node. */
 static uint64_t latest_cluster_ms(const struct sim_checks *checks)
 {
     uint64_t latest_ms = 0;
@@ -106,8 +108,9 @@ static uint64_t latest_cluster_ms(const struct sim_checks *checks)
     return latest_ms;
 }
 
-/* Returns whether the leader should have expired this grant before creating an entry at `stamp_ms`.
- * The leader knows of a grant only once it is applied, which may be long after its timestamp. */
+/* Returns whether the leader should have expired this holder's lease before creating an entry with
+ * timestamp `stamp_ms`. The leader learns of a grant only by applying it, which may happen long
+ * after the grant's timestamp. */
 static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder *holder,
                        uint64_t stamp_ms)
 {
@@ -162,9 +165,9 @@ void sim_leases_measure(struct sim_checks *checks, const struct lq_command *comm
     }
 }
 
-/* Returns whether the entry ends with as many EXPIRE commands as its limits allow
- * (lq_entry_builder.c). The leader proposes the remaining ones only after it has applied this
- * batch, however long the commit takes. */
+/* Returns whether the entry ends with as many EXPIRE commands as one entry may hold (see
+ * lq_entry_builder.c). If so, further expiries are legitimately delayed: the leader proposes them
+ * only after applying this entry, however long the commit takes. */
 static bool is_batch_full(const struct sim_checks *checks)
 {
     const struct lq_replica_options *options = sim_replica_options(checks->sim);

@@ -170,7 +170,8 @@ static void define(struct sim_checks *checks, uint64_t index, const struct lq_st
 
 /* ---- Applying entries. */
 
-/* Advances the node to `index`. Fails the run and returns false if the index is out of order. */
+/* Records that the node starts to apply entry `index`. Fails the run and returns false if the index
+ * is out of order. */
 static bool begin_entry(struct sim_observed *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
@@ -234,7 +235,8 @@ bool sim_log_is_corrupted(const struct sim_checks *checks, uint32_t node)
     return checks->nodes[node].is_tainted || sim_node_is_corrupted(checks->sim, node);
 }
 
-/* Records the digest from the first uncorrupted node, and requires the other nodes to match it. */
+/* Checks that all nodes have the same table digest after this entry. The first uncorrupted node to
+ * apply the entry sets the expected value. */
 static void compare_digest(const struct sim_observed *node, struct sim_entry *entry)
 {
     uint64_t digest;
@@ -251,7 +253,8 @@ static void compare_digest(const struct sim_observed *node, struct sim_entry *en
     }
 }
 
-/* Copies the feature level and last token into the model from the first node to raise the level. */
+/* If this node is the first to raise the feature level, copies the new level and the node's last
+ * token into the reference model. */
 static void follow_level(const struct sim_observed *node)
 {
     struct sim_model *model = &node->checks->model;
@@ -289,7 +292,8 @@ static void end_entry(struct sim_observed *node, struct sim_entry *entry)
     entry->is_complete = true;
     entry->first_us = sim_now(checks->sim);
     if (node->index < checks->last_index) {
-        return; /* the initial configuration entry, which no other node had to apply */
+        /* This is the initial configuration entry, which the other nodes did not need to apply. */
+        return;
     }
     sim_nodes_committed(node, node->index);
     sim_leases_entry(checks, entry);
@@ -309,7 +313,8 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
     }
     if (command != NULL && command->type == LQ_COMMAND_ORIGIN_CLOSE &&
         command->origin.node >= SIM_MODEL_NODES) {
-        return; /* this origin exists only in a corrupted state and affects no other node */
+        /* Ignore the bogus node id that inject_corrupt_state() adds. No other node has it. */
+        return;
     }
     if ((node->index != index || node->is_entry_done) && !begin_entry(node, index)) {
         return;
@@ -321,8 +326,8 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
     }
 }
 
-/* A snapshot may come from a corrupted leader, so any running corrupted node taints the receiver.
- */
+/* If any running node is deliberately corrupted, the snapshot may have come from that node. The
+ * receiver is then treated as corrupted too. */
 void sim_log_compare(struct sim_observed *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;

@@ -103,8 +103,9 @@ static bool is_same(struct lq_origin_id a, struct lq_origin_id b)
     return a.node == b.node && a.incarnation == b.incarnation;
 }
 
-/* Removes the origin's waiter with this `seq`, or any of its waiters if `seq` is 0. Returns the
- * lock that it was waiting for, or NULL if there is no such waiter. */
+/* Removes the waiter that `origin` (a node incarnation) submitted with sequence number `seq`, or
+ * any of its waiters if `seq` is 0. Returns the lock that the waiter was queued on, or NULL if
+ * there is no such waiter. */
 static struct sim_model_lock *drop_waiter(struct sim_model *model, struct lq_origin_id origin,
                                           uint64_t seq)
 {
@@ -181,8 +182,8 @@ static void refuse(struct sim_model *model, struct sim_model_lock *lock,
                                             .token = command->token});
 }
 
-/* Returns whether renewing for the holder's current lease length would exceed the maximum lease,
- * that is, whether no allowed lease rounds up to that length. */
+/* Returns whether the holder's current lease length is too long to be renewed. Lengths are stored
+ * rounded up, so this is true only if no allowed length rounds up to the holder's. */
 static bool is_current_lease_too_long(const struct sim_model *model,
                                       const struct sim_model_holder *holder,
                                       const struct lq_table_limits *limits)
@@ -248,8 +249,8 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
     sim_model_grant_next(model, lock);
 }
 
-/* Ends all expired leases on the key. Below feature level 3, the command has an effect only if its
- * token is one of them. */
+/* Ends all expired leases on the key. Below feature level 3, this happens only if the command's
+ * token belongs to one of the expired leases. */
 static void expire(struct sim_model *model, struct sim_model_lock *lock,
                    const struct lq_command *command)
 {

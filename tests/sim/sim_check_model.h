@@ -12,25 +12,28 @@
 #define SIM_MODEL_NODES 64 /* exclusive upper bound on node ids */
 
 enum sim_fact_kind {
-    SIM_FACT_QUEUED = 1, /* this and the next three are results of an acquire */
+    SIM_FACT_QUEUED = 1, /* QUEUED, GRANTED, TIMEOUT and BUSY are results of an acquire */
     SIM_FACT_GRANTED,
     SIM_FACT_TIMEOUT,
     SIM_FACT_BUSY,      /* a limit was exceeded (including the maximum lease) */
     SIM_FACT_CANCELLED, /* a waiter was canceled */
-    SIM_FACT_DROPPED,   /* a waiter was removed because its origin closed */
-    SIM_FACT_RELEASED,  /* this and the next two end a grant */
+    /* a waiter was removed because the node incarnation that submitted it ended */
+    SIM_FACT_DROPPED,
+    SIM_FACT_RELEASED, /* RELEASED, FORCED and EXPIRED end a grant */
     SIM_FACT_FORCED,
     SIM_FACT_EXPIRED,
     SIM_FACT_RENEWED,
-    SIM_FACT_NOT_RELEASED, /* this and the next: the token does not hold the lock */
+    /* NOT_RELEASED and NOT_RENEWED mean that the token does not hold the lock */
+    SIM_FACT_NOT_RELEASED,
     SIM_FACT_NOT_RENEWED,
-    SIM_FACT_UNCHANGED, /* an extend-only renewal left a longer lease as it was */
+    /* an extend-only renewal had no effect, because the current lease ends later */
+    SIM_FACT_UNCHANGED,
 };
 
 /* The effect of a command on an acquire or a grant. */
 struct sim_fact {
     enum sim_fact_kind kind;
-    uint16_t limit;    /* holder limit of the acquire */
+    uint16_t limit;    /* the most simultaneous holders that the acquire allows */
     uint32_t lease_ms; /* GRANTED, RENEWED: the resulting lease */
     uint32_t key;
     uint64_t owner; /* owner id of the acquire */
@@ -47,7 +50,7 @@ struct sim_model_waiter {
 
 struct sim_model_holder {
     uint64_t token, owner;
-    uint64_t granted_ms; /* LQ_NEVER if granted at feature level 1 */
+    uint64_t granted_ms; /* cluster time of the grant; LQ_NEVER if granted at feature level 1 */
     uint64_t end_ms;
     uint32_t lease_ms;
     uint16_t limit;
@@ -74,7 +77,7 @@ struct sim_model_node {
 };
 
 struct sim_model {
-    bool is_level_2, is_level_3; /* the feature level is at least 2, at least 3 */
+    bool is_level_2, is_level_3; /* whether the feature level is at least 2, and at least 3 */
     struct sim_model_lock locks[SIM_KEYS];
     struct sim_model_node nodes[SIM_MODEL_NODES];
     uint64_t last_token, time_ms;
@@ -83,7 +86,7 @@ struct sim_model {
     size_t n_names;
     struct lq_outcome *outcomes; /* outcomes of the last command */
     size_t n_outcomes, cap_outcomes;
-    struct sim_fact *facts; /* facts of the last command */
+    struct sim_fact *facts; /* the last command's effects on acquires and grants */
     size_t n_facts, cap_facts;
     const char *busy; /* name of the limit that made the last command BUSY, or NULL */
 };

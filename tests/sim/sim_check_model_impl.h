@@ -5,7 +5,8 @@
 
 #include "sim_check_model.h"
 
-/* Append an outcome or a fact for the current command. */
+/* These two functions add an outcome, or a fact for the checks, to the current command's results.
+ */
 struct lq_outcome *sim_model_outcome(struct sim_model *model, uint8_t kind,
                                      struct lq_origin_id origin, uint64_t seq);
 void sim_model_fact(struct sim_model *model, struct sim_fact fact);
@@ -15,19 +16,19 @@ uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_loc
 /* Returns the index of the command's client name, adding the name if it is new. */
 size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command);
 
-/* Return how much the state size grows with one more use of a name, and with one more holder (not
- * counting the holder's lock and name). */
+/* These two functions return how many bytes the state grows by: for one more use of a client name,
+ * and for one more holder (not counting the holder's lock and name). */
 uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name);
 uint64_t sim_model_holder_bytes(uint16_t limit);
 
-/* Returns whether a new holder with `limit` fits within its own limit and every current holder's.
- */
+/* Returns whether the lock can take another holder without exceeding `limit` or the holder limit of
+ * any current holder. */
 bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit);
 
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *to);
 
-/* Ends the holder's grant and records a fact of the given kind. */
+/* Removes the holder from the lock, and reports this to the checks as a fact of type `kind`. */
 void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
                    const struct sim_model_holder *holder, enum sim_fact_kind kind);
 

@@ -1,3 +1,4 @@
+/* State updates of the reference model: client names, holders, waiters and their size in bytes. */
 #include "sim_check_model_impl.h"
 
 #include "lq_heap.h"

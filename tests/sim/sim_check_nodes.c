@@ -4,18 +4,19 @@
 
 #include <inttypes.h>
 
-/* Bounds on elapsed cluster time. A leader's clock may drift by 1%, and an iteration may run
- * RATE_SLACK_MS late. */
+/* Bounds on how far cluster time may advance during `us` of real time. A leader's clock may drift
+ * by 1%, and an event loop iteration may run RATE_SLACK_MS late. */
 #define RATE_LOW(us)  ((us) / SIM_MS * 985 / 1000)
 #define RATE_HIGH(us) ((us) / SIM_MS * 1015 / 1000 + 10)
 #define RATE_SLACK_MS 50
 
-/* Memory bounds. The outbox may exceed its limit by one batch (BATCH_BYTES). QUEUED_BYTES bounds
- * the effects that the I/O layer drains after each iteration. */
+/* Memory bounds. A node's queue of commands for the leader (the outbox) may exceed its limit by
+ * BATCH_BYTES. QUEUED_BYTES bounds the I/O requests (effects) that one event loop iteration queues.
+ */
 #define BATCH_BYTES  (UINT64_C(2) << 20)
 #define QUEUED_BYTES (UINT64_C(64) << 20)
 
-/* A node's digest is recomputed from scratch once per this many iterations. */
+/* A node's table digest is recomputed from scratch once per this many event loop iterations. */
 #define RECOMPUTE_EVERY 1024
 
 static void check_leader(struct sim_observed *node, const struct lq_replica_status *status)
@@ -38,7 +39,9 @@ static void check_leader(struct sim_observed *node, const struct lq_replica_stat
     if (status->term == checks->term) {
         checks->led_us = sim_now(checks->sim);
         checks->led_cluster_ms = status->cluster_ms;
-        if (status->is_full) { /* like a new leader, it cannot expire leases until it can write */
+        /* a leader with a full disk cannot expire leases, so allow it the same delay as a new
+         * leader */
+        if (status->is_full) {
             checks->term_cluster_ms = status->cluster_ms;
         }
     }
@@ -111,7 +114,9 @@ void sim_nodes_turn(struct sim_observed *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     check_indexes(node, &status);
-    if (status.is_full) { /* a node notices a full disk only later, when it needs a new segment */
+    /* Count this as a fault. A node notices a full disk only when it needs a new log segment, which
+     * may be long after the injection. */
+    if (status.is_full) {
         node->checks->disturbed_us = sim_now(node->checks->sim);
         node->checks->is_disturbed = true;
     }
@@ -136,7 +141,8 @@ void sim_nodes_turn(struct sim_observed *node)
 
 /* ---- Commit. */
 
-/* Returns whether a quorum of the voters in `members` last reported the entry as durable. */
+/* Returns whether entry `index` is durable on a quorum of the voters in `members`, according to
+ * each voter's latest status. */
 static bool has_majority(const struct sim_checks *checks, const struct lq_members *members,
                          uint64_t index)
 {

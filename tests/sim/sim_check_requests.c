@@ -87,8 +87,8 @@ void sim_requests_command(struct sim_checks *checks, const struct lq_command *co
     }
     grant = sim_requests_grant(checks, command->token);
     if (grant->is_delivered) {
-        /* The grant was delivered, so this command came from a client, no earlier than the first
-         * such request. */
+        /* The client received the grant, so a client sent this command. The time of the first such
+         * request is a lower bound on when it was sent. */
         sim_leases_request_logged(checks, command->type == LQ_COMMAND_RELEASE ? grant->release_us
                                                                               : grant->renew_us);
     }
@@ -126,8 +126,9 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
     }
 }
 
-/* Returns whether the node had time to release an unwanted grant. With the timeouts used for
- * high-latency links, an election can take as long as a short lease. */
+/* Returns whether the node had time to release a grant whose client had disconnected. It may not
+ * have if an election intervened: with the timeouts for high-latency links, an election can take as
+ * long as a short lease. */
 static bool had_time(const struct sim_checks *checks, const struct sim_grant *grant)
 {
     return sim_far_us(checks->sim) == 0 || checks->disturbed_us < grant->upper_us;
@@ -261,7 +262,7 @@ void sim_checks_excuse(struct sim_checks *checks, uint64_t id)
     sim_requests_at(checks, id)->is_slow_reader = true;
 }
 
-/* ---- The fenced store. */
+/* ---- The simulated external store, which checks fencing tokens. */
 
 static struct sim_claim claim_of(const struct sim_request *request, uint64_t token)
 {

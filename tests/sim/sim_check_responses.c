@@ -44,8 +44,8 @@ static uint64_t leader_cluster_ms(const struct sim_checks *checks)
     return cluster_ms;
 }
 
-/* Returns the maximum age of a grant. With a distant node this grows to three round trips, but at
- * most three quarters of the lease. */
+/* Returns how old a grant may be when the client receives it. If the run has a high-latency node,
+ * the limit grows to three round trips to that node, but at most three quarters of the lease. */
 static uint64_t fresh_us(const struct sim_checks *checks, uint32_t lease_ms)
 {
     uint64_t far_us = 6 * sim_far_us(checks->sim), most_us = (uint64_t)lease_ms * 750;
@@ -53,8 +53,8 @@ static uint64_t fresh_us(const struct sim_checks *checks, uint32_t lease_ms)
     return far_us > FRESH_US(lease_ms) ? far_us : FRESH_US(lease_ms);
 }
 
-/* Returns whether the grant is fresh in cluster time, which is what leases are measured in. Cluster
- * time stops while there is no leader, so a grant does not age then. */
+/* Returns whether the grant is recent enough to deliver when its age is measured in cluster time,
+ * as leases are. Cluster time stops while there is no leader, so a grant does not age then. */
 static bool is_fresh_in_cluster_time(const struct sim_checks *checks, const struct sim_grant *grant)
 {
     const struct sim_model_holder *holder =
@@ -122,8 +122,8 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
     }
 }
 
-/* Checks a request that got FAILED, or that an ERROR frame left unanswered: it must not have taken
- * effect. A commit that happens later is caught in sim_check_requests.c. */
+/* Checks that a request did not take effect, after the server rejected it with FAILED or sent ERROR
+ * without responding to it. sim_check_requests.c detects it if the request is committed later. */
 static void check_not_done(struct sim_checks *checks, const struct sim_request *request)
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;

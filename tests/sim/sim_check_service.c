@@ -6,11 +6,12 @@
 
 #include <inttypes.h>
 
-/* A fault on a node excuses poor service to its clients for this long. */
+/* For this long after a fault on a node, the node may respond late or close connections. */
 #define FAULT_GRACE_US (UINT64_C(30) * SIM_S)
 
-/* Response time limits. A node abandons a submitted acquire 5 s after its wait ends, and a release
- * or renewal after 10 s without a leader. TRANSIT_US allows for the round trip. */
+/* Response time limits. A node gives up on an acquire 5 s after the requested wait time ends. It
+ * gives up on a release or renewal after 10 s without a leader. TRANSIT_US allows for the round
+ * trip. */
 #define ACQUIRE_US (UINT64_C(5) * SIM_S)
 #define OTHER_US   (UINT64_C(10) * SIM_S)
 #define PING_US    (UINT64_C(1) * SIM_S)
@@ -19,7 +20,8 @@
 /* Interval between scans for overdue requests. */
 #define WATCH_US (UINT64_C(500) * SIM_MS)
 
-/* A node may close sessions after this long without a commit: 5 s on a fast clock. */
+/* A node may close sessions after 5 s without a commit. On a fast clock, that is this much real
+ * time. */
 #define OUTAGE_US (UINT64_C(4900) * SIM_MS)
 
 bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
@@ -31,10 +33,10 @@ bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uin
     return !observed->had_fault || observed->fault_us + FAULT_GRACE_US < us;
 }
 
-/* A pause is a period without commits, and an outage is a series of pauses that includes a long
- * one. Pauses are merged unless commits continue for MOMENT_US between them. A new leader may
- * commit a few entries and then stall, which does not help requests that it has not received yet.
- */
+/* Here, a pause is a period without commits. An outage is a series of pauses, at least one of which
+ * lasts LONG_PAUSE_US. Two pauses belong to the same series unless commits continue for MOMENT_US
+ * between them. The reason is that a new leader may commit a few entries and stall again before the
+ * waiting requests reach it. */
 #define LONG_PAUSE_US (UINT64_C(1500) * SIM_MS)
 #define MOMENT_US     (UINT64_C(300) * SIM_MS)
 
@@ -60,8 +62,9 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
     outage->longest_us = us > outage->longest_us ? us : outage->longest_us;
 }
 
-/* Returns the longest outage since `us`. An outstanding request means there is always something to
- * commit, so this is an upper bound on how long the cluster was unavailable. */
+/* Returns the length of the longest outage (period with almost no commits) since `us`. A request is
+ * outstanding, so the cluster always has something to commit. The result is an upper bound on how
+ * long the cluster was unavailable. */
 static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 {
     struct outage outage = {0};
@@ -82,7 +85,8 @@ static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
     return outage.longest_us;
 }
 
-/* Returns the outage length after which a session with this request outstanding may be closed. */
+/* Returns how long the cluster must be unable to commit before the node may close a session that
+ * has this request outstanding. */
 static uint64_t tolerated_outage_us(const struct sim_checks *checks,
                                     const struct sim_request *request)
 {
@@ -91,8 +95,9 @@ static uint64_t tolerated_outage_us(const struct sim_checks *checks,
     if (request->op == LQ_OP_RELEASE) {
         return OUTAGE_US;
     }
-    /* An old grant is renewed before it is sent to the client, which takes a round trip. The
-     * session is closed if that renewal is too late, or once half of a renewed lease has passed. */
+    /* If a grant was delayed, the node renews it before sending it to the client, which takes a
+     * round trip. The node closes the session if that renewal is too late, or once half of the
+     * renewed lease has passed. */
     return lease_us * 9 / 20 < most_us ? lease_us * 9 / 20 : most_us;
 }
 
@@ -108,7 +113,8 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
         uint64_t us = tolerated_outage_us(checks, request);
         tolerated_us = us < tolerated_us ? us : tolerated_us;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
-        /* A late response cannot be confirmed under a new leader with a lower max_lease. */
+        /* The close is legitimate if the client reads slowly, or if a new leader with a lower
+         * max_lease could reject the renewal that confirms a delayed response. */
         if (request->is_slow_reader || request->may_exceed_max_lease) {
             return;
         }

@@ -9,7 +9,7 @@ void sim_store_done(struct sim_store *store)
     }
 }
 
-/* Removes all expired claims and the claim of `acquire`. */
+/* Removes all expired claims, and the claim that belongs to the request with id `acquire`. */
 static void forget(struct sim_claims *claims, uint64_t acquire, uint64_t now_us)
 {
     size_t n = 0;

@@ -1,7 +1,8 @@
-/* End-to-end safety checks. A fenced store knows nothing about the lock table, and rejects any
- * token lower than the highest one that an exclusive holder has written with. This module also
- * tracks the intervals in which clients are certain that they hold a key. It is pure logic: the
- * caller passes in real time. */
+/* End-to-end safety checks. Clients write to a simulated external store that is protected by
+ * fencing tokens. The store knows nothing about the lock table. It remembers the highest token of
+ * any write by an exclusive holder, and rejects lower tokens. This module also tracks the periods
+ * in which each client is certain that it holds a key. The module reads no clock: the caller passes
+ * in real time. */
 #ifndef SIM_CHECK_STORE_H
 #define SIM_CHECK_STORE_H
 
@@ -24,8 +25,9 @@ struct sim_claims {
     struct sim_claim *items; /* current claims, and expired ones not yet removed */
     size_t n, cap;
     uint64_t last_token, last_by; /* highest token ever claimed, and its acquire id */
-    uint64_t last_writer;         /* highest token claimed by a writer */
-    uint64_t written, written_by; /* highest token written by a writer, and its acquire id */
+    uint64_t last_writer;         /* highest token ever claimed by an exclusive holder */
+    /* highest token of a write by an exclusive holder, and that holder's acquire id */
+    uint64_t written, written_by;
 };
 
 /* A zeroed struct is an empty store. */
@@ -35,8 +37,9 @@ struct sim_store {
 
 void sim_store_done(struct sim_store *store);
 
-/* Records that a client is certain to hold `key` until `claim->until_us`. A time at or before
- * `now_us` withdraws the claim. Returns NULL, or a description of the safety violation. */
+/* Records that a client is certain that it holds `key` until `claim->until_us`. If that time is not
+ * after `now_us`, the claim is withdrawn. Returns NULL, or a description of the safety violation.
+ */
 const char *sim_store_certain(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
                               uint64_t now_us);
 

@@ -1,13 +1,14 @@
-/* Checks WHO responses: each must describe the key's state at some time between request and
- * response. Every WHO query is a command in the log, so the model's state is recorded when the
- * query is applied. */
+/* Checks responses to WHO, the query for a key's holders. Each response must describe the key's
+ * state at some time between request and response. Every WHO query is a command in the log, so the
+ * model's state is recorded when the query is applied. */
 #include "lq_frame.h"
 #include "lq_heap.h"
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
 
-/* Tolerance for the times in a response, which may date from the query or from the response. */
+/* Tolerance for the durations in a response. They may be measured when the query is applied or when
+ * the response is sent. */
 #define LATE_MS 5000
 
 void sim_who_applied(struct sim_checks *checks, const struct lq_command *command)

@@ -76,7 +76,8 @@ void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_c
     struct sim_observed *observed = node_at(checks, node);
     (void)is_crash;
     LQ_CHECK(observed->replica != NULL);
-    /* The node may have acknowledged a write to its peers since its last iteration ended. */
+    /* The node may have acknowledged a write to its peers since the checker last saw it, so refresh
+     * its durable index. */
     observed->durable_index = lq_replica_status(observed->replica).durable_index;
     observed->replica = NULL;
     disturb(checks);

@@ -38,9 +38,9 @@ void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq
 /* Records that the node's replica is about to be freed. `is_crash` is false for a graceful stop. */
 void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_crash);
 
-/* Records a fault on this node that excuses closed connections and late responses there: a
- * partition, a pause, a stalled or full disk, or removal. Call at both the start and the end of the
- * fault. */
+/* Records a fault on this node: a partition, a pause, a stalled or full disk, or removal from the
+ * cluster. The node may then close connections and respond late without failing the run. Call this
+ * at both the start and the end of the fault. */
 void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char *what);
 
 /* Checks the node after one iteration of its event loop. */
@@ -56,15 +56,16 @@ void sim_checks_end(struct sim_checks *checks);
 
 /* ---- Called by the clients. Keys are numbers here; sim_client_keys.h maps them to names. */
 
-/* A client request. The client fills in all fields except `id` and those marked as the checker's.
- */
+/* A client request. The client fills in all fields except `id` and the fields marked "set by the
+ * checker". */
 struct sim_request {
     uint64_t id;
-    uint8_t op;                /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
-    uint8_t frame_op;          /* opcode actually sent: `op`, or SHARE, EXTEND or EXTEND_ONLY */
+    uint8_t op; /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
+    /* opcode on the wire: `op` itself, or its newer variant LQ_OP_SHARE, _EXTEND or _EXTEND_ONLY */
+    uint8_t frame_op;
     bool is_invalid;           /* a field is out of range, so the request must be rejected */
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
-    uint16_t limit;            /* holder limit of an acquire */
+    uint16_t limit;            /* acquire: the most simultaneous holders allowed */
     uint32_t wait_ms, lease_ms;
     uint32_t node; /* the node it was sent to */
     uint32_t key;
@@ -90,7 +91,8 @@ void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uin
 /* Checks the reason in a FAILED frame. Call before sim_checks_response. */
 void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason);
 
-/* Checks an INSTANCE frame. Every node must always report the same instance id, or 0. */
+/* Checks an INSTANCE frame, which identifies the cluster to a client. All nodes must always report
+ * the same instance id, or 0. */
 void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t instance);
 
 /* Checks the contents of a WHO response. Call before sim_checks_response. */
@@ -103,8 +105,8 @@ void sim_checks_abandoned(struct sim_checks *checks, uint64_t id);
 /* Records that the client canceled this acquire, so a TIMEOUT response may arrive early. */
 void sim_checks_cancelled(struct sim_checks *checks, uint64_t id);
 
-/* Records that the client is closing its connection gracefully. A TIMEOUT response may then arrive
- * early, and implies that the node releases any late grant. */
+/* Records that the client is closing its connection gracefully. This acquire may then get an early
+ * TIMEOUT response. If the acquire is granted anyway, the node must release the lock. */
 void sim_checks_closing(struct sim_checks *checks, uint64_t id);
 
 /* Exempts the request from the timing checks, because the client itself delays the response. */
@@ -119,11 +121,13 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
  * `since_us`. */
 void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t since_us);
 
-/* Records that the client of this acquire is certain to hold its key until real time `until_us`.
- * Call again after each renewal. A time that is not in the future withdraws the claim. */
+/* Records that the client that sent request `acquire` is certain that it holds the key until real
+ * time `until_us`. Call this again after each renewal. A time that is not in the future withdraws
+ * the claim. */
 void sim_checks_certain(struct sim_checks *checks, uint64_t acquire, uint64_t until_us);
 
-/* Checks a write that reaches the fenced store with `token`, which was granted to `acquire`. */
+/* Checks a write that arrives at the simulated external store. `token` is the write's fencing
+ * token, and `acquire` is the id of the request that obtained it. */
 void sim_checks_store_write(struct sim_checks *checks, uint64_t acquire, uint64_t token);
 
 /* Fails the run because a node did not serve the final liveness probe. `what` gives the reason. */

@@ -11,7 +11,8 @@
 
 /* A log entry, as recorded from the first node that applied it. */
 struct sim_entry {
-    size_t at, len;   /* range of sim_checks.applied with its commands and outcomes */
+    /* offset and length of the entry's commands and outcomes in sim_checks.applied */
+    size_t at, len;
     bool is_known;    /* some node has started to apply it */
     bool is_complete; /* some node has applied all of it */
     bool has_digest;
@@ -45,10 +46,11 @@ struct sim_handovers {
     uint64_t index;
     struct sim_handover items[SIM_HANDOVERS];
     size_t n;
-    size_t n_new; /* trailing items that the latest commands added for one key */
+    /* how many of the last `items` were added by the latest run of commands on one key */
+    size_t n_new;
 };
 
-/* A WHO query, and the state of its key at the query's position in the log. */
+/* A WHO query (for a key's holders), and the key's state when the query was applied. */
 struct sim_who_query {
     uint64_t us, now_ms; /* when it was applied, in real time and in cluster time */
     uint32_t key, n_holders, n_waiters;
@@ -65,9 +67,9 @@ struct sim_id_list {
     size_t n, cap;
 };
 
-/* The committed state of an acquire. */
+/* What the committed log says about an acquire request. */
 struct sim_acquire {
-    enum sim_fact_kind fact; /* the latest fact; 0 if nothing was committed */
+    enum sim_fact_kind fact; /* its latest result; 0 if nothing was committed */
     uint64_t token;
 };
 
@@ -78,17 +80,18 @@ struct sim_grant {
     uint32_t key;
     uint16_t limit;
     uint32_t lease_ms; /* as of the latest grant or renewal */
-    /* Bounds, in real time, on when the current lease was timestamped. */
+    /* The earliest and latest real time at which the current lease can have started. */
     uint64_t lower_us, upper_us;
-    uint64_t due_ms;       /* cluster time when the lease was seen to be over; 0 if not yet */
-    bool is_delivered;     /* the client received the grant */
-    bool is_unwanted;      /* the client got TIMEOUT because it was closing its connection */
-    bool is_release_acked; /* a client received a successful release response */
-    unsigned n_releases;   /* number of release requests sent */
+    uint64_t due_ms;   /* cluster time when the lease was seen to be over; 0 if not yet */
+    bool is_delivered; /* the client received the grant */
+    bool is_unwanted; /* granted, but the client got TIMEOUT instead because it was disconnecting */
+    bool is_release_acked;         /* a client received a successful release response */
+    unsigned n_releases;           /* number of release requests sent */
     uint64_t release_us, renew_us; /* when the first release and first renewal were sent, or 0 */
     enum sim_fact_kind end;        /* how the grant ended; 0 while it is held */
     uint64_t end_us;
-    uint64_t renewed_us; /* time of the latest RENEWED fact, or 0; likewise for the fields below */
+    /* When a renewal last succeeded, or 0. The fields below do the same for the other results. */
+    uint64_t renewed_us;
     uint64_t not_released_us, not_renewed_us, unchanged_us;
 };
 
@@ -98,7 +101,7 @@ struct sim_observed {
     uint32_t node;
     struct lq_replica *replica; /* NULL while the node is down */
     uint64_t started_us;
-    uint64_t serving_us; /* when it began serving in this boot; 0 if not yet */
+    uint64_t serving_us; /* when it began serving clients since its last start; 0 if not yet */
     uint64_t level_us;   /* when it learned that feature level 2 is active, or 0 */
     uint64_t fault_us;   /* time of the latest fault on this node */
     bool had_fault;
@@ -147,19 +150,21 @@ struct sim_checks {
     struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* used by sim_check_holders.c */
 
     /* ---- sim_check_leases.c */
-    uint64_t lower_us;     /* entries applied from now on were timestamped after this time */
+    /* lower bound, in real time, on when entries applied from now on were timestamped */
+    uint64_t lower_us;
     uint64_t disturbed_us; /* time of the latest fault, start, stop or election on any node */
-    /* real and cluster time of the newest leader's latest iteration */
+    /* when the newest leader last ran its event loop, in real time and in cluster time */
     uint64_t led_us, led_cluster_ms;
     bool is_disturbed; /* `disturbed_us` is set */
     struct sim_batch batch;
-    uint64_t batch_cluster_ms; /* cluster time when the latest full batch was applied */
+    /* cluster time when an entry last had as many EXPIRE commands as fit */
+    uint64_t batch_cluster_ms;
 
     /* ---- sim_check_nodes.c */
     struct sim_index leaders; /* maps each term to its leader */
     uint64_t term;            /* highest term that had a leader */
-    /* The cluster time from which the leader of `term` can expire leases: at first the time of its
-     * election, then the timestamp of its first entry. */
+    /* The cluster time from which the leader of `term` can expire leases. This is its election time
+     * until its first entry is applied, and then that entry's timestamp. */
     uint64_t term_cluster_ms;
     bool has_term_entry;
 
@@ -180,7 +185,8 @@ static inline bool sim_depends_on_holders(const struct lq_command *command)
            command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_LOOK;
 }
 
-/* Runs the "dead waiters" check on a command that is being applied for the first time. */
+/* Checks that an entry does not grant a key to a waiter that the same entry then cancels. Call this
+ * when a command is applied for the first time. */
 void sim_handover_command(struct sim_checks *checks, uint64_t index,
                           const struct lq_command *command, const struct lq_outcome *outcomes,
                           size_t n_outcomes);
@@ -188,16 +194,19 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
 /* Returns whether the node's state may be deliberately corrupted, so the checks must ignore it. */
 bool sim_log_is_corrupted(const struct sim_checks *checks, uint32_t node);
 
-/* Compares the digest of a node that jumped to `index` via a snapshot with the recorded digest. */
+/* Checks the table digest of a node that reached `index` by loading a snapshot. It must equal the
+ * digest that other nodes had at that index. */
 void sim_log_compare(struct sim_observed *node, uint64_t index);
 
-/* Checks and records a fact that the model emitted while an entry is first applied. */
+/* Checks and records one effect of a command (such as a grant or expiry), as computed by the
+ * reference model when the command is first applied. */
 void sim_requests_fact(struct sim_checks *checks, const struct sim_fact *fact);
 
 /* Checks a client's command when it is applied for the first time. */
 void sim_requests_command(struct sim_checks *checks, const struct lq_command *command);
 
-/* Updates a key's holders and waiters from a fact, and checks holder limits and FIFO order. */
+/* Updates a key's holders and waiters after a grant, release or similar event, and checks holder
+ * limits and FIFO order. */
 void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_holders_done(struct sim_checks *checks);
 
@@ -207,7 +216,8 @@ void sim_requests_check_overdue(struct sim_checks *checks);
 /* Returns the record for `token`, creating it if necessary. */
 struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token);
 
-/* Return the request with this id, and the committed state of an acquire request. */
+/* The first function returns the request with this id. The second returns what the committed log
+ * says about an acquire request. */
 struct sim_request *sim_requests_at(struct sim_checks *checks, uint64_t id);
 struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
                                          const struct sim_request *request);
@@ -222,7 +232,8 @@ void sim_who_applied(struct sim_checks *checks, const struct lq_command *command
 
 void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact);
 
-/* Checks that a command about to take effect for the first time sees no expired holder. */
+/* Checks that expired holders were removed from the command's key before the command takes effect.
+ */
 void sim_leases_command(struct sim_checks *checks, const struct lq_command *command,
                         const struct lq_stamp *stamp);
 
@@ -233,8 +244,8 @@ void sim_leases_measure(struct sim_checks *checks, const struct lq_command *comm
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry);
 void sim_leases_end(struct sim_checks *checks);
 
-/* Records that a request sent at `sent_us` is now in the log, so later timestamps must follow it.
- */
+/* Records that a request sent at `sent_us` is now in the log, so later entries cannot have been
+ * timestamped before that time. */
 void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us);
 
 void sim_nodes_turn(struct sim_observed *node);
@@ -245,8 +256,8 @@ void sim_nodes_check_durability(const struct sim_observed *node);
 /* Checks that an entry, which `node` is the first to apply, is on the disks of a quorum. */
 void sim_nodes_committed(struct sim_observed *node, uint64_t index);
 
-/* Returns whether the node has been serving since before `us`, with no recent fault of its own that
- * would excuse poor service. */
+/* Returns whether the node must give good service to a client that connected at `us`. That is so if
+ * the node was already serving then and has had no recent fault. */
 bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us);
 
 #endif

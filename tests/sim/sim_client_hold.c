@@ -1,9 +1,9 @@
-/* The behavior of a client that holds a lock. It writes to the fenced store with its token, and
- * renews and releases on any connection, or it dies while holding the lock.
+/* The behavior of a client that holds a lock. The client writes to the simulated store with its
+ * fencing token. It renews and releases the lock on any connection, or dies while holding it.
  *
- * Like the client library, it measures the lease from when it sent the acquire or the last
- * successful renewal, minus 2%. After a long wait, it must renew before it can rely on the lease.
- */
+ * Like the client library, the client counts the lease from when it sent the acquire or the last
+ * successful renewal, and subtracts 2%. After a long wait, it must renew before it can rely on the
+ * lease. */
 #include "lq_frame.h"
 #include "lq_mem.h"
 #include "sim_client_impl.h"
@@ -50,7 +50,7 @@ static struct sim_hold *find(struct sim_client *client, uint64_t acquire)
     return NULL;
 }
 
-/* ---- The fenced store. */
+/* ---- Writes to the simulated store, which checks fencing tokens. */
 
 static void write_arrives(struct sim *sim, void *argument)
 {
@@ -61,7 +61,8 @@ static void write_arrives(struct sim *sim, void *argument)
     lq_free(write);
 }
 
-/* Sends a write if the client is certain that it holds the key. The write may outlive the lease. */
+/* Sends a write if the client is certain that it holds the key. The write may arrive after the
+ * lease has expired. */
 static void write_to_store(struct sim_client *client, const struct sim_hold *hold)
 {
     struct sim_clients *clients = client->clients;
@@ -150,7 +151,7 @@ static void plan(struct sim_clients *clients, const struct sim_pending *request,
         bool renews = sim_client_chance(clients, 30);
         hold->renew_us = renews ? last_us : UINT64_MAX;
         hold->release_us = last_us + (renews ? 200 * SIM_MS : 0);
-        /* its renewal may reach a leader with a lower maximum */
+        /* Renew this lease, because the renewal may reach a leader with a lower max_lease. */
     } else if (request->may_exceed_max_lease) {
         hold->renew_us = now_us + sim_client_below(clients, lease_us * 9 / 10);
         hold->release_us = hold->renew_us + 300 * SIM_MS;

@@ -22,7 +22,7 @@ struct sim_hold {
     uint32_t lease_ms;    /* longest lease requested so far */
     uint32_t shortest_ms; /* shortest lease requested so far */
     bool was_renewed;     /* a renewal has been sent */
-    bool extends_only;    /* all its renewals are extend-only */
+    bool extends_only;    /* all its renewals use EXTEND_ONLY, which never shortens a lease */
     bool is_renewing;     /* a renewal is outstanding */
     bool is_unsure;       /* the last renewal failed, so the lease length is uncertain */
     uint64_t certain_us;  /* real time until which the client is certain to hold the lock */
@@ -48,7 +48,7 @@ struct sim_client {
     unsigned n_old;
 };
 
-/* A write in flight to the fenced store. */
+/* A write on its way to the simulated store that checks fencing tokens. */
 struct sim_write {
     struct lq_list in_clients;
     struct sim_clients *clients;
@@ -86,11 +86,13 @@ bool sim_client_chance(struct sim_clients *clients, unsigned percent);
 /* Performs one random action. */
 void sim_client_act(struct sim_client *client);
 
-/* If a short-lease acquire has had no response for its whole lease, sends another acquire for the
- * same key. The first may already be in the log, uncommitted, with an expired lease. */
+/* If a short-lease acquire has had no response for the length of its lease, sends another acquire
+ * for the same key. This covers the case where the first acquire is in the log but uncommitted, and
+ * its lease has already ended. */
 void sim_client_repeat_acquire(struct sim_client *client);
 
-/* Takes one step toward shutting the client down, in the fault-free phase. */
+/* Shuts the client down gradually in the fault-free phase. Each call may cancel some acquires, and
+ * closes the connection once the client has no requests or locks. */
 void sim_client_wind_down(struct sim_client *client);
 
 /* Returns the client's connection, opening one if necessary, or NULL if the node refuses. */
@@ -98,7 +100,8 @@ struct sim_link *sim_client_link(struct sim_client *client);
 
 /* ---- sim_client_requests.c: builds requests from frames that the client and server support. */
 
-/* Returns whether to use the level 2 frames (SHARE, EXTEND, WHO) on this connection. */
+/* Returns whether to use the requests of feature level 2 (SHARE, EXTEND, WHO) on this connection.
+ */
 bool sim_client_uses_level_2(struct sim_client *client, const struct sim_link *link);
 
 /* Queues an acquire with a random lease and a holder limit that suits the key. */
@@ -115,7 +118,8 @@ void sim_client_race_expiry(struct sim_client *client, uint32_t key);
 /* Queues a renewal of `hold`. Returns false if the connection does not support the needed frame. */
 bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 
-/* Queues a WHO query for `key`, if the client uses level 2 frames on its connection. */
+/* Queues a WHO query for the holders of `key`. Does nothing unless sim_client_uses_level_2() is
+ * true. */
 void sim_client_query_who(struct sim_client *client, uint32_t key);
 
 /* ---- sim_client_hold.c: management of held locks. */

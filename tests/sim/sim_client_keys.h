@@ -1,5 +1,5 @@
-/* Maps the key numbers that simulated clients use to names on the wire. A few keys are hot, most
- * are cold, and some have long names. */
+/* Maps the key numbers that simulated clients use to names on the wire. A few keys are heavily
+ * contended (hot), most are not, and some have long names. */
 #ifndef SIM_CLIENT_KEYS_H
 #define SIM_CLIENT_KEYS_H
 

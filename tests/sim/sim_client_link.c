@@ -57,8 +57,8 @@ static bool is_response_to(const struct sim_pending *request, const struct lq_fr
     }
 }
 
-/* Fails all outstanding requests. After an ERROR frame, they have not taken effect and never will.
- */
+/* Treats all outstanding requests as failed. Requests that have no response when an ERROR frame
+ * arrives have not taken effect and never will. */
 static void end_pending(struct sim_link *link)
 {
     while (link->n_pending > 0 && !sim_has_failed(link->sim)) {
@@ -71,8 +71,9 @@ static void end_pending(struct sim_link *link)
     }
 }
 
-/* Checks an ERROR frame. It is legitimate only if the client provoked it, the node is stopping, or
- * the node has no leader and the client did not send a protocol probe. */
+/* Checks an ERROR frame, which is legitimate in three cases: the client provoked it; the node is
+ * stopping; or the node has no leader and the client never announced support for FAILED responses
+ * (with a protocol probe). */
 static void on_error(struct sim_link *link, const struct lq_frame *frame)
 {
     bool is_fair = frame->code == LQ_WIRE_SHUTTING_DOWN ||

@@ -17,10 +17,11 @@ struct sim_pending {
     bool keeps_lease; /* renew for the current lease length, which is at least `lease_ms` */
     bool is_invalid;  /* a field is out of range */
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
-    bool was_repeated;         /* acquire: see sim_client_repeat_acquire */
-    bool is_brief;             /* acquire: see sim_client_acquire_briefly */
-    uint16_t limit;            /* acquire: the holder limit */
-    uint16_t index;            /* WHO: index of the holder to report */
+    /* acquire: a second acquire was sent for its key (sim_client_repeat_acquire) */
+    bool was_repeated;
+    bool is_brief;  /* acquire: its lease is near the minimum (sim_client_acquire_briefly) */
+    uint16_t limit; /* acquire: the most simultaneous holders allowed */
+    uint16_t index; /* WHO: index of the holder to report */
     uint32_t wait_ms, lease_ms;
     bool is_cancelled;
     uint32_t key;
@@ -49,12 +50,14 @@ struct sim_link {
     uint32_t node;
     unsigned number; /* client number, for the trace */
     uint64_t since_us;
-    bool is_closing;   /* the client sent EOF, or garbage that makes the node close */
-    bool is_slow;      /* the client has paused reading at some point */
-    bool has_probed;   /* sent a protocol probe, so it receives INFO and FAILED frames */
-    bool has_probed_3; /* sent the level 3 probe, so it gets INSTANCE and levels above 2 */
+    bool is_closing; /* the client sent EOF, or garbage that makes the node close */
+    bool is_slow;    /* the client has paused reading at some point */
+    bool has_probed; /* the client sent a protocol probe, which enables INFO and FAILED frames */
+    /* the client probed for feature level 3, which enables INSTANCE frames and reports of levels
+     * above 2 */
+    bool has_probed_3;
     bool has_instance;
-    uint64_t instance; /* instance id that the node last reported */
+    uint64_t instance; /* cluster instance id that the node last reported */
     bool is_ready;     /* readiness that the node last reported */
     uint8_t level;     /* feature level that the node last reported; 0 if none */
     struct lq_buffer in, out;
@@ -70,7 +73,8 @@ struct sim_link *sim_link_open(struct sim *sim, struct sim_checks *checks, uint3
  * link that is closing. */
 uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *request);
 
-/* Queues a protocol probe (a ping with a reserved nonce). It may be sent at any time. */
+/* Queues a protocol probe: a ping whose reserved nonce announces support for newer frames. It may
+ * be sent at any time. */
 void sim_link_probe(struct sim_link *link, uint64_t nonce);
 
 /* Queues a client name of `len` bytes (at most LQ_KEY_MAX) that is unique to this client. */
@@ -91,7 +95,8 @@ void sim_link_half_close(struct sim_link *link);
 /* Pauses reading, with buffer space for `bytes` more bytes. UINT64_MAX resumes reading. */
 void sim_link_window(struct sim_link *link, uint64_t bytes);
 
-/* Abort the connection, or simulate the loss of the client's host. Both free the link. */
+/* sim_link_close aborts the connection, and sim_link_vanish simulates the loss of the client's
+ * host. Both free the link. */
 void sim_link_close(struct sim_link *link);
 void sim_link_vanish(struct sim_link *link);
 

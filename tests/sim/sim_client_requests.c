@@ -5,11 +5,12 @@
 #include "lq_limits.h"
 #include "sim_client_impl.h"
 
-/* Range of the occasional long lease in SHARE. ACQUIRE and RENEW can only carry whole seconds. */
+/* Range of the occasional long lease in a SHARE request. The older ACQUIRE and RENEW requests can
+ * only carry whole seconds. */
 #define LONG_LEASE_MS 90000
 
-/* How often a client sends a level 2 frame before the cluster supports it. It must get a response.
- */
+/* Chance that a client sends a request of feature level 2 before the cluster supports that level.
+ * The node must still respond. */
 #define TOO_EARLY_PERCENT 3
 
 #define INVALID_PERCENT 1
@@ -150,7 +151,8 @@ static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
         request->keeps_lease = !hold->is_unsure && chance(client, 30);
         hold->lease_ms += request->keeps_lease ? 0 : (uint32_t)below(client, 1000 * more_s + 1);
     } else if (may_exceed_max_lease(client, hold->lease_ms)) {
-        return false; /* a RENEW above the maximum lease may close the connection */
+        /* do not renew: the node may close the connection if a RENEW exceeds max_lease */
+        return false;
     } else {
         hold->lease_ms = (hold->lease_ms + 999) / 1000 * 1000;
         hold->lease_ms += 1000 * (uint32_t)below(client, more_s + 1);
@@ -159,8 +161,8 @@ static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
     return true;
 }
 
-/* Builds an EXTEND_ONLY request. Any length is safe, since even a delayed one cannot shorten the
- * lease. Returns whether the connection supports the frame. */
+/* Builds an EXTEND_ONLY request. Any lease length is safe, because this request never shortens a
+ * lease, even if it is delayed. Returns whether the connection supports the request. */
 static bool draw_extension(struct sim_client *client, const struct sim_link *link,
                            struct sim_hold *hold, struct sim_pending *request)
 {

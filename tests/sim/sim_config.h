@@ -7,8 +7,8 @@
 #include "sim.h"
 
 struct sim_config {
-    bool is_extreme;       /* option values and request sizes are at their extremes */
-    bool is_mixed;         /* extreme, and each node picks new sizes at every start */
+    bool is_extreme; /* option values and request sizes are at their extremes */
+    bool is_mixed;   /* `is_extreme` is set, and each node picks new sizes every time it starts */
     bool varies_max_lease; /* each node picks a high or low max_lease at every start */
 };
 

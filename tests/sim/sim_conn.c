@@ -130,7 +130,7 @@ static void arrive_at_server(struct sim_conn *conn, const struct chunk *chunk)
 {
     if (conn->is_server_done) {
         if (!conn->is_client_done && (conn->node->is_up || !conn->node->is_silent)) {
-            /* the connection is closed or from an earlier boot */
+            /* the server has closed this connection, or has restarted since accepting it */
             send(conn, TO_CLIENT, RESET, NULL, 0);
         }
         return;

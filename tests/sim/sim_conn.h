@@ -4,7 +4,8 @@
 
 #include "sim_node.h"
 
-/* Passes received data to the node's sessions. Call before lq_hub_iterate in each iteration. */
+/* Passes received data to the node's sessions. Call this before lq_hub_iterate in each event loop
+ * iteration. */
 void sim_conn_read_all(struct sim_node *node);
 
 /* Writes pending session output and closes finished sessions. Call after lq_hub_iterate. */

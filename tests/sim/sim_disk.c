@@ -81,8 +81,9 @@ static void do_write(struct sim_disk *disk, const struct sim_op *op, bool is_cra
     write_sectors(disk, target(disk, &op->write, SIM_FILE_SEGMENT), &op->write, extent);
 }
 
-/* Starts a segment in three steps: write the header, rename the file, seal the previous segment.
- * Each step is durable before the next begins. A crash interrupts a random step. */
+/* Starts a journal segment in three steps: write its header, rename the file, and mark the previous
+ * segment as complete (seal it). Each step is durable before the next begins. A crash interrupts a
+ * random step. */
 static void do_segment(struct sim_disk *disk, const struct sim_op *op, bool is_crash)
 {
     unsigned step = is_crash ? (unsigned)sim_between(world(disk), 0, 2) : 3;
@@ -158,7 +159,8 @@ static void do_snapshot_finish(struct sim_disk *disk, const struct sim_op *op, b
     }
     sim_disk_remove(disk,
                     sim_disk_find(disk, SIM_FILE_SNAPSHOT, op->snapshot.index, op->snapshot.term));
-    part = sim_disk_find_part(disk, &op->snapshot); /* the removal may have moved the file */
+    /* look it up again, because the removal invalidated the pointer */
+    part = sim_disk_find_part(disk, &op->snapshot);
     LQ_CHECK(part != NULL);
     part->kind = SIM_FILE_SNAPSHOT;
     part->is_incoming = false;

@@ -56,7 +56,8 @@ struct sim_disk {
 void sim_disk_init(struct sim_disk *disk, struct sim_node *node);
 void sim_disk_done(struct sim_disk *disk);
 
-/* Queues a disk effect from the replica. Its completion is delivered as an input to the node. */
+/* Queues a disk request (an effect) from the replica. Its completion is delivered to the node as a
+ * struct sim_input. */
 void sim_disk_submit(struct sim_disk *disk, const struct lq_effect *effect);
 
 /* Stalls all requests until `until_us`. A time that is not in the future ends a stall. */
@@ -69,7 +70,8 @@ void sim_disk_crash(struct sim_disk *disk);
 /* Deletes all files. */
 void sim_disk_wipe(struct sim_disk *disk);
 
-/* Save a copy of a stopped node's files, replace the files with that copy, or discard the copy. */
+/* These functions save a copy of a stopped node's files, replace the files with that copy, and
+ * discard the copy. */
 void sim_disk_save(struct sim_disk *disk);
 void sim_disk_restore(struct sim_disk *disk);
 void sim_disk_drop_saved(struct sim_disk *disk);

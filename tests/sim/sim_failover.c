@@ -32,8 +32,9 @@ struct measurement {
     struct load loads[NODES];
     uint32_t lost; /* id of the killed leader; 0 until it is killed */
     uint64_t lost_us, term;
-    uint64_t n_granted[NODES + 1]; /* grants by each survivor before it saw a new term */
-    uint64_t us;                   /* the measured failover time */
+    /* per node, the number of grants that it made before it saw a new term */
+    uint64_t n_granted[NODES + 1];
+    uint64_t us; /* the measured failover time */
 };
 
 static void on_bytes(void *client, const uint8_t *bytes, size_t len)

@@ -71,7 +71,8 @@ static void inject_crash(struct sim *sim)
     default:
         sim_node_crash(node, SIM_DEATH_PROCESS);
         sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 1, 8000));
-        node->dies_writing = sim_percent(sim, 30); /* crash again while catching up */
+        /* sometimes crash again during a disk write after the restart */
+        node->dies_writing = sim_percent(sim, 30);
         break;
     }
 }
@@ -205,7 +206,8 @@ static void inject_one_way(struct sim *sim)
     }
 }
 
-/* Only notifies the checker. The network itself is flaky throughout the fault phase. */
+/* Tells the checker that all nodes are affected by a fault. There is nothing to inject, because
+ * begin_flaky() made the network unreliable for the whole fault phase. */
 static void inject_flaky(struct sim *sim)
 {
     for (uint32_t id = 1; id <= sim->n_nodes && sim->checks != NULL; id++) {
@@ -221,9 +223,9 @@ static void begin_flaky(struct sim *sim)
     sim->network.damage = sim_percent(sim, 50) ? (unsigned)sim_between(sim, 1, 200) : 0;
 }
 
-/* Crashes a node, often the leader, and partitions two nodes from each other, so that both may
- * campaign in the same term. Nodes crash right after voting and lose any state that is not durable.
- */
+/* Tests that votes are durable. Crashes a node, often the leader, and partitions two nodes from
+ * each other so that both may campaign in the same term. Each node then crashes right after voting,
+ * and loses any state that is not on disk. */
 static void inject_voter(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim), *one = draw_up(sim), *other = draw_up(sim);
@@ -349,8 +351,9 @@ static void inject_flip(struct sim *sim)
 
 /* ---- Memory. */
 
-/* Corrupts a node's state by adding a closed origin that is not in the log. The origin is harmless,
- * but the node's digest now differs from its peers', so the node must stop. */
+/* Corrupts a node's in-memory state by applying two commands that are not in the log. They only
+ * leave a record of a nonexistent node, which is harmless. But the node's digest now differs from
+ * that of its peers, so the node must stop. */
 static void inject_corrupt_state(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
@@ -457,9 +460,9 @@ static void enable_mix(struct sim *sim)
 {
     for (uint64_t n = sim_between(sim, 2, 6); n > 0; n--) {
         unsigned kind = (unsigned)sim_between(sim, 0, SIM_N_FAULTS - 1);
-        /* Two faults are never mixed with others. While other nodes are down, a corrupted state
-         * could win the majority or spread through a snapshot. A distant node changes all timeouts.
-         */
+        /* Two faults are never mixed with others. A corrupted state could win a majority or spread
+         * through a snapshot while other nodes are down. A high-latency node (FAR) changes all
+         * timeouts. */
         enable(sim,
                kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_FAR ? SIM_FAULT_CRASH : kind);
     }

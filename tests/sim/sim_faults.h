@@ -6,11 +6,11 @@
 #include "sim.h"
 
 enum sim_fault {
-    SIM_FAULT_CRASH,         /* a process crashes, possibly between two effects, and restarts */
-    SIM_FAULT_POWER,         /* a machine loses power and later reboots */
-    SIM_FAULT_VOTER,         /* nodes restart right after voting, while two are partitioned */
-    SIM_FAULT_ALL,           /* all nodes crash at the same time */
-    SIM_FAULT_PAUSE,         /* a process is paused for a while */
+    SIM_FAULT_CRASH, /* a process crashes, possibly between two effects, and restarts */
+    SIM_FAULT_POWER, /* a machine loses power and later reboots */
+    SIM_FAULT_VOTER, /* nodes restart right after voting, while two nodes cannot reach each other */
+    SIM_FAULT_ALL,   /* all nodes crash at the same time */
+    SIM_FAULT_PAUSE, /* a process is paused for a while */
     SIM_FAULT_PARTITION,     /* the network splits in two */
     SIM_FAULT_ONE_WAY,       /* some paths are blocked in one or both directions */
     SIM_FAULT_FLAKY,         /* messages are lost, duplicated, reordered or corrupted */
@@ -24,7 +24,7 @@ enum sim_fault {
     SIM_FAULT_LEAVE,         /* a process is stopped gracefully and restarted */
     SIM_FAULT_FAR,           /* one node has high latency throughout; nodes crash occasionally */
     SIM_FAULT_LOOP,          /* a process is restarted tens or hundreds of times */
-    SIM_FAULT_FALLBACK,      /* peer connections fall back to version 1 of HELLO */
+    SIM_FAULT_FALLBACK,      /* peer connections fall back to version 1 of the HELLO handshake */
     SIM_FAULT_ROLLBACK,      /* a disk is rolled back to an older copy */
     SIM_FAULT_BOOTSTRAP,     /* initial members start on empty disks while later members run */
     SIM_N_FAULTS,
@@ -34,7 +34,7 @@ enum sim_fault {
 enum sim_goal_kind {
     SIM_GOAL_VOTER,   /* a voter */
     SIM_GOAL_REMOVED, /* removed from the cluster */
-    SIM_GOAL_STANDBY, /* a standby */
+    SIM_GOAL_STANDBY, /* a standby (a member that does not vote) */
 };
 
 struct sim_goal {
@@ -70,7 +70,8 @@ uint32_t sim_leader(struct sim *sim);
 
 void sim_operator_start(struct sim *sim);
 
-/* Queues a membership goal, unless SIM_GOALS_MAX are already queued. */
+/* Queues a membership change for the simulated operator, unless SIM_GOALS_MAX are already queued.
+ */
 void sim_operator_want(struct sim *sim, const struct sim_goal *goal);
 
 /* Returns whether the cluster can currently survive the loss of this node's disk. */

@@ -3,8 +3,9 @@
  * triggers a reset. A node keeps dialing while it has no connection.
  *
  * As with TCP retransmission, messages on a blocked path wait until the path reopens or each end
- * times out after about 12 s. Some runs drop these messages instead, except for HELLO: its receiver
- * would never consider the link up, and the sender would never find out. */
+ * times out after about 12 s. Some runs drop these messages instead. The HELLO handshake is never
+ * dropped, because its receiver would never consider the link up, and the sender would never find
+ * out. */
 #include "sim_network.h"
 
 #include "lq_mem.h"
@@ -16,9 +17,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TICK_US  (50 * SIM_MS)
-#define GIVE_UP  (12 * SIM_S) /* timeout of a connection that delivers nothing */
-#define FULL     (256 * 1024) /* queued bytes on a path before the sender is notified */
+#define TICK_US (50 * SIM_MS)
+#define GIVE_UP (12 * SIM_S) /* a connection that delivers nothing for this long is closed */
+/* with more bytes than this queued, the sender is told that the path is full */
+#define FULL     (256 * 1024)
 #define NOT_FULL (64 * 1024)
 
 static void on_tick(struct sim *sim, void *argument);
@@ -80,7 +82,7 @@ static uint64_t draw_latency(struct sim *sim, const struct sim_path *path)
     return us;
 }
 
-/* ---- Inputs in flight. */
+/* ---- Messages and connection events in flight. */
 
 static void on_arrival(struct sim *sim, void *argument);
 
@@ -158,7 +160,8 @@ void sim_network_leave(struct sim *sim, const struct sim_input *input)
 
 static void dial(struct sim *sim, uint32_t from, uint32_t to);
 
-/* Discards an input for an unknown connection, and replies with a reset if the machine is up. */
+/* Discards a message or event for an unknown connection. Replies with a reset if the receiving
+ * machine is up. */
 static void bounce(struct sim *sim, struct sim_input *input)
 {
     const struct sim_node *node = &sim->nodes[input->to];
@@ -212,9 +215,9 @@ static void on_arrival(struct sim *sim, void *argument)
 
 /* ---- Connections. */
 
-/* Returns whether two nodes use version 1 of HELLO although both support version 2. loquetd falls
- * back only while the log is at feature level 1. Version 1 cannot reveal a disk rollback, so a
- * rolled-back node never uses it here. */
+/* Returns whether two nodes use version 1 of the HELLO handshake although both support version 2.
+ * loquetd does this only while the log is at feature level 1. Version 1 cannot reveal a disk
+ * rollback, so the simulator never uses it for a node whose disk was rolled back. */
 static bool falls_back(const struct sim_node *a, const struct sim_node *b)
 {
     return (a->falls_back || b->falls_back) && !a->is_wiped && !b->is_wiped &&
@@ -247,7 +250,8 @@ static bool knows(struct sim *sim, uint32_t node, uint32_t peer)
     return lq_members_find(lq_replica_members(sim->nodes[node].replica), peer) != NULL;
 }
 
-/* Completes a dial after one round trip. The input goes from the dialed node to the dialer. */
+/* Completes a connection attempt after one round trip. `argument` is the reply, which travels from
+ * the dialed node to the dialing node. */
 static void on_dialed(struct sim *sim, void *argument)
 {
     struct sim_input *input = argument;

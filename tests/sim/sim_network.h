@@ -7,12 +7,13 @@
 
 /* For paths[a][b]: node a's view of its connection to node b, and the path from a to b. */
 struct sim_path {
-    uint64_t connection;      /* connection id as a's kernel sees it; 0 if none */
-    uint64_t linked;          /* id of the connection that a's process has accepted */
-    bool was_refused;         /* a refusal was reported since the connection last broke */
-    bool may_refuse;          /* a connection existed before, so a refusal is worth reporting */
-    bool is_blocked;          /* nothing gets through from a to b */
-    bool is_full;             /* a's process was notified that the send buffer is full */
+    uint64_t connection; /* connection id as a's kernel sees it; 0 if none */
+    uint64_t linked;     /* id of the connection whose handshake node a has accepted */
+    /* node a was already told "connection refused" since the connection last broke */
+    bool was_refused;
+    bool may_refuse; /* node a had a connection before, so it is told if a redial is refused */
+    bool is_blocked; /* nothing gets through from a to b */
+    bool is_full;    /* a's process was notified that the send buffer is full */
     uint64_t broken_since_us; /* when the connection stopped working; 0 if it works */
     uint64_t last_us;         /* arrival time of the latest message, to keep delivery in order */
     uint64_t queued_bytes;
@@ -23,7 +24,7 @@ struct sim_path {
 struct sim_network {
     struct sim_path paths[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1];
     uint64_t n_connections;
-    struct lq_list moving; /* all inputs in flight */
+    struct lq_list moving; /* all messages and connection events in flight */
     uint32_t jitter_us;
     uint32_t far_us; /* one-way latency to the distant node; 0 if there is none */
     /* Rates of message faults that TCP would normally prevent, in hundredths of a percent. */
@@ -59,7 +60,8 @@ void sim_network_set_zone(struct sim *sim, uint32_t node, enum sim_zone zone);
  * Unless `is_in_order` is set, it may overtake earlier inputs. */
 void sim_network_move(struct sim *sim, struct sim_input *input, bool is_in_order);
 
-/* Subtracts a delivered or lost message from its path's queued bytes. Ignores other inputs. */
+/* Subtracts a delivered or lost message from its path's queued bytes. Does nothing if `input` is
+ * not a message. */
 void sim_network_leave(struct sim *sim, const struct sim_input *input);
 
 /* Formats a message for the trace. Returns false if the message is too routine to trace. */

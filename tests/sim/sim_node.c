@@ -9,7 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* A node is considered to be busy-looping after this many idle iterations without sleeping. */
+/* A node is considered to be busy-looping after this many event loop iterations with no input and
+ * no sleep. */
 #define IDLE_MAX 2000
 
 /* Time limits for a graceful stop as a whole, and for sending the final responses to clients. */
@@ -168,8 +169,8 @@ static struct lq_hub *new_hub(struct sim_node *node)
     return lq_hub_new(&options, lq_replica_backend(node->replica));
 }
 
-/* Retires a node that refuses to start. Fails the run unless its disk was deliberately corrupted.
- */
+/* Marks a node that refuses to start as permanently down. Fails the run unless the node's disk was
+ * deliberately corrupted. */
 static void refuse(struct sim_node *node, const char *text)
 {
     sim_trace(node->sim, "%u   refuses to start: %s", node->id, text);

@@ -15,10 +15,12 @@
 enum sim_input_kind {
     SIM_INPUT_LINK_UP,   /* uses `peer`, `connection` and `hello` */
     SIM_INPUT_LINK_DOWN, /* uses `peer`; `flag` means the connection was refused */
-    SIM_INPUT_REFUSAL,   /* uses `peer` and `connection`; `number` is the peer's verdict */
+    SIM_INPUT_REFUSAL,   /* `peer` rejected the handshake on `connection`; `number` is the reason */
     SIM_INPUT_LINK_FULL, /* uses `peer`; `flag` means the send buffer is full */
-    SIM_INPUT_MESSAGE,   /* uses `peer`, `connection` and `bytes`; `flag` means corrupted */
-    /* `disk` request done; `flag` means no space; reads set `number` (offset) and `bytes` */
+    /* uses `peer`, `connection` and `bytes`; `flag` means that the message was corrupted */
+    SIM_INPUT_MESSAGE,
+    /* A request of kind `disk` completed. `flag` means that the disk is full. For a read, `number`
+     * is the offset and `bytes` is the data. */
     SIM_INPUT_DISK,
     SIM_INPUT_CHANGE, /* membership change of kind `number` for node `peer` */
 };
@@ -38,14 +40,16 @@ struct sim_input {
 /* A node can reach only the nodes in its own zone. */
 enum sim_zone {
     SIM_ZONE_MAIN,
-    SIM_ZONE_APART, /* a rolled-back node, and a peer that cannot detect the rollback */
+    /* for a node whose disk was rolled back, and a peer that cannot detect the rollback */
+    SIM_ZONE_APART,
     SIM_ZONE_ALONE, /* isolated from all other nodes */
 };
 
 struct sim_node {
     struct sim *sim;
     uint32_t id;
-    uint32_t place; /* the number in its address: its own id, or that of a node it replaced */
+    /* N in its address "nodeN:1": its own id, or the id of a node that it replaced */
+    uint32_t place;
     bool is_up, is_paused, is_leaving, began_stop, began_leave;
     bool is_gone;              /* will never be restarted */
     bool is_wiped;             /* lost its disk, so this node id is no longer usable */
@@ -53,7 +57,7 @@ struct sim_node {
     bool is_corrupted;         /* its in-memory state was deliberately corrupted */
     bool is_flipped;           /* a bit on its disk was flipped, so it may refuse to start */
     bool is_added;             /* added during the run; not an initial member */
-    bool serves_first;         /* each iteration writes to clients before executing effects */
+    bool serves_first;         /* its event loop writes to clients before doing disk and peer I/O */
     bool is_silent;            /* its machine died without closing its connections */
     uint8_t level, next_level; /* highest feature level it supports now, and after the next start */
     uint64_t started_us;
@@ -62,29 +66,36 @@ struct sim_node {
     uint64_t clock_offset_us;
     uint64_t start_event; /* event id of a scheduled start, or 0 */
     uint64_t turn_event, turn_us;
-    uint64_t lag_us, lagged_us; /* length and time of its last stalled iteration */
-    uint64_t now_ms;            /* its clock reading in the latest iteration */
-    uint64_t loop_us;           /* delay from an input to the iteration that handles it */
-    unsigned crash_in;          /* crash after this many more effects; 0 if not planned */
-    bool dies_writing;          /* crash during a disk operation that can complete partially */
-    unsigned dies_voting;       /* crash right after each of the next this many votes */
-    unsigned n_idle;            /* consecutive iterations with no input and an expired deadline */
+    /* duration of its last stalled event loop iteration, and when that happened */
+    uint64_t lag_us, lagged_us;
+    uint64_t now_ms; /* its clock reading in the latest event loop iteration */
+    /* delay from an event's arrival to the event loop iteration that handles it */
+    uint64_t loop_us;
+    /* crash after executing this many more I/O requests (effects); 0 for no crash */
+    unsigned crash_in;
+    bool dies_writing;    /* crash during a disk operation that can complete partially */
+    unsigned dies_voting; /* number of upcoming votes that are each followed by a crash */
+    unsigned n_idle; /* consecutive event loop iterations with no input and an expired deadline */
     enum sim_zone zone;
-    bool falls_back;           /* its connections use version 1 of HELLO where possible */
-    unsigned restarts_left;    /* remaining steps of its restart loop; 0 if not in one */
-    uint64_t restart_boot_max; /* the restart loop ends once the boot number exceeds this */
-    /* After a disk rollback: the peers whose logs record a boot that this node's disk lacks. */
+    bool falls_back; /* its connections use version 1 of the HELLO handshake where possible */
+    unsigned restarts_left; /* remaining restarts in its restart loop; 0 if not in one */
+    /* the restart loop ends once the node's start counter (boot) exceeds this */
+    uint64_t restart_boot_max;
+    /* After this node's disk is rolled back: which peers can detect that. Their logs mention a run
+     * (boot) of this node that its disk no longer knows of. */
     bool detected_by[SIM_NODES_MAX + 1];
     /* The node temporarily runs on an empty directory, hidden from the checker (sim_bootstrap.c).
      */
     bool is_unmounted;
     bool is_in_survivors_reach;
-    bool has_met_survivor; /* this process received a HELLO from a node that has state */
+    /* since starting, it received a HELLO from a member of the existing cluster */
+    bool has_met_survivor;
     struct lq_replica *replica;
     struct lq_hub *hub;
     struct lq_list inputs;
-    struct lq_list conns;         /* server side of its client connections */
-    struct lq_list ready, served; /* connections to read from, and to write to, in this iteration */
+    struct lq_list conns; /* server side of its client connections */
+    /* connections to read from, and to write to, in this event loop iteration */
+    struct lq_list ready, served;
     struct sim_disk disk;
 };
 
@@ -92,7 +103,8 @@ struct sim_node {
 void sim_node_init(struct sim_node *node, struct sim *sim, uint32_t id);
 void sim_node_done(struct sim_node *node);
 
-/* Starts the node from the contents of its disk. Does nothing if it is up, gone or corrupted. */
+/* Starts the node from the contents of its disk. Does nothing if the node is running, permanently
+ * down or corrupted. */
 void sim_node_start(struct sim_node *node);
 void sim_node_start_at(struct sim_node *node, uint64_t us);
 
@@ -110,11 +122,11 @@ void sim_node_resume(struct sim_node *node);
 /* Allocates an input with a copy of `bytes`. If `bytes` is NULL, the caller fills in the data. */
 struct sim_input *sim_input_new(enum sim_input_kind kind, const uint8_t *bytes, size_t len);
 
-/* Queues `input` for the node's next iteration and takes ownership. Drops it if the node is down.
- */
+/* Queues `input` for the node's next event loop iteration and takes ownership of it. Frees the
+ * input if the node is down. */
 void sim_node_input(struct sim_node *node, struct sim_input *input);
 
-/* Schedules an iteration, for example because client data has arrived. */
+/* Schedules an event loop iteration, for example because client data has arrived. */
 void sim_node_wake(struct sim_node *node);
 
 /* Returns the real time at which the node's clock will read `clock_ms`. */
@@ -127,7 +139,7 @@ void sim_node_end_leave(struct sim_node *node);
  * sim_node_sleep, unless the process exits. */
 void sim_node_turn(struct sim_node *node, uint64_t now_ms);
 
-/* Schedules the next iteration for the hub's next deadline. */
+/* Schedules the next event loop iteration for the node's earliest timer (lq_hub_deadline). */
 void sim_node_sleep(struct sim_node *node);
 
 #endif

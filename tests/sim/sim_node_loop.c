@@ -1,5 +1,6 @@
-/* One iteration of a node's event loop, in the order that lq_replica.h specifies: timers, events,
- * sessions, one batch, effects. */
+/* One iteration of a node's event loop, in the order that lq_replica.h specifies: run timers,
+ * handle events, serve client sessions, flush one batch, and execute the replica's I/O requests
+ * (effects). */
 #include "sim_checks.h"
 #include "sim_conn.h"
 #include "sim_world.h"
@@ -130,7 +131,7 @@ static void handle_input(struct sim_node *node, const struct sim_input *input)
 }
 
 /* Advances a graceful stop as loquetd does: transfer leadership, cancel waiting requests, and then
- * close the node's origin. */
+ * announce that this node submits no more commands (close its origin). */
 static void continue_leaving(struct sim_node *node)
 {
     if (!node->began_stop) {
@@ -158,7 +159,7 @@ static void handle_inputs(struct sim_node *node)
     }
 }
 
-/* ---- Effects. */
+/* ---- Effects: the I/O that the replica requests. */
 
 static void trace_note(struct sim_node *node, const struct lq_effect *effect)
 {
@@ -210,7 +211,7 @@ static void stop(struct sim_node *node, const char *text)
     sim_node_crash(node, SIM_DEATH_PROCESS);
 }
 
-/* Returns whether a crash can leave this effect partially complete. */
+/* Returns whether a crash can leave this I/O request partially complete. */
 static bool is_large(const struct lq_effect *effect)
 {
     return (effect->kind == LQ_EFFECT_WRITE && effect->write.len > LQ_SECTOR) ||
@@ -218,7 +219,7 @@ static bool is_large(const struct lq_effect *effect)
            effect->kind == LQ_EFFECT_SNAPSHOT_FINISH;
 }
 
-/* Returns whether the effect's messages include a granted vote (not a pre-vote). */
+/* Returns whether the messages to be sent include a granted vote (not a pre-vote). */
 static bool has_vote(const struct lq_effect *effect)
 {
     const uint8_t *bytes = effect->bytes, *body;
@@ -253,11 +254,12 @@ static void on_death(struct sim *sim, void *argument)
     if (node->is_up) {
         sim_node_crash(node, sim_percent(sim, 70) ? SIM_DEATH_PROCESS : SIM_DEATH_MACHINE);
         sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 3000) * SIM_MS);
-        node->dies_writing = sim_percent(sim, 40); /* crash again while catching up */
+        /* sometimes crash again during a disk write after the restart */
+        node->dies_writing = sim_percent(sim, 40);
     }
 }
 
-/* Executes one effect. Returns false if the process has exited. */
+/* Executes one of the replica's I/O requests. Returns false if the node's process has exited. */
 static bool execute(struct sim_node *node, const struct lq_effect *effect)
 {
     switch (effect->kind) {
@@ -317,10 +319,11 @@ static bool execute_all(struct sim_node *node)
     return true;
 }
 
-/* ---- The iteration. */
+/* ---- The event loop iteration. */
 
-/* Returns the clock reading at the start of the iteration. Some iterations are slow or preempted,
- * so they process messages that were sent after this reading. */
+/* Returns the node's clock reading at the start of this event loop iteration. Sometimes it returns
+ * an earlier time, to simulate a slow or preempted iteration that processes messages sent after it
+ * read the clock. */
 static uint64_t began_ms(const struct sim_node *node, uint64_t now_ms)
 {
     bool is_long = sim_between(node->sim, 0, 7) == 0;

@@ -63,7 +63,7 @@ static const struct lq_members *members_of_leader(struct sim *sim)
     return leader == 0 ? NULL : lq_replica_members(sim->nodes[leader].replica);
 }
 
-/* ---- Goals. */
+/* ---- Goals: the membership changes that the operator has queued. */
 
 /* Returns whether this seed replaces members with a single request, as half of all seeds do. A
  * separate generator is used, so the run's other random choices are unaffected. */
@@ -73,8 +73,9 @@ static bool replaces_at_once(const struct sim *sim)
     return lq_rand_below(&rand, 2) == 0;
 }
 
-/* Returns whether the next two goals should be combined into one replace request. A corrupted node
- * is always removed first, so that it cannot pass its state to its replacement. */
+/* Returns whether the next two queued changes, a removal and an addition, should be combined into
+ * one replace request. A corrupted node is always removed first, so that it cannot pass its state
+ * to its replacement. */
 static bool is_replacement(const struct sim *sim)
 {
     const struct sim_goal *goals = sim->faults.goals;
@@ -93,8 +94,8 @@ static uint32_t place_of(struct sim *sim, uint32_t old_node, uint32_t new_node)
     return sim->nodes[new_node].place;
 }
 
-/* Sends the replace request to the leader, unless it is paused. Returns true once it is complete.
- */
+/* Sends the replace request to the leader, unless the leader is paused. Returns true once the
+ * replacement is complete. */
 static bool step_of_replacement(struct sim *sim)
 {
     static const char *const results[] = {"done", "started", "busy", "not leader", "invalid"};
@@ -112,7 +113,7 @@ static bool step_of_replacement(struct sim *sim)
     return result == LQ_CHANGE_DONE;
 }
 
-/* Takes one step toward `goal`. Returns true once the goal is reached. */
+/* Requests the next membership change that `goal` needs. Returns true once the goal is reached. */
 static bool step_towards(struct sim *sim, const struct sim_goal *goal)
 {
     const struct lq_members *members = members_of_leader(sim);
@@ -243,8 +244,8 @@ static bool others_have_log_of(struct sim *sim, const struct lq_members *members
     return true;
 }
 
-/* Committed entries are on a quorum of voters. One voter may lose its disk if no other has, and if
- * the cluster has made enough progress to distinguish a wiped node from a new one. */
+/* Committed entries are on a quorum of voters, so one voter may lose its disk if no other voter
+ * has. The cluster must also have committed enough entries to tell a wiped node from a new one. */
 bool sim_operator_can_lose(struct sim *sim, uint32_t node)
 {
     const struct lq_members *members = members_of_leader(sim);
@@ -301,7 +302,7 @@ void sim_operator_change(struct sim *sim)
     if (draw < 40 && members->n < 7) {
         sim_operator_grow(sim);
     } else if (has_lost(sim, members)) {
-        return; /* shrinking the cluster could leave it dependent on the lost node */
+        return; /* do nothing: a smaller cluster might need the lost node for its quorum */
     } else if (draw < 65 && lq_members_n_voters(members) > 2 && replaces_at_once(sim)) {
         sim_operator_replace(sim, member->node);
     } else if (draw < 65 && lq_members_n_voters(members) > 2) {

@@ -1,5 +1,5 @@
-/* Restart loops, and fallback to version 1 of HELLO. These faults damage no disk, so no node may be
- * refused or stop itself. */
+/* Restart loops, and fallback to version 1 of the HELLO handshake. These faults damage no disk, so
+ * no node may be rejected by its peers or stop itself. */
 #include "sim_checks.h"
 #include "sim_world.h"
 
@@ -23,7 +23,8 @@ static void on_restart(struct sim *sim, void *argument)
     }
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_node_start(node);
-    /* Most boots last long enough to persist their boot number, and a few to connect and vote. */
+    /* Usually let the process run just long enough to persist its start counter (boot number), and
+     * occasionally long enough to connect and vote. */
     (void)sim_at(sim,
                  sim->now_us + sim_between(sim, write_us, 6 * write_us) +
                      (sim_percent(sim, 5) ? sim_between(sim, 0, 100 * SIM_MS) : 0),
@@ -75,8 +76,8 @@ static void break_links(struct sim *sim, const struct sim_node *node)
     }
 }
 
-/* Ends the fallback. Like loquetd, the node reconnects once it learns that its peers support
- * version 2. */
+/* Ends the use of HELLO version 1. Like loquetd, the node reconnects once it learns that its peers
+ * support version 2. */
 static void on_fallback_over(struct sim *sim, void *argument)
 {
     struct sim_node *node = argument;

@@ -1,7 +1,9 @@
-/* The disk rollback scenario. The operator copies a node's disk, restarts the node, and later
- * restores the copy. A supervisor restarts the rolled-back node many times while it is isolated, or
- * can reach only a peer that missed its later boot. The node then reconnects to the cluster and
- * must not participate.
+/* The disk rollback scenario. The operator copies a node's disk and restarts the node. Later the
+ * operator restores the copy, which erases all knowledge of that later boot (run of the process).
+ *
+ * A supervisor then restarts the node many times. Meanwhile the node is isolated, or can reach only
+ * one peer that never saw the erased boot. Finally the node reconnects to the cluster, and must not
+ * take part in Raft.
  *
  * The scenario stays within the guarantees of docs/operations.md: all nodes run the current
  * release, and the rolled-back node cannot form a quorum with peers that are unable to detect the
@@ -14,7 +16,7 @@
 #define GIVE_UP_US   (15 * SIM_S)
 #define RESTARTS_MAX 400
 
-/* A HELLO message covers this many boot numbers before the current one. */
+/* A HELLO message describes this many of the sender's earlier boots (process starts). */
 #define NEAR_BOOTS 64
 
 /* ---- Checks. */
@@ -47,7 +49,7 @@ void sim_rollback_check_refusal(struct sim *sim, uint32_t refuser, const struct 
     }
 }
 
-/* ---- Steps. */
+/* ---- Stages of the scenario. */
 
 static void finish(struct sim *sim)
 {
@@ -64,8 +66,8 @@ static void finish(struct sim *sim)
     }
 }
 
-/* Partitions a random peer so that it misses the later boot. This needs at least five voters, so
- * that the peer and the rolled-back node do not form a quorum. */
+/* Partitions a random peer, so that it does not see the node restart after its disk is copied. This
+ * needs at least five voters, so that the peer and the rolled-back node do not form a quorum. */
 static void set_one_apart(struct sim *sim, const struct sim_node *node, size_t n_voters)
 {
     struct sim_node *other = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
@@ -97,8 +99,8 @@ static bool has_index(const struct sim_node *node, uint64_t applied, uint64_t du
            status.durable_index >= durable;
 }
 
-/* Returns whether all reachable voters have recorded the node's later boot and stored every entry
- * that the node has acknowledged. */
+/* Returns whether all reachable voters have stored two things: the log entry showing that the node
+ * restarted after its disk was copied, and every entry that the node has acknowledged. */
 static bool is_later_start_known(struct sim *sim, const struct sim_node *node)
 {
     struct sim_rollback *rollback = &sim->scenarios.rollback;
@@ -133,7 +135,8 @@ static void roll_back(struct sim *sim, struct sim_node *node)
         node->detected_by[id] = has_index(&sim->nodes[id], rollback->open_index, 0);
     }
     sim_network_set_zone(sim, node->id, SIM_ZONE_APART);
-    if (sim_percent(sim, 70)) { /* restart until the erased boot is too old to appear in HELLO */
+    /* restart until the boot number that the rollback erased is too old to appear in HELLO */
+    if (sim_percent(sim, 70)) {
         sim_restarts_begin(node, RESTARTS_MAX, rollback->later_boot + NEAR_BOOTS);
     } else {
         sim_restarts_begin(node, (unsigned)sim_between(sim, 1, 20), UINT64_MAX);
@@ -199,7 +202,9 @@ void sim_rollback_inject(struct sim *sim)
                                             .rollback = {.step = SIM_ROLLBACK_COPYING,
                                                          .node = node->id,
                                                          .end_us = sim->now_us + GIVE_UP_US}};
-    if (sim_percent(sim, 30)) { /* make the last boot on the copy one that no peer has seen */
+    /* Restart in isolation first, so that no peer has seen the last boot number on the copied disk.
+     */
+    if (sim_percent(sim, 30)) {
         sim_restarts_alone(node, 2);
     }
     on_step(sim, node);

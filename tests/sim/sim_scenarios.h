@@ -6,38 +6,42 @@
 
 /* The steps of rolling a data directory back to an older copy (sim_rollback.c). */
 enum sim_rollback_step {
-    SIM_ROLLBACK_COPYING,    /* wait for any restart loop to end, then copy the disk */
-    SIM_ROLLBACK_RUNNING,    /* wait until the peers' logs record a later boot of the node */
-    SIM_ROLLBACK_RESTARTING, /* restart repeatedly from the copy, isolated from those peers */
-    SIM_ROLLBACK_REJOINING,  /* the rolled-back node can reach all peers */
+    SIM_ROLLBACK_COPYING, /* wait for any restart loop to end, then copy the disk */
+    /* wait until the peers' logs show that the node restarted after the copy */
+    SIM_ROLLBACK_RUNNING,
+    /* restart repeatedly from the copy, isolated from the peers that can detect it */
+    SIM_ROLLBACK_RESTARTING,
+    SIM_ROLLBACK_REJOINING, /* the rolled-back node can reach all peers */
 };
 
 struct sim_rollback {
     enum sim_rollback_step step;
     uint32_t node;
-    uint64_t end_us;     /* when the scenario ends, regardless of its step */
-    uint64_t later_boot; /* the boot that the copy lacks; 0 until that boot serves clients */
-    uint64_t open_index; /* a log that reaches this index records that boot */
+    uint64_t end_us; /* when the scenario ends, even if it has not reached its last step */
+    /* boot number of the node's run after the copy; 0 until that run serves clients */
+    uint64_t later_boot;
+    uint64_t open_index; /* any log that reaches this index contains evidence of `later_boot` */
 };
 
 struct sim_scenarios {
-    bool is_running; /* excludes other scenarios, disk losses and membership changes */
+    bool is_running; /* while set, no other scenario, disk loss or membership change starts */
     struct sim_rollback rollback;
     uint64_t mount_us; /* when the initial members get their real disks back (sim_bootstrap.c) */
 };
 
 /* ---- sim_restarts.c */
 
-/* Kills and restarts the node `count` times in quick succession. Stops early when the boot number
- * exceeds `boot_max` or fault injection ends. Does nothing if the node is already in a restart
- * loop. */
+/* Kills and restarts the node `count` times in quick succession. Stops early when the node's start
+ * counter (boot number) exceeds `boot_max`, or when fault injection ends. Does nothing if the node
+ * is already in a restart loop. */
 void sim_restarts_begin(struct sim_node *node, unsigned count, uint64_t boot_max);
 
 /* Runs a restart loop with the node isolated, then restarts it once more with its peers reachable.
  */
 void sim_restarts_alone(struct sim_node *node, unsigned count);
 
-/* Restarts a healthy node up to 300 times, as a supervisor might, isolated or not. */
+/* Restarts a healthy node up to 300 times, as a supervisor might. The node is sometimes isolated
+ * meanwhile. */
 void sim_restarts_inject(struct sim *sim);
 
 /* Restarts a healthy node in isolation, or breaks its peer connections so that they fall back to
@@ -48,13 +52,13 @@ void sim_restarts_inject_fallback(struct sim *sim);
 
 void sim_rollback_inject(struct sim *sim);
 
-/* Fails the run if a rolled-back node responds to a Raft request from a peer whose log records the
- * boot that the rollback erased. */
+/* Fails the run if a node with a rolled-back disk responds to a Raft request from a peer that can
+ * detect the rollback. */
 void sim_rollback_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,
                                 size_t len);
 
-/* Fails the run if `hello`, which node `refuser` rejected as rolled back, came from a healthy node.
- */
+/* Fails the run if a healthy node is mistaken for one with a rolled-back disk. `hello` is the
+ * handshake that node `refuser` rejected for that reason. */
 void sim_rollback_check_refusal(struct sim *sim, uint32_t refuser, const struct lq_hello *hello);
 
 /* ---- sim_bootstrap.c */

@@ -7,14 +7,15 @@
 
 struct sim_upgrade {
     bool is_mixed;        /* some nodes start with an earlier release */
-    bool will_raise;      /* the operator raises the level once all nodes support it */
-    bool is_raising;      /* raising has begun, so nodes are no longer downgraded */
+    bool will_raise;      /* the operator raises the feature level once all nodes support it */
+    bool is_raising;      /* the feature level is being raised, so nodes are no longer downgraded */
     uint8_t old_level;    /* highest feature level of the earlier release */
     unsigned old_percent; /* share of initial members that run the earlier release */
-    uint64_t next_us;     /* time of the operator's next step */
+    uint64_t next_us;     /* time of the operator's next upgrade, downgrade or level raise */
 };
 
-/* Picks and schedules a random upgrade plan. Call before creating the nodes. */
+/* Decides at random whether and how this run mixes releases, and schedules the upgrades. Call this
+ * before creating the nodes. */
 void sim_upgrade_init(struct sim *sim);
 
 /* Picks the highest feature level that a new node supports. `is_added` is false for initial

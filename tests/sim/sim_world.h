@@ -54,7 +54,7 @@ struct sim {
 /* The result of a run. */
 struct sim_result {
     bool has_failed;
-    uint64_t hash; /* hash of the run's behavior (see sim_note_hash) */
+    uint64_t hash; /* hash of the run's behavior (see sim_add_to_hash) */
     uint64_t n_events;
 };
 

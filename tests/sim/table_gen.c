@@ -90,7 +90,8 @@ static void draw_time(struct table_gen *gen)
     }
 }
 
-/* Picks the command's origin and sequence number, which are usually valid. */
+/* Picks the command's origin (the submitting node and its incarnation) and sequence number. Both
+ * are usually valid. */
 static void draw_origin(struct table_gen *gen, struct lq_command *command)
 {
     const struct sim_model_node *node;
@@ -120,7 +121,8 @@ static uint64_t draw_token(struct table_gen *gen, const struct sim_model_lock *l
                : gen->model.last_token - below(gen, 5);
 }
 
-/* Returns a cancel target: the sequence number of one of the origin's waiters, or a random one. */
+/* Returns the sequence number of an acquire to cancel: a waiting acquire from the same node, or a
+ * random number. */
 static uint64_t draw_target(struct table_gen *gen, const struct lq_command *command)
 {
     for (int tries = 0; tries < 8; tries++) {

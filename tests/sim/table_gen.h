@@ -1,6 +1,6 @@
 /* A generator of random lock table commands. It consults the reference model so that most commands
- * have an effect: it uses few keys and origins, times near deadlines, limits that are reached, and
- * tokens and waiters that exist. */
+ * have an effect: it uses few keys and submitting nodes, times near deadlines, limits that are
+ * reached, and tokens and waiters that exist. */
 #ifndef TABLE_GEN_H
 #define TABLE_GEN_H
 
@@ -32,8 +32,8 @@ const struct sim_model_lock *table_gen_lock(const struct table_gen *gen, size_t 
  * locks that have waiters count. */
 uint64_t table_gen_deadline(const struct table_gen *gen, bool only_contended);
 
-/* table_gen_episode picks new key and origin counts and new limits; table_gen_limits, only limits.
- */
+/* table_gen_episode picks a new number of keys, a new number of nodes, and new table limits.
+ * table_gen_limits picks only new limits. */
 void table_gen_episode(struct table_gen *gen);
 void table_gen_limits(struct table_gen *gen);
 

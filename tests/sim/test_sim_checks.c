@@ -136,8 +136,9 @@ static void apply_together(const struct lq_command *commands, size_t n)
     lq_outcomes_done(&outcomes);
 }
 
-/* Applies an entry in which a lease expires and then its waiter is canceled. If `has_acquire` is
- * set, an acquire that would have triggered the expiry comes between them. */
+/* Applies one entry in which a lease expires and then the key's waiter is canceled. If
+ * `has_acquire` is set, an acquire comes between the two commands, as if it had triggered the
+ * expiry. */
 static void hand_over(bool has_acquire)
 {
     struct lq_command commands[3];
@@ -369,7 +370,7 @@ START_TEST(detects_unrequested_release)
 }
 END_TEST
 
-/* ---- Fenced store. */
+/* ---- The simulated store that checks fencing tokens. */
 
 static const char *certain(struct sim_store *store, uint32_t key, struct sim_claim claim,
                            uint64_t now_us)
@@ -388,9 +389,9 @@ START_TEST(detects_overlapping_exclusive_claims)
     /* the holder releases */
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 299}, 299));
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
-    /* renewed after its claim lapsed */
+    /* the holder renews after its claim has lapsed */
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 3, 1, 600}, 500));
-    /* reuses a token */
+    /* a different acquire reuses the token */
     ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){4, 3, 1, 900}, 800));
     sim_store_done(&store);
 }
@@ -400,11 +401,11 @@ START_TEST(checks_shared_claims)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 5, 3, 200}, 100));
-    /* receives its grant late */
+    /* a second shared holder receives its earlier grant late */
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){2, 4, 2, 300}, 100));
     ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){3, 6, 3, 300}, 100));
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 6, 3, 300}, 200));
-    /* a writer overlaps shared holders */
+    /* an exclusive holder overlaps the shared holders */
     ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){4, 7, 1, 500}, 299));
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){4, 7, 1, 500}, 300));
     ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){5, 8, 9, 500}, 400));
@@ -432,7 +433,7 @@ START_TEST(store_rejects_stale_tokens)
     ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){2, 4, 1, 200}, 100));
     ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 4, 1, 0}, 150, false));
     ck_assert_ptr_null(
-        /* a reader's write does not raise the fence */
+        /* a shared holder's write does not raise the lowest token that the store accepts */
         store_write(&store, (struct sim_claim){3, 9, 5, 0}, 300, true));
     ck_assert_ptr_null(store_write(&store, (struct sim_claim){4, 8, 5, 0}, 300, true));
     sim_store_done(&store);

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #ifdef LOQUET_PLANTED
-int lq_planted; /* no mutant is enabled */
+int lq_planted; /* no deliberate bug (mutant) is enabled */
 #endif
 
 /* ---- Stub world. */

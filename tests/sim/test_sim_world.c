@@ -5,7 +5,7 @@
 #include "sim_world.h"
 
 #ifdef LOQUET_PLANTED
-int lq_planted; /* no mutant is enabled */
+int lq_planted; /* no deliberate bug (mutant) is enabled */
 #endif
 
 static struct sim *sim;

@@ -26,8 +26,8 @@
 #define OPS_DEFAULT 1000000
 #endif
 
-/* Numbers of commands: per history, between workload changes, between digest recomputations, and
- * between snapshot restores. */
+/* Lengths and intervals, in commands: the length of one random history, and the intervals between
+ * workload changes, digest recomputations and snapshot restores. */
 #define HISTORY   20000
 #define EPISODE   500
 #define RECOMPUTE 64
@@ -89,7 +89,7 @@ static size_t key_at(const struct run *run, const struct lq_command *command)
     return key;
 }
 
-/* Checks that the grant which the table reports as due has the earliest deadline. */
+/* Checks that the lease that the table would expire next has the earliest deadline. */
 static void check_due(const struct run *run, const struct lq_table *table, enum lq_which which)
 {
     uint64_t next_ms = table_gen_deadline(&run->gen, which == LQ_WHICH_CONTENDED);
@@ -194,7 +194,8 @@ static void count_admit(void *context, const struct lq_command *admit)
     *(size_t *)context += admit->type == LQ_COMMAND_ADMIT;
 }
 
-/* Checks that the table has an ADMIT to propose if and only if a waiter could be granted. */
+/* Checks that the table offers an ADMIT command, which grants a key to its waiters, if and only if
+ * some waiter could be granted. */
 static void check_admit(const struct run *run, const struct lq_table *table)
 {
     struct lq_command admit;
