@@ -17,7 +17,7 @@ endif()
 
 # Benchmark of three replicas in one thread.
 if(TARGET lq_replica)
-    add_executable(bench_replica bench_replica.c cluster.c cluster_load.c keys.c)
+    add_executable(bench_replica bench_replica.c in_memory_cluster.c in_memory_cluster_load.c keys.c)
     target_link_libraries(bench_replica PRIVATE lq_replica)
 endif()
 
@@ -39,10 +39,11 @@ endif()
 
 find_package(OpenSSL 3 REQUIRED)
 add_executable(lq_bench
-    lq_bench.c options.c net.c conn.c tls.c load.c slot.c keys.c histogram.c timeline.c cpu.c report.c
+    lq_bench.c options.c net.c conn.c tls.c load.c load_request_loop.c keys.c histogram.c timeline.c cpu.c report.c
     driver_loquet.c driver_redis.c driver_echo.c echo_server.c
-    driver_etcd.c etcd_wire.c grpc.c pb.c
-    driver_floor.c floor.c floor_node.c floor_peer.c floor_journal.c)
+    driver_etcd.c etcd_wire.c grpc.c protobuf.c
+    driver_durable_baseline.c durable_baseline.c durable_baseline_node.c
+    durable_baseline_conn.c durable_baseline_journal.c)
 target_compile_definitions(lq_bench PRIVATE _GNU_SOURCE)
 target_link_libraries(lq_bench PRIVATE PkgConfig::LQ_BENCH_HIREDIS PkgConfig::LQ_BENCH_JANSSON
     PkgConfig::LQ_BENCH_NGHTTP2 OpenSSL::SSL m)
@@ -61,7 +62,7 @@ if(TARGET lq_test)
     add_executable(test_histogram test_histogram.c histogram.c)
     target_link_libraries(test_histogram PRIVATE lq_test m)
     add_test(NAME bench_histogram COMMAND test_histogram)
-    add_executable(test_etcd_wire test_etcd_wire.c etcd_wire.c pb.c)
+    add_executable(test_etcd_wire test_etcd_wire.c etcd_wire.c protobuf.c)
     target_link_libraries(test_etcd_wire PRIVATE lq_test)
     add_test(NAME bench_etcd_wire COMMAND test_etcd_wire)
 endif()

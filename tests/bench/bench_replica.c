@@ -22,7 +22,7 @@
  * The virtual clock advances by 1 ms per entry. Results are the CPU time of all three replicas and
  * the clients, as the median of --repeat runs (default 5) after one warm-up run. Each run uses a
  * new cluster. */
-#include "cluster_load.h"
+#include "in_memory_cluster_load.h"
 
 #include <inttypes.h>
 #include <malloc.h>

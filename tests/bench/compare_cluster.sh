@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Benchmarks a Loquet cluster against a three-node etcd and the minimal durable baseline (floor.h), using the same load
-# generator and workload in alternating rounds. Prints medians and ratios, and fails if a goal in cluster_report.py is
-# missed.
+# Benchmarks a Loquet cluster against a three-node etcd and the minimal durable baseline (durable_baseline.h), using the
+# same load generator and workload in alternating rounds. Prints medians and ratios, and fails if a goal in
+# cluster_report.py is missed.
 #
 #   LOQUETD=path/to/loquetd LQ_BENCH=path/to/lq_bench tests/bench/compare_cluster.sh [options]     (--help lists them)
 #

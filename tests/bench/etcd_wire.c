@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "pb.h"
+#include "protobuf.h"
 
 /* Field numbers, named after the message and the field. */
 enum {

@@ -119,11 +119,12 @@ void lq_bench_load_measure(struct lq_bench_load *load);
 void lq_bench_load_error(struct lq_bench_load *load, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Writes an idle slot's first request to its connection's output. Defined in slot.c. */
+/* Writes an idle slot's first request to its connection's output. Defined in
+ * load_request_loop.c. */
 void lq_bench_load_start(struct lq_bench_load *load, struct lq_bench_slot *slot, uint64_t now_ns);
 
 /* Handles the response to the slot's request in flight. Drivers call this function, which is
- * defined in slot.c. `token` is used only with LQ_BENCH_RESPONSE_GRANTED. */
+ * defined in load_request_loop.c. `token` is used only with LQ_BENCH_RESPONSE_GRANTED. */
 void lq_bench_load_on_response(struct lq_bench_load *load, struct lq_bench_slot *slot,
                                enum lq_bench_response response, uint64_t token, uint64_t now_ns);
 

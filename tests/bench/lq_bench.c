@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "durable_baseline.h"
 #include "echo_server.h"
-#include "floor.h"
 #include "load.h"
 #include "net.h"
 #include "options.h"

@@ -1,5 +1,5 @@
 """Leases while the system corrects a clock: neither client nor server may measure leases by that clock. LQ_SLEW_LIB
-names the library that stands in for such a clock (tests/faults/slew.c); it exaggerates, so that short leases show the
+names the library that stands in for such a clock (tests/faults/clock_slew_preload.c); it exaggerates, so that short leases show the
 fault."""
 
 import os

@@ -3,7 +3,7 @@
 if(LOQUET_SANITIZE)
     return()
 endif()
-add_library(lqfaults SHARED faults_control.c faults_data.c faults_hooks.c faults_names.c faults_paths.c
+add_library(lqfaults SHARED faults_control.c faults_file_writes.c faults_hooks.c faults_dir_entries.c faults_paths.c
                             faults_undo_log.c faults_untracked_calls.c faults_uring.c)
 # These flags must follow those of lq_strict. SHELL: groups them so that CMake does not remove one as a duplicate.
 add_library(lq_unfortified INTERFACE)
@@ -11,5 +11,5 @@ target_compile_options(lq_unfortified INTERFACE "SHELL:-U_FORTIFY_SOURCE -D_FORT
 target_link_libraries(lqfaults PRIVATE lq_strict lq_unfortified ${CMAKE_DL_LIBS} pthread PkgConfig::URING)
 
 # An LD_PRELOAD library that simulates clock slewing.
-add_library(lqslew SHARED slew.c)
+add_library(lqslew SHARED clock_slew_preload.c)
 target_link_libraries(lqslew PRIVATE lq_strict lq_unfortified)

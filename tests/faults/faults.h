@@ -5,13 +5,13 @@
  * memory-mapped file, so it survives if the process is killed at any point. powerloss.py then uses
  * the log to put the directory into a state that a power loss could have caused.
  *
- *   faults_paths.c        maps paths and descriptors to files in the watched directory
- *   faults_undo_log.c     appends, retires and compacts undo records
- *   faults_control.c      injects errors and stalls, and disables syncs, as a test requests
- *   faults_data.c         writes, size changes and syncs
- *   faults_names.c        creating, renaming and removing files
- *   faults_hooks.c        the libc functions that are replaced
- *   faults_uring.c        writes submitted through liburing
+ *   faults_paths.c            maps paths and descriptors to files in the watched directory
+ *   faults_undo_log.c         appends, retires and compacts undo records
+ *   faults_control.c          injects errors and stalls, and disables syncs, as a test requests
+ *   faults_file_writes.c      writes, size changes and syncs
+ *   faults_dir_entries.c      creating, renaming and removing files
+ *   faults_hooks.c            the libc functions that are replaced
+ *   faults_uring.c            writes submitted through liburing
  *   faults_untracked_calls.c  calls that could change a file undetected, which abort the process
  *
  * Invariants:

@@ -1,6 +1,6 @@
 /* Fuzzes both decoders of the client protocol. The input is decoded once as a request stream and
- * once as a response stream. lq_props.h lists the properties that are checked. */
-#include "lq_props.h"
+ * once as a response stream. lq_frame_properties.h lists the properties that are checked. */
+#include "lq_frame_properties.h"
 
 #include <stdio.h>
 #include <stdlib.h>

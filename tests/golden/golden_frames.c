@@ -5,7 +5,7 @@
  *
  * Prints each failure, then "N passed, N failed". */
 #include "golden_helpers.h"
-#include "lq_props.h"
+#include "lq_frame_properties.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,5 +4,5 @@ target_include_directories(lq_test PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_test PUBLIC lq_strict PkgConfig::CHECK)
 
 # lq_props: a generator of protocol frames, and property checks for arbitrary byte streams.
-add_library(lq_props STATIC lq_props.c)
+add_library(lq_props STATIC lq_frame_properties.c)
 target_link_libraries(lq_props PUBLIC lq_test lq_protocol)

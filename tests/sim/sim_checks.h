@@ -2,16 +2,16 @@
  * the nodes do, and the clients report their requests and responses. A failed check calls sim_fail
  * with a message that starts with the check's name.
  *
- *   log        sim_check_log.c        all nodes apply the same entry at each index
- *   model      sim_check_model.c      outcomes match those of the reference model
- *   leases     sim_check_leases.c     leases never end early; dead holders expire in time
- *   requests   sim_check_requests.c   committed commands were requested and take effect once
- *              sim_check_responses.c  responses match what was committed during the request
- *   holders    sim_check_holders.c    holder limits are respected; queues are FIFO
- *   store      sim_check_store.c      fencing tokens and leases protect a shared store
- *   service    sim_check_service.c    healthy nodes keep serving their clients
- *   nodes      sim_check_nodes.c      one leader per term; clock rates; memory limits
- *   durability sim_check_durability.c entries reported as durable really are */
+ *   log        sim_check_log.c          all nodes apply the same entry at each index
+ *   model      sim_check_model.c        outcomes match those of the reference model
+ *   leases     sim_check_leases.c       leases never end early; dead holders expire in time
+ *   requests   sim_check_requests.c     committed commands were requested and take effect once
+ *              sim_check_responses.c    responses match what was committed during the request
+ *   holders    sim_check_holders.c      holder limits are respected; queues are FIFO
+ *   store      sim_check_fencing.c      fencing tokens and leases protect a shared store
+ *   service    sim_check_availability.c healthy nodes keep serving their clients
+ *   nodes      sim_check_nodes.c        one leader per term; clock rates; memory limits
+ *   durability sim_check_durability.c   entries reported as durable really are */
 #ifndef SIM_CHECKS_H
 #define SIM_CHECKS_H
 

@@ -4,10 +4,10 @@
 
 #include "lq_buffer.h"
 #include "lq_check.h"
-#include "sim_check_index.h"
+#include "sim_check_fencing.h"
 #include "sim_check_model.h"
-#include "sim_check_store.h"
 #include "sim_checks.h"
+#include "sim_hash_table.h"
 
 /* A log entry, as recorded from the first node that applied it. */
 struct sim_entry {

@@ -1,7 +1,7 @@
 /* Tests of the client protocol's requests and responses: the exact bytes of each opcode, invalid
  * frames, and the precedence of errors. tests/golden has more valid frames, which the clients in
  * other languages also use. test_frame_stream.c covers streams of frames. */
-#include "lq_props.h"
+#include "lq_frame_properties.h"
 
 #include <signal.h>
 #include <string.h>

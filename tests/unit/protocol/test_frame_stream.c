@@ -1,7 +1,7 @@
 /* Tests with random streams of frames: every way of splitting a stream yields the same frames, and
- * valid, damaged and truncated streams satisfy the properties in lq_props.h. LQ_SEEDS sets the
- * number of rounds. */
-#include "lq_props.h"
+ * valid, damaged and truncated streams satisfy the properties in lq_frame_properties.h. LQ_SEEDS
+ * sets the number of rounds. */
+#include "lq_frame_properties.h"
 
 #include <string.h>
 

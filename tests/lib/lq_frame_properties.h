@@ -1,8 +1,8 @@
 /* Property checks for client protocol frames, shared by the unit tests, the golden vectors and the
  * fuzzer. Provides one interface for both directions of the protocol, a generator of valid frames,
  * and a check of the properties that must hold for any byte stream. */
-#ifndef LQ_PROPS_H
-#define LQ_PROPS_H
+#ifndef LQ_FRAME_PROPERTIES_H
+#define LQ_FRAME_PROPERTIES_H
 
 #include "lq_frame.h"
 #include "lq_limits.h"

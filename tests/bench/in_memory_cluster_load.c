@@ -1,4 +1,4 @@
-#include "cluster_load.h"
+#include "in_memory_cluster_load.h"
 
 #include "keys.h"
 

@@ -8,8 +8,8 @@
  * There is no consensus, checksum or lock table. A follower forwards its clients' operations to the
  * leader and relays the responses. There is no fault tolerance: if one node fails, all nodes exit.
  */
-#ifndef LQ_BENCH_FLOOR_H
-#define LQ_BENCH_FLOOR_H
+#ifndef LQ_BENCH_DURABLE_BASELINE_H
+#define LQ_BENCH_DURABLE_BASELINE_H
 
 enum {
     LQ_BENCH_FLOOR_NODES = 3,

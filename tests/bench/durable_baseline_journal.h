@@ -1,8 +1,8 @@
-/* The write-ahead log of a baseline node (see floor.h). The file is prefilled, so later syncs never
- * allocate blocks or change its size. The file is never read, so writes wrap around to the start
- * when it is full. */
-#ifndef LQ_BENCH_FLOOR_JOURNAL_H
-#define LQ_BENCH_FLOOR_JOURNAL_H
+/* The write-ahead log of a baseline node (see durable_baseline.h). The file is prefilled, so later
+ * syncs never allocate blocks or change its size. The file is never read, so writes wrap around to
+ * the start when it is full. */
+#ifndef LQ_BENCH_DURABLE_BASELINE_JOURNAL_H
+#define LQ_BENCH_DURABLE_BASELINE_JOURNAL_H
 
 #include <stddef.h>
 #include <stdint.h>

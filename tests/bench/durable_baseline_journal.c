@@ -1,4 +1,4 @@
-#include "floor_journal.h"
+#include "durable_baseline_journal.h"
 
 #include <errno.h>
 #include <fcntl.h>

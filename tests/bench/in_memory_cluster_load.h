@@ -1,9 +1,9 @@
 /* The clients of bench_replica. Each worker has one request in flight and acquires and releases
  * random keys. Two workers never use the same key at the same time. */
-#ifndef LQ_BENCH_CLUSTER_LOAD_H
-#define LQ_BENCH_CLUSTER_LOAD_H
+#ifndef LQ_BENCH_IN_MEMORY_CLUSTER_LOAD_H
+#define LQ_BENCH_IN_MEMORY_CLUSTER_LOAD_H
 
-#include "cluster.h"
+#include "in_memory_cluster.h"
 
 #include "lq_frame.h"
 #include "lq_request.h"

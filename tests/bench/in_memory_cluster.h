@@ -1,8 +1,8 @@
 /* A cluster of three replicas in one thread, for bench_replica. Links, disks and snapshots are in
  * memory and all I/O completes immediately, so only the CPU cost of the replication core is
  * measured. */
-#ifndef LQ_BENCH_CLUSTER_H
-#define LQ_BENCH_CLUSTER_H
+#ifndef LQ_BENCH_IN_MEMORY_CLUSTER_H
+#define LQ_BENCH_IN_MEMORY_CLUSTER_H
 
 #include "lq_buffer.h"
 #include "lq_hub.h"

@@ -1,8 +1,8 @@
-/* One node of the durable baseline server (see floor.h). */
-#ifndef LQ_BENCH_FLOOR_NODE_H
-#define LQ_BENCH_FLOOR_NODE_H
+/* One node of the durable baseline server (see durable_baseline.h). */
+#ifndef LQ_BENCH_DURABLE_BASELINE_NODE_H
+#define LQ_BENCH_DURABLE_BASELINE_NODE_H
 
-#include "floor.h"
+#include "durable_baseline.h"
 
 /* The open file descriptors of a node, which the node never closes. Links are connected stream
  * sockets. The leader has one link of each kind per follower, and a follower uses index 0 for its

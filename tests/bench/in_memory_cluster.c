@@ -1,4 +1,4 @@
-#include "cluster.h"
+#include "in_memory_cluster.h"
 
 #include "lq_mem.h"
 

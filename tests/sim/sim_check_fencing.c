@@ -1,4 +1,4 @@
-#include "sim_check_store.h"
+#include "sim_check_fencing.h"
 
 #include "lq_mem.h"
 

@@ -1,7 +1,7 @@
 /* All sockets and files are created before the nodes are forked, so the nodes need not agree on
  * ports or wait for connections. Each node closes the descriptors of the other nodes, so that every
  * node sees EOF when its peer exits. */
-#include "floor.h"
+#include "durable_baseline.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "floor_journal.h"
-#include "floor_node.h"
+#include "durable_baseline_journal.h"
+#include "durable_baseline_node.h"
 #include "net.h"
 #include "options.h"
 

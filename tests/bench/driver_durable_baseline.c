@@ -1,9 +1,9 @@
-/* The driver for the durable baseline (see floor.h). The server echoes each 64-byte operation once
- * it is durable, in the order sent. */
+/* The driver for the durable baseline (see durable_baseline.h). The server echoes each 64-byte
+ * operation once it is durable, in the order sent. */
 #include <string.h>
 
 #include "driver.h"
-#include "floor.h"
+#include "durable_baseline.h"
 #include "load.h"
 
 enum {

@@ -1,4 +1,4 @@
-#include "pb.h"
+#include "protobuf.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* A small insert-only hash table from integers to integers. It has no iteration, so hash order
  * cannot affect a run. */
-#ifndef SIM_CHECK_INDEX_H
-#define SIM_CHECK_INDEX_H
+#ifndef SIM_HASH_TABLE_H
+#define SIM_HASH_TABLE_H
 
 #include "lq_mem.h"
 

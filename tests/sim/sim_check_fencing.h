@@ -3,8 +3,8 @@
  * any write by an exclusive holder, and rejects lower tokens. This module also tracks the periods
  * in which each client is certain that it holds a key. The module reads no clock: the caller passes
  * in real time. */
-#ifndef SIM_CHECK_STORE_H
-#define SIM_CHECK_STORE_H
+#ifndef SIM_CHECK_FENCING_H
+#define SIM_CHECK_FENCING_H
 
 #include "sim_client_keys.h"
 

@@ -1,4 +1,4 @@
-#include "floor_peer.h"
+#include "durable_baseline_conn.h"
 
 #include <errno.h>
 #include <stdio.h>

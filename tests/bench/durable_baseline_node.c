@@ -1,7 +1,7 @@
 /* A node is single-threaded. Each event loop iteration reads all input and sends the resulting
  * messages first, so that the other nodes sync in parallel with this node. It then syncs the local
  * journal and sends the resulting responses. */
-#include "floor_node.h"
+#include "durable_baseline_node.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "floor_journal.h"
-#include "floor_peer.h"
+#include "durable_baseline_conn.h"
+#include "durable_baseline_journal.h"
 #include "net.h"
 
 enum {

@@ -1,4 +1,4 @@
-#include "lq_props.h"
+#include "lq_frame_properties.h"
 
 #include <stdlib.h>
 #include <string.h>

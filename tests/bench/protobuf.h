@@ -1,8 +1,8 @@
 /* A minimal protocol buffers codec that writes and reads varints and byte strings in a bounded
  * buffer. Errors are sticky: once a cursor runs out of space or reads malformed data, its `bad`
  * flag stays set, so the caller only needs to check at the end. */
-#ifndef LQ_BENCH_PB_H
-#define LQ_BENCH_PB_H
+#ifndef LQ_BENCH_PROTOBUF_H
+#define LQ_BENCH_PROTOBUF_H
 
 #include <stdbool.h>
 #include <stddef.h>

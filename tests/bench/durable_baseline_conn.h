@@ -1,9 +1,10 @@
-/* A connection of a baseline node (see floor.h): a socket with a buffer for each direction.
+/* A connection of a baseline node (see durable_baseline.h): a socket with a buffer for each
+ * direction.
  *
  * When the socket fails, it is closed at once. The peer is freed later, when none of its operations
  * awaits a response and it is no longer on the flush list. */
-#ifndef LQ_BENCH_FLOOR_PEER_H
-#define LQ_BENCH_FLOOR_PEER_H
+#ifndef LQ_BENCH_DURABLE_BASELINE_CONN_H
+#define LQ_BENCH_DURABLE_BASELINE_CONN_H
 
 #include <stdbool.h>
 #include <stddef.h>
