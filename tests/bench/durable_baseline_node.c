@@ -210,7 +210,7 @@ static void sync_batch(struct node *node)
         put(node, node->logs[0], (const uint8_t *)&node->durable, sizeof node->durable);
 }
 
-static void turn(struct node *node)
+static void iterate(struct node *node)
 {
     struct epoll_event events[EVENTS];
     int n = epoll_wait(node->epoll, events, EVENTS, -1);
@@ -254,5 +254,5 @@ void lq_bench_floor_node_run(unsigned number, const struct lq_bench_floor_fds *f
         node.upstream = peer_new(&node, LQ_BENCH_FLOOR_UPSTREAM, fds->relays[0]);
     }
     for (;;)
-        turn(&node);
+        iterate(&node);
 }

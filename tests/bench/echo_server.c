@@ -79,7 +79,7 @@ static int serve(int epoll, struct peer *p)
     return echo_pending(epoll, p, 0);
 }
 
-static void turn(int epoll, int listener)
+static void iterate(int epoll, int listener)
 {
     struct epoll_event events[256];
     int n = epoll_wait(epoll, events, 256, -1);
@@ -110,5 +110,5 @@ int lq_bench_echo_server_run(const char *listen_address)
         return LQ_BENCH_FAILED;
     }
     for (;;)
-        turn(epoll, listener);
+        iterate(epoll, listener);
 }

@@ -176,7 +176,7 @@ static void receive_from(struct cluster_node *node, uint32_t from)
 /* A fixed wall-clock time in 2027. It only determines the first fencing token. */
 #define CLUSTER_WALL_US UINT64_C(1800000000000000)
 
-static void turn(struct cluster_node *node)
+static void iterate(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
     struct lq_effect effect;
@@ -189,8 +189,8 @@ static void turn(struct cluster_node *node)
     lq_replica_set_wall_clock(node->replica, CLUSTER_WALL_US);
     lq_replica_iterate(node->replica);
     lap(node, CLUSTER_BEGIN);
-    if (cluster->clients_turn != NULL) {
-        cluster->clients_turn(cluster->clients, node);
+    if (cluster->run_clients != NULL) {
+        cluster->run_clients(cluster->clients, node);
     } else if (node->hub != NULL) {
         lq_hub_iterate(node->hub, cluster->now_ms);
     }
@@ -222,7 +222,7 @@ void cluster_step(struct cluster *cluster)
     for (uint32_t i = 0; i < CLUSTER_NODES; i++) {
         struct cluster_node *node = &cluster->nodes[(first - 1 + i) % CLUSTER_NODES];
         do {
-            turn(node);
+            iterate(node);
         } while (node->has_more);
     }
 }
@@ -313,7 +313,7 @@ static bool is_settled(const struct cluster *cluster)
 
 void cluster_settle(struct cluster *cluster)
 {
-    cluster->clients_turn = NULL;
+    cluster->run_clients = NULL;
     for (int i = 0; i < STEPS_MAX && !is_settled(cluster); i++) {
         cluster_step(cluster);
     }

@@ -31,7 +31,7 @@ struct cluster_node;
 
 /* Runs a node's clients once per event loop iteration, after the node has handled its events and
  * before lq_replica_flush(). */
-typedef void cluster_clients_turn(void *clients, struct cluster_node *node);
+typedef void cluster_clients_fn(void *clients, struct cluster_node *node);
 
 struct cluster_file {
     struct lq_snapshot_name name;
@@ -57,7 +57,7 @@ struct cluster {
     uint64_t lap_ns;
     uint64_t part_ns[2][CLUSTER_PARTS]; /* [0] is the followers, [1] the leader */
     uint64_t n_snapshots, n_written, written_bytes, n_sent, sent_bytes;
-    cluster_clients_turn *clients_turn;
+    cluster_clients_fn *run_clients;
     void *clients;
 };
 
@@ -69,7 +69,7 @@ struct cluster_options {
 };
 
 /* Starts and connects the three replicas and waits until they are ready. The caller adds clients
- * afterwards by setting `clients` and `clients_turn`. */
+ * afterwards by setting `clients` and `run_clients`. */
 void cluster_start(struct cluster *cluster, const struct cluster_options *options);
 void cluster_stop(struct cluster *cluster);
 

@@ -96,8 +96,8 @@ static void submit(struct cluster_load *load, struct cluster_worker *worker,
     backend->ops->submit(backend, request);
 }
 
-static void turn_bare(struct cluster_load *load, struct cluster_clients *clients,
-                      struct cluster_node *node)
+static void iterate_direct(struct cluster_load *load, struct cluster_clients *clients,
+                           struct cluster_node *node)
 {
     struct lq_backend *backend = lq_replica_backend(node->replica);
     struct lq_list *member;
@@ -170,8 +170,8 @@ static void receive_responses(struct cluster_load *load, struct cluster_clients 
     input->len = 0;
 }
 
-static void turn_session(struct cluster_load *load, struct cluster_clients *clients,
-                         struct cluster_node *node)
+static void iterate_session(struct cluster_load *load, struct cluster_clients *clients,
+                            struct cluster_node *node)
 {
     if (clients->session != NULL) {
         send_requests(load, clients);
@@ -183,14 +183,14 @@ static void turn_session(struct cluster_load *load, struct cluster_clients *clie
     node->has_more = !lq_list_is_empty(&clients->ready);
 }
 
-static void on_turn(void *context, struct cluster_node *node)
+static void on_iteration(void *context, struct cluster_node *node)
 {
     struct cluster_load *load = context;
     struct cluster_clients *clients = clients_of(load, node);
     if (node->cluster->now_ms >= load->late_from_ms) {
         lq_list_splice(&clients->ready, &clients->late);
     }
-    (node->hub == NULL ? turn_bare : turn_session)(load, clients, node);
+    (node->hub == NULL ? iterate_direct : iterate_session)(load, clients, node);
 }
 
 /* ---- Setup and teardown. */
@@ -251,7 +251,7 @@ void cluster_load_start(struct cluster_load *load, struct cluster *cluster,
     }
     load->late_from_ms = cluster->now_ms + 2;
     cluster->clients = load;
-    cluster->clients_turn = on_turn;
+    cluster->run_clients = on_iteration;
 }
 
 void cluster_load_stop(struct cluster_load *load)

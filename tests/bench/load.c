@@ -51,7 +51,7 @@ static void serve(struct lq_bench_load *load, struct lq_bench_conn *conn, uint32
 }
 
 /* Runs one event loop iteration, waiting until `until_ns` at most. Returns the current time. */
-static uint64_t turn(struct lq_bench_load *load, uint64_t until_ns)
+static uint64_t iterate(struct lq_bench_load *load, uint64_t until_ns)
 {
     struct epoll_event events[256];
     uint64_t now_ns = lq_bench_net_now_ns();
@@ -80,17 +80,17 @@ static void start_all(struct lq_bench_load *load)
 }
 
 /* Runs one event loop iteration. Returns false if the server has been silent for too long. */
-static bool turn_with_timeout(struct lq_bench_load *load)
+static bool iterate_with_timeout(struct lq_bench_load *load)
 {
     uint64_t timeout_ns = (RESPONSE_TIMEOUT_S + (uint64_t)load->options->wait_s) * 1000000000U;
-    return turn(load, load->last_response_ns + timeout_ns) < load->last_response_ns + timeout_ns;
+    return iterate(load, load->last_response_ns + timeout_ns) < load->last_response_ns + timeout_ns;
 }
 
 /* Runs the event loop until no request is in flight or the server has been silent for too long. */
 static void finish(struct lq_bench_load *load)
 {
     while (load->active > 0) {
-        if (!turn_with_timeout(load) && load->active > 0) {
+        if (!iterate_with_timeout(load) && load->active > 0) {
             lq_bench_load_error(load, "%u requests still pending after %u s without a response",
                                 load->active, RESPONSE_TIMEOUT_S + load->options->wait_s);
             return;
@@ -114,11 +114,11 @@ void lq_bench_load_hold(struct lq_bench_load *load)
     load->hold_seconds = (double)(lq_bench_net_now_ns() - begin_ns) / 1e9;
 }
 
-static uint64_t turn_for(struct lq_bench_load *load, uint64_t now_ns, double seconds)
+static uint64_t iterate_for(struct lq_bench_load *load, uint64_t now_ns, double seconds)
 {
     uint64_t end_ns = now_ns + (uint64_t)(seconds * 1e9);
     while (now_ns < end_ns && load->live > 0)
-        now_ns = turn(load, end_ns);
+        now_ns = iterate(load, end_ns);
     return now_ns;
 }
 
@@ -141,12 +141,12 @@ void lq_bench_load_measure(struct lq_bench_load *load)
     load->phase = LQ_BENCH_PHASE_WARMUP;
     set_kind(load, LQ_BENCH_KEY_LOAD);
     start_all(load);
-    now_ns = turn_for(load, lq_bench_net_now_ns(), o->warmup_s);
+    now_ns = iterate_for(load, lq_bench_net_now_ns(), o->warmup_s);
     begin = lq_bench_cpu_now(&o->servers);
     load->phase = LQ_BENCH_PHASE_MEASURE;
     lq_bench_timeline_start(&load->counts.timeline, begin.wall_ns, o->duration_s, o->slices);
-    (void)turn_for(load, now_ns, o->duration_s);
-    while (load->live > 0 && !has_results(load) && turn_with_timeout(load)) {
+    (void)iterate_for(load, now_ns, o->duration_s);
+    while (load->live > 0 && !has_results(load) && iterate_with_timeout(load)) {
     }
     load->usage = lq_bench_cpu_between(begin, lq_bench_cpu_now(&o->servers));
     lq_bench_timeline_stop(&load->counts.timeline);

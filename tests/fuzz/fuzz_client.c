@@ -42,7 +42,7 @@ enum event {
     EVENT_DUE,      /* advances the clock to the core's next deadline */
     EVENT_ADDRESSES,
     EVENT_SHUT,
-    EVENT_KEEP, /* enables auto-renewal for an acquired lock */
+    EVENT_AUTO_RENEW, /* enables auto-renewal for an acquired lock */
     N_EVENTS,
 };
 
@@ -304,7 +304,7 @@ static void submit(struct input *input)
     call->request = lq_core_submit(core, &call->params, now_ms);
 }
 
-static void keep(struct call *call)
+static void enable_auto_renewal(struct call *call)
 {
     struct lq_request_params lock = call->params;
     struct lq_lease_info known = {call->sent_ms, call->ends_ms, UINT32_MAX};
@@ -391,7 +391,7 @@ static void play_on_wire(enum event event, struct wire *wire, struct input *inpu
     case EVENT_DUE:
     case EVENT_ADDRESSES:
     case EVENT_SHUT:
-    case EVENT_KEEP:
+    case EVENT_AUTO_RENEW:
     case N_EVENTS:
         break;
     }
@@ -429,9 +429,9 @@ static void play_event(struct input *input)
         lq_core_shut(core, now_ms);
         is_shut = true;
         break;
-    case EVENT_KEEP:
+    case EVENT_AUTO_RENEW:
         if (call != NULL) {
-            keep(call);
+            enable_auto_renewal(call);
         }
         break;
     case EVENT_ACCEPT:

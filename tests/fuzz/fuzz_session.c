@@ -23,8 +23,8 @@ enum event {
     EVENT_WINDOW, /* argument n: the client accepts n bytes of responses; 255 means unlimited */
     EVENT_EOF,
     EVENT_BREAK,
-    EVENT_TURN,
-    EVENT_GO,
+    EVENT_ITERATE,
+    EVENT_RUN_UNTIL_IDLE,
     EVENT_TIME,     /* argument n: advances the clock by 20n ms while the event loop runs */
     EVENT_LATE,     /* argument n: advances the clock by 20n ms without running the event loop */
     EVENT_DEADLINE, /* advances the clock to the server's next timer */
@@ -157,10 +157,10 @@ static void play_event(struct play *play)
     case EVENT_BREAK:
         lq_rig_break(*client);
         break;
-    case EVENT_TURN:
+    case EVENT_ITERATE:
         check(lq_watch_iterate(play->watch));
         break;
-    case EVENT_GO:
+    case EVENT_RUN_UNTIL_IDLE:
         check(lq_watch_go(play->watch));
         break;
     case EVENT_TIME:

@@ -43,7 +43,7 @@ static void mount(struct sim *sim, struct sim_node *node)
     sim_trace(sim, "%u   its volume is mounted again", node->id);
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_disk_restore(&node->disk);
-    node->is_unmounted = node->is_wiped = node->is_gone = false;
+    node->is_unmounted = node->is_wiped = node->is_permanently_down = false;
     sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 300) * SIM_MS);
 }
 
@@ -83,8 +83,8 @@ static bool are_initial_members_healthy(const struct sim *sim)
 {
     for (uint32_t id = 1; id <= sim->n_initial; id++) {
         const struct sim_node *node = &sim->nodes[id];
-        if (node->is_gone || node->is_wiped || node->is_removed || node->is_flipped ||
-            node->is_corrupted) {
+        if (node->is_permanently_down || node->is_wiped || node->is_removed ||
+            node->has_flipped_bit || node->is_corrupted) {
             return false;
         }
     }

@@ -26,7 +26,7 @@
 
 bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
 {
-    const struct sim_observed *observed = &checks->nodes[node];
+    const struct sim_observed_node *observed = &checks->nodes[node];
     if (observed->replica == NULL || observed->serving_us == 0 || observed->serving_us >= us) {
         return false;
     }
@@ -34,11 +34,11 @@ bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uin
 }
 
 /* Here, a pause is a period without commits. An outage is a series of pauses, at least one of which
- * lasts LONG_PAUSE_US. Two pauses belong to the same series unless commits continue for MOMENT_US
- * between them. The reason is that a new leader may commit a few entries and stall again before the
- * waiting requests reach it. */
+ * lasts LONG_PAUSE_US. Two pauses belong to the same series unless commits continue for
+ * MIN_PAUSE_US between them. The reason is that a new leader may commit a few entries and stall
+ * again before the waiting requests reach it. */
 #define LONG_PAUSE_US (UINT64_C(1500) * SIM_MS)
-#define MOMENT_US     (UINT64_C(300) * SIM_MS)
+#define MIN_PAUSE_US  (UINT64_C(300) * SIM_MS)
 
 struct outage {
     uint64_t from_us, to_us; /* the current series of pauses; both 0 if none */
@@ -49,10 +49,10 @@ struct outage {
 static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
 {
     uint64_t us = to_us - from_us;
-    if (us < MOMENT_US) {
+    if (us < MIN_PAUSE_US) {
         return;
     }
-    if (outage->to_us == 0 || from_us - outage->to_us >= MOMENT_US) {
+    if (outage->to_us == 0 || from_us - outage->to_us >= MIN_PAUSE_US) {
         outage->from_us = from_us;
         outage->has_long_pause = false;
     }
@@ -134,7 +134,7 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
 #define NOT_READY_US (UINT64_C(1600) * SIM_MS)
 #define ELECTION_US  (UINT64_C(1100) * SIM_MS)
 
-/* Returns the total time without commits since `us`, ignoring pauses shorter than MOMENT_US. */
+/* Returns the total time without commits since `us`, ignoring pauses shorter than MIN_PAUSE_US. */
 static uint64_t paused_since(const struct sim_checks *checks, uint64_t us)
 {
     uint64_t to_us = sim_now(checks->sim), sum_us = 0;
@@ -142,7 +142,7 @@ static uint64_t paused_since(const struct sim_checks *checks, uint64_t us)
         uint64_t at_us = i > 0 ? checks->entries[i - 1].first_us : us;
         if (at_us != 0 && at_us < to_us) {
             at_us = at_us > us ? at_us : us;
-            sum_us += to_us - at_us >= MOMENT_US ? to_us - at_us : 0;
+            sum_us += to_us - at_us >= MIN_PAUSE_US ? to_us - at_us : 0;
             to_us = at_us;
         }
     }

@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-void sim_nodes_check_durability(const struct sim_observed *node)
+void sim_nodes_check_durability(const struct sim_observed_node *node)
 {
     const struct lq_store *store = &node->replica->store;
     uint64_t reported = lq_replica_status(node->replica).durable_index;

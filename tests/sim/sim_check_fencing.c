@@ -67,8 +67,8 @@ static uint16_t smallest_limit(const struct sim_claims *claims)
     return limit;
 }
 
-const char *sim_store_certain(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
-                              uint64_t now_us)
+const char *sim_store_claim(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
+                            uint64_t now_us)
 {
     struct sim_claims *claims = &store->keys[key];
     struct sim_claim *own = find(claims, claim->acquire, now_us);

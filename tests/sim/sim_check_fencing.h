@@ -40,8 +40,8 @@ void sim_store_done(struct sim_store *store);
 /* Records that a client is certain that it holds `key` until `claim->until_us`. If that time is not
  * after `now_us`, the claim is withdrawn. Returns NULL, or a description of the safety violation.
  */
-const char *sim_store_certain(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
-                              uint64_t now_us);
+const char *sim_store_claim(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
+                            uint64_t now_us);
 
 /* Applies a write and sets `ret_is_accepted` to the store's decision. Returns NULL, or a
  * description of the violation: a client with a current claim was rejected, or two holders used the

@@ -133,9 +133,9 @@ static void compare_model(struct sim_checks *checks, uint64_t index,
 }
 
 /* Runs a command through the model and the other checks the first time any node applies it. */
-static void define(struct sim_checks *checks, uint64_t index, const struct lq_stamp *stamp,
-                   const struct lq_command *command, const struct lq_outcome *outcomes,
-                   size_t n_outcomes)
+static void check_new_command(struct sim_checks *checks, uint64_t index,
+                              const struct lq_stamp *stamp, const struct lq_command *command,
+                              const struct lq_outcome *outcomes, size_t n_outcomes)
 {
     struct sim_model *model = &checks->model;
     const char *fault;
@@ -172,7 +172,7 @@ static void define(struct sim_checks *checks, uint64_t index, const struct lq_st
 
 /* Records that the node starts to apply entry `index`. Fails the run and returns false if the index
  * is out of order. */
-static bool begin_entry(struct sim_observed *node, uint64_t index)
+static bool begin_entry(struct sim_observed_node *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
     if (node->index != 0 && (index <= node->index || !node->is_entry_done)) {
@@ -193,7 +193,7 @@ static bool begin_entry(struct sim_observed *node, uint64_t index)
     return true;
 }
 
-static void apply_command(struct sim_observed *node, struct sim_entry *entry,
+static void apply_command(struct sim_observed_node *node, struct sim_entry *entry,
                           const struct lq_stamp *stamp, const struct lq_command *command,
                           const struct lq_outcome *outcomes, size_t n_outcomes)
 {
@@ -215,7 +215,7 @@ static void apply_command(struct sim_observed *node, struct sim_entry *entry,
         lq_buffer_add(&checks->applied, item->bytes, item->len);
         entry->len += item->len;
         node->at += item->len;
-        define(checks, node->index, stamp, command, outcomes, n_outcomes);
+        check_new_command(checks, node->index, stamp, command, outcomes, n_outcomes);
         return;
     }
     if (item->len > entry->len - node->at ||
@@ -237,7 +237,7 @@ bool sim_log_is_corrupted(const struct sim_checks *checks, uint32_t node)
 
 /* Checks that all nodes have the same table digest after this entry. The first uncorrupted node to
  * apply the entry sets the expected value. */
-static void compare_digest(const struct sim_observed *node, struct sim_entry *entry)
+static void compare_digest(const struct sim_observed_node *node, struct sim_entry *entry)
 {
     uint64_t digest;
     if (sim_log_is_corrupted(node->checks, node->node)) {
@@ -255,7 +255,7 @@ static void compare_digest(const struct sim_observed *node, struct sim_entry *en
 
 /* If this node is the first to raise the feature level, copies the new level and the node's last
  * token into the reference model. */
-static void follow_level(const struct sim_observed *node)
+static void follow_level(const struct sim_observed_node *node)
 {
     struct sim_model *model = &node->checks->model;
     const struct lq_table *table = lq_replica_table(node->replica);
@@ -270,7 +270,7 @@ static void follow_level(const struct sim_observed *node)
     }
 }
 
-static void end_entry(struct sim_observed *node, struct sim_entry *entry)
+static void end_entry(struct sim_observed_node *node, struct sim_entry *entry)
 {
     struct sim_checks *checks = node->checks;
     node->is_entry_done = true;
@@ -306,7 +306,7 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
                      const struct lq_command *command, const struct lq_outcome *outcomes,
                      size_t n_outcomes)
 {
-    struct sim_observed *node = context;
+    struct sim_observed_node *node = context;
     struct sim_checks *checks = node->checks;
     if (sim_has_failed(checks->sim)) {
         return;
@@ -328,7 +328,7 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
 
 /* If any running node is deliberately corrupted, the snapshot may have come from that node. The
  * receiver is then treated as corrupted too. */
-void sim_log_compare(struct sim_observed *node, uint64_t index)
+void sim_log_compare(struct sim_observed_node *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {

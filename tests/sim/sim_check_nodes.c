@@ -19,7 +19,7 @@
 /* A node's table digest is recomputed from scratch once per this many event loop iterations. */
 #define RECOMPUTE_EVERY 1024
 
-static void check_leader(struct sim_observed *node, const struct lq_replica_status *status)
+static void check_leader(struct sim_observed_node *node, const struct lq_replica_status *status)
 {
     struct sim_checks *checks = node->checks;
     uint32_t other = sim_index_get(&checks->leaders, status->term);
@@ -48,7 +48,7 @@ static void check_leader(struct sim_observed *node, const struct lq_replica_stat
 }
 
 /* Checks that cluster time advances at the rate of real time while one node remains the leader. */
-static void check_clock(struct sim_observed *node, const struct lq_replica_status *status)
+static void check_clock(struct sim_observed_node *node, const struct lq_replica_status *status)
 {
     struct sim_checks *checks = node->checks;
     uint64_t now_us = sim_now(checks->sim);
@@ -68,7 +68,8 @@ static void check_clock(struct sim_observed *node, const struct lq_replica_statu
     }
 }
 
-static void check_memory(const struct sim_observed *node, const struct lq_replica_status *status)
+static void check_memory(const struct sim_observed_node *node,
+                         const struct lq_replica_status *status)
 {
     struct lq_replica_options options;
     lq_replica_defaults(&options);
@@ -82,7 +83,7 @@ static void check_memory(const struct sim_observed *node, const struct lq_replic
     }
 }
 
-static void check_digest(const struct sim_observed *node)
+static void check_digest(const struct sim_observed_node *node)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
     if (lq_table_digest(table) != lq_table_digest_recomputed(table)) {
@@ -91,7 +92,7 @@ static void check_digest(const struct sim_observed *node)
     }
 }
 
-static void check_indexes(struct sim_observed *node, const struct lq_replica_status *status)
+static void check_indexes(struct sim_observed_node *node, const struct lq_replica_status *status)
 {
     struct sim_checks *checks = node->checks;
     if (status->commit_index < node->commit_index) {
@@ -110,7 +111,7 @@ static void check_indexes(struct sim_observed *node, const struct lq_replica_sta
     }
 }
 
-void sim_nodes_turn(struct sim_observed *node)
+void sim_nodes_check_iteration(struct sim_observed_node *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     check_indexes(node, &status);
@@ -134,7 +135,8 @@ void sim_nodes_turn(struct sim_observed *node)
     }
     check_memory(node, &status);
     sim_nodes_check_durability(node);
-    if (++node->n_turns % RECOMPUTE_EVERY == 0 && !sim_log_is_corrupted(node->checks, node->node)) {
+    if (++node->n_iterations % RECOMPUTE_EVERY == 0 &&
+        !sim_log_is_corrupted(node->checks, node->node)) {
         check_digest(node);
     }
 }
@@ -157,7 +159,7 @@ static bool has_majority(const struct sim_checks *checks, const struct lq_member
     return 2 * n_durable > lq_members_n_voters(members);
 }
 
-void sim_nodes_committed(struct sim_observed *node, uint64_t index)
+void sim_nodes_committed(struct sim_observed_node *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
     node->durable_index = lq_replica_status(node->replica).durable_index;
@@ -167,7 +169,7 @@ void sim_nodes_committed(struct sim_observed *node, uint64_t index)
     /* Nodes may not have the latest membership change yet, so a quorum of any configuration counts.
      */
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
-        const struct sim_observed *other = &checks->nodes[id];
+        const struct sim_observed_node *other = &checks->nodes[id];
         if (other->replica != NULL &&
             has_majority(checks, lq_replica_members(other->replica), index)) {
             return;

@@ -257,7 +257,7 @@ void sim_checks_closing(struct sim_checks *checks, uint64_t id)
     sim_requests_at(checks, id)->is_closing = true;
 }
 
-void sim_checks_excuse(struct sim_checks *checks, uint64_t id)
+void sim_checks_allow_delay(struct sim_checks *checks, uint64_t id)
 {
     sim_requests_at(checks, id)->is_slow_reader = true;
 }
@@ -269,13 +269,13 @@ static struct sim_claim claim_of(const struct sim_request *request, uint64_t tok
     return (struct sim_claim){.acquire = request->id, .token = token, .limit = request->limit};
 }
 
-void sim_checks_certain(struct sim_checks *checks, uint64_t acquire, uint64_t until_us)
+void sim_checks_claim_lock(struct sim_checks *checks, uint64_t acquire, uint64_t until_us)
 {
     const struct sim_request *request = sim_requests_at(checks, acquire);
     struct sim_claim claim = claim_of(request, checks->acquires[acquire - 1].token);
     const char *fault;
     claim.until_us = until_us;
-    fault = sim_store_certain(&checks->store, request->key, &claim, sim_now(checks->sim));
+    fault = sim_store_claim(&checks->store, request->key, &claim, sim_now(checks->sim));
     if (fault != NULL) {
         sim_fail(checks->sim, "certain leases: key %u, owner %" PRIu64 ": %s", request->key,
                  request->owner, fault);

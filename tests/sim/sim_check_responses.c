@@ -168,7 +168,7 @@ static void check_renewed(struct sim_checks *checks, const struct sim_request *r
 void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason)
 {
     const struct sim_request *request = sim_requests_at(checks, id);
-    const struct sim_observed *node = &checks->nodes[request->node];
+    const struct sim_observed_node *node = &checks->nodes[request->node];
     if (reason == LQ_REASON_RANGE && !request->is_invalid && !request->may_exceed_max_lease) {
         fail_response(checks, request, LQ_OP_FAILED,
                       "a valid request was rejected as out of range");

@@ -42,7 +42,7 @@ void sim_checks_free(struct sim_checks *checks)
 
 /* ---- Node events. */
 
-static struct sim_observed *node_at(struct sim_checks *checks, uint32_t node)
+static struct sim_observed_node *node_at(struct sim_checks *checks, uint32_t node)
 {
     LQ_CHECK(node < SIM_MODEL_NODES);
     return &checks->nodes[node];
@@ -56,7 +56,7 @@ static void disturb(struct sim_checks *checks)
 
 void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq_replica *replica)
 {
-    struct sim_observed *observed = node_at(checks, node);
+    struct sim_observed_node *observed = node_at(checks, node);
     LQ_CHECK(observed->replica == NULL);
     observed->replica = replica;
     observed->started_us = sim_now(checks->sim);
@@ -73,7 +73,7 @@ void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq
 
 void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_crash)
 {
-    struct sim_observed *observed = node_at(checks, node);
+    struct sim_observed_node *observed = node_at(checks, node);
     (void)is_crash;
     LQ_CHECK(observed->replica != NULL);
     /* The node may have acknowledged a write to its peers since the checker last saw it, so refresh
@@ -85,20 +85,20 @@ void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_c
 
 void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char *what)
 {
-    struct sim_observed *observed = node_at(checks, node);
+    struct sim_observed_node *observed = node_at(checks, node);
     (void)what;
     observed->had_fault = true;
     observed->fault_us = sim_now(checks->sim);
     disturb(checks);
 }
 
-void sim_checks_node_turn(struct sim_checks *checks, uint32_t node)
+void sim_checks_node_iterated(struct sim_checks *checks, uint32_t node)
 {
-    struct sim_observed *observed = node_at(checks, node);
+    struct sim_observed_node *observed = node_at(checks, node);
     if (observed->replica == NULL || sim_has_failed(checks->sim)) {
         return;
     }
-    sim_nodes_turn(observed);
+    sim_nodes_check_iteration(observed);
     sim_requests_check_overdue(checks);
 }
 
@@ -119,7 +119,7 @@ void sim_checks_probe_failed(struct sim_checks *checks, uint32_t node, const cha
 static void check_caught_up(struct sim_checks *checks)
 {
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
-        const struct sim_observed *node = &checks->nodes[id];
+        const struct sim_observed_node *node = &checks->nodes[id];
         if (!sim_checks_must_serve(checks, id)) {
             continue;
         }

@@ -44,7 +44,7 @@ void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_c
 void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char *what);
 
 /* Checks the node after one iteration of its event loop. */
-void sim_checks_node_turn(struct sim_checks *checks, uint32_t node);
+void sim_checks_node_iterated(struct sim_checks *checks, uint32_t node);
 
 /* Checks the complete file of a snapshot that the node took itself (not one it received). The
  * snapshot must restore to the state at its index, and equal states must produce equal bytes. */
@@ -110,7 +110,7 @@ void sim_checks_cancelled(struct sim_checks *checks, uint64_t id);
 void sim_checks_closing(struct sim_checks *checks, uint64_t id);
 
 /* Exempts the request from the timing checks, because the client itself delays the response. */
-void sim_checks_excuse(struct sim_checks *checks, uint64_t id);
+void sim_checks_allow_delay(struct sim_checks *checks, uint64_t id);
 
 /* Checks that the node had a valid reason to close a connection opened at `since_us`. `is_reset` is
  * false for a clean close. `open` holds the ids of the `n_open` outstanding requests. */
@@ -124,7 +124,7 @@ void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t sin
 /* Records that the client that sent request `acquire` is certain that it holds the key until real
  * time `until_us`. Call this again after each renewal. A time that is not in the future withdraws
  * the claim. */
-void sim_checks_certain(struct sim_checks *checks, uint64_t acquire, uint64_t until_us);
+void sim_checks_claim_lock(struct sim_checks *checks, uint64_t acquire, uint64_t until_us);
 
 /* Checks a write that arrives at the simulated external store. `token` is the write's fencing
  * token, and `acquire` is the id of the request that obtained it. */

@@ -96,7 +96,7 @@ struct sim_grant {
 };
 
 /* The checker's record of a node, kept across restarts. */
-struct sim_observed {
+struct sim_observed_node {
     struct sim_checks *checks;
     uint32_t node;
     struct lq_replica *replica; /* NULL while the node is down */
@@ -110,7 +110,7 @@ struct sim_observed {
     size_t at;          /* bytes of that entry applied so far */
     bool is_entry_done; /* that entry has been applied completely */
     uint64_t commit_index, durable_index; /* as of its latest event loop iteration */
-    unsigned n_turns;
+    unsigned n_iterations;
     /* While the node is the leader: its term, and the real and cluster time when it took over. */
     bool is_leading;
     uint64_t lead_term, lead_us, lead_cluster_ms;
@@ -118,7 +118,7 @@ struct sim_observed {
 
 struct sim_checks {
     struct sim *sim;
-    struct sim_observed nodes[SIM_MODEL_NODES];
+    struct sim_observed_node nodes[SIM_MODEL_NODES];
 
     /* ---- sim_check_log.c */
     struct lq_buffer applied;
@@ -173,7 +173,7 @@ struct sim_checks {
     uint64_t watched_us; /* when outstanding requests were last checked for timeouts */
 };
 
-/* The lq_replica_on_applied callback of each replica. `context` is a struct sim_observed. */
+/* The lq_replica_on_applied callback of each replica. `context` is a struct sim_observed_node. */
 void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp,
                      const struct lq_command *command, const struct lq_outcome *outcomes,
                      size_t n_outcomes);
@@ -196,7 +196,7 @@ bool sim_log_is_corrupted(const struct sim_checks *checks, uint32_t node);
 
 /* Checks the table digest of a node that reached `index` by loading a snapshot. It must equal the
  * digest that other nodes had at that index. */
-void sim_log_compare(struct sim_observed *node, uint64_t index);
+void sim_log_compare(struct sim_observed_node *node, uint64_t index);
 
 /* Checks and records one effect of a command (such as a grant or expiry), as computed by the
  * reference model when the command is first applied. */
@@ -248,13 +248,13 @@ void sim_leases_end(struct sim_checks *checks);
  * timestamped before that time. */
 void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us);
 
-void sim_nodes_turn(struct sim_observed *node);
+void sim_nodes_check_iteration(struct sim_observed_node *node);
 
 /* Checks the durable index that the node reports (sim_check_durability.c). */
-void sim_nodes_check_durability(const struct sim_observed *node);
+void sim_nodes_check_durability(const struct sim_observed_node *node);
 
 /* Checks that an entry, which `node` is the first to apply, is on the disks of a quorum. */
-void sim_nodes_committed(struct sim_observed *node, uint64_t index);
+void sim_nodes_committed(struct sim_observed_node *node, uint64_t index);
 
 /* Returns whether the node must give good service to a client that connected at `us`. That is so if
  * the node was already serving then and has had no recent fault. */

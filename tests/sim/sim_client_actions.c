@@ -270,7 +270,7 @@ void sim_client_repeat_acquire(struct sim_client *client)
     uint64_t now_us = sim_now(client->clients->sim);
     for (size_t i = 0; link != NULL && !link->is_closing && i < link->n_pending; i++) {
         struct sim_pending *request = &link->pending[i];
-        if (request->is_brief && !request->was_repeated &&
+        if (request->has_short_lease && !request->was_repeated &&
             now_us > request->sent_us + (request->lease_ms + 50) * SIM_MS) {
             request->was_repeated = true;
             sim_client_acquire(client, request->key, 0);

@@ -20,7 +20,8 @@
 #define SLOW_WRITE_PERCENT 10
 
 /* Returns the real time until which a lease requested at `sent_us` is certain to be valid. */
-static uint64_t certain_until(const struct sim_client *client, uint64_t sent_us, uint32_t lease_ms)
+static uint64_t lease_valid_until(const struct sim_client *client, uint64_t sent_us,
+                                  uint32_t lease_ms)
 {
     return sent_us + (uint64_t)lease_ms * 980 * 1000000 / client->rate_ppm;
 }
@@ -69,7 +70,7 @@ static void write_to_store(struct sim_client *client, const struct sim_hold *hol
     uint64_t now_us = sim_now(clients->sim);
     uint64_t delay_us = 200 + sim_client_below(clients, 20000);
     struct sim_write *write;
-    if (hold->certain_us <= now_us) {
+    if (hold->valid_until_us <= now_us) {
         return;
     }
     if (sim_client_chance(clients, SLOW_WRITE_PERCENT)) {
@@ -95,9 +96,9 @@ static void send_renew(struct sim_client *client, struct sim_hold *hold)
 
 static void claim_until(struct sim_client *client, struct sim_hold *hold, uint64_t until_us)
 {
-    hold->certain_us = until_us;
+    hold->valid_until_us = until_us;
     if (until_us > sim_now(client->clients->sim)) {
-        sim_checks_certain(client->clients->checks, hold->acquire, until_us);
+        sim_checks_claim_lock(client->clients->checks, hold->acquire, until_us);
         write_to_store(client, hold);
     }
 }
@@ -113,14 +114,15 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
     }
     hold->is_renewing = false;
     if (!is_renewed) {
-        sim_checks_certain(clients->checks, hold->acquire, sim_now(clients->sim));
+        sim_checks_claim_lock(clients->checks, hold->acquire, sim_now(clients->sim));
         forget(client, (size_t)(hold - client->holds));
         return;
     }
-    hold->is_unsure = false;
-    until_us = certain_until(client, request->sent_us, request->lease_ms);
+    hold->is_lease_unknown = false;
+    until_us = lease_valid_until(client, request->sent_us, request->lease_ms);
     claim_until(client, hold,
-                hold->extends_only && hold->certain_us > until_us ? hold->certain_us : until_us);
+                hold->extends_only && hold->valid_until_us > until_us ? hold->valid_until_us
+                                                                      : until_us);
     hold->renew_us = sim_client_chance(clients, 50)
                          ? request->sent_us + request->lease_ms * SIM_MS / 2
                          : UINT64_MAX;
@@ -131,7 +133,7 @@ void sim_client_request_failed(struct sim_client *client, const struct sim_pendi
     struct sim_hold *hold = find(client, request->acquire);
     if (hold != NULL && request->op == LQ_OP_RENEW) {
         hold->is_renewing = false;
-        hold->is_unsure = true;
+        hold->is_lease_unknown = true;
         hold->renew_us =
             sim_now(client->clients->sim) + (request->may_exceed_max_lease ? 2000 : 100) * SIM_MS;
     }
@@ -140,12 +142,12 @@ void sim_client_request_failed(struct sim_client *client, const struct sim_pendi
 /* ---- From grant to release. */
 
 /* Decides when the client will renew and release a new grant. */
-static void plan(struct sim_clients *clients, const struct sim_pending *request,
-                 struct sim_hold *hold)
+static void schedule_renew_and_release(struct sim_clients *clients,
+                                       const struct sim_pending *request, struct sim_hold *hold)
 {
     uint64_t now_us = sim_now(clients->sim), lease_us = request->lease_ms * SIM_MS;
     hold->release_us = now_us + 1000 + sim_client_below(clients, 300 * SIM_MS);
-    if (request->is_brief) {
+    if (request->has_short_lease) {
         uint64_t last_us = request->sent_us + lease_us - 10 * SIM_MS +
                            sim_client_below(clients, now_us - request->sent_us + 30 * SIM_MS);
         bool renews = sim_client_chance(clients, 30);
@@ -182,8 +184,8 @@ void sim_client_granted(struct sim_client *client, const struct sim_pending *req
                               .lease_ms = request->lease_ms,
                               .shortest_ms = request->lease_ms,
                               .renew_us = UINT64_MAX};
-    plan(clients, request, hold);
-    claim_until(client, hold, certain_until(client, request->sent_us, request->lease_ms));
+    schedule_renew_and_release(clients, request, hold);
+    claim_until(client, hold, lease_valid_until(client, request->sent_us, request->lease_ms));
     if (now_us - request->sent_us > lease_us / 2) {
         send_renew(client, hold);
         hold->release_us += 200 * SIM_MS;
@@ -219,7 +221,7 @@ static bool release(struct sim_client *client, size_t at)
     if (sim_client_chance(clients, 50)) {
         write_to_store(client, hold);
     }
-    sim_checks_certain(clients->checks, hold->acquire, sim_now(clients->sim));
+    sim_checks_claim_lock(clients->checks, hold->acquire, sim_now(clients->sim));
     sim_link_request(link, &request);
     if (sim_client_chance(clients, 3)) {
         sim_link_request(link, &request); /* a duplicate release must get NOT_HELD */

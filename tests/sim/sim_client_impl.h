@@ -19,15 +19,15 @@ struct sim_hold {
     uint64_t acquire; /* id of the acquire request */
     uint64_t token;
     uint32_t key;
-    uint32_t lease_ms;    /* longest lease requested so far */
-    uint32_t shortest_ms; /* shortest lease requested so far */
-    bool was_renewed;     /* a renewal has been sent */
-    bool extends_only;    /* all its renewals use EXTEND_ONLY, which never shortens a lease */
-    bool is_renewing;     /* a renewal is outstanding */
-    bool is_unsure;       /* the last renewal failed, so the lease length is uncertain */
-    uint64_t certain_us;  /* real time until which the client is certain to hold the lock */
-    uint64_t release_us;  /* when the client will release it */
-    uint64_t renew_us;    /* when the client will next renew it; UINT64_MAX for never */
+    uint32_t lease_ms;       /* longest lease requested so far */
+    uint32_t shortest_ms;    /* shortest lease requested so far */
+    bool was_renewed;        /* a renewal has been sent */
+    bool extends_only;       /* all its renewals use EXTEND_ONLY, which never shortens a lease */
+    bool is_renewing;        /* a renewal is outstanding */
+    bool is_lease_unknown;   /* the last renewal failed, so the lease length is uncertain */
+    uint64_t valid_until_us; /* real time until which the client is certain to hold the lock */
+    uint64_t release_us;     /* when the client will release it */
+    uint64_t renew_us;       /* when the client will next renew it; UINT64_MAX for never */
 };
 
 struct sim_client {

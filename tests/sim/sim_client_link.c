@@ -385,7 +385,7 @@ void sim_link_window(struct sim_link *link, uint64_t bytes)
     if (bytes != UINT64_MAX) {
         link->is_slow = true;
         for (size_t i = 0; i < link->n_pending; i++) {
-            sim_checks_excuse(link->checks, link->pending[i].id);
+            sim_checks_allow_delay(link->checks, link->pending[i].id);
         }
     }
     sim_conn_set_window(link->conn, bytes);

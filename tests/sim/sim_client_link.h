@@ -19,9 +19,9 @@ struct sim_pending {
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
     /* acquire: a second acquire was sent for its key (sim_client_repeat_acquire) */
     bool was_repeated;
-    bool is_brief;  /* acquire: its lease is near the minimum (sim_client_acquire_briefly) */
-    uint16_t limit; /* acquire: the most simultaneous holders allowed */
-    uint16_t index; /* WHO: index of the holder to report */
+    bool has_short_lease; /* acquire: its lease is near the minimum (sim_client_acquire_briefly) */
+    uint16_t limit;       /* acquire: the most simultaneous holders allowed */
+    uint16_t index;       /* WHO: index of the holder to report */
     uint32_t wait_ms, lease_ms;
     bool is_cancelled;
     uint32_t key;

@@ -108,7 +108,7 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
 void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
 {
     struct sim_pending request = {.op = LQ_OP_ACQUIRE,
-                                  .is_brief = true,
+                                  .has_short_lease = true,
                                   .limit = 1,
                                   .lease_ms = LQ_LEASE_MIN_MS,
                                   .key = key,
@@ -125,7 +125,7 @@ void sim_client_race_expiry(struct sim_client *client, uint32_t key)
 {
     struct sim_pending request = {.op = LQ_OP_ACQUIRE,
                                   .frame_op = LQ_OP_SHARE,
-                                  .is_brief = true,
+                                  .has_short_lease = true,
                                   .limit = 1,
                                   .lease_ms = LQ_LEASE_MIN_MS,
                                   .key = key};
@@ -135,7 +135,7 @@ void sim_client_race_expiry(struct sim_client *client, uint32_t key)
     for (uint32_t i = 0; i <= RACING_WAITERS; i++) {
         request.owner = ++client->clients->last_owner;
         sim_link_request(client->link, &request);
-        request.is_brief = false;
+        request.has_short_lease = false;
         request.wait_ms = LQ_LEASE_MIN_MS + i;
     }
 }
@@ -148,7 +148,7 @@ static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
     uint64_t more_s = hold->lease_ms < 20000 ? 20 - hold->lease_ms / 1000 : 0;
     if (sim_client_uses_level_2(client, link)) {
         request->frame_op = LQ_OP_EXTEND;
-        request->keeps_lease = !hold->is_unsure && chance(client, 30);
+        request->keeps_lease = !hold->is_lease_unknown && chance(client, 30);
         hold->lease_ms += request->keeps_lease ? 0 : (uint32_t)below(client, 1000 * more_s + 1);
     } else if (may_exceed_max_lease(client, hold->lease_ms)) {
         /* do not renew: the node may close the connection if a RENEW exceeds max_lease */

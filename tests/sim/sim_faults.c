@@ -63,16 +63,16 @@ static void inject_crash(struct sim *sim)
     }
     switch (sim_between(sim, 0, 2)) {
     case 0:
-        node->crash_in = (unsigned)sim_between(sim, 1, 40);
+        node->effects_until_crash = (unsigned)sim_between(sim, 1, 40);
         break;
     case 1:
-        node->dies_writing = true;
+        node->crashes_while_writing = true;
         break;
     default:
         sim_node_crash(node, SIM_DEATH_PROCESS);
         sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 1, 8000));
         /* sometimes crash again during a disk write after the restart */
-        node->dies_writing = sim_percent(sim, 30);
+        node->crashes_while_writing = sim_percent(sim, 30);
         break;
     }
 }
@@ -241,7 +241,7 @@ static void inject_voter(struct sim *sim)
     report_fault(sim, one, "a path is blocked");
     report_fault(sim, other, "a path is blocked");
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
-        sim->nodes[id].dies_voting = 1 + sim_percent(sim, 30);
+        sim->nodes[id].crashes_after_votes = 1 + sim_percent(sim, 30);
     }
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 10, 4000));
@@ -301,7 +301,7 @@ static void inject_full(struct sim *sim)
 /* Returns whether a node that lost its disk may restart with the same id. If all initial members
  * came back empty, they would form a new cluster. So at most one initial member may return empty,
  * and only if there are at least two. */
-static bool may_come_back(const struct sim *sim, const struct sim_node *node)
+static bool may_restart_empty(const struct sim *sim, const struct sim_node *node)
 {
     if (node->is_added) {
         return true;
@@ -325,10 +325,10 @@ static void inject_lost(struct sim *sim)
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_disk_wipe(&node->disk);
     node->is_wiped = true;
-    if (sim_percent(sim, 60) && may_come_back(sim, node)) {
+    if (sim_percent(sim, 60) && may_restart_empty(sim, node)) {
         sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 10, 4000));
     } else {
-        node->is_gone = true;
+        node->is_permanently_down = true;
     }
     sim_operator_replace(sim, node->id);
 }
@@ -343,7 +343,7 @@ static void inject_flip(struct sim *sim)
     sim_node_crash(node, SIM_DEATH_PROCESS);
     if (sim_disk_flip(&node->disk)) {
         sim->faults.n_lost++;
-        node->is_flipped = true;
+        node->has_flipped_bit = true;
         sim_operator_replace(sim, node->id);
     }
     sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 10, 1000));
@@ -509,9 +509,9 @@ void sim_faults_end(struct sim *sim)
     sim->faults.n_goals = 0;
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         struct sim_node *node = &sim->nodes[id];
-        node->crash_in = 0;
-        node->dies_writing = false;
-        node->dies_voting = 0;
+        node->effects_until_crash = 0;
+        node->crashes_while_writing = false;
+        node->crashes_after_votes = 0;
         node->disk.is_full = false;
         sim_disk_stall(&node->disk, sim->now_us);
         sim_node_resume(node);

@@ -66,7 +66,7 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
             sim_trace(sim, "%u -> %u  a message is corrupted", from, to);
         }
         path->queued_bytes += len;
-        sim_network_move(sim, input, is_to_rolled_back || !occurs(sim, network->reordering));
+        sim_network_transmit(sim, input, is_to_rolled_back || !occurs(sim, network->reordering));
     }
 }
 

@@ -17,11 +17,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TICK_US (50 * SIM_MS)
-#define GIVE_UP (12 * SIM_S) /* a connection that delivers nothing for this long is closed */
+#define TICK_US      (50 * SIM_MS)
+#define DEAD_LINK_US (12 * SIM_S) /* a connection that delivers nothing for this long is closed */
 /* with more bytes than this queued, the sender is told that the path is full */
-#define FULL     (256 * 1024)
-#define NOT_FULL (64 * 1024)
+#define FULL_BYTES     (256 * 1024)
+#define NOT_FULL_BYTES (64 * 1024)
 
 static void on_tick(struct sim *sim, void *argument);
 
@@ -86,7 +86,7 @@ static uint64_t draw_latency(struct sim *sim, const struct sim_path *path)
 
 static void on_arrival(struct sim *sim, void *argument);
 
-void sim_network_move(struct sim *sim, struct sim_input *input, bool is_in_order)
+void sim_network_transmit(struct sim *sim, struct sim_input *input, bool is_in_order)
 {
     struct sim_path *path = path_of(sim, input->from, input->to);
     uint64_t us = sim->now_us + draw_latency(sim, path);
@@ -131,7 +131,7 @@ static void break_end(struct sim *sim, uint32_t node, uint32_t peer)
 static void send_reset(struct sim *sim, uint32_t from, uint32_t to, uint64_t connection)
 {
     if (connection != 0 && !path_of(sim, from, to)->is_blocked) {
-        sim_network_move(sim, new_input(SIM_INPUT_LINK_DOWN, from, to, connection), true);
+        sim_network_transmit(sim, new_input(SIM_INPUT_LINK_DOWN, from, to, connection), true);
     }
 }
 
@@ -139,7 +139,8 @@ static void set_full(struct sim *sim, uint32_t from, uint32_t to)
 {
     struct sim_path *path = path_of(sim, from, to);
     struct sim_input *input;
-    bool is_full = path->is_full ? path->queued_bytes > NOT_FULL : path->queued_bytes > FULL;
+    bool is_full =
+        path->is_full ? path->queued_bytes > NOT_FULL_BYTES : path->queued_bytes > FULL_BYTES;
     if (is_full == path->is_full || !sim->nodes[from].is_up) {
         return;
     }
@@ -150,7 +151,7 @@ static void set_full(struct sim *sim, uint32_t from, uint32_t to)
     sim_node_input(&sim->nodes[from], input);
 }
 
-void sim_network_leave(struct sim *sim, const struct sim_input *input)
+void sim_network_dequeue(struct sim *sim, const struct sim_input *input)
 {
     if (input->kind == SIM_INPUT_MESSAGE) {
         path_of(sim, input->from, input->to)->queued_bytes -= input->len;
@@ -168,7 +169,7 @@ static void bounce(struct sim *sim, struct sim_input *input)
     if ((node->is_up || !node->is_silent) && input->kind != SIM_INPUT_LINK_DOWN) {
         send_reset(sim, input->to, input->from, input->connection);
     }
-    sim_network_leave(sim, input);
+    sim_network_dequeue(sim, input);
     lq_free(input);
 }
 
@@ -206,7 +207,7 @@ static void on_arrival(struct sim *sim, void *argument)
         arrive(sim, input);
     } else if (sim->network.drops_blocked && input->kind != SIM_INPUT_LINK_UP &&
                !sim->nodes[input->to].detected_by[input->from]) {
-        sim_network_leave(sim, input);
+        sim_network_dequeue(sim, input);
         lq_free(input);
     } else {
         lq_list_append(&path->held, &input->in_list);
@@ -237,7 +238,7 @@ static void send_hello(struct sim *sim, uint32_t from, uint32_t to, uint64_t con
     path->connection = connection;
     path->broken_since_us = 0;
     path->may_refuse = true;
-    sim_network_move(sim, input, true);
+    sim_network_transmit(sim, input, true);
 }
 
 static bool has_listener(struct sim *sim, uint32_t node)
@@ -318,7 +319,7 @@ static void poll_path(struct sim *sim, uint32_t a, uint32_t b)
         path->broken_since_us = 0;
     } else if (path->broken_since_us == 0) {
         path->broken_since_us = sim->now_us;
-    } else if (sim->now_us - path->broken_since_us > GIVE_UP) {
+    } else if (sim->now_us - path->broken_since_us > DEAD_LINK_US) {
         break_end(sim, a, b);
     }
     dial(sim, a, b);
@@ -357,7 +358,7 @@ static void send_refusal(struct sim *sim, uint32_t node, const struct sim_input 
 {
     struct sim_input *input = new_input(SIM_INPUT_REFUSAL, node, hello->peer, hello->connection);
     input->number = verdict;
-    sim_network_move(sim, input, true);
+    sim_network_transmit(sim, input, true);
     if (verdict == LQ_LINK_OLD_DISK) {
         sim_rollback_check_refusal(sim, node, &hello->hello);
     }
@@ -427,7 +428,7 @@ void sim_network_block(struct sim *sim, uint32_t from, uint32_t to, bool is_bloc
         path->last_us = path->last_us > again_us ? path->last_us : again_us;
     }
     while ((link = lq_list_take(&path->held)) != NULL) {
-        sim_network_move(sim, LQ_CONTAINER(link, struct sim_input, in_list), true);
+        sim_network_transmit(sim, LQ_CONTAINER(link, struct sim_input, in_list), true);
     }
 }
 

@@ -58,11 +58,11 @@ void sim_network_set_zone(struct sim *sim, uint32_t node, enum sim_zone zone);
 
 /* Schedules delivery of `input` from `input->from` to `input->to`, and takes ownership of it.
  * Unless `is_in_order` is set, it may overtake earlier inputs. */
-void sim_network_move(struct sim *sim, struct sim_input *input, bool is_in_order);
+void sim_network_transmit(struct sim *sim, struct sim_input *input, bool is_in_order);
 
 /* Subtracts a delivered or lost message from its path's queued bytes. Does nothing if `input` is
  * not a message. */
-void sim_network_leave(struct sim *sim, const struct sim_input *input);
+void sim_network_dequeue(struct sim *sim, const struct sim_input *input);
 
 /* Formats a message for the trace. Returns false if the message is too routine to trace. */
 bool sim_network_describe(const uint8_t *body, size_t len, char *ret_text, size_t cap);

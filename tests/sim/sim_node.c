@@ -75,7 +75,7 @@ uint64_t sim_node_real_us(const struct sim_node *node, uint64_t clock_ms)
 
 void sim_node_init(struct sim_node *node, struct sim *sim, uint32_t id)
 {
-    *node = (struct sim_node){.sim = sim, .id = id, .place = id};
+    *node = (struct sim_node){.sim = sim, .id = id, .address_number = id};
     lq_list_init(&node->inputs);
     lq_list_init(&node->conns);
     lq_list_init(&node->ready);
@@ -97,7 +97,7 @@ static void drop_inputs(struct sim_node *node)
     struct lq_list *link;
     while ((link = lq_list_take(&node->inputs)) != NULL) {
         struct sim_input *input = LQ_CONTAINER(link, struct sim_input, in_list);
-        sim_network_leave(node->sim, input);
+        sim_network_dequeue(node->sim, input);
         lq_free(input);
     }
 }
@@ -105,13 +105,13 @@ static void drop_inputs(struct sim_node *node)
 static void end_process(struct sim_node *node, enum sim_death death)
 {
     struct sim *sim = node->sim;
-    sim_cancel(sim, node->turn_event);
-    node->turn_event = 0;
+    sim_cancel(sim, node->iteration_event);
+    node->iteration_event = 0;
     node->is_up = node->is_paused = false;
     node->is_leaving = node->began_stop = node->began_leave = false;
     node->is_silent = death == SIM_DEATH_MACHINE;
-    node->crash_in = 0;
-    node->dies_writing = node->has_met_survivor = false;
+    node->effects_until_crash = 0;
+    node->crashes_while_writing = node->has_met_survivor = false;
     sim_disk_crash(&node->disk);
     sim_conn_node_died(node, death);
     sim_network_died(sim, node->id, death);
@@ -174,10 +174,10 @@ static struct lq_hub *new_hub(struct sim_node *node)
 static void refuse(struct sim_node *node, const char *text)
 {
     sim_trace(node->sim, "%u   refuses to start: %s", node->id, text);
-    if (!node->is_flipped) {
+    if (!node->has_flipped_bit) {
         sim_fail(node->sim, "node %u refuses to start on an undamaged disk: %s", node->id, text);
     }
-    node->is_gone = true;
+    node->is_permanently_down = true;
 }
 
 void sim_node_start(struct sim_node *node)
@@ -189,7 +189,7 @@ void sim_node_start(struct sim_node *node)
     enum lq_recovery_verdict verdict;
     sim_cancel(sim, node->start_event);
     node->start_event = 0;
-    if (node->is_up || node->is_gone || node->is_corrupted) {
+    if (node->is_up || node->is_permanently_down || node->is_corrupted) {
         return;
     }
     if (node->is_silent) { /* a reboot resets the machine's clock */
@@ -237,8 +237,8 @@ void sim_node_pause(struct sim_node *node)
         sim_trace(node->sim, "%u   is paused", node->id);
         sim_conn_flush_all(node);
         node->is_paused = true;
-        sim_cancel(node->sim, node->turn_event);
-        node->turn_event = 0;
+        sim_cancel(node->sim, node->iteration_event);
+        node->iteration_event = 0;
     }
 }
 
@@ -274,35 +274,36 @@ void sim_node_end_leave(struct sim_node *node)
 
 /* ---- Scheduling event loop iterations. */
 
-static void on_turn(struct sim *sim, void *argument)
+static void on_iteration(struct sim *sim, void *argument)
 {
     struct sim_node *node = argument;
     (void)sim;
-    node->turn_event = 0;
-    sim_node_turn(node, clock_ms(node));
+    node->iteration_event = 0;
+    sim_node_iterate(node, clock_ms(node));
 }
 
-static void turn_at(struct sim_node *node, uint64_t us)
+static void schedule_iteration(struct sim_node *node, uint64_t us)
 {
-    if (!node->is_up || node->is_paused || (node->turn_event != 0 && node->turn_us <= us)) {
+    if (!node->is_up || node->is_paused ||
+        (node->iteration_event != 0 && node->iteration_us <= us)) {
         return;
     }
-    sim_cancel(node->sim, node->turn_event);
-    node->turn_us = us;
-    node->turn_event = sim_at(node->sim, us, on_turn, node);
+    sim_cancel(node->sim, node->iteration_event);
+    node->iteration_us = us;
+    node->iteration_event = sim_at(node->sim, us, on_iteration, node);
 }
 
 void sim_node_wake(struct sim_node *node)
 {
     node->n_idle = 0;
-    turn_at(node, node->sim->now_us + node->loop_us);
+    schedule_iteration(node, node->sim->now_us + node->loop_us);
 }
 
 void sim_node_sleep(struct sim_node *node)
 {
     uint64_t deadline_ms = lq_hub_deadline(node->hub), us;
     if (node->is_leaving) {
-        turn_at(node, node->sim->now_us + 10 * SIM_MS);
+        schedule_iteration(node, node->sim->now_us + 10 * SIM_MS);
     }
     if (deadline_ms == LQ_NEVER) {
         return;
@@ -317,7 +318,7 @@ void sim_node_sleep(struct sim_node *node)
     } else {
         node->n_idle = 0;
     }
-    turn_at(node, us);
+    schedule_iteration(node, us);
 }
 
 /* ---- Accessors. */

@@ -1,5 +1,5 @@
 /* A simulated node: a process with its own clock, replica, session hub and disk. Every external
- * event is queued as an input. Each event loop iteration ("turn") processes the inputs in the order
+ * event is queued as an input. Each event loop iteration processes the inputs in the order
  * that lq_replica.h specifies. A paused process runs no iterations, so its inputs accumulate. */
 #ifndef SIM_NODE_H
 #define SIM_NODE_H
@@ -49,13 +49,13 @@ struct sim_node {
     struct sim *sim;
     uint32_t id;
     /* N in its address "nodeN:1": its own id, or the id of a node that it replaced */
-    uint32_t place;
+    uint32_t address_number;
     bool is_up, is_paused, is_leaving, began_stop, began_leave;
-    bool is_gone;              /* will never be restarted */
+    bool is_permanently_down;  /* will never be restarted */
     bool is_wiped;             /* lost its disk, so this node id is no longer usable */
     bool is_removed;           /* was or is being removed from the cluster */
     bool is_corrupted;         /* its in-memory state was deliberately corrupted */
-    bool is_flipped;           /* a bit on its disk was flipped, so it may refuse to start */
+    bool has_flipped_bit;      /* a bit on its disk was flipped, so it may refuse to start */
     bool is_added;             /* added during the run; not an initial member */
     bool serves_first;         /* its event loop writes to clients before doing disk and peer I/O */
     bool is_silent;            /* its machine died without closing its connections */
@@ -65,16 +65,16 @@ struct sim_node {
     int64_t rate_ppm;                   /* drift of its hardware clock from real time */
     uint64_t clock_offset_us;
     uint64_t start_event; /* event id of a scheduled start, or 0 */
-    uint64_t turn_event, turn_us;
+    uint64_t iteration_event, iteration_us;
     /* duration of its last stalled event loop iteration, and when that happened */
     uint64_t lag_us, lagged_us;
     uint64_t now_ms; /* its clock reading in the latest event loop iteration */
     /* delay from an event's arrival to the event loop iteration that handles it */
     uint64_t loop_us;
     /* crash after executing this many more I/O requests (effects); 0 for no crash */
-    unsigned crash_in;
-    bool dies_writing;    /* crash during a disk operation that can complete partially */
-    unsigned dies_voting; /* number of upcoming votes that are each followed by a crash */
+    unsigned effects_until_crash;
+    bool crashes_while_writing;   /* crash during a disk operation that can complete partially */
+    unsigned crashes_after_votes; /* number of upcoming votes that are each followed by a crash */
     unsigned n_idle; /* consecutive event loop iterations with no input and an expired deadline */
     enum sim_zone zone;
     bool falls_back; /* its connections use version 1 of the HELLO handshake where possible */
@@ -135,9 +135,9 @@ uint64_t sim_node_real_us(const struct sim_node *node, uint64_t clock_ms);
 /* Ends the process once its graceful stop has completed or timed out, and schedules a restart. */
 void sim_node_end_leave(struct sim_node *node);
 
-/* Runs one event loop iteration at node time `now_ms` (sim_node_loop.c). The iteration ends by calling
- * sim_node_sleep, unless the process exits. */
-void sim_node_turn(struct sim_node *node, uint64_t now_ms);
+/* Runs one event loop iteration at node time `now_ms` (sim_node_loop.c). The iteration ends by
+ * calling sim_node_sleep, unless the process exits. */
+void sim_node_iterate(struct sim_node *node, uint64_t now_ms);
 
 /* Schedules the next event loop iteration for the node's earliest timer (lq_hub_deadline). */
 void sim_node_sleep(struct sim_node *node);

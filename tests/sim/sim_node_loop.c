@@ -26,7 +26,7 @@ struct sim_input *sim_input_new(enum sim_input_kind kind, const uint8_t *bytes, 
 void sim_node_input(struct sim_node *node, struct sim_input *input)
 {
     if (!node->is_up) {
-        sim_network_leave(node->sim, input);
+        sim_network_dequeue(node->sim, input);
         lq_free(input);
         return;
     }
@@ -153,7 +153,7 @@ static void handle_inputs(struct sim_node *node)
     }
     while ((link = lq_list_take(&node->inputs)) != NULL) {
         struct sim_input *input = LQ_CONTAINER(link, struct sim_input, in_list);
-        sim_network_leave(node->sim, input);
+        sim_network_dequeue(node->sim, input);
         handle_input(node, input);
         lq_free(input);
     }
@@ -199,12 +199,12 @@ static void trace_note(struct sim_node *node, const struct lq_effect *effect)
 static void stop(struct sim_node *node, const char *text)
 {
     bool is_explained =
-        node->is_wiped || node->is_removed || node->is_corrupted || node->is_flipped;
+        node->is_wiped || node->is_removed || node->is_corrupted || node->has_flipped_bit;
     sim_trace(node->sim, "%u   STOPS: %s", node->id, text);
     if (!is_explained) {
         sim_fail(node->sim, "node %u stops: %s", node->id, text);
     }
-    node->is_gone = true;
+    node->is_permanently_down = true;
     if (node->is_corrupted && !node->sim->is_calm) {
         sim_operator_replace(node->sim, node->id);
     }
@@ -212,7 +212,7 @@ static void stop(struct sim_node *node, const char *text)
 }
 
 /* Returns whether a crash can leave this I/O request partially complete. */
-static bool is_large(const struct lq_effect *effect)
+static bool can_be_torn(const struct lq_effect *effect)
 {
     return (effect->kind == LQ_EFFECT_WRITE && effect->write.len > LQ_SECTOR) ||
            effect->kind == LQ_EFFECT_SEGMENT || effect->kind == LQ_EFFECT_DELETE ||
@@ -240,11 +240,11 @@ static bool has_vote(const struct lq_effect *effect)
 static void on_voters_death(struct sim *sim, void *argument)
 {
     struct sim_node *node = argument;
-    unsigned left = node->dies_voting;
+    unsigned left = node->crashes_after_votes;
     if (node->is_up) {
         sim_node_crash(node, SIM_DEATH_PROCESS);
         sim_node_start_at(node, sim->now_us + sim_between(sim, 100, 20000));
-        node->dies_voting = left;
+        node->crashes_after_votes = left;
     }
 }
 
@@ -255,7 +255,7 @@ static void on_death(struct sim *sim, void *argument)
         sim_node_crash(node, sim_percent(sim, 70) ? SIM_DEATH_PROCESS : SIM_DEATH_MACHINE);
         sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 3000) * SIM_MS);
         /* sometimes crash again during a disk write after the restart */
-        node->dies_writing = sim_percent(sim, 40);
+        node->crashes_while_writing = sim_percent(sim, 40);
     }
 }
 
@@ -290,18 +290,18 @@ static bool execute(struct sim_node *node, const struct lq_effect *effect)
         sim_disk_submit(&node->disk, effect);
         break;
     }
-    if (node->dies_writing && !sim_is_calm(node->sim) && is_large(effect) &&
+    if (node->crashes_while_writing && !sim_is_calm(node->sim) && can_be_torn(effect) &&
         sim_percent(node->sim, 50)) {
         uint64_t us = sim_between(node->sim, 0, 2 * (uint64_t)node->disk.latency_us);
-        node->dies_writing = false;
+        node->crashes_while_writing = false;
         (void)sim_at(node->sim, node->sim->now_us + us, on_death, node);
     }
-    if (node->dies_voting > 0 && effect->kind == LQ_EFFECT_SEND && has_vote(effect)) {
-        node->dies_voting--;
+    if (node->crashes_after_votes > 0 && effect->kind == LQ_EFFECT_SEND && has_vote(effect)) {
+        node->crashes_after_votes--;
         (void)sim_at(node->sim, node->sim->now_us + sim_between(node->sim, 0, 2000),
                      on_voters_death, node);
     }
-    if (node->crash_in > 0 && --node->crash_in == 0) {
+    if (node->effects_until_crash > 0 && --node->effects_until_crash == 0) {
         on_death(node->sim, node);
         return false;
     }
@@ -330,7 +330,7 @@ static uint64_t began_ms(const struct sim_node *node, uint64_t now_ms)
     return is_long ? sim_between(node->sim, node->now_ms, now_ms) : now_ms;
 }
 
-void sim_node_turn(struct sim_node *node, uint64_t now_ms)
+void sim_node_iterate(struct sim_node *node, uint64_t now_ms)
 {
     uint64_t first_ms = began_ms(node, now_ms);
     if (now_ms - first_ms > 100) {
@@ -355,7 +355,7 @@ void sim_node_turn(struct sim_node *node, uint64_t now_ms)
     sim_conn_serve_all(node);
     sim_upgrade_check_state(node->sim, node);
     if (node->sim->checks != NULL) {
-        sim_checks_node_turn(node->sim->checks, node->id);
+        sim_checks_node_iterated(node->sim->checks, node->id);
     }
     if (node->is_leaving &&
         (lq_replica_has_left(node->replica) || node->sim->now_us >= node->stop_by_us)) {

@@ -84,14 +84,14 @@ static bool is_replacement(const struct sim *sim)
 }
 
 /* Returns the number to use in the new node's address. Half of the seeds reuse the old address. */
-static uint32_t place_of(struct sim *sim, uint32_t old_node, uint32_t new_node)
+static uint32_t address_number_of(struct sim *sim, uint32_t old_node, uint32_t new_node)
 {
     struct lq_rand rand = lq_rand_of(sim->options.seed, UINT64_C(0x706C616365));
     if (lq_rand_below(&rand, 2) == 0) {
         return new_node;
     }
-    sim->nodes[new_node].place = sim->nodes[old_node].place;
-    return sim->nodes[new_node].place;
+    sim->nodes[new_node].address_number = sim->nodes[old_node].address_number;
+    return sim->nodes[new_node].address_number;
 }
 
 /* Sends the replace request to the leader, unless the leader is paused. Returns true once the
@@ -106,7 +106,7 @@ static bool step_of_replacement(struct sim *sim)
     if (leader == 0 || sim->nodes[leader].is_paused) {
         return false;
     }
-    (void)snprintf(address, sizeof address, "node%u:1", place_of(sim, old_node, new_node));
+    (void)snprintf(address, sizeof address, "node%u:1", address_number_of(sim, old_node, new_node));
     result = lq_replica_replace(sim->nodes[leader].replica, old_node, new_node, address);
     sim_trace(sim, "%u   asked to replace %u with %u: %s", leader, old_node, new_node,
               results[result]);
@@ -214,7 +214,8 @@ static uint32_t new_node(struct sim *sim)
 
 static bool is_lost(const struct sim_node *node)
 {
-    return node->is_wiped || node->is_flipped || node->is_corrupted || node->is_gone;
+    return node->is_wiped || node->has_flipped_bit || node->is_corrupted ||
+           node->is_permanently_down;
 }
 
 /* Returns whether `members` still lists a node that is permanently lost. */

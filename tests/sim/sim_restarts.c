@@ -9,9 +9,9 @@ static void on_restart(struct sim *sim, void *argument)
 {
     struct sim_node *node = argument;
     uint64_t write_us = node->disk.latency_us + node->loop_us;
-    bool is_far_enough =
+    bool has_reached_boot_max =
         node->is_up && lq_replica_status(node->replica).boot > node->restart_boot_max;
-    if (sim->is_calm || node->is_gone || node->is_corrupted || is_far_enough ||
+    if (sim->is_calm || node->is_permanently_down || node->is_corrupted || has_reached_boot_max ||
         --node->restarts_left == 0) {
         node->restarts_left = 0;
         if (node->zone == SIM_ZONE_ALONE) {

@@ -23,7 +23,7 @@
 
 static bool is_damaged(const struct sim_node *node)
 {
-    return node->is_wiped || node->is_flipped;
+    return node->is_wiped || node->has_flipped_bit;
 }
 
 void sim_rollback_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,

@@ -65,7 +65,7 @@ static void switch_release(struct sim *sim, struct sim_node *node, uint8_t level
 static struct sim_node *find_old(struct sim *sim)
 {
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
-        if (sim->nodes[id].next_level < LQ_LEVEL_MAX && !sim->nodes[id].is_gone) {
+        if (sim->nodes[id].next_level < LQ_LEVEL_MAX && !sim->nodes[id].is_permanently_down) {
             return &sim->nodes[id];
         }
     }

@@ -8,16 +8,16 @@ START_TEST(valid_history_passes)
 {
     uint64_t first = hold(1), second = send(LQ_OP_ACQUIRE, 2, 0), release;
     sim_checks_response(checks, first, LQ_OP_ACQUIRE, 1);
-    sim_checks_certain(checks, first, sim.now_us + 9 * SIM_S);
+    sim_checks_claim_lock(checks, first, sim.now_us + 9 * SIM_S);
     sim_checks_store_write(checks, first, 1);
     apply(command_of(LQ_COMMAND_ACQUIRE, 2, 0));
     release = send(LQ_OP_RELEASE, 0, 1);
-    sim_checks_certain(checks, first, sim.now_us);
+    sim_checks_claim_lock(checks, first, sim.now_us);
     sim.now_us += SIM_MS;
     apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
     sim_checks_response(checks, release, LQ_OP_RELEASE, 1);
     sim_checks_response(checks, second, LQ_OP_ACQUIRE, 2);
-    sim_checks_certain(checks, second, sim.now_us + 9 * SIM_S);
+    sim_checks_claim_lock(checks, second, sim.now_us + 9 * SIM_S);
     sim_checks_store_write(checks, second, 2);
     sim_checks_store_write(checks, first, 1); /* the store rejects this late write */
     sim.now_us += 10100 * SIM_MS;
@@ -184,8 +184,8 @@ END_TEST
 START_TEST(detects_commit_without_quorum)
 {
     replicas[2].status.durable_index = replicas[3].status.durable_index = 1;
-    sim_checks_node_turn(checks, 2);
-    sim_checks_node_turn(checks, 3);
+    sim_checks_node_iterated(checks, 2);
+    sim_checks_node_iterated(checks, 3);
     open_origin();
     passes();
     (void)send(LQ_OP_ACQUIRE, 1, 0);
@@ -254,7 +254,7 @@ START_TEST(detects_stalled_cluster_time)
 {
     sim.now_us += SIM_S;
     replicas[1].status.cluster_ms += 900;
-    sim_checks_node_turn(checks, 1);
+    sim_checks_node_iterated(checks, 1);
     fails("cluster time: advanced by 900 ms at leader 1, but real time by 11000 ms");
 }
 END_TEST
@@ -262,7 +262,7 @@ END_TEST
 START_TEST(detects_two_leaders_in_a_term)
 {
     replicas[3].status.role = LQ_REPLICA_LEADER;
-    sim_checks_node_turn(checks, 3);
+    sim_checks_node_iterated(checks, 3);
     fails("nodes: 1 and 3 both lead");
 }
 END_TEST
@@ -372,27 +372,27 @@ END_TEST
 
 /* ---- The simulated store that checks fencing tokens. */
 
-static const char *certain(struct sim_store *store, uint32_t key, struct sim_claim claim,
-                           uint64_t now_us)
+static const char *add_claim(struct sim_store *store, uint32_t key, struct sim_claim claim,
+                             uint64_t now_us)
 {
-    return sim_store_certain(store, key, &claim, now_us);
+    return sim_store_claim(store, key, &claim, now_us);
 }
 
 START_TEST(detects_overlapping_exclusive_claims)
 {
     struct sim_store store = {0};
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 200}, 100));
-    ck_assert_ptr_null(certain(&store, 4, (struct sim_claim){2, 2, 1, 200}, 100));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 1, 1, 200}, 100));
+    ck_assert_ptr_null(add_claim(&store, 4, (struct sim_claim){2, 2, 1, 200}, 100));
     /* the holder renews */
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 300}, 150));
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 1, 1, 300}, 150));
+    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
     /* the holder releases */
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 1, 1, 299}, 299));
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 1, 1, 299}, 299));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
     /* the holder renews after its claim has lapsed */
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 3, 1, 600}, 500));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 600}, 500));
     /* a different acquire reuses the token */
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){4, 3, 1, 900}, 800));
+    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){4, 3, 1, 900}, 800));
     sim_store_done(&store);
 }
 END_TEST
@@ -400,17 +400,17 @@ END_TEST
 START_TEST(checks_shared_claims)
 {
     struct sim_store store = {0};
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){1, 5, 3, 200}, 100));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 5, 3, 200}, 100));
     /* a second shared holder receives its earlier grant late */
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){2, 4, 2, 300}, 100));
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){3, 6, 3, 300}, 100));
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){3, 6, 3, 300}, 200));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){2, 4, 2, 300}, 100));
+    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){3, 6, 3, 300}, 100));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 6, 3, 300}, 200));
     /* an exclusive holder overlaps the shared holders */
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){4, 7, 1, 500}, 299));
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){4, 7, 1, 500}, 300));
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){5, 8, 9, 500}, 400));
+    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){4, 7, 1, 500}, 299));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){4, 7, 1, 500}, 300));
+    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){5, 8, 9, 500}, 400));
     /* stale token */
-    ck_assert_ptr_nonnull(certain(&store, 3, (struct sim_claim){6, 3, 9, 700}, 600));
+    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){6, 3, 9, 700}, 600));
     sim_store_done(&store);
 }
 END_TEST
@@ -430,7 +430,7 @@ START_TEST(store_rejects_stale_tokens)
     ck_assert_ptr_null(store_write(&store, (struct sim_claim){1, 5, 1, 0}, 100, true));
     ck_assert_ptr_null(store_write(&store, (struct sim_claim){2, 4, 1, 0}, 100, false));
     ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 5, 1, 0}, 100, true));
-    ck_assert_ptr_null(certain(&store, 3, (struct sim_claim){2, 4, 1, 200}, 100));
+    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){2, 4, 1, 200}, 100));
     ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 4, 1, 0}, 150, false));
     ck_assert_ptr_null(
         /* a shared holder's write does not raise the lowest token that the store accepts */
@@ -562,11 +562,11 @@ START_TEST(detects_missing_response)
     (void)send(LQ_OP_RELEASE, 0, 1);
     sim.now_us += 12 * SIM_S;
     replicas[1].status.cluster_ms += 22000;
-    sim_checks_node_turn(checks, 1);
+    sim_checks_node_iterated(checks, 1);
     passes();
     sim.now_us += 2 * SIM_S;
     replicas[1].status.cluster_ms += 2000;
-    sim_checks_node_turn(checks, 1);
+    sim_checks_node_iterated(checks, 1);
     fails("service: healthy node 2 neither responded");
 }
 END_TEST

@@ -95,7 +95,7 @@ bool sim_node_is_expected(const struct sim *sim, uint32_t node)
 }
 
 /* The real check inspects replica internals, which the stubs do not have. */
-void sim_nodes_check_durability(const struct sim_observed *node)
+void sim_nodes_check_durability(const struct sim_observed_node *node)
 {
     (void)node;
 }
@@ -166,7 +166,7 @@ static void setup(void)
                                        .term = 1,
                                        .durable_index = 1000};
         sim_checks_node_started(checks, id, replica);
-        sim_checks_node_turn(checks, id);
+        sim_checks_node_iterated(checks, id);
     }
     sim.now_us += 10 * SIM_S;
 }
