@@ -6,11 +6,9 @@
 #include "driver.h"
 #include "load.h"
 
+/* Header sizes are as in docs/protocol.md. Fields that only a lock server reads are zero. */
 enum {
-    ACQUIRE_HEADER =
-        /* Header sizes are as in docs/protocol.md. Fields that only a lock server reads are zero.
-         */
-    11,
+    ACQUIRE_HEADER = 11,
     RELEASE_HEADER = 9,
 };
 

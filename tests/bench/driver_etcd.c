@@ -219,10 +219,9 @@ static int take_created(struct lq_bench_slot *slot, const uint8_t *in, size_t le
         lq_bench_load_on_response(slot->conn->load, slot, LQ_BENCH_RESPONSE_TIMEOUT, 0, now_ns);
         return 0;
     }
+    /* Fail if our key already existed, or if the prefix has no keys, not even ours. */
     if (!created.succeeded || (a->prefix_len > 0 && created.oldest == 0))
-        return fail_unexpected(
-            /* Either our key already existed, or the prefix has no keys, not even ours. */
-            slot->conn);
+        return fail_unexpected(slot->conn);
     if (a->prefix_len == 0 || created.oldest == a->revision)
         grant(slot, now_ns);
     else

@@ -9,9 +9,8 @@
 
 enum {
     LQ_BENCH_HISTOGRAM_STEP_BITS = 7,
-    LQ_BENCH_HISTOGRAM_MAX_BITS =
-        /* 2^40 ns is 18 minutes, longer than any wait. Larger values go into the last bucket. */
-    40,
+    /* 2^40 ns is 18 minutes, longer than any wait. Larger values go into the last bucket. */
+    LQ_BENCH_HISTOGRAM_MAX_BITS = 40,
     LQ_BENCH_HISTOGRAM_CELLS = (LQ_BENCH_HISTOGRAM_MAX_BITS - LQ_BENCH_HISTOGRAM_STEP_BITS + 1)
                                << LQ_BENCH_HISTOGRAM_STEP_BITS,
 };

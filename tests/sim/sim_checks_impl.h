@@ -90,7 +90,7 @@ struct sim_grant {
     uint64_t release_us, renew_us; /* when the first release and first renewal were sent, or 0 */
     enum sim_fact_kind end;        /* how the grant ended; 0 while it is held */
     uint64_t end_us;
-    /* When a renewal last succeeded, or 0. The fields below do the same for the other results. */
+    /* When a renewal last succeeded, or 0. The next three fields time the other results. */
     uint64_t renewed_us;
     uint64_t not_released_us, not_renewed_us, unchanged_us;
 };
