@@ -60,15 +60,15 @@ void lq_client_log_close(struct lq_client_log *client_log)
 
 static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
 {
-    const struct lq_event_fields *facts = &event->fields;
+    const struct lq_event_fields *fields = &event->fields;
     struct lq_log_field end = {.key = NULL};
-    lq_log(level_of(kind), messages[kind], lq_log_bytes("key", event->key, facts->key_len),
-           LQ_NUMBER("token", facts->token), lq_log_bytes("name", event->name, facts->name_len),
-           facts->since_ms == LQ_NEVER ? LQ_TEXT("held_ms", "unknown")
-                                       : LQ_NUMBER("held_ms", facts->time_ms - facts->since_ms),
-           LQ_NUMBER("lease_ms", facts->lease_ms),
-           kind == LQ_NOTICE_EXPIRED ? end : lq_log_bytes("by", event->by, facts->by_len),
-           lq_log_bytes("reason", event->reason, facts->reason_len));
+    lq_log(level_of(kind), messages[kind], lq_log_bytes("key", event->key, fields->key_len),
+           LQ_NUMBER("token", fields->token), lq_log_bytes("name", event->name, fields->name_len),
+           fields->since_ms == LQ_NEVER ? LQ_TEXT("held_ms", "unknown")
+                                        : LQ_NUMBER("held_ms", fields->time_ms - fields->since_ms),
+           LQ_NUMBER("lease_ms", fields->lease_ms),
+           kind == LQ_NOTICE_EXPIRED ? end : lq_log_bytes("by", event->by, fields->by_len),
+           lq_log_bytes("reason", event->reason, fields->reason_len));
 }
 
 void lq_client_log_loss(void *context, const struct lq_event *event)

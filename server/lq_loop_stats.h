@@ -9,21 +9,21 @@
 #include <stdint.h>
 
 struct lq_loop_stats {
-    bool is_on;
+    bool measures_all;
     uint64_t last_us; /* CPU time at the end of the last iteration, if the next one is measured */
     uint64_t longest_us;
     uint64_t count;
     struct lq_histogram times; /* CPU times of the measured iterations */
 };
 
-/* Initializes `stats`. If `is_on` is false, iterations are only sampled and `longest_us` stays 0.
+/* Initializes `stats`. If `measures_all` is false, iterations are only sampled and `longest_us` stays 0.
  */
-void lq_loop_stats_init(struct lq_loop_stats *stats, bool is_on);
+void lq_loop_stats_init(struct lq_loop_stats *stats, bool measures_all);
 
 /* Records the end of an iteration. */
 void lq_loop_stats_record(struct lq_loop_stats *stats);
 
-/* Logs the statistics and the allocation count, if `is_on` is set. */
+/* Logs the statistics and the allocation count, if `measures_all` is set. */
 void lq_loop_stats_log(const struct lq_loop_stats *stats);
 
 #endif

@@ -90,7 +90,7 @@ static void work(struct lq_server *server, uint64_t now_ms)
     }
 }
 
-static void turn(struct lq_server *server)
+static void run_iteration(struct lq_server *server)
 {
     uint64_t now_ms = lq_clock_ms();
     if (uv_is_closing((uv_handle_t *)&server->check)) {
@@ -114,7 +114,7 @@ void lq_server_flush_if_full(struct lq_server *server)
 {
     if (lq_hub_input_work(server->hub) + server->n_calls * LQ_ITERATION_CALL_COST >=
         LQ_ITERATION_WORK) {
-        turn(server);
+        run_iteration(server);
     }
 }
 
@@ -127,7 +127,7 @@ static void on_check(uv_check_t *check)
     struct lq_server *server = LQ_CONTAINER(check, struct lq_server, check);
     bool has_polled = uv_is_active((uv_handle_t *)&server->idle);
     if (has_polled || lq_clock_ms() < server->wake_at_ms) {
-        turn(server);
+        run_iteration(server);
     } else {
         lq_server_wake(server);
     }

@@ -22,7 +22,7 @@ struct lq_token_reserve {
     struct lq_tokens durable;
     struct lq_tokens next; /* the state being written */
     bool is_writing;       /* the worker thread owns `dir` and `next` */
-    bool is_awaited;       /* lq_token_reserve_is_stalled has seen this write */
+    bool is_write_seen;    /* lq_token_reserve_is_stalled has seen this write */
     bool is_written;       /* the latest write succeeded */
     bool has_failed;       /* a write failure was logged; cleared by a successful write */
     bool is_exhausted;     /* running out of tokens was logged; cleared likewise */
@@ -98,7 +98,7 @@ static void write_next(void *context)
 static void on_written(void *context)
 {
     struct lq_token_reserve *reserve = context;
-    reserve->is_writing = reserve->is_awaited = false;
+    reserve->is_writing = reserve->is_write_seen = false;
     if (!reserve->is_written) {
         reserve->retry_ms = lq_clock_ms() + RETRY_MS;
         if (!reserve->has_failed) {
@@ -149,8 +149,8 @@ void lq_token_reserve_refill(struct lq_token_reserve *reserve, struct lq_backend
 
 bool lq_token_reserve_is_stalled(struct lq_token_reserve *reserve)
 {
-    bool is_stalled = reserve->is_awaited;
-    reserve->is_awaited = reserve->is_writing;
+    bool is_stalled = reserve->is_write_seen;
+    reserve->is_write_seen = reserve->is_writing;
     return is_stalled;
 }
 

@@ -66,7 +66,7 @@ struct lq_node_initial_member {
 /* A member that is not known to support the next feature level. */
 struct lq_node_unready {
     uint32_t node;
-    enum lq_level_blocker lack;
+    enum lq_level_blocker blocker;
 };
 
 /* Number of leader changes that a node remembers. */
@@ -78,7 +78,7 @@ struct lq_leader_change {
 };
 
 /* Statistics that a node has collected since it started. */
-struct lq_node_record {
+struct lq_node_stats {
     struct lq_leader_change leaders[LQ_LEADER_HISTORY]; /* ring buffer */
     uint64_t n_leaders; /* total recorded, including overwritten entries */
     uint64_t leader_changes;
@@ -115,7 +115,7 @@ struct lq_node_view {
     uint64_t connections, plain_connections, max_connections;
     const struct lq_security *security; /* NULL without TLS */
     struct lq_disk_counters disk;
-    struct lq_node_record record;
+    struct lq_node_stats record;
     struct lq_loop_stats turns;
     struct lq_table_limits caps;
     struct lq_table *locks;

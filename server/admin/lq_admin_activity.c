@@ -74,11 +74,11 @@ static json_t *leaders_of(const struct lq_node_view *view)
     uint64_t n = view->record.n_leaders;
     json_t *array = json_array();
     for (uint64_t i = n > LQ_LEADER_HISTORY ? n - LQ_LEADER_HISTORY : 0; i < n; i++) {
-        const struct lq_leader_change *reign = &view->record.leaders[i % LQ_LEADER_HISTORY];
+        const struct lq_leader_change *change = &view->record.leaders[i % LQ_LEADER_HISTORY];
         json_t *object = json_object();
-        lq_admin_set_since(object, "ago_ms", reign->from_ms, view->now_ms);
-        lq_admin_set_number(object, "term", reign->term);
-        lq_admin_set_node(object, "leader", reign->leader);
+        lq_admin_set_since(object, "ago_ms", change->from_ms, view->now_ms);
+        lq_admin_set_number(object, "term", change->term);
+        lq_admin_set_node(object, "leader", change->leader);
         (void)json_array_append_new(array, object);
     }
     return array;

@@ -20,7 +20,7 @@ void lq_admin_job_free(struct lq_admin_job *job)
 {
     if (job != NULL) {
         json_decref(job->response.json);
-        lq_buffer_done(&job->recall.found);
+        lq_buffer_done(&job->search.found);
         lq_force_release_drop(job->force);
         lq_admin_snapshot_drop(job);
         lq_free(job);

@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static const char *text_of(enum lq_level_blocker lack)
+static const char *text_of(enum lq_level_blocker blocker)
 {
-    switch (lack) {
+    switch (blocker) {
     case LQ_BLOCKER_NONE:
         return "";
     case LQ_BLOCKER_OLD_RELEASE:
@@ -26,7 +26,7 @@ json_t *lq_admin_level(const struct lq_node_view *view)
     for (size_t i = 0; i < view->n_unready; i++) {
         json_t *member = json_object();
         lq_admin_set_node(member, "node", view->unready[i].node);
-        lq_admin_set_text(member, "reason", text_of(view->unready[i].lack));
+        lq_admin_set_text(member, "reason", text_of(view->unready[i].blocker));
         (void)json_array_append_new(list, member);
     }
     lq_admin_set_number(object, "active", view->replica.level);
@@ -43,7 +43,7 @@ static struct lq_admin_response refuse(const struct lq_node_view *view)
     for (size_t i = 0; i < view->n_unready && len < sizeof text; i++) {
         len += (size_t)snprintf(text + len, sizeof text - len, "%snode %" PRIu32 " (%s)",
                                 i == 0 ? "" : ", ", view->unready[i].node,
-                                text_of(view->unready[i].lack));
+                                text_of(view->unready[i].blocker));
     }
     return lq_admin_error(MHD_HTTP_BAD_REQUEST, "invalid",
                           "not all members are ready for level %d: %s", LQ_LEVEL_MAX, text);

@@ -121,7 +121,7 @@ struct lq_admin_response lq_admin_force(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     uint8_t key[LQ_KEY_MAX];
-    const char *known = request->names != NULL ? request->names : request->address;
+    const char *requester = request->names != NULL ? request->names : request->address;
     char who[LQ_NAME_MAX + 1];
     struct lq_force_release_params params = {
         .key = key, .address = who, .by = request->by, .reason = ""};
@@ -131,7 +131,7 @@ struct lq_admin_response lq_admin_force(const struct lq_admin_request *request)
     if (body == NULL) {
         return response;
     }
-    (void)snprintf(who, sizeof who, "%.*s", (int)strcspn(known, " "), known);
+    (void)snprintf(who, sizeof who, "%.*s", (int)strcspn(requester, " "), requester);
     params.key_len = lq_admin_query_key(&query, key);
     json_object_foreach(body, name, value)
     {

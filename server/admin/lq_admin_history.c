@@ -17,41 +17,42 @@ static const struct kind {
     [LQ_EVENT_LATE_RENEWAL] = {.name = "late_renewal"},
 };
 
-static void set_times(json_t *object, const struct lq_event_fields *facts)
+static void set_times(json_t *object, const struct lq_event_fields *fields)
 {
-    const struct kind *kind = &kinds[facts->kind];
+    const struct kind *kind = &kinds[fields->kind];
     uint64_t renewed_ms =
-        kind->has_ended ? lq_deadline_renewed_ms(facts->since_ms, facts->end_ms, facts->lease_ms)
+        kind->has_ended ? lq_deadline_renewed_ms(fields->since_ms, fields->end_ms, fields->lease_ms)
                         : LQ_NEVER;
-    bool is_overdue = kind->has_ended && facts->end_ms <= facts->time_ms;
-    lq_admin_set_number(object, "lease_ms", facts->lease_ms == 0 ? LQ_NEVER : facts->lease_ms);
-    lq_admin_set_since(object, "held_ms", kind->was_held ? facts->since_ms : LQ_NEVER,
-                       facts->time_ms);
-    lq_admin_set_since(object, "renewed_before_ms", renewed_ms, facts->time_ms);
-    lq_admin_set_since(object, "overdue_ms", is_overdue ? facts->end_ms : LQ_NEVER, facts->time_ms);
-    lq_admin_set_since(object, "waited_ms", kind->has_waited ? facts->since_ms : LQ_NEVER,
-                       facts->time_ms);
+    bool is_overdue = kind->has_ended && fields->end_ms <= fields->time_ms;
+    lq_admin_set_number(object, "lease_ms", fields->lease_ms == 0 ? LQ_NEVER : fields->lease_ms);
+    lq_admin_set_since(object, "held_ms", kind->was_held ? fields->since_ms : LQ_NEVER,
+                       fields->time_ms);
+    lq_admin_set_since(object, "renewed_before_ms", renewed_ms, fields->time_ms);
+    lq_admin_set_since(object, "overdue_ms", is_overdue ? fields->end_ms : LQ_NEVER,
+                       fields->time_ms);
+    lq_admin_set_since(object, "waited_ms", kind->has_waited ? fields->since_ms : LQ_NEVER,
+                       fields->time_ms);
 }
 
 static json_t *event_of(const struct lq_node_view *view, const struct lq_event *event,
                         uint64_t now_ms)
 {
-    const struct lq_event_fields *facts = &event->fields;
+    const struct lq_event_fields *fields = &event->fields;
     json_t *object = json_object();
-    lq_admin_set_text(object, "event", kinds[facts->kind].name);
-    lq_admin_set_number(object, "index", facts->index);
-    lq_admin_set_number(object, "time_ms", facts->time_ms);
-    lq_admin_set_since(object, "ago_ms", facts->time_ms, now_ms);
-    if (facts->token == 0 && kinds[facts->kind].has_waited) {
+    lq_admin_set_text(object, "event", kinds[fields->kind].name);
+    lq_admin_set_number(object, "index", fields->index);
+    lq_admin_set_number(object, "time_ms", fields->time_ms);
+    lq_admin_set_since(object, "ago_ms", fields->time_ms, now_ms);
+    if (fields->token == 0 && kinds[fields->kind].has_waited) {
         lq_admin_set(object, "token", json_null());
     } else {
-        lq_admin_set_u64_string(object, "token", facts->token);
+        lq_admin_set_u64_string(object, "token", fields->token);
     }
-    lq_admin_set_bytes(object, "name", event->name, facts->name_len);
-    lq_admin_set_origin(object, view, facts->node);
-    lq_admin_set_bytes(object, "by", event->by, facts->by_len);
-    lq_admin_set_bytes(object, "reason", event->reason, facts->reason_len);
-    set_times(object, facts);
+    lq_admin_set_bytes(object, "name", event->name, fields->name_len);
+    lq_admin_set_origin(object, view, fields->node);
+    lq_admin_set_bytes(object, "by", event->by, fields->by_len);
+    lq_admin_set_bytes(object, "reason", event->reason, fields->reason_len);
+    set_times(object, fields);
     return object;
 }
 
@@ -88,17 +89,17 @@ static struct lq_admin_response continue_search(struct lq_admin_job *job,
     struct lq_admin_response response = {0};
     struct lq_event event;
     json_t *events;
-    if (history != NULL && !lq_history_search_step(&job->recall, history, LQ_ITERATION_SEARCHED)) {
+    if (history != NULL && !lq_history_search_step(&job->search, history, LQ_ITERATION_SEARCHED)) {
         return response;
     }
     response = lq_admin_response_as_of(view, job->as_of);
     events = json_array();
-    for (size_t at = 0; lq_history_search_next(&job->recall, &at, &event);) {
+    for (size_t at = 0; lq_history_search_next(&job->search, &at, &event);) {
         (void)json_array_append_new(events, event_of(view, &event, job->as_of.time_ms));
     }
     lq_admin_set_bytes(response.json, "key", job->key, job->key_len);
     lq_admin_set_bool(response.json, "enabled", history != NULL);
-    lq_admin_set_bool(response.json, "more", job->recall.has_more);
+    lq_admin_set_bool(response.json, "more", job->search.has_more);
     set_reach(response.json, view->monitor, job->as_of.time_ms);
     lq_admin_set(response.json, "gaps", gaps_of(view->monitor, job->as_of.time_ms));
     lq_admin_set(response.json, "events", events);
@@ -109,10 +110,10 @@ static struct lq_admin_response start_search(struct lq_admin_job *job,
                                              const struct lq_node_view *view)
 {
     job->as_of = lq_admin_now(view);
-    job->recall.key = job->key;
-    job->recall.key_len = job->key_len;
+    job->search.key = job->key;
+    job->search.key_len = job->key_len;
     if (view->monitor->history != NULL) {
-        lq_history_search_begin(&job->recall, view->monitor->history,
+        lq_history_search_begin(&job->search, view->monitor->history,
                                 lq_key_hash(view->locks, job->key, job->key_len));
     }
     job->step = continue_search;
@@ -124,8 +125,8 @@ struct lq_admin_response lq_admin_history(const struct lq_admin_request *request
     struct lq_admin_query query = {.request = request};
     struct lq_admin_job job = {.step = start_search};
     job.key_len = lq_admin_query_key(&query, job.key);
-    job.recall.token = lq_admin_query_number(&query, "token", 1, UINT64_MAX);
-    job.recall.only_losses = lq_admin_query_is(&query, "lost", "false", "true");
-    job.recall.limit = lq_admin_query_limit(&query);
+    job.search.token = lq_admin_query_number(&query, "token", 1, UINT64_MAX);
+    job.search.only_losses = lq_admin_query_is(&query, "lost", "false", "true");
+    job.search.limit = lq_admin_query_limit(&query);
     return lq_admin_query_end(&query) ? lq_admin_defer(&job) : query.fault;
 }

@@ -287,7 +287,7 @@ struct lq_admin_job {
     size_t key_len;
     uint64_t token; /* for requests about one lock */
     struct lq_range range;
-    struct lq_history_search recall; /* for /v1/history */
+    struct lq_history_search search; /* for /v1/history */
     const char *names;               /* for /v1/activity: the requester's certificate names */
     struct lq_moment as_of;
     struct lq_force_release *force;     /* for a forced release; owned */

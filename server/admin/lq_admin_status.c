@@ -130,11 +130,11 @@ static json_t *forming_of(const struct lq_node_view *view)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < view->n_initial_members; i++) {
-        const struct lq_node_initial_member *first = &view->initial_members[i];
+        const struct lq_node_initial_member *member = &view->initial_members[i];
         json_t *object = json_object();
-        lq_admin_set_node(object, "node", first->node);
-        lq_admin_set_bool(object, "met", first->missing == NULL);
-        lq_admin_set_text(object, "reason", first->missing == NULL ? "" : first->missing);
+        lq_admin_set_node(object, "node", member->node);
+        lq_admin_set_bool(object, "met", member->missing == NULL);
+        lq_admin_set_text(object, "reason", member->missing == NULL ? "" : member->missing);
         (void)json_array_append_new(list, object);
     }
     return list;
@@ -252,9 +252,9 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
 
 struct lq_moment lq_admin_now(const struct lq_node_view *view)
 {
-    uint64_t reckoned_ms = view->replica.cluster_ms, applied_ms = view->table.time_ms;
+    uint64_t estimated_ms = view->replica.cluster_ms, applied_ms = view->table.time_ms;
     return (struct lq_moment){.index = view->monitor->index,
-                              .time_ms = reckoned_ms > applied_ms ? reckoned_ms : applied_ms,
+                              .time_ms = estimated_ms > applied_ms ? estimated_ms : applied_ms,
                               .wall_ms = view->wall_ms};
 }
 

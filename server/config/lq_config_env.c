@@ -81,7 +81,7 @@ static bool has_port_and_protocol(const struct variable *variable)
 
 /* Returns true for a Docker link variable such as LOQUETD_NAME=/client/loquetd, whose last path
  * component matches the start of its name. */
-static bool is_name_of_link(const struct variable *variable)
+static bool is_docker_link_name(const struct variable *variable)
 {
     static const char word[] = "_NAME";
     const char *at = strrchr(variable->value, '/');
@@ -103,7 +103,7 @@ static bool is_injected(const struct variable *variable)
     return ends_with(variable, "_SERVICE_HOST") || ends_with(variable, "_SERVICE_PORT") ||
            find(variable, "_SERVICE_PORT_") != NULL || find(variable, "_ENV_") != NULL ||
            (ends_with(variable, "_PORT") && strstr(variable->value, "://") != NULL) ||
-           has_port_and_protocol(variable) || is_name_of_link(variable);
+           has_port_and_protocol(variable) || is_docker_link_name(variable);
 }
 
 /* ---- Variables that set options. */

@@ -23,14 +23,14 @@ struct reading {
 
 static bool check_names(struct reading *reading)
 {
-    const struct lq_datadir_file *odd =
+    const struct lq_datadir_file *misnamed =
         lq_datadir_files_find(&reading->files, LQ_DATADIR_IS_MISNAMED);
-    return odd == NULL ||
+    return misnamed == NULL ||
            lq_datadir_fail(
                reading->dir,
                "%s/%s: invalid segment or snapshot file name. If the file is a copy, move it out "
                "of the data directory; if it was renamed, restore its original name",
-               reading->dir->path, odd->name);
+               reading->dir->path, misnamed->name);
 }
 
 static bool sync_directory(struct reading *reading)
@@ -65,13 +65,13 @@ static void skip_snapshot(struct reading *reading, const struct lq_datadir_file 
  * snapshots by name. */
 static bool check_snapshot_name(struct reading *reading, const struct lq_datadir_file *file)
 {
-    struct lq_recovery_summary facts = lq_recovery_summary(reading->recovery);
-    return (facts.snapshot_index == file->number && facts.snapshot_term == file->term) ||
+    struct lq_recovery_summary summary = lq_recovery_summary(reading->recovery);
+    return (summary.snapshot_index == file->number && summary.snapshot_term == file->term) ||
            lq_datadir_fail(reading->dir,
                            "%s/%s: contains the snapshot of index %" PRIu64 ", term %" PRIu64
                            ": restore the file's original name",
-                           reading->dir->path, file->name, facts.snapshot_index,
-                           facts.snapshot_term);
+                           reading->dir->path, file->name, summary.snapshot_index,
+                           summary.snapshot_term);
 }
 
 static bool read_snapshots(struct reading *reading)

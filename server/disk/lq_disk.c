@@ -153,16 +153,16 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
     }
     if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE) {
         follow_incoming(disk, effect);
-        op->room = effect->len;
+        op->capacity = effect->len;
     } else if (effect->kind == LQ_EFFECT_SNAPSHOT_LOAD) {
-        op->room = (size_t)disk->incoming_len;
+        op->capacity = (size_t)disk->incoming_len;
     } else if (effect->kind == LQ_EFFECT_SNAPSHOT_READ) {
-        op->room = effect->len;
+        op->capacity = effect->len;
     }
-    if (op->room > 0) {
-        op->bytes = lq_malloc(op->room);
+    if (op->capacity > 0) {
+        op->bytes = lq_malloc(op->capacity);
     }
-    if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE && op->room > 0) {
+    if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE && op->capacity > 0) {
         memcpy(op->bytes, effect->bytes, effect->len);
     }
     lq_disk_worker_add(worker, op);
@@ -201,9 +201,9 @@ bool lq_disk_take(struct lq_disk *disk, struct lq_disk_result *ret_result)
         disk->taken = NULL;
     }
     lq_disk_uring_poll(disk);
-    while (!disk->is_over && (op = next_finished(disk)) != NULL) {
+    while (!disk->is_failure_reported && (op = next_finished(disk)) != NULL) {
         if (op == &disk->failure) {
-            disk->is_over = true;
+            disk->is_failure_reported = true;
         } else if (op->has_result) {
             disk->taken = op;
             disk->n_journal_ops -= worker_for(disk, op->effect.kind) == &disk->journal_worker;

@@ -29,7 +29,7 @@ struct lq_disk_op {
     struct lq_list in_queue; /* in a worker's queue, the finished list or the free list */
     struct lq_effect effect; /* `effect.bytes` is not used */
     uint8_t *bytes;          /* owned: the data to write, or the buffer to read into */
-    size_t room;
+    size_t capacity;
     /* The outcome. */
     bool has_result; /* if false, the operation is only recycled */
     struct lq_disk_result result;
@@ -57,11 +57,11 @@ struct lq_disk_worker {
 /* The segment that is being written. Owned by the journal worker, or by the io_uring path while
  * that worker is idle. */
 struct lq_disk_journal {
-    int fd;                 /* -1 if no segment is open yet */
-    uint64_t number, bytes; /* number and size of the open segment */
-    uint64_t n_writes;      /* writes since an existing segment was reopened */
-    bool is_spare_due;      /* the next segment has not been requested yet */
-    bool is_plain;          /* see lq_file_write_durable */
+    int fd;                   /* -1 if no segment is open yet */
+    uint64_t number, bytes;   /* number and size of the open segment */
+    uint64_t n_writes;        /* writes since an existing segment was reopened */
+    bool is_spare_due;        /* the next segment has not been requested yet */
+    bool needs_separate_sync; /* see lq_file_write_durable */
 };
 
 /* The spare file, which becomes the next segment. Owned by the files worker. */
@@ -92,8 +92,8 @@ struct lq_disk {
         int fd; /* the most recently read finished snapshot, or -1 */
         struct lq_snapshot_name name;
     } reading;
-    uint8_t *zeros;          /* a buffer of LQ_DISK_CHUNK zero bytes */
-    _Atomic uint64_t wanted; /* size of the spare file to preallocate, or 0 */
+    uint8_t *zeros;                      /* a buffer of LQ_DISK_CHUNK zero bytes */
+    _Atomic uint64_t wanted_spare_bytes; /* size of the spare file to preallocate, or 0 */
     atomic_bool is_stopping, has_failed;
 
     pthread_mutex_t mutex; /* guards the next three fields */
@@ -105,7 +105,7 @@ struct lq_disk {
     struct lq_list free;
     struct lq_disk_op *taken; /* the operation whose result was returned last */
     size_t n_journal_ops;     /* journal operations whose result has not been fetched yet */
-    bool is_over;             /* LQ_DISK_FAILED has been returned */
+    bool is_failure_reported; /* LQ_DISK_FAILED has been returned */
     struct lq_disk_counters counters;
     uint64_t incoming_len; /* size of the incoming snapshot once all submitted writes are done */
 };

@@ -14,7 +14,7 @@ static void request_spare(struct lq_disk *disk)
 {
     disk->journal.is_spare_due = false;
     if (disk->journal.bytes > 0) {
-        disk->wanted = disk->journal.bytes;
+        disk->wanted_spare_bytes = disk->journal.bytes;
         lq_disk_worker_poke(&disk->files_worker);
     }
 }
@@ -44,7 +44,7 @@ static int write_durable(struct lq_disk *disk, int fd, const struct lq_journal_w
     int error;
     do {
         error = lq_file_write_durable(fd, write->bytes, write->len, write->offset,
-                                      &disk->journal.is_plain);
+                                      &disk->journal.needs_separate_sync);
     } while (lq_disk_worker_retry(&disk->journal_worker, error));
     return error;
 }

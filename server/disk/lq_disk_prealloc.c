@@ -89,14 +89,14 @@ static bool handle_error(struct lq_disk *disk, int error)
 
 uint64_t lq_disk_spare_idle(struct lq_disk *disk)
 {
-    uint64_t len = disk->wanted, start_us = lq_clock_us();
+    uint64_t len = disk->wanted_spare_bytes, start_us = lq_clock_us();
     int error;
     if (len == 0 || disk->has_failed || is_spare_ready(disk, len)) {
         return UINT64_MAX;
     }
     error = step(disk, len);
     if (handle_error(disk, error)) {
-        disk->wanted = 0;
+        disk->wanted_spare_bytes = 0;
     }
     return error != 0 ? UINT64_MAX : lq_clock_us() - start_us;
 }

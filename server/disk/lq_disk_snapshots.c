@@ -89,10 +89,10 @@ static void write_part(struct lq_disk *disk, struct lq_disk_op *op)
     }
     if (error == 0) {
         LQ_CHECK(part->fd >= 0 && is_same(&part->name, &effect->snapshot));
-        error = lq_file_write(part->fd, op->bytes, op->room, effect->offset);
+        error = lq_file_write(part->fd, op->bytes, op->capacity, effect->offset);
     }
     if (error == 0) {
-        error = sync_often(part, op->room);
+        error = sync_often(part, op->capacity);
     }
     if (error != 0) {
         report_error(disk, op, "write", error);
@@ -184,7 +184,7 @@ static void read_finished(struct lq_disk *disk, struct lq_disk_op *op)
     size_t len = 0;
     int error = open_finished(disk, &op->effect.snapshot);
     if (error == 0) {
-        error = lq_file_read(disk->reading.fd, op->bytes, op->room, op->effect.offset, &len);
+        error = lq_file_read(disk->reading.fd, op->bytes, op->capacity, op->effect.offset, &len);
     }
     lq_disk_set_result(op, LQ_DISK_SNAPSHOT_READ);
     op->result.offset = op->effect.offset;
@@ -199,7 +199,7 @@ static void load_part(struct lq_disk *disk, struct lq_disk_op *op)
     const struct lq_disk_part *part = &disk->parts[op->effect.snapshot.is_incoming];
     size_t len = 0;
     bool is_there = part->fd >= 0 && is_same(&part->name, &op->effect.snapshot);
-    int error = is_there ? lq_file_read(part->fd, op->bytes, op->room, 0, &len) : ENOENT;
+    int error = is_there ? lq_file_read(part->fd, op->bytes, op->capacity, 0, &len) : ENOENT;
     lq_disk_set_result(op, LQ_DISK_SNAPSHOT_LOADED);
     op->result.bytes = op->bytes;
     op->result.len = error == 0 ? len : 0;

@@ -92,15 +92,16 @@ static int write_and_sync(int fd, const uint8_t *bytes, size_t len, uint64_t off
     return error != 0 ? error : lq_file_sync_data(fd);
 }
 
-int lq_file_write_durable(int fd, const uint8_t *bytes, size_t len, uint64_t offset, bool *is_plain)
+int lq_file_write_durable(int fd, const uint8_t *bytes, size_t len, uint64_t offset,
+                          bool *needs_separate_sync)
 {
     size_t done = 0;
-    while (done < len && !*is_plain) {
+    while (done < len && !*needs_separate_sync) {
         /* iov_base is not const, but pwritev2 only reads from it. */
         struct iovec piece = {.iov_base = (void *)(uintptr_t)(bytes + done), .iov_len = len - done};
         ssize_t n = lq_file_calls.pwritev2(fd, &piece, 1, (off_t)(offset + done), RWF_DSYNC);
         if (n < 0 && (errno == EOPNOTSUPP || errno == ENOSYS)) {
-            *is_plain = true;
+            *needs_separate_sync = true;
         } else if (n == 0 || (n < 0 && errno != EINTR)) {
             return n == 0 ? EIO : errno;
         }

@@ -45,10 +45,10 @@ int lq_file_read_all(int fd, uint64_t max, struct lq_buffer *bytes);
 int lq_file_write(int fd, const uint8_t *bytes, size_t len, uint64_t offset);
 
 /* Writes all `len` bytes and syncs them, along with the metadata needed to read them back.
- * `*is_plain` starts as false. It is set once the kernel or file system turns out to need separate
+ * `*needs_separate_sync` starts as false. It is set once the kernel or file system turns out to need separate
  * write and sync calls. */
 int lq_file_write_durable(int fd, const uint8_t *bytes, size_t len, uint64_t offset,
-                          bool *is_plain);
+                          bool *needs_separate_sync);
 
 /* Reserves the first `len` bytes of the file, if the file system supports that. */
 int lq_file_reserve(int fd, uint64_t len);

@@ -91,15 +91,15 @@ static void put_verdict(struct inspection *inspection)
     put_text(inspection->object, "text", text);
 }
 
-static void put_facts(struct inspection *inspection)
+static void put_summary(struct inspection *inspection)
 {
-    struct lq_recovery_summary facts = lq_recovery_summary(inspection->recovery);
-    put_number(inspection->object, "term", facts.term);
-    put_number(inspection->object, "vote", facts.vote);
-    put_number(inspection->object, "boot", facts.boot);
-    put_number(inspection->object, "first_index", facts.first_index);
-    put_number(inspection->object, "last_index", facts.last_index);
-    put_number(inspection->object, "last_term", facts.last_term);
+    struct lq_recovery_summary summary = lq_recovery_summary(inspection->recovery);
+    put_number(inspection->object, "term", summary.term);
+    put_number(inspection->object, "vote", summary.vote);
+    put_number(inspection->object, "boot", summary.boot);
+    put_number(inspection->object, "first_index", summary.first_index);
+    put_number(inspection->object, "last_index", summary.last_index);
+    put_number(inspection->object, "last_term", summary.last_term);
 }
 
 static void put_members(struct inspection *inspection, const struct lq_members *members)
@@ -216,7 +216,7 @@ int lq_inspect(const char *path, json_t **ret_object)
         put_files(&inspection);
         /* a refused directory has no valid state */
         if (!lq_recovery_is_refused(inspection.verdict)) {
-            put_facts(&inspection);
+            put_summary(&inspection);
             put_state(&inspection);
         }
     }

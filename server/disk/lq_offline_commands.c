@@ -157,13 +157,13 @@ static struct lq_recovery *read_survivor(const char *path, FILE *out)
     struct lq_datadir dir;
     enum lq_recovery_verdict verdict;
     uint8_t secret[16];
-    int hold_fd = -1;
+    int lock_fd = -1;
     lq_random_fill(secret, sizeof secret);
     if (lq_datadir_open_read_only(&dir, path)) {
-        if (lq_datadir_lock_shared(&dir, &hold_fd)) {
+        if (lq_datadir_lock_shared(&dir, &lock_fd)) {
             recovery = lq_datadir_recover(&dir, secret, &verdict);
         }
-        lq_file_close(&hold_fd);
+        lq_file_close(&lock_fd);
         lq_datadir_close(&dir);
     }
     if (recovery == NULL) {

@@ -10,20 +10,20 @@ int lq_snapshot_reader_open(struct lq_snapshot_reader *ret_reader, const struct 
                             uint64_t index, uint64_t term)
 {
     char name[LQ_DATADIR_NAME];
-    struct stat facts;
+    struct stat status;
     int fd = -1, error;
     lq_datadir_snapshot_name(index, term, name);
     error = lq_file_open(dir->fd, name, O_RDONLY, &fd);
     if (error != 0) {
         return error;
     }
-    if (fstat(fd, &facts) != 0) {
+    if (fstat(fd, &status) != 0) {
         error = errno;
         lq_file_close(&fd);
         return error;
     }
     *ret_reader =
-        (struct lq_snapshot_reader){.fd = fd, .index = index, .len = (uint64_t)facts.st_size};
+        (struct lq_snapshot_reader){.fd = fd, .index = index, .len = (uint64_t)status.st_size};
     return 0;
 }
 

@@ -55,7 +55,7 @@ void lq_node_begin(struct lq_node *node, uint64_t now_ms)
 void lq_node_end(struct lq_node *node)
 {
     lq_replica_flush(node->replica);
-    lq_node_record_iterate(node);
+    lq_node_stats_iterate(node);
     lq_node_run_effects(node);
     lq_node_creation_iterate(node);
     lq_node_probes_iterate(node);

@@ -160,16 +160,16 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello)
     return may_handshake;
 }
 
-void lq_node_forbid_creation(struct lq_node *node, uint64_t witness)
+void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter)
 {
     lq_links_set_members(node->links, &(struct lq_members){0});
     lq_log(
         LQ_LOG_ERROR,
         "will not create a cluster: it exists already, so this node's disk was lost or emptied",
-        LQ_NUMBER("reported_by", witness == LQ_PROBE_NODE ? 0 : witness),
+        LQ_NUMBER("reported_by", reporter == LQ_PROBE_NODE ? 0 : reporter),
         LQ_TEXT(
             "advice",
-            witness == LQ_PROBE_NODE
+            reporter == LQ_PROBE_NODE
                 ? "the cluster was restored from a backup: empty this data directory, start this "
                   "node with the new cluster_id and without bootstrap, then run loquet member add"
                 : "give this node a new ID with loquet member replace. If the cluster has no "

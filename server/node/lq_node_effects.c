@@ -38,10 +38,10 @@ static uint64_t random_salt(void)
     return salt | 1;
 }
 
-static void on_disk_result(struct lq_node *node, const struct lq_disk_result *answer)
+static void on_disk_result(struct lq_node *node, const struct lq_disk_result *result)
 {
     struct lq_replica *replica = node->replica;
-    switch (answer->kind) {
+    switch (result->kind) {
     case LQ_DISK_ALLOCATED:
         lq_replica_allocated(replica, random_salt());
         break;
@@ -58,28 +58,28 @@ static void on_disk_result(struct lq_node *node, const struct lq_disk_result *an
         lq_replica_deleted(replica);
         break;
     case LQ_DISK_SNAPSHOT_FINISHED:
-        lq_replica_snapshot_finished(replica, answer->is_incoming);
+        lq_replica_snapshot_finished(replica, result->is_incoming);
         break;
     case LQ_DISK_SNAPSHOT_FAILED:
-        lq_replica_snapshot_failed(replica, answer->is_incoming);
+        lq_replica_snapshot_failed(replica, result->is_incoming);
         break;
     case LQ_DISK_SNAPSHOT_LOADED:
-        lq_replica_snapshot_restored(replica, answer->restored);
+        lq_replica_snapshot_restored(replica, result->restored);
         break;
     case LQ_DISK_SNAPSHOT_READ:
-        lq_replica_snapshot_read(replica, answer->offset, answer->bytes, answer->len);
+        lq_replica_snapshot_read(replica, result->offset, result->bytes, result->len);
         break;
     case LQ_DISK_FAILED:
-        fail(node, answer->text);
+        fail(node, result->text);
         break;
     }
 }
 
 void lq_node_poll_disk(struct lq_node *node)
 {
-    struct lq_disk_result answer;
-    while (!node->has_failed && lq_disk_take(node->disk, &answer)) {
-        on_disk_result(node, &answer);
+    struct lq_disk_result result;
+    while (!node->has_failed && lq_disk_take(node->disk, &result)) {
+        on_disk_result(node, &result);
     }
     if (!node->has_failed) {
         lq_replica_waiting_for_space(node->replica, lq_disk_is_waiting_for_space(node->disk));
@@ -133,7 +133,7 @@ static void log_failed_change(const struct lq_effect *effect)
            LQ_TEXT("change", kind), LQ_NUMBER("member", effect->a));
 }
 
-static void log_level_kept(const struct lq_effect *effect)
+static void log_level_not_raised(const struct lq_effect *effect)
 {
     lq_log(
         LQ_LOG_WARN,
@@ -228,7 +228,7 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
                LQ_NUMBER("level", effect->a), LQ_NUMBER("last_token", effect->b));
         break;
     case LQ_NOTE_LEVEL_KEPT:
-        log_level_kept(effect);
+        log_level_not_raised(effect);
         break;
     case LQ_NOTE_CREATION_FORBIDDEN:
         lq_node_forbid_creation(node, effect->a);

@@ -13,14 +13,14 @@
 
 /* Maximum number of uncommitted batches whose commit latency a leader tracks. Far fewer are
  * normally in flight. */
-#define LQ_FLIGHTS_MAX 64
+#define LQ_PENDING_COMMITS_MAX 64
 
-struct lq_node_flight {
-    uint64_t index, made_us;
+struct lq_pending_commit {
+    uint64_t index, created_us;
 };
 
-struct lq_node_flights {
-    struct lq_node_flight items[LQ_FLIGHTS_MAX]; /* a ring buffer */
+struct lq_pending_commits {
+    struct lq_pending_commit items[LQ_PENDING_COMMITS_MAX]; /* a ring buffer */
     uint64_t first, end;
     uint64_t last_index; /* last log index at the end of the latest iteration */
 };
@@ -53,9 +53,9 @@ struct lq_node {
     /* The latest handshake rejection by a peer, used to explain why this node is not ready. */
     enum lq_link_verdict refused;
     uint32_t refused_by;
-    struct lq_node_record record;
-    struct lq_node_flights flights;
-    uint64_t led_term;         /* the latest term with a known leader */
+    struct lq_node_stats record;
+    struct lq_pending_commits pending_commits;
+    uint64_t last_leader_term; /* the latest term with a known leader */
     struct lq_members members; /* the membership as last logged */
     char not_ready[512];
 };
@@ -79,7 +79,7 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello);
 
 /* Handles LQ_NOTE_CREATION_FORBIDDEN: disconnects from the peers, and durably records that this
  * node must not create a cluster. */
-void lq_node_forbid_creation(struct lq_node *node, uint64_t witness);
+void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter);
 
 /* Clears the record of `loquet cluster init` once the log durably holds the same information. */
 void lq_node_creation_iterate(struct lq_node *node);
@@ -104,7 +104,7 @@ void lq_node_run_effects(struct lq_node *node);
 /* ---- lq_node_stats.c */
 
 /* Updates the leader history and the commit latencies after an iteration. */
-void lq_node_record_iterate(struct lq_node *node);
+void lq_node_stats_iterate(struct lq_node *node);
 
 /* Logs how `members` differs from the previous membership, and stores it. */
 void lq_node_record_members(struct lq_node *node, const struct lq_members *members);

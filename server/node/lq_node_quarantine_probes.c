@@ -19,7 +19,7 @@ static void on_wake(void *context)
     lq_node_wake(context);
 }
 
-static bool can_greet(void *context)
+static bool can_send_hello(void *context)
 {
     return !lq_node_has_failed(context);
 }
@@ -60,7 +60,7 @@ void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_secur
 {
     struct lq_links_user user = {.context = node,
                                  .wake = on_wake,
-                                 .can_send_hello = can_greet,
+                                 .can_send_hello = can_send_hello,
                                  .hello = hello,
                                  .level = level,
                                  .probed = on_probed};

@@ -49,7 +49,7 @@ static struct lq_replica_options replica_options(const struct lq_node *node,
 static void log_recovery(const struct lq_node *node, enum lq_recovery_verdict verdict,
                          const struct lq_recovery *recovery, uint64_t began_ms)
 {
-    struct lq_recovery_summary facts = lq_recovery_summary(recovery);
+    struct lq_recovery_summary summary = lq_recovery_summary(recovery);
     char cluster[LQ_CONFIG_ID];
     (void)snprintf(cluster, sizeof cluster, "%016" PRIx64, node->cluster);
     if (verdict == LQ_RECOVERY_TORN) {
@@ -70,8 +70,8 @@ static void log_recovery(const struct lq_node *node, enum lq_recovery_verdict ve
            verdict == LQ_RECOVERY_BLANK ? "starts with an empty data directory"
                                         : "has read its data directory",
            LQ_TEXT("data_dir", node->dir.path), LQ_TEXT("cluster", cluster),
-           LQ_NUMBER("node", node->id), LQ_NUMBER("term", facts.term),
-           LQ_NUMBER("snapshot", facts.snapshot_index), LQ_NUMBER("last", facts.last_index),
+           LQ_NUMBER("node", node->id), LQ_NUMBER("term", summary.term),
+           LQ_NUMBER("snapshot", summary.snapshot_index), LQ_NUMBER("last", summary.last_index),
            LQ_NUMBER("ms", lq_clock_ms() - began_ms));
 }
 
@@ -112,7 +112,7 @@ static void on_wake(void *context)
     lq_node_wake(context);
 }
 
-static bool can_greet(void *context)
+static bool can_send_hello(void *context)
 {
     const struct lq_node *node = context;
     return !node->has_failed && lq_replica_status(node->replica).boot != 0;
@@ -173,7 +173,7 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
 {
     struct lq_links_user user = {.context = node,
                                  .wake = on_wake,
-                                 .can_send_hello = can_greet,
+                                 .can_send_hello = can_send_hello,
                                  .hello = hello,
                                  .level = level,
                                  .up = on_up,

@@ -7,7 +7,7 @@
 
 static void record_leader(struct lq_node *node, const struct lq_replica_status *status)
 {
-    struct lq_node_record *record = &node->record;
+    struct lq_node_stats *record = &node->record;
     if (record->n_leaders > 0 &&
         record->leaders[(record->n_leaders - 1) % LQ_LEADER_HISTORY].leader == status->leader) {
         /* Ignore a change of term alone: in a leadership transfer, a voter sees the new term before
@@ -16,9 +16,9 @@ static void record_leader(struct lq_node *node, const struct lq_replica_status *
     }
     record->leaders[record->n_leaders++ % LQ_LEADER_HISTORY] = (struct lq_leader_change){
         .from_ms = node->now_ms, .term = status->term, .leader = status->leader};
-    if (status->leader != 0 && status->term != node->led_term) {
-        record->leader_changes += node->led_term != 0;
-        node->led_term = status->term;
+    if (status->leader != 0 && status->term != node->last_leader_term) {
+        record->leader_changes += node->last_leader_term != 0;
+        node->last_leader_term = status->term;
     }
 }
 
@@ -27,28 +27,29 @@ static void record_leader(struct lq_node *node, const struct lq_replica_status *
 
 static void time_commits(struct lq_node *node, const struct lq_replica_status *status)
 {
-    struct lq_node_flights *flights = &node->flights;
+    struct lq_pending_commits *pending_commits = &node->pending_commits;
     if (status->role != LQ_REPLICA_LEADER) {
-        flights->first = flights->end;
-        flights->last_index = status->last_index;
+        pending_commits->first = pending_commits->end;
+        pending_commits->last_index = status->last_index;
         return;
     }
-    if (status->last_index > flights->last_index &&
-        flights->end - flights->first < LQ_FLIGHTS_MAX) {
-        flights->items[flights->end++ % LQ_FLIGHTS_MAX] =
-            (struct lq_node_flight){.index = status->last_index, .made_us = lq_clock_us()};
+    if (status->last_index > pending_commits->last_index &&
+        pending_commits->end - pending_commits->first < LQ_PENDING_COMMITS_MAX) {
+        pending_commits->items[pending_commits->end++ % LQ_PENDING_COMMITS_MAX] =
+            (struct lq_pending_commit){.index = status->last_index, .created_us = lq_clock_us()};
     }
-    flights->last_index = status->last_index;
-    for (; flights->first < flights->end; flights->first++) {
-        const struct lq_node_flight *flight = &flights->items[flights->first % LQ_FLIGHTS_MAX];
-        if (flight->index > status->commit_index) {
+    pending_commits->last_index = status->last_index;
+    for (; pending_commits->first < pending_commits->end; pending_commits->first++) {
+        const struct lq_pending_commit *pending =
+            &pending_commits->items[pending_commits->first % LQ_PENDING_COMMITS_MAX];
+        if (pending->index > status->commit_index) {
             break;
         }
-        lq_histogram_add(&node->record.commits, lq_clock_us() - flight->made_us);
+        lq_histogram_add(&node->record.commits, lq_clock_us() - pending->created_us);
     }
 }
 
-void lq_node_record_iterate(struct lq_node *node)
+void lq_node_stats_iterate(struct lq_node *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     record_leader(node, &status);

@@ -26,29 +26,29 @@ static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t i
  * initial member must be connected and have an empty data directory. */
 static void add_initial_member(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
-    struct lq_node_initial_member *first = &view->initial_members[view->n_initial_members++];
+    struct lq_node_initial_member *member = &view->initial_members[view->n_initial_members++];
     struct lq_replica_peer seen = {0};
-    *first = (struct lq_node_initial_member){.node = id};
+    *member = (struct lq_node_initial_member){.node = id};
     (void)lq_replica_peer(node->replica, id, &seen);
-    for (size_t i = 0; i < view->n_peers && first->missing == NULL; i++) {
+    for (size_t i = 0; i < view->n_peers && member->missing == NULL; i++) {
         if (view->peers[i].node != id) {
             continue;
         }
         if (!view->peers[i].link.is_up) {
-            first->missing = view->peers[i].link.text;
+            member->missing = view->peers[i].link.text;
         } else if (!seen.is_new) {
-            first->missing = "its data directory is not empty";
+            member->missing = "its data directory is not empty";
         }
     }
 }
 
 static void add_unready(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
-    enum lq_level_blocker lack = view->replica.level == LQ_LEVEL_MAX
-                                     ? LQ_BLOCKER_NONE
-                                     : lq_replica_level_blocker(node->replica, id, LQ_LEVEL_MAX);
-    if (lack != LQ_BLOCKER_NONE) {
-        view->unready[view->n_unready++] = (struct lq_node_unready){.node = id, .lack = lack};
+    enum lq_level_blocker blocker = view->replica.level == LQ_LEVEL_MAX
+                                        ? LQ_BLOCKER_NONE
+                                        : lq_replica_level_blocker(node->replica, id, LQ_LEVEL_MAX);
+    if (blocker != LQ_BLOCKER_NONE) {
+        view->unready[view->n_unready++] = (struct lq_node_unready){.node = id, .blocker = blocker};
     }
 }
 
@@ -60,10 +60,10 @@ static const char *append_missing(struct lq_node *node, const struct lq_node_vie
     size_t len = (size_t)snprintf(node->not_ready, cap, "%s", reason);
     const char *before = ": ";
     for (size_t i = 0; i < view->n_initial_members && len < cap; i++) {
-        const struct lq_node_initial_member *first = &view->initial_members[i];
-        if (first->missing != NULL) {
+        const struct lq_node_initial_member *member = &view->initial_members[i];
+        if (member->missing != NULL) {
             len += (size_t)snprintf(node->not_ready + len, cap - len, "%snode %" PRIu32 " (%s)",
-                                    before, first->node, first->missing);
+                                    before, member->node, member->missing);
             before = ", ";
         }
     }

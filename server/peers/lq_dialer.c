@@ -62,8 +62,9 @@ void lq_dialer_reconnect(struct lq_links_peer *peer)
     if (now_ms >= peer->since_ms + stable_ms) {
         peer->dial.delay_ms = 0;
     }
-    if (peer->dial.quick_ms == 0 || now_ms >= peer->dial.quick_ms + stable_ms) {
-        peer->dial.quick_ms = now_ms;
+    if (peer->dial.immediate_reconnect_ms == 0 ||
+        now_ms >= peer->dial.immediate_reconnect_ms + stable_ms) {
+        peer->dial.immediate_reconnect_ms = now_ms;
         lq_dialer_schedule(peer, 0);
     } else {
         lq_dialer_schedule(peer, next_delay(peer));
@@ -102,7 +103,7 @@ static void give_up(struct lq_links_peer *peer, const char *why)
     bool is_probe = lq_links_are_probes(links); /* probes expect no response */
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);
-    peer->is_refused_due = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
+    peer->is_refused_pending = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
     lq_version_probe_reset(peer);
     (void)snprintf(key, sizeof key, "%" PRIu32 " %s", peer->node, why);
     if (!is_probe && strcmp(peer->logged, why) != 0 &&
@@ -131,19 +132,19 @@ void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *w
 }
 
 /* Returns whether the peer received a whole second-form HELLO and then closed without replying. */
-static bool closed_on_second_form(const struct lq_conn *conn, enum lq_end end)
+static bool closed_on_v2_hello(const struct lq_conn *conn, enum lq_end end)
 {
     int unread = 0;
-    return conn->state == LQ_CONN_HELLO_SENT && conn->sent_second_form &&
-           conn->stream.tls == NULL && end == LQ_END_CLOSED && conn->in.len == 0 &&
-           conn->out.len == 0 && ioctl(conn->stream.fd, SIOCOUTQ, &unread) == 0 && unread == 0;
+    return conn->state == LQ_CONN_HELLO_SENT && conn->sent_v2_hello && conn->stream.tls == NULL &&
+           end == LQ_END_CLOSED && conn->in.len == 0 && conn->out.len == 0 &&
+           ioctl(conn->stream.fd, SIOCOUTQ, &unread) == 0 && unread == 0;
 }
 
 void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     struct lq_links_peer *peer = conn->peer;
     struct lq_links_user *user = &conn->links->user;
-    bool falls_back = closed_on_second_form(conn, end);
+    bool falls_back = closed_on_v2_hello(conn, end);
     char address[LQ_ADDRESS_TEXT];
     memcpy(address, conn->address, sizeof address);
     lq_conn_close(conn);

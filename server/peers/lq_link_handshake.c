@@ -26,14 +26,13 @@ static struct lq_hello own_hello(const struct lq_links *links, uint32_t to)
 void lq_link_handshake_send_hello(struct lq_conn *conn, uint32_t to)
 {
     struct lq_hello hello = own_hello(conn->links, to);
-    bool has_second_form = hello.level > 1;
+    bool has_v2_hello = hello.level > 1;
     struct lq_buffer bytes;
-    conn->sent_second_form =
-        has_second_form &&
-        (conn->probed_node != 0 ||
-         (conn->is_dialled ? !conn->peer->dial.falls_back : conn->hello.level > 1));
-    conn->fell_back = conn->is_dialled && has_second_form && !conn->sent_second_form;
-    hello = conn->sent_second_form ? hello : lq_hello_to_v1(&hello);
+    conn->sent_v2_hello =
+        has_v2_hello && (conn->probed_node != 0 ||
+                         (conn->is_dialled ? !conn->peer->dial.falls_back : conn->hello.level > 1));
+    conn->fell_back = conn->is_dialled && has_v2_hello && !conn->sent_v2_hello;
+    hello = conn->sent_v2_hello ? hello : lq_hello_to_v1(&hello);
     hello.is_probe = conn->probed_node != 0 || lq_links_are_probes(conn->links);
     lq_buffer_init(&bytes);
     lq_hello_put(&bytes, &hello);
@@ -129,7 +128,7 @@ static void refuse_verdict(struct lq_conn *conn, enum lq_link_verdict verdict)
     refuse(conn, lq_link_refusal_reason(verdict), &text);
 }
 
-static void refuse_another(struct lq_conn *conn)
+static void refuse_duplicate(struct lq_conn *conn)
 {
     static const struct lq_link_refusal_text text = {
         .why = "a live link to that node already exists",
@@ -139,7 +138,7 @@ static void refuse_another(struct lq_conn *conn)
 
 void lq_link_handshake_log_up(struct lq_conn *conn, const char *replaces)
 {
-    conn->is_unlogged = false;
+    conn->is_log_deferred = false;
     lq_log(LQ_LOG_INFO, "link up", LQ_NUMBER("node", conn->peer->node),
            LQ_TEXT("address", conn->address),
            LQ_TEXT("dialled_by", conn->is_dialled ? "this node" : "the peer"),
@@ -155,7 +154,7 @@ static bool has_refused(const struct lq_links *links, uint32_t node)
 }
 
 /* Records which form of the HELLO the peer supports, based on its reply on `conn`. */
-static void record_form(struct lq_links_peer *peer, const struct lq_conn *conn)
+static void record_hello_version(struct lq_links_peer *peer, const struct lq_conn *conn)
 {
     if (!conn->fell_back) {
         lq_version_probe_reset(peer);
@@ -180,14 +179,14 @@ static void establish(struct lq_conn *conn)
     }
     peer->link = conn;
     conn->peer = peer;
-    record_form(peer, conn);
-    peer->is_down_due = peer->is_refused_due = peer->is_reported_full = false;
-    peer->verdict_due = LQ_LINK_OK;
+    record_hello_version(peer, conn);
+    peer->is_down_pending = peer->is_refused_pending = peer->is_reported_full = false;
+    peer->pending_verdict = LQ_LINK_OK;
     peer->text[0] = peer->logged[0] = '\0';
     peer->since_ms = conn->heard_ms = lq_clock_ms();
     lq_conn_move(conn, LQ_CONN_UP, conn->heard_ms + conn->links->options.silence_ms);
-    conn->is_unlogged = has_refused(conn->links, peer->node);
-    if (!conn->is_unlogged) {
+    conn->is_log_deferred = has_refused(conn->links, peer->node);
+    if (!conn->is_log_deferred) {
         lq_link_handshake_log_up(conn, older == NULL ? "nothing" : "an older link");
     }
     if (!conn->is_dialled) {
@@ -224,7 +223,7 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
         verdict = LQ_LINK_OK; /* ignore it: from another cluster, only WRONG_CLUSTER is valid */
     }
     if (verdict != LQ_LINK_OK) {
-        peer->verdict_due = verdict;
+        peer->pending_verdict = verdict;
         lq_link_refusal_of_self(verdict, &mine, &text);
         lq_links_set_reason(peer, text.why);
         refused_by_key(peer->node, key);
@@ -243,11 +242,11 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
 static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal *refusal)
 {
     struct lq_hello mine = own_hello(conn->links, conn->peer->node);
-    return refusal->reason == LQ_REFUSAL_OLD_DISK && !conn->sent_second_form &&
+    return refusal->reason == LQ_REFUSAL_OLD_DISK && !conn->sent_v2_hello &&
            !lq_hello_trusts_v1_refusal(&mine);
 }
 
-static void retry_second_form(struct lq_links_peer *peer)
+static void retry_v2_hello(struct lq_links_peer *peer)
 {
     lq_links_set_reason(peer,
                         "the peer refused the first form of the HELLO; trying the second form");
@@ -266,7 +265,7 @@ static void handle_refusal(struct lq_conn *conn, const struct lq_refusal *refusa
     }
     if (is_inconclusive(conn, refusal)) {
         lq_dialer_stop(peer);
-        retry_second_form(peer);
+        retry_v2_hello(peer);
         return;
     }
     if (refusal->reason == LQ_REFUSAL_DUPLICATE) {
@@ -278,7 +277,7 @@ static void handle_refusal(struct lq_conn *conn, const struct lq_refusal *refusa
             peer, "the peer's data directory is empty, and the peer has not been initialized");
     }
     record_refusal(peer, conn->address, refusal);
-    record_form(peer, conn);
+    record_hello_version(peer, conn);
     lq_dialer_stop(peer);
     lq_dialer_schedule(peer, again_ms);
 }
@@ -358,7 +357,7 @@ bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, siz
     }
     if (is_inconclusive(conn, &refusal)) {
         lq_conn_end(conn, LQ_END_CLOSED, "the peer refused the first form of the HELLO");
-        retry_second_form(peer);
+        retry_v2_hello(peer);
         return true;
     }
     memcpy(address, conn->address, sizeof address);
@@ -382,7 +381,7 @@ static enum lq_link_policy break_tie(const struct lq_conn *conn, uint64_t now_ms
         .is_linked = link != NULL,
         .link_boot = link == NULL ? 0 : link->hello.boot,
         .is_link_alive = link != NULL && link->heard_ms >= conn->hello_ms + LQ_LINK_POLICY_ALIVE_MS,
-        .is_greeting = dialled != NULL && dialled->state == LQ_CONN_HELLO_SENT,
+        .awaits_hello_reply = dialled != NULL && dialled->state == LQ_CONN_HELLO_SENT,
     });
 }
 
@@ -422,7 +421,7 @@ static void review_held(struct lq_conn *conn, uint64_t now_ms)
         lq_conn_move(conn, LQ_CONN_HELD, now_ms + LQ_RECHECK_MS);
         break;
     case LQ_LINK_POLICY_DROP:
-        refuse_another(conn);
+        refuse_duplicate(conn);
         break;
     }
 }
@@ -445,9 +444,9 @@ void lq_link_handshake_decide_held(struct lq_links *links)
 {
     uint64_t now_ms = lq_clock_ms();
     struct lq_conn *conn;
-    bool can_greet;
+    bool can_send_hello;
     links->user.wake(links->user.context);
-    can_greet = links->user.can_send_hello(links->user.context);
+    can_send_hello = links->user.can_send_hello(links->user.context);
     for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {
         conn = LQ_CONTAINER(at, struct lq_conn, in_conns);
         if (conn->state == LQ_CONN_HELD) {
@@ -455,7 +454,7 @@ void lq_link_handshake_decide_held(struct lq_links *links)
         }
     }
     while ((conn = next_held(links, now_ms)) != NULL) {
-        if (can_greet) {
+        if (can_send_hello) {
             review_held(conn, now_ms);
         } else if (now_ms - conn->hello_ms >= LQ_HELLO_TIMEOUT_MS) {
             lq_link_handshake_dismiss(conn);

@@ -12,7 +12,7 @@ enum lq_link_policy lq_link_policy_decide(const struct lq_link_policy_state *sta
         }
         return waited ? LQ_LINK_POLICY_TAKE : LQ_LINK_POLICY_WAIT;
     }
-    if (!state->is_linked && state->is_greeting && state->node < state->peer) {
+    if (!state->is_linked && state->awaits_hello_reply && state->node < state->peer) {
         return waited ? LQ_LINK_POLICY_TAKE : LQ_LINK_POLICY_WAIT;
     }
     return LQ_LINK_POLICY_TAKE;

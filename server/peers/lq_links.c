@@ -199,7 +199,7 @@ static void sweep(struct lq_links *links)
         struct lq_links_peer *peer = peer_of(at);
         at = at->next;
         if (!peer->is_member && peer->link == NULL && peer->dial.conn == NULL &&
-            !peer->is_down_due && peer->verdict_due == LQ_LINK_OK) {
+            !peer->is_down_pending && peer->pending_verdict == LQ_LINK_OK) {
             free_peer(peer);
         }
     }
@@ -229,7 +229,7 @@ void lq_links_unlink(struct lq_links *links, uint32_t node, const char *text)
     if (peer == NULL) {
         return;
     }
-    peer->is_down_due = false;
+    peer->is_down_pending = false;
     lq_links_set_reason(peer, text);
     if (link != NULL) {
         lq_log(LQ_LOG_WARN, "link closed", LQ_NUMBER("node", node),
@@ -254,17 +254,17 @@ void lq_links_flush(struct lq_links *links)
 
 void lq_links_schedule(struct lq_links *links)
 {
-    links->has_due = true;
+    links->has_pending_events = true;
     lq_links_wake_at(links, 0);
 }
 
 static void report_down(struct lq_links_peer *peer)
 {
     struct lq_links_user *user = &peer->links->user;
-    if (peer->is_down_due && peer->link == NULL) {
+    if (peer->is_down_pending && peer->link == NULL) {
         user->wake(user->context);
-        if (peer->is_down_due && !peer->links->is_closing) {
-            peer->is_down_due = false;
+        if (peer->is_down_pending && !peer->links->is_closing) {
+            peer->is_down_pending = false;
             user->down(user->context, peer->node, false);
         }
     }
@@ -274,18 +274,18 @@ static void report_other_events(struct lq_links_peer *peer)
 {
     struct lq_links_user *user = &peer->links->user;
     bool is_full = peer->link != NULL && peer->link->is_full;
-    if (!peer->is_refused_due && peer->verdict_due == LQ_LINK_OK &&
+    if (!peer->is_refused_pending && peer->pending_verdict == LQ_LINK_OK &&
         (peer->link == NULL || is_full == peer->is_reported_full)) {
         return;
     }
     user->wake(user->context);
-    if (peer->is_refused_due && peer->link == NULL && !peer->links->is_closing) {
+    if (peer->is_refused_pending && peer->link == NULL && !peer->links->is_closing) {
         user->down(user->context, peer->node, true);
     }
-    peer->is_refused_due = false;
-    if (peer->verdict_due != LQ_LINK_OK && !peer->links->is_closing) {
-        enum lq_link_verdict verdict = peer->verdict_due;
-        peer->verdict_due = LQ_LINK_OK;
+    peer->is_refused_pending = false;
+    if (peer->pending_verdict != LQ_LINK_OK && !peer->links->is_closing) {
+        enum lq_link_verdict verdict = peer->pending_verdict;
+        peer->pending_verdict = LQ_LINK_OK;
         user->refused(user->context, peer->node, verdict);
     }
     if (peer->link != NULL && peer->link->is_full != peer->is_reported_full &&
@@ -301,7 +301,7 @@ void lq_links_run_pending(struct lq_links *links)
     if (links->is_closing) {
         return;
     }
-    links->has_due = false;
+    links->has_pending_events = false;
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
         report_down(peer_of(at));
     }
@@ -347,7 +347,7 @@ static struct lq_conn *next_expired(const struct lq_links *links, uint64_t now_m
 
 static void arm(struct lq_links *links)
 {
-    uint64_t at_ms = links->has_due ? 0 : links->port_at_ms;
+    uint64_t at_ms = links->has_pending_events ? 0 : links->port_at_ms;
     for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {
         at_ms = lq_earlier(at_ms, LQ_CONTAINER(at, struct lq_conn, in_conns)->deadline_ms);
     }

@@ -91,10 +91,10 @@ struct lq_conn {
     bool has_messages; /* in UP: at least one message has arrived */
     /* In UP: the peer recently refused this node and may do so again, so nothing is logged about
      * the link until its first message. */
-    bool is_unlogged;
+    bool is_log_deferred;
     bool is_full;
     bool handshake_wants_read; /* in CONNECTING: the TLS handshake is waiting for input */
-    bool sent_second_form;     /* this node sent the second form of the HELLO */
+    bool sent_v2_hello;        /* this node sent the second form of the HELLO */
     /* this node dialed with the first form, because the peer seems to lack the second */
     bool fell_back;
     uint32_t probed_node;   /* the target's id if this connection is only a version probe, or 0 */
@@ -165,8 +165,8 @@ struct lq_dialer {
     struct lq_conn *conn;          /* the connection of the current attempt */
     uint64_t at_ms;    /* time of the next attempt; LQ_NEVER if one is running or none is needed */
     uint64_t delay_ms; /* the latest backoff delay */
-    uint64_t quick_ms; /* time of the latest immediate reconnect, or 0 */
-    bool saw_refused, saw_other; /* outcomes of the addresses tried so far */
+    uint64_t immediate_reconnect_ms; /* time of the latest immediate reconnect, or 0 */
+    bool saw_refused, saw_other;     /* outcomes of the addresses tried so far */
     uint64_t probe_ms; /* until this time, assume that the peer supports only the first form */
     uint64_t probe_delay_ms; /* the latest interval between version probes, or 0 */
 };
@@ -180,8 +180,8 @@ struct lq_links_peer {
     struct lq_conn *link;             /* NULL while the link is down */
     struct lq_dialer dial;
     /* Events that have not been reported to the node yet. */
-    bool is_down_due, is_refused_due;
-    enum lq_link_verdict verdict_due; /* a refusal by the peer; LQ_LINK_OK if none */
+    bool is_down_pending, is_refused_pending;
+    enum lq_link_verdict pending_verdict; /* a refusal by the peer; LQ_LINK_OK if none */
     bool is_reported_full;
     uint64_t since_ms;
     char text[128];   /* why the link is down */
@@ -207,9 +207,9 @@ struct lq_links {
     uint64_t port_at_ms; /* when to resume accepting; LQ_NEVER if not paused */
     uint64_t random;
     bool is_closing;
-    bool has_due;    /* an event is waiting to be reported, or an attempt to be started */
-    unsigned n_held; /* number of connections in state HELD */
-    unsigned n_open; /* libuv handles and requests with an outstanding callback */
+    bool has_pending_events; /* an event is waiting to be reported, or an attempt to be started */
+    unsigned n_held;         /* number of connections in state HELD */
+    unsigned n_open;         /* libuv handles and requests with an outstanding callback */
     struct lq_limiter bad_frames, refusals, failures;
 };
 

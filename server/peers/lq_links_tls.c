@@ -29,12 +29,12 @@ bool lq_links_tls_dial(struct lq_conn *conn)
 /* The error is copied because it belongs to the stream, which lq_conn_end frees. */
 bool lq_links_tls_end(struct lq_conn *conn)
 {
-    const struct lq_tls_fault *kept = lq_tls_fault(&conn->stream);
-    if (kept != NULL) {
-        struct lq_tls_fault fault = *kept;
+    const struct lq_tls_fault *stream_fault = lq_tls_fault(&conn->stream);
+    if (stream_fault != NULL) {
+        struct lq_tls_fault fault = *stream_fault;
         lq_conn_end(conn, LQ_END_BAD, fault.why);
     }
-    return kept != NULL;
+    return stream_fault != NULL;
 }
 
 void lq_links_tls_handshake(struct lq_conn *conn)

@@ -135,9 +135,9 @@ static bool may_log(struct lq_conn *conn)
 static void end_link(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     struct lq_links_peer *peer = conn->peer;
-    peer->is_down_due = true;
+    peer->is_down_pending = true;
     lq_links_set_reason(peer, why);
-    if (!conn->is_unlogged && (end != LQ_END_BAD || may_log(conn))) {
+    if (!conn->is_log_deferred && (end != LQ_END_BAD || may_log(conn))) {
         lq_log(LQ_LOG_WARN, "link down", LQ_NUMBER("node", peer->node),
                LQ_TEXT("address", conn->address), LQ_TEXT("why", why));
     }
@@ -318,7 +318,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
             lq_conn_read(conn);
         }
     }
-    if (links->has_due || links->n_held > 0) {
+    if (links->has_pending_events || links->n_held > 0) {
         lq_links_run_pending(links);
     }
 }

@@ -22,7 +22,7 @@ static void handle_message(struct lq_conn *conn, const uint8_t *body, size_t len
         return;
     }
     conn->has_messages = true;
-    if (conn->is_unlogged) {
+    if (conn->is_log_deferred) {
         lq_link_handshake_log_up(conn, "nothing");
     }
     user->wake(user->context);

@@ -72,8 +72,8 @@ const char *lq_security_recheck(struct lq_security *security, enum lq_port_kind 
     if (why != NULL) {
         lq_stream_address(stream->fd, address);
         lq_security_refused(security, port, address, identity->names, why);
-    } else if (identity != NULL && identity->ends_s < security->first_end_s) {
-        security->first_end_s = identity->ends_s;
+    } else if (identity != NULL && identity->ends_s < security->first_expiry_s) {
+        security->first_expiry_s = identity->ends_s;
     }
     return why;
 }
@@ -107,7 +107,7 @@ static void warn(struct lq_security *security)
 
 static void recheck_all(struct lq_security *security)
 {
-    security->first_end_s = INT64_MAX;
+    security->first_expiry_s = INT64_MAX;
     security->on_change(security->context);
 }
 
@@ -117,7 +117,7 @@ static void on_second(uv_timer_t *timer)
     if (lq_clock_ms() >= security->warn_at_ms) {
         warn(security);
     }
-    if (lq_trust_store_now_s() > security->first_end_s) {
+    if (lq_trust_store_now_s() > security->first_expiry_s) {
         recheck_all(security);
     }
 }
@@ -173,14 +173,14 @@ static void on_read(void *context)
         lq_trust_store_drop(before);
         log_loaded(security, "certificates and rights were reloaded");
     }
-    if (security->reads_again) {
+    if (security->is_reload_queued) {
         lq_security_reload(security);
     }
 }
 
 void lq_security_reload(struct lq_security *security)
 {
-    security->reads_again = security->is_reading;
+    security->is_reload_queued = security->is_reading;
     if (!security->is_reading) {
         security->is_reading = true;
         lq_thread_offload(security->timer.loop, read_files, on_read, security);
@@ -191,7 +191,7 @@ bool lq_security_start(struct lq_security *security, uv_loop_t *loop)
 {
     struct lq_config_error error;
     LQ_CHECK(uv_timer_init(loop, &security->timer) == 0);
-    security->first_end_s = INT64_MAX;
+    security->first_expiry_s = INT64_MAX;
     security->trust = lq_trust_store_load(security->config, &error);
     if (security->trust == NULL) {
         lq_log(LQ_LOG_ERROR, "cannot start", LQ_TEXT("why", error.text));

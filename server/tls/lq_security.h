@@ -26,9 +26,9 @@ struct lq_security {
     struct lq_config_error reload_error; /* empty if the latest reload succeeded */
 
     uv_timer_t timer;
-    int64_t first_end_s; /* no certificate of an open connection expires before this time */
+    int64_t first_expiry_s; /* no certificate of an open connection expires before this time */
     uint64_t warn_at_ms;
-    bool is_reading, reads_again;
+    bool is_reading, is_reload_queued;
     /* this field and the next belong to the reload thread while it runs */
     struct lq_trust_store *read;
     struct lq_config_error read_error;

@@ -12,7 +12,7 @@
 
 /* ---- Errors. */
 
-static void keep(struct lq_tls *tls, const struct lq_tls_fault *fault)
+static void record_fault(struct lq_tls *tls, const struct lq_tls_fault *fault)
 {
     if (tls->fault == NULL) {
         tls->fault = memcpy(lq_malloc(sizeof *fault), fault, sizeof *fault);
@@ -49,7 +49,7 @@ void lq_tls_explain(struct lq_tls *tls, int code)
     struct lq_tls_fault fault = {0};
     gnutls_alert_description_t alert =
         (gnutls_alert_description_t)gnutls_error_to_alert(code, NULL);
-    bool is_new = gnutls_protocol_get_version(tls->session) == GNUTLS_TLS1_3;
+    bool is_tls13 = gnutls_protocol_get_version(tls->session) == GNUTLS_TLS1_3;
     if (code == GNUTLS_E_FATAL_ALERT_RECEIVED || code == GNUTLS_E_WARNING_ALERT_RECEIVED) {
         explain_alert(gnutls_alert_get(tls->session), &fault);
     } else if (code == GNUTLS_E_DECRYPTION_FAILED &&
@@ -57,16 +57,16 @@ void lq_tls_explain(struct lq_tls *tls, int code)
         explain_alert((gnutls_alert_description_t)tls->plaintext_alert, &fault);
     } else if (code == GNUTLS_E_CERTIFICATE_REQUIRED || code == GNUTLS_E_NO_CERTIFICATE_FOUND) {
         (void)lq_tls_fail(&fault,
-                          is_new ? GNUTLS_A_CERTIFICATE_REQUIRED : GNUTLS_A_HANDSHAKE_FAILURE,
+                          is_tls13 ? GNUTLS_A_CERTIFICATE_REQUIRED : GNUTLS_A_HANDSHAKE_FAILURE,
                           "the remote side presented no certificate");
     } else if (code == GNUTLS_E_UNSUPPORTED_VERSION_PACKET ||
-               (code == GNUTLS_E_NO_CIPHER_SUITES && !is_new)) {
+               (code == GNUTLS_E_NO_CIPHER_SUITES && !is_tls13)) {
         (void)lq_tls_fail(&fault, GNUTLS_A_PROTOCOL_VERSION,
                           "the remote side's TLS version or ciphers are too old: see --tls-min");
     } else {
         (void)lq_tls_fail(&fault, alert, "TLS failed: %s", gnutls_strerror(code));
     }
-    keep(tls, &fault);
+    record_fault(tls, &fault);
 }
 
 const struct lq_tls_fault *lq_tls_fault(const struct lq_stream *stream)
@@ -90,12 +90,12 @@ void lq_tls_refuse(struct lq_stream *stream)
 static bool read_chain(gnutls_session_t session, struct lq_pem *chain)
 {
     unsigned n = 0;
-    const gnutls_datum_t *shown = gnutls_certificate_get_peers(session, &n);
+    const gnutls_datum_t *presented = gnutls_certificate_get_peers(session, &n);
     bool is_read = n <= LQ_CHAIN_MAX;
     chain->certs = lq_calloc(LQ_CHAIN_MAX, sizeof(gnutls_x509_crt_t));
-    for (unsigned i = 0; shown != NULL && i < n && is_read; i++) {
+    for (unsigned i = 0; presented != NULL && i < n && is_read; i++) {
         LQ_CHECK(gnutls_x509_crt_init(&chain->certs[chain->n_certs++]) == 0);
-        is_read = gnutls_x509_crt_import(chain->certs[i], &shown[i], GNUTLS_X509_FMT_DER) == 0;
+        is_read = gnutls_x509_crt_import(chain->certs[i], &presented[i], GNUTLS_X509_FMT_DER) == 0;
     }
     return is_read;
 }
@@ -124,7 +124,7 @@ static int on_certificate(gnutls_session_t session)
                                      "the certificate is malformed, or its chain is longer than 8");
     lq_pem_done(&chain);
     if (!is_good) {
-        keep(tls, &fault);
+        record_fault(tls, &fault);
     }
     return is_good ? 0 : GNUTLS_E_CERTIFICATE_ERROR;
 }
@@ -137,10 +137,10 @@ const struct lq_identity *lq_tls_identity(const struct lq_stream *stream)
 bool lq_tls_matches_host(const struct lq_stream *stream, const char *host)
 {
     struct lq_pem chain = {0};
-    bool is_of = lq_tls_identity(stream) != NULL && read_chain(stream->tls->session, &chain) &&
-                 chain.n_certs > 0 && lq_certificate_matches_host(chain.certs[0], host);
+    bool matches = lq_tls_identity(stream) != NULL && read_chain(stream->tls->session, &chain) &&
+                   chain.n_certs > 0 && lq_certificate_matches_host(chain.certs[0], host);
     lq_pem_done(&chain);
-    return is_of;
+    return matches;
 }
 
 /* ---- The handshake. */

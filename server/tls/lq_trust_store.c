@@ -136,15 +136,15 @@ static struct lq_identity *identity_of(const struct lq_pem *chain, const struct 
     size_t n_ids = 2 * ((size_t)chain->n_certs + 1), names_len = strlen(names);
     struct lq_identity *identity =
         lq_malloc(sizeof *identity + n_ids * sizeof(struct lq_cert_id) + names_len + 1);
-    bool is_whole = names_len > 0;
+    bool is_valid = names_len > 0;
     identity->names = memcpy(identity->ids + n_ids, names, names_len + 1);
     identity->ends_s = anchor->ends_s < ends_s ? anchor->ends_s : ends_s;
     identity->n_ids = n_ids;
     memcpy(identity->ids, anchor->ids, sizeof anchor->ids);
-    for (size_t i = 0; i < chain->n_certs && is_whole; i++) {
-        is_whole = lq_certificate_ids(chain->certs[i], identity->ids + 2 * (i + 1));
+    for (size_t i = 0; i < chain->n_certs && is_valid; i++) {
+        is_valid = lq_certificate_ids(chain->certs[i], identity->ids + 2 * (i + 1));
     }
-    if (!is_whole) {
+    if (!is_valid) {
         lq_free(identity);
         return NULL;
     }

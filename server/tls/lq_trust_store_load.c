@@ -136,10 +136,10 @@ static const char *parse_revoked(struct loading *loading, const gnutls_datum_t *
     struct lq_buffer ids = {0};
     const char *why = lq_pem_read(&pem, text);
     for (unsigned i = 0; i < pem.n_certs && why == NULL; i++) {
-        struct lq_cert_id both[2] = {0};
-        why =
-            lq_certificate_ids(pem.certs[i], both) ? NULL : "a certificate in the file is damaged";
-        lq_buffer_add(&ids, &both[0], sizeof both[0]);
+        struct lq_cert_id cert_ids[2] = {0};
+        why = lq_certificate_ids(pem.certs[i], cert_ids) ? NULL
+                                                         : "a certificate in the file is damaged";
+        lq_buffer_add(&ids, &cert_ids[0], sizeof cert_ids[0]);
     }
     for (unsigned i = 0; i < pem.n_crls && why == NULL; i++) {
         why = add_crl(&ids, pem.crls[i]) ? NULL : "a CRL in the file is damaged";
@@ -170,21 +170,21 @@ static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text
 
 static const char *load_fd(struct loading *loading, int fd, parse_fn *parse)
 {
-    struct stat facts;
+    struct stat status;
     gnutls_datum_t text;
     const char *why;
     ssize_t len;
-    if (fstat(fd, &facts) != 0 || !S_ISREG(facts.st_mode)) {
+    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
         return "not a regular file";
     }
-    if (facts.st_size > FILE_MAX) {
+    if (status.st_size > FILE_MAX) {
         return "the file is larger than 16 MiB";
     }
-    text = (gnutls_datum_t){lq_calloc(1, (size_t)facts.st_size + 1), (unsigned)facts.st_size};
+    text = (gnutls_datum_t){lq_calloc(1, (size_t)status.st_size + 1), (unsigned)status.st_size};
     len = read(fd, text.data, (size_t)text.size + 1);
-    why = len < 0                ? strerrordesc_np(errno)
-          : len != facts.st_size ? "the file changed while it was being read"
-                                 : parse(loading, &text);
+    why = len < 0                 ? strerrordesc_np(errno)
+          : len != status.st_size ? "the file changed while it was being read"
+                                  : parse(loading, &text);
     explicit_bzero(text.data, text.size);
     lq_free(text.data);
     return why;
@@ -258,12 +258,12 @@ struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
     const char *priority =
         strcmp(config->tls_min, "1.2") == 0 ? PRIORITY ":+VERS-TLS1.2" : PRIORITY;
     struct lq_tls_fault fault = {0};
-    bool is_whole;
+    bool is_valid;
     LQ_CHECK(config->cert[0] != '\0' && config->key[0] != '\0');
     atomic_init(&trust->n_refs, 1);
     trust->ca_ends_s = INT64_MAX;
     LQ_CHECK(gnutls_certificate_allocate_credentials(&trust->credentials) == 0);
-    is_whole =
+    is_valid =
         (gnutls_priority_init(&trust->priority, priority, NULL) == 0 ||
          lq_config_fail(ret_error, "the system's GnuTLS does not allow %s", priority)) &&
         load_file(&loading, "cert", config->cert, parse_cert, ret_error) &&
@@ -276,7 +276,7 @@ struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
          lq_config_fail(ret_error, "--cert %s: clients or peers would reject this certificate: %s",
                         config->cert, fault.why));
     lq_pem_done(&loading.own);
-    if (!is_whole) {
+    if (!is_valid) {
         lq_trust_store_drop(trust);
         return NULL;
     }

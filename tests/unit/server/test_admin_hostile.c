@@ -263,7 +263,7 @@ START_TEST(slow_client_times_out)
     while (!client.is_ended) { /* send a byte per iteration, so the client is never idle */
         client_send_text(&rig, &client, "a");
         (void)usleep(1000);
-        rig_turn(&rig);
+        rig_iterate(&rig);
         client_read(&client);
         ck_assert_msg(lq_clock_ms() < began_ms + WAIT_LIMIT_MS, "it waits for ever");
     }
@@ -276,7 +276,8 @@ START_TEST(slow_client_times_out)
     client_await_end(&rig, &client);
     ck_assert_int_eq(status_of(client.bytes), 200);
     client_close(&client);
-    rig_turn(&rig); /* libuv 1.45 runs timers after polling, so the shutdown is noticed only now */
+    rig_iterate(
+        &rig); /* libuv 1.45 runs timers after polling, so the shutdown is noticed only now */
     ck_assert_uint_eq(rig.admin->n_conns, 0);
     rig_close(&rig);
 }
@@ -290,7 +291,7 @@ START_TEST(a_tls_handshake_is_answered_in_plain_text)
     rig_open(&rig);
     client_open(&rig, &client);
     if (_i == 1) {
-        rig_turn(&rig); /* accepted before the first byte arrives */
+        rig_iterate(&rig); /* accepted before the first byte arrives */
     }
     client_send(&rig, &client, hello, sizeof hello);
     client_await_end(&rig, &client);
@@ -329,7 +330,7 @@ START_TEST(idle_clients_cannot_hold_all_slots)
     rig_open(&rig);
     for (size_t i = 0; i < LQ_ADMIN_CONNS_MAX; i++) {
         client_open(&rig, &idle[i]);
-        rig_turn(&rig);
+        rig_iterate(&rig);
     }
     ck_assert_int_eq(get(&rig, &client, "/livez"), 200);
     ck_assert_uint_lt(lq_clock_ms() - began_ms, LQ_ADMIN_TIMEOUT_MS / 2);
@@ -426,14 +427,14 @@ START_TEST(clients_may_vanish_at_any_time)
     }
     ck_assert_uint_eq(rig.n_changes, 0);
     while (rig.admin->n_conns > 0) {
-        rig_turn(&rig);
+        rig_iterate(&rig);
     }
     /* A client that sends a whole request and disconnects before the response. */
     client_open(&rig, &client);
     ck_assert_int_eq(send(client.fd, request, sizeof request - 1, 0), (int)sizeof request - 1);
     client_close(&client);
     while (rig.n_changes == 0) {
-        rig_turn(&rig);
+        rig_iterate(&rig);
     }
     rig_close(&rig);
 }
@@ -450,7 +451,7 @@ START_TEST(stopping_closes_what_is_open)
         &rig, &half,
         "POST /v1/members HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n" JSON_TYPE "\r\n{");
     while (rig.admin->n_conns < 2) {
-        rig_turn(&rig);
+        rig_iterate(&rig);
     }
     rig_close(&rig);
     client_read(&idle);

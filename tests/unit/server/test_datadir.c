@@ -17,8 +17,8 @@ static void tear_down(void)
 
 static void refuses(const char *expected)
 {
-    ck_assert(!lq_datadir_open(&dir, home));
-    says(dir.text, expected);
+    ck_assert(!lq_datadir_open(&dir, data_path));
+    assert_contains(dir.text, expected);
     ck_assert_int_eq(dir.fd, -1);
     ck_assert_int_eq(dir.lock_fd, -1);
 }
@@ -29,7 +29,7 @@ START_TEST(new_directory_is_private)
     open_datadir();
     ck_assert(!dir.has_identity);
     ck_assert_str_eq(dir.text, "");
-    ck_assert_int_eq(stat(home, &status), 0);
+    ck_assert_int_eq(stat(data_path, &status), 0);
     ck_assert_uint_eq(status.st_mode & 0777, 0700);
     lq_datadir_close(&dir);
 }
@@ -76,7 +76,7 @@ static const char *const bad_identities[] = {
 
 START_TEST(a_damaged_identity_is_refused)
 {
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("identity", bad_identities[_i], strlen(bad_identities[_i]));
     refuses("identity: the file is damaged");
     write_file("identity", "loquet-data 1\ncluster 00000000000000c1\nnode 3\n\0", 47);
@@ -88,17 +88,17 @@ END_TEST
 START_TEST(a_newer_layout_is_refused)
 {
     static const char text[] = "loquet-data 2\nwhatever it says\n";
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("identity", text, sizeof text - 1);
     refuses("layout version 2");
-    ck_assert(!lq_datadir_open_read_only(&dir, home));
-    says(dir.text, "newer version of Loquet");
+    ck_assert(!lq_datadir_open_read_only(&dir, data_path));
+    assert_contains(dir.text, "newer version of Loquet");
 }
 END_TEST
 
 START_TEST(interrupted_first_start_is_accepted)
 {
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("lock", "", 0);
     write_file("identity.tmp", "loquet", 6);
     ck_assert_int_eq(mkdir(path_of("lost+found"), 0700), 0);
@@ -111,17 +111,17 @@ END_TEST
 START_TEST(a_directory_of_something_else_is_refused)
 {
     static const char *const names[] = {"passwd", "notes.tmp", "identity.old", "lock2"};
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file(names[_i], "x", 1);
     refuses("is it the right path");
-    says(dir.text, names[_i]);
+    assert_contains(dir.text, names[_i]);
     ck_assert(!exists("lock"));
 }
 END_TEST
 
 START_TEST(files_of_a_node_without_identity_are_refused)
 {
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file(_i == 0 ? segment_of(1) : snapshot_of(5, 1), "x", 1);
     refuses("identity file is missing");
 }
@@ -131,29 +131,29 @@ START_TEST(invalid_path_is_refused)
 {
     char path[400];
     ck_assert(!lq_datadir_open(&dir, ""));
-    says(dir.text, "1 to 255 bytes");
+    assert_contains(dir.text, "1 to 255 bytes");
     memset(path, 'x', sizeof path - 1);
     path[sizeof path - 1] = '\0';
     ck_assert(!lq_datadir_open(&dir, path));
-    says(dir.text, "1 to 255 bytes");
+    assert_contains(dir.text, "1 to 255 bytes");
     (void)snprintf(path, sizeof path, "%s/no/such", root);
     ck_assert(!lq_datadir_open(&dir, path));
-    says(dir.text, "no/such: cannot create the data directory");
-    says(dir.text, "parent directory exists");
+    assert_contains(dir.text, "no/such: cannot create the data directory");
+    assert_contains(dir.text, "parent directory exists");
     (void)snprintf(path, sizeof path, "%s/file", root);
     ck_assert_int_eq(close(open(path, O_CREAT | O_WRONLY, 0600)), 0);
     ck_assert(!lq_datadir_open(&dir, path));
-    says(dir.text, "Not a directory");
+    assert_contains(dir.text, "Not a directory");
 }
 END_TEST
 
 START_TEST(read_only_open_changes_nothing)
 {
-    ck_assert(!lq_datadir_open_read_only(&dir, home));
-    says(dir.text, "cannot open");
-    ck_assert_int_ne(access(home, F_OK), 0);
-    ck_assert_int_eq(mkdir(home, 0700), 0);
-    ck_assert(lq_datadir_open_read_only(&dir, home));
+    ck_assert(!lq_datadir_open_read_only(&dir, data_path));
+    assert_contains(dir.text, "cannot open");
+    ck_assert_int_ne(access(data_path, F_OK), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
+    ck_assert(lq_datadir_open_read_only(&dir, data_path));
     ck_assert(!exists("lock"));
     ck_assert_int_eq(dir.lock_fd, -1);
     lq_datadir_close(&dir);
@@ -174,7 +174,7 @@ static pid_t hold(int *ret_fd)
     ck_assert_int_ge(pid, 0);
     if (pid == 0) {
         (void)close(down[1]);
-        byte = lq_datadir_open(&dir, home) ? 'y' : 'n';
+        byte = lq_datadir_open(&dir, data_path) ? 'y' : 'n';
         _exit(write(up[1], &byte, 1) == 1 && read(down[0], &byte, 1) == 0 ? 0 : 1);
     }
     (void)close(up[1]);
@@ -193,7 +193,7 @@ START_TEST(a_directory_belongs_to_one_process)
     pid_t pid = hold(&fd);
     (void)snprintf(expected, sizeof expected, "in use by process %ld;", (long)pid);
     refuses(expected);
-    ck_assert(lq_datadir_open_read_only(&dir, home));
+    ck_assert(lq_datadir_open_read_only(&dir, data_path));
     lq_datadir_close(&dir);
     write_file("lock", "nonsense", 8);
     refuses("in use by another process;");
@@ -231,7 +231,7 @@ START_TEST(failed_sync_leaves_no_identity)
     open_datadir();
     lq_file_calls.fsync = failing_sync;
     ck_assert(!lq_datadir_write_identity(&dir, CLUSTER, NODE));
-    says(dir.text, "identity: cannot write: Input/output error");
+    assert_contains(dir.text, "identity: cannot write: Input/output error");
     ck_assert(!dir.has_identity);
     ck_assert(!exists("identity"));
     lq_datadir_close(&dir);

@@ -26,7 +26,7 @@ static void write_snapshot(uint64_t index)
     lq_buffer_done(&file);
 }
 
-static struct lq_recovery_summary facts_of(enum lq_recovery_verdict verdict)
+static struct lq_recovery_summary summary_of(enum lq_recovery_verdict verdict)
 {
     struct lq_recovery *recovery = recover_datadir(verdict);
     struct lq_recovery_summary facts = lq_recovery_summary(recovery);
@@ -38,13 +38,13 @@ static void cannot_be_read(const char *expected)
 {
     enum lq_recovery_verdict verdict;
     ck_assert_ptr_null(lq_datadir_recover(&dir, hash_secret, &verdict));
-    says(dir.text, expected);
-    says(dir.text, home);
+    assert_contains(dir.text, expected);
+    assert_contains(dir.text, data_path);
 }
 
 START_TEST(an_empty_directory_is_blank)
 {
-    ck_assert_uint_eq(facts_of(LQ_RECOVERY_BLANK).last_index, 0);
+    ck_assert_uint_eq(summary_of(LQ_RECOVERY_BLANK).last_index, 0);
     ck_assert_str_eq(dir.text, "");
 }
 END_TEST
@@ -54,7 +54,7 @@ START_TEST(all_state_is_recovered)
     struct lq_recovery_summary facts;
     write_segments(&rig.files);
     write_snapshot(3);
-    facts = facts_of(LQ_RECOVERY_GOOD);
+    facts = summary_of(LQ_RECOVERY_GOOD);
     ck_assert_uint_eq(facts.term, SEEN_TERM);
     ck_assert_uint_eq(facts.vote, 2);
     ck_assert_uint_eq(facts.boot, BOOT);
@@ -76,7 +76,7 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
     /* A real replica would not write all of these entries, so check only the journal's last index.
      */
     lq_datadir_close(&dir);
-    ck_assert(lq_datadir_open_read_only(&dir, home));
+    ck_assert(lq_datadir_open_read_only(&dir, data_path));
     {
         enum lq_recovery_verdict verdict;
         struct lq_recovery *recovery = lq_datadir_recover(&dir, hash_secret, &verdict);
@@ -98,9 +98,9 @@ START_TEST(torn_tail_is_reported_and_dropped)
     files_write(&rig.files, &last);
     write_segments(&rig.files);
     patch(segment_of(1), last.offset + LQ_SECTOR, zeros, sizeof zeros);
-    ck_assert_uint_eq(facts_of(LQ_RECOVERY_TORN).last_index, LAST_INDEX);
-    says(dir.text, "torn");
-    says(dir.text, home);
+    ck_assert_uint_eq(summary_of(LQ_RECOVERY_TORN).last_index, LAST_INDEX);
+    assert_contains(dir.text, "torn");
+    assert_contains(dir.text, data_path);
 }
 END_TEST
 
@@ -116,9 +116,9 @@ START_TEST(a_flipped_bit_is_refused)
     write_file("spare-ready.tmp", "x", 1);
     flip(segment_of(1), _i == 0 ? 2 * LQ_SECTOR + 9 : last.offset + 40);
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
-    says(dir.text, "/segment-00000000000000000001: journal segment 1, offset");
-    says(dir.text, "new id");
-    says(dir.text, home);
+    assert_contains(dir.text, "/segment-00000000000000000001: journal segment 1, offset");
+    assert_contains(dir.text, "new id");
+    assert_contains(dir.text, data_path);
     ck_assert(exists("spare-ready.tmp")); /* recovery removed nothing */
 }
 END_TEST
@@ -132,7 +132,7 @@ START_TEST(a_missing_segment_is_refused)
     write_segments(&rig.files);
     ck_assert_int_eq(unlink(path_of(segment_of(1 + (uint64_t)_i))), 0);
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
-    says(dir.text, _i == 1 ? "missing" : "segment");
+    assert_contains(dir.text, _i == 1 ? "missing" : "segment");
 }
 END_TEST
 
@@ -142,7 +142,7 @@ START_TEST(an_odd_size_is_refused)
     write_segments(&rig.files);
     ck_assert_int_eq(truncate(path_of(segment_of(1)), sizes[_i]), 0);
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
-    says(dir.text, "size");
+    assert_contains(dir.text, "size");
 }
 END_TEST
 
@@ -182,7 +182,7 @@ START_TEST(invalid_file_names_are_reported)
     write_segments(&rig.files);
     write_file(names[_i], "x", 1);
     cannot_be_read("invalid segment or snapshot file name");
-    says(dir.text, "/s");
+    assert_contains(dir.text, "/s");
 }
 END_TEST
 
@@ -191,7 +191,7 @@ START_TEST(other_files_are_left_alone)
     write_segments(&rig.files);
     write_file("README", "x", 1);
     write_file("mine.tmp", "x", 1);
-    (void)facts_of(LQ_RECOVERY_GOOD);
+    (void)summary_of(LQ_RECOVERY_GOOD);
     ck_assert(exists("README") && exists("mine.tmp"));
 }
 END_TEST
@@ -210,9 +210,9 @@ START_TEST(temp_files_and_old_snapshots_are_removed)
     write_file("snapshot-00000000000000000007-00000000000000000001.own.tmp", "x", 1);
     write_file("identity.tmp", "x", 1);
     flip(snapshot_of(6, LAST_TERM), 100);
-    ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 5);
-    says(dir.text, snapshot_of(6, LAST_TERM));
-    says(dir.text, "was skipped");
+    ck_assert_uint_eq(summary_of(LQ_RECOVERY_GOOD).snapshot_index, 5);
+    assert_contains(dir.text, snapshot_of(6, LAST_TERM));
+    assert_contains(dir.text, "was skipped");
     ck_assert_str_eq(dir.skipped_snapshot, snapshot_of(6, LAST_TERM));
     ck_assert(exists(snapshot_of(6, LAST_TERM)) && exists(snapshot_of(5, 1)));
     ck_assert(exists(snapshot_of(4, 1)) && !exists(snapshot_of(3, 1)));
@@ -232,8 +232,8 @@ START_TEST(read_only_removes_and_syncs_nothing)
     write_file("spare-ready.tmp", "x", 1);
     lq_datadir_close(&dir);
     lq_file_calls.fsync = NULL; /* any call to fsync crashes the test */
-    ck_assert(lq_datadir_open_read_only(&dir, home));
-    ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 6);
+    ck_assert(lq_datadir_open_read_only(&dir, data_path));
+    ck_assert_uint_eq(summary_of(LQ_RECOVERY_GOOD).snapshot_index, 6);
     ck_assert(exists("spare-ready.tmp") && exists(snapshot_of(3, 1)));
 }
 END_TEST
@@ -256,7 +256,7 @@ START_TEST(segments_of_another_cluster_are_refused)
     write_file("identity", "loquet-data 1\ncluster 00000000000000c2\nnode 3\n", 46);
     open_datadir();
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
-    says(dir.text, "cluster");
+    assert_contains(dir.text, "cluster");
 }
 END_TEST
 
@@ -308,7 +308,7 @@ START_TEST(every_failure_is_reported)
             break;
         }
         ck_assert_ptr_null(recovery);
-        says(dir.text, expected[_i]);
+        assert_contains(dir.text, expected[_i]);
     }
     ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3); /* covers at least the directory and two files */
 }
@@ -321,7 +321,7 @@ START_TEST(enospc_during_cleanup_is_ignored)
     fail_with = ENOSPC;
     fail_at = 1;
     lq_file_calls.unlinkat = remove_or_fail;
-    (void)facts_of(LQ_RECOVERY_GOOD);
+    (void)summary_of(LQ_RECOVERY_GOOD);
     ck_assert(exists("spare-making.tmp"));
 }
 END_TEST
@@ -332,12 +332,12 @@ START_TEST(eintr_is_retried)
     fail_with = EINTR;
     fail_at = 1;
     lq_file_calls.fsync = sync_or_fail;
-    (void)facts_of(LQ_RECOVERY_GOOD);
+    (void)summary_of(LQ_RECOVERY_GOOD);
     ck_assert_int_gt(n_calls, 2);
     n_calls = 0;
     fail_at = 3;
     lq_file_calls.pread = read_or_fail; /* also returns short reads */
-    ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).last_index, LAST_INDEX);
+    ck_assert_uint_eq(summary_of(LQ_RECOVERY_GOOD).last_index, LAST_INDEX);
     ck_assert_int_gt(n_calls, SEGMENT_BYTES / 1000);
 }
 END_TEST

@@ -16,8 +16,8 @@ static uint64_t seed;
 static enum lq_link_policy expected(const struct lq_link_policy_state *state)
 {
     bool is_same_boot = state->is_linked && state->boot == state->link_boot;
-    bool competes =
-        is_same_boot || (!state->is_linked && state->is_greeting && state->node < state->peer);
+    bool competes = is_same_boot ||
+                    (!state->is_linked && state->awaits_hello_reply && state->node < state->peer);
     if (is_same_boot && state->is_link_alive) {
         return LQ_LINK_POLICY_DROP;
     }
@@ -40,7 +40,7 @@ START_TEST(every_state_follows_the_rules)
                 .waited_ms = waits[i],
                 .is_linked = (bits & 8) != 0,
                 .is_link_alive = (bits & 16) != 0,
-                .is_greeting = (bits & 32) != 0,
+                .awaits_hello_reply = (bits & 32) != 0,
             };
             enum lq_link_policy decision = lq_link_policy_decide(&state);
             ck_assert_int_eq(decision, expected(&state));
@@ -55,8 +55,8 @@ END_TEST
 /* When both nodes have sent a HELLO, the higher id accepts while the lower id waits. */
 START_TEST(both_sides_keep_the_same_connection)
 {
-    struct lq_link_policy_state low = {.node = 1, .peer = 2, .is_greeting = true};
-    struct lq_link_policy_state high = {.node = 2, .peer = 1, .is_greeting = true};
+    struct lq_link_policy_state low = {.node = 1, .peer = 2, .awaits_hello_reply = true};
+    struct lq_link_policy_state high = {.node = 2, .peer = 1, .awaits_hello_reply = true};
     ck_assert_int_eq(lq_link_policy_decide(&low), LQ_LINK_POLICY_WAIT);
     ck_assert_int_eq(lq_link_policy_decide(&high), LQ_LINK_POLICY_TAKE);
 }

@@ -6,7 +6,7 @@
 
 static struct lq_link_refusal_text words;
 
-static void says(const char *about, const char *advice)
+static void assert_text(const char *about, const char *advice)
 {
     ck_assert_msg(strstr(words.why, about) != NULL, "no \"%s\" in: %s", about, words.why);
     ck_assert_msg(strstr(words.advice, advice) != NULL, "no \"%s\" in: %s", advice, words.advice);
@@ -27,16 +27,16 @@ static void refuse(enum lq_link_verdict verdict, bool is_new, bool is_other_new)
 START_TEST(different_clusters)
 {
     refuse(LQ_LINK_WRONG_CLUSTER, true, true);
-    says("another cluster", "cluster-name and initial-cluster identical");
+    assert_text("another cluster", "cluster-name and initial-cluster identical");
     refuse(LQ_LINK_WRONG_CLUSTER, true, false);
-    says("another cluster", "node 1 is new, and node 2 has the data of another cluster");
-    says("", "it needs cluster-id 00000000000000a2");
-    says("", "start node 2 with an empty data directory");
+    assert_text("another cluster", "node 1 is new, and node 2 has the data of another cluster");
+    assert_text("", "it needs cluster-id 00000000000000a2");
+    assert_text("", "start node 2 with an empty data directory");
     refuse(LQ_LINK_WRONG_CLUSTER, false, true);
-    says("another cluster", "node 2 is new, and node 1 has the data of another cluster");
-    says("", "it needs cluster-id 00000000000000a1");
+    assert_text("another cluster", "node 2 is new, and node 1 has the data of another cluster");
+    assert_text("", "it needs cluster-id 00000000000000a1");
     refuse(LQ_LINK_WRONG_CLUSTER, false, false);
-    says("another cluster", "both nodes have data");
+    assert_text("another cluster", "both nodes have data");
 }
 END_TEST
 
@@ -44,23 +44,23 @@ START_TEST(wrong_addresses)
 {
     struct lq_hello mine = {.from = 1, .to = 2}, theirs = {.from = 1, .to = 3};
     lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
-    says("the same id as this node", "points back to this node");
+    assert_text("the same id as this node", "points back to this node");
     theirs.from = 2;
     lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
-    says("expects node 3, but this is node 1", "this node's address for node 3");
+    assert_text("expects node 3, but this is node 1", "this node's address for node 3");
     theirs.to = 1;
     lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
-    says("not a member", "loquet member add 2");
+    assert_text("not a member", "loquet member add 2");
 }
 END_TEST
 
 START_TEST(disks)
 {
     refuse(LQ_LINK_LOST_DISK, false, true);
-    says("came back with an empty data directory", "loquet member replace 2 NEW");
-    says("", "node 1 still has the old data");
+    assert_text("came back with an empty data directory", "loquet member replace 2 NEW");
+    assert_text("", "node 1 still has the old data");
     refuse(LQ_LINK_OLD_DISK, false, false);
-    says("old copy", "loquet member replace 2 NEW");
+    assert_text("old copy", "loquet member replace 2 NEW");
 }
 END_TEST
 
@@ -75,10 +75,10 @@ START_TEST(no_text_is_truncated)
             verdict);
         lq_link_refusal_of_other((enum lq_link_verdict)verdict, &mine, &theirs, &words);
         ck_assert(words.why[0] != '\0' && words.advice[0] != '\0');
-        says("", "");
+        assert_text("", "");
         lq_link_refusal_of_self((enum lq_link_verdict)verdict, &mine, &words);
         ck_assert(words.why[0] != '\0' && words.advice[0] != '\0');
-        says("", "");
+        assert_text("", "");
     }
     ck_assert_int_eq((int)lq_link_refusal_of(LQ_REFUSAL_DUPLICATE), LQ_LINK_OK);
 }

@@ -64,7 +64,7 @@ static FILE *capture_output(void)
 static int inspect(bool as_json)
 {
     FILE *out = capture_output();
-    int status = lq_offline_inspect(home, as_json, out);
+    int status = lq_offline_inspect(data_path, as_json, out);
     ck_assert_int_eq(fclose(out), 0);
     return status;
 }
@@ -126,9 +126,9 @@ START_TEST(inspect_prints_text)
     };
     ck_assert_int_eq(inspect(false), 0);
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
-        says(output, lines[i]);
+        assert_contains(output, lines[i]);
     }
-    says(output, ", state good\n");
+    assert_contains(output, ", state good\n");
 }
 END_TEST
 
@@ -151,21 +151,21 @@ END_TEST
 
 START_TEST(blank_directory_is_inspected)
 {
-    remove_tree(home);
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    remove_tree(data_path);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     ck_assert_int_eq(inspect(false), 0);
-    says(output, "verdict: blank\n");
-    says(output, "held_keys: 0\n");
+    assert_contains(output, "verdict: blank\n");
+    assert_contains(output, "held_keys: 0\n");
     ck_assert(!exists("lock"));
 }
 END_TEST
 
 START_TEST(unreadable_directory_exits_1)
 {
-    remove_tree(home);
+    remove_tree(data_path);
     ck_assert_int_eq(inspect(_i == 1), 1);
-    says(output, "error");
-    says(output, "No such file");
+    assert_contains(output, "error");
+    assert_contains(output, "No such file");
 }
 END_TEST
 
@@ -182,7 +182,7 @@ START_TEST(damage_exits_2)
         write_snapshot(snapshot_of(2, 1), 3); /* an older snapshot, which recovery does not read */
     }
     ck_assert_int_eq(inspect(false), 2);
-    says(output, expected[_i]);
+    assert_contains(output, expected[_i]);
     /* omitted if the log is corrupt */
     ck_assert_int_eq(strstr(output, "last_index") == NULL, _i == 0);
 }
@@ -198,8 +198,8 @@ START_TEST(a_torn_end_may_be_a_running_node)
     write_segments(&rig.files);
     patch(segment_of(1), last.offset + LQ_SECTOR, zeros, sizeof zeros);
     ck_assert_int_eq(inspect(false), 0);
-    says(output, "verdict: torn\n");
-    says(output, "if a node is running on this directory");
+    assert_contains(output, "verdict: torn\n");
+    assert_contains(output, "if a node is running on this directory");
 }
 END_TEST
 
@@ -235,14 +235,14 @@ START_TEST(a_survivor_is_recovered)
         ck_assert_int_eq(mkdir(new_path, 0700), 0);
         (void)snprintf(new_path, sizeof new_path, "%s/new/", root);
     }
-    if (run_operation(lq_offline_recover, options_of(home)) != 0) {
+    if (run_operation(lq_offline_recover, options_of(data_path)) != 0) {
         ck_abort_msg("%s", output);
     }
-    says(output, "up to log index 6 of term 2");
-    says(output, "nothing for 3636 s after its start");
-    says(output, "WARNING: this state does not record max_lease");
-    says(output, "This node has term 2, index 6");
-    says(output, "Do not repeat this on the other machines");
+    assert_contains(output, "up to log index 6 of term 2");
+    assert_contains(output, "nothing for 3636 s after its start");
+    assert_contains(output, "WARNING: this state does not record max_lease");
+    assert_contains(output, "This node has term 2, index 6");
+    assert_contains(output, "Do not repeat this on the other machines");
     check_new_datadir(NODE);
     after = read_file(segment_of(1));
     ck_assert_uint_eq(after.len, before.len);
@@ -261,8 +261,8 @@ START_TEST(a_backup_is_restored)
     if (run_operation(lq_offline_restore, options) != 0) {
         ck_abort_msg("%s", output);
     }
-    says(output, "up to log index 5 of term 1");
-    says(output, "nothing for 7272 s after its start");
+    assert_contains(output, "up to log index 5 of term 1");
+    assert_contains(output, "nothing for 7272 s after its start");
     ck_assert_ptr_null(strstr(output, "WARNING"));
     check_new_datadir(9);
 }
@@ -270,26 +270,26 @@ END_TEST
 
 START_TEST(new_cluster_can_be_inspected)
 {
-    ck_assert_int_eq(run_operation(lq_offline_recover, options_of(home)), 0);
-    (void)snprintf(home, sizeof home, "%s", new_path);
+    ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
+    (void)snprintf(data_path, sizeof data_path, "%s", new_path);
     ck_assert_int_eq(inspect(false), 0);
-    says(output, "level: 3\n");
-    says(output, "held_keys: 2\n");
-    says(output, "waiters: 0\n");
-    says(output, "member: node 3, address three.example:7000, role voter\n");
+    assert_contains(output, "level: 3\n");
+    assert_contains(output, "held_keys: 2\n");
+    assert_contains(output, "waiters: 0\n");
+    assert_contains(output, "member: node 3, address three.example:7000, role voter\n");
 }
 END_TEST
 
 static void refuses(int status, const char *expected)
 {
     ck_assert_int_eq(status, 1);
-    says(output, expected);
+    assert_contains(output, expected);
     ck_assert_int_eq(n_directories(), access(new_path, F_OK) == 0 ? 2 : 1);
 }
 
 START_TEST(bad_options_are_refused)
 {
-    struct lq_offline_options options = options_of(home);
+    struct lq_offline_options options = options_of(data_path);
     static const char *const expected[] = {"id must not be 0", "HOST:PORT", "HOST:PORT",
                                            "multiple of 512", "not of node 2"};
     options.node = _i == 0 ? 0 : _i == 4 ? 2 : NODE;
@@ -313,7 +313,7 @@ START_TEST(a_target_that_is_in_use_is_refused)
         (void)snprintf(path, sizeof path, "%s/x", new_path);
     }
     ck_assert_int_eq(close(open(path, O_CREAT | O_WRONLY, 0600)), 0);
-    refuses(run_operation(lq_offline_recover, options_of(home)), "already exists");
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "already exists");
     ck_assert_int_eq(access(path, F_OK), 0);
 }
 END_TEST
@@ -321,7 +321,7 @@ END_TEST
 START_TEST(a_target_that_can_not_be_made_is_refused)
 {
     static char long_path[400];
-    struct lq_offline_options options = options_of(home);
+    struct lq_offline_options options = options_of(data_path);
     memset(long_path, 'x', sizeof long_path - 1);
     options.to = _i == 0 ? "" : _i == 1 ? long_path : "/no/such/place";
     refuses(run_operation(lq_offline_recover, options), _i < 2 ? "1 to 248 bytes" : "No such file");
@@ -332,10 +332,10 @@ START_TEST(a_running_node_is_not_recovered)
 {
     int fd = open(path_of("lock"), O_RDWR);
     ck_assert_int_eq(flock(fd, LOCK_EX), 0);
-    refuses(run_operation(lq_offline_recover, options_of(home)), "in use by");
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "in use by");
     (void)close(fd);
     ck_assert_int_eq(unlink(path_of("lock")), 0); /* a copied directory may have no lock file */
-    ck_assert_int_eq(run_operation(lq_offline_recover, options_of(home)), 0);
+    ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
     ck_assert(!exists("lock"));
 }
 END_TEST
@@ -343,13 +343,13 @@ END_TEST
 START_TEST(damage_is_not_recovered)
 {
     flip(segment_of(1), 2 * LQ_SECTOR + 9);
-    refuses(run_operation(lq_offline_recover, options_of(home)), "Use another surviving node");
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "Use another surviving node");
     write_snapshot("backup", 5);
     flip("backup", 100);
     refuses(run_operation(lq_offline_restore, options_of(backup_path)), "invalid snapshot");
     ck_assert_int_eq(unlink(path_of("backup")), 0);
     refuses(run_operation(lq_offline_restore, options_of(backup_path)), "No such file");
-    refuses(run_operation(lq_offline_restore, options_of(home)), "Invalid argument");
+    refuses(run_operation(lq_offline_restore, options_of(data_path)), "Invalid argument");
 }
 END_TEST
 
@@ -369,10 +369,10 @@ START_TEST(failed_recovery_leaves_nothing)
     lq_file_calls.fsync = sync_or_fail;
     for (;; n++) {
         n_left = n;
-        if (run_operation(lq_offline_recover, options_of(home)) == 0) {
+        if (run_operation(lq_offline_recover, options_of(data_path)) == 0) {
             break;
         }
-        says(output, "Input/output error");
+        assert_contains(output, "Input/output error");
         ck_assert_int_le(n, 7);
         ck_assert_int_eq(n_directories(), 1);
     }

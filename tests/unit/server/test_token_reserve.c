@@ -44,7 +44,7 @@ static void teardown(void)
 static uint64_t start(void)
 {
     struct lq_local_options options = lq_local_rig_defaults();
-    reserve = lq_token_reserve_new(&loop, home, STEP);
+    reserve = lq_token_reserve_new(&loop, data_path, STEP);
     ck_assert_ptr_nonnull(reserve);
     options.first_token = lq_token_reserve_first(reserve);
     options.last_token = lq_token_reserve_last(reserve);
@@ -193,7 +193,7 @@ END_TEST
 START_TEST(unwritable_disk_at_startup)
 {
     fail_with = EROFS;
-    ck_assert_ptr_null(lq_token_reserve_new(&loop, home, STEP));
+    ck_assert_ptr_null(lq_token_reserve_new(&loop, data_path, STEP));
     fail_with = 0;
     (void)start(); /* the failed start did not leave the directory locked */
     stop();
@@ -206,7 +206,7 @@ static struct lq_tokens before;
 
 static void refuses(const char *about)
 {
-    ck_assert(!lq_tokenfile_open(&dir, home, &before));
+    ck_assert(!lq_tokenfile_open(&dir, data_path, &before));
     ck_assert_msg(strstr(dir.text, about) != NULL, "\"%s\" does not say \"%s\"", dir.text, about);
 }
 
@@ -215,7 +215,7 @@ START_TEST(one_server_at_a_time)
     (void)start();
     refuses("in use by process");
     stop();
-    ck_assert(lq_tokenfile_open(&dir, home, &before));
+    ck_assert(lq_tokenfile_open(&dir, data_path, &before));
     lq_datadir_close(&dir);
 }
 END_TEST
@@ -226,7 +226,7 @@ START_TEST(a_damaged_file)
     stop();
     flip("tokens", 20);
     refuses("tokens: the file is damaged");
-    ck_assert_ptr_null(lq_token_reserve_new(&loop, home, STEP));
+    ck_assert_ptr_null(lq_token_reserve_new(&loop, data_path, STEP));
     ck_assert_int_eq(truncate(path_of("tokens"), 0), 0);
     refuses("tokens: the file is damaged");
     ck_assert_int_eq(unlink(path_of("tokens")), 0);
@@ -248,11 +248,11 @@ END_TEST
 
 START_TEST(foreign_directories_are_rejected)
 {
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("letter.txt", "x", 1);
     refuses("letter.txt");
     ck_assert_int_eq(unlink(path_of("letter.txt")), 0);
-    ck_assert(lq_datadir_open(&dir, home));
+    ck_assert(lq_datadir_open(&dir, data_path));
     ck_assert(lq_datadir_write_identity(&dir, 1, 7));
     lq_datadir_close(&dir);
     refuses("--node-id 7");
@@ -263,9 +263,9 @@ START_TEST(cluster_node_rejects_a_standalone_directory)
 {
     (void)start();
     stop();
-    ck_assert(!lq_datadir_open(&dir, home));
+    ck_assert(!lq_datadir_open(&dir, data_path));
     ck_assert_ptr_nonnull(strstr(dir.text, "a standalone server"));
-    ck_assert(!lq_datadir_open_read_only(&dir, home));
+    ck_assert(!lq_datadir_open_read_only(&dir, data_path));
 }
 END_TEST
 

@@ -79,7 +79,7 @@ void rig_close(struct rig *rig)
     ck_assert_int_eq(uv_loop_close(&rig->loop), 0);
 }
 
-void rig_turn(struct rig *rig)
+void rig_iterate(struct rig *rig)
 {
     (void)uv_run(&rig->loop, UV_RUN_NOWAIT);
 }
@@ -127,7 +127,7 @@ void client_send(struct rig *rig, struct client *client, const char *bytes, size
         }
         bytes += n > 0 ? n : 0;
         len -= n > 0 ? (size_t)n : 0;
-        rig_turn(rig);
+        rig_iterate(rig);
         client_read(client);
         ck_assert_msg(lq_clock_ms() < until_ms, "the server reads nothing more");
     }
@@ -151,7 +151,7 @@ void client_await(struct rig *rig, struct client *client, size_t n)
 {
     uint64_t until_ms = lq_clock_ms() + WAIT_LIMIT_MS;
     do {
-        rig_turn(rig);
+        rig_iterate(rig);
         client_read(client);
         ck_assert_msg(lq_clock_ms() < until_ms, "waited in vain for an answer: %s", client->bytes);
     } while (count_of(client->bytes, "HTTP/1.1 ") < n);
@@ -161,7 +161,7 @@ void client_await_end(struct rig *rig, struct client *client)
 {
     uint64_t until_ms = lq_clock_ms() + WAIT_LIMIT_MS;
     while (!client->is_ended) {
-        rig_turn(rig);
+        rig_iterate(rig);
         client_read(client);
         ck_assert_msg(lq_clock_ms() < until_ms, "waited in vain for the end: %s", client->bytes);
     }

@@ -45,7 +45,7 @@ void rig_open(struct rig *rig);
 
 void rig_close(struct rig *rig);
 
-void rig_turn(struct rig *rig);
+void rig_iterate(struct rig *rig);
 
 /* ---- Clients. */
 

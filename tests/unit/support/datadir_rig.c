@@ -1,7 +1,7 @@
 #include "datadir_rig.h"
 
 char root[PATH_LEN - 100];
-char home[PATH_LEN];
+char data_path[PATH_LEN];
 struct lq_datadir dir;
 const uint8_t hash_secret[16] = {4, 5, 6};
 
@@ -10,7 +10,7 @@ void root_init(void)
     const char *tmp = getenv("TMPDIR");
     (void)snprintf(root, sizeof root, "%s/loquet-XXXXXX", tmp == NULL ? "/tmp" : tmp);
     ck_assert_ptr_nonnull(mkdtemp(root));
-    (void)snprintf(home, sizeof home, "%s/data", root);
+    (void)snprintf(data_path, sizeof data_path, "%s/data", root);
 }
 
 void remove_tree(const char *path)
@@ -41,7 +41,7 @@ void root_done(void)
 const char *path_of(const char *name)
 {
     static char path[2 * PATH_LEN];
-    (void)snprintf(path, sizeof path, "%s/%.150s", home, name);
+    (void)snprintf(path, sizeof path, "%s/%.150s", data_path, name);
     return path;
 }
 
@@ -103,7 +103,7 @@ void flip(const char *name, uint64_t offset)
 
 void open_datadir(void)
 {
-    if (!lq_datadir_open(&dir, home)) {
+    if (!lq_datadir_open(&dir, data_path)) {
         ck_abort_msg("%s", dir.text);
     }
 }
@@ -132,7 +132,7 @@ struct lq_recovery *recover_datadir(enum lq_recovery_verdict verdict)
     return recovery;
 }
 
-void says(const char *text, const char *expected)
+void assert_contains(const char *text, const char *expected)
 {
     if (strstr(text, expected) == NULL) {
         ck_abort_msg("no \"%s\" in: %s", expected, text);

@@ -17,7 +17,7 @@
 #define PATH_LEN 200
 
 extern char root[PATH_LEN - 100]; /* this test's temporary directory */
-extern char home[PATH_LEN];       /* the data directory under `root`; not created yet */
+extern char data_path[PATH_LEN];  /* the data directory under `root`; not created yet */
 extern struct lq_datadir dir;
 extern const uint8_t hash_secret[16];
 
@@ -58,6 +58,6 @@ void write_segments(const struct files *files);
 
 struct lq_recovery *recover_datadir(enum lq_recovery_verdict verdict);
 
-void says(const char *text, const char *expected);
+void assert_contains(const char *text, const char *expected);
 
 #endif

@@ -66,9 +66,9 @@ void expect_result(enum lq_disk_result_kind kind)
 void assert_failed(const char *expected)
 {
     ck_assert_int_eq(answer.kind, LQ_DISK_FAILED);
-    says(answer.text, expected);
-    says(answer.text, home);
-    says(answer.text, "must stop");
+    assert_contains(answer.text, expected);
+    assert_contains(answer.text, data_path);
+    assert_contains(answer.text, "must stop");
     submit((struct lq_effect){.kind = LQ_EFFECT_DELETE, .number = 77});
     ck_assert(!lq_disk_take(disk, &answer));
     stop_disk();
