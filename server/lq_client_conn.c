@@ -54,7 +54,8 @@ void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
     conn->session = lq_session_new(server->hub, conn);
     identify_client(conn);
     lq_client_conn_serve(conn);
-    /* Read now: this client's input, or its EOF, may predate requests on other connections. */
+    /* Read immediately, because this client may have sent its requests or its EOF before the
+     * requests that are pending on other connections. */
     read_up_to(conn, FIRST_READS);
 }
 
@@ -101,8 +102,8 @@ static void set_interest(struct lq_client_conn *conn, int interest)
 }
 
 /* Updates the events to poll for. Disconnects are polled even while reading is paused, unless the
- * client is known to have only half-closed. If the stream has buffered input, polling for
- * writability is what wakes the loop. */
+ * client is known to have only half-closed. Input that TLS has buffered does not make the socket
+ * readable, so in that case we poll for writability to wake the loop. */
 static void update_interest(struct lq_client_conn *conn, bool is_blocked)
 {
     int interest = is_blocked ? UV_WRITABLE : 0;
@@ -160,7 +161,8 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
         lq_client_conn_close(conn);
         return;
     }
-    conn->is_blocked = has_more; /* write_once has already started the liveness checks */
+    /* no lq_server_watch needed: write_once has started the liveness checks */
+    conn->is_blocked = has_more;
     if (action == LQ_SESSION_ACTION_CLOSE && !has_more) {
         linger(conn);
         return;
@@ -238,8 +240,8 @@ static void drain(struct lq_client_conn *conn)
     }
 }
 
-/* Handles a hangup while reading is paused. The client is either gone or has only half-closed and
- * still reads responses. */
+/* Handles a hangup while reading is paused. The client has either disconnected, or has only
+ * half-closed and still reads responses. */
 static void on_disconnect(struct lq_client_conn *conn)
 {
     if (lq_stream_is_dead(&conn->stream)) {
@@ -272,7 +274,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
     struct lq_client_conn *conn = LQ_CONTAINER(poll, struct lq_client_conn, poll);
     lq_server_flush_if_full(conn->server);
     if (uv_is_closing((uv_handle_t *)poll)) {
-        return; /* the iteration that just ran closed this connection */
+        return; /* lq_server_flush_if_full has closed this connection */
     }
     if (status < 0) { /* usually a connection reset */
         read_up_to(conn, LAST_READS);

@@ -5,9 +5,9 @@
 #include <stdint.h>
 
 /* Returns the lease clock (lq_lease_clock.h) in milliseconds, rounded down. It is monotonic, runs
- * at the hardware rate, and keeps running during system suspend. libuv timers have neither of the
- * last two properties, so code that waits for a deadline must recheck this clock when its timer
- * fires, and at least once a second. */
+ * at the hardware rate, and keeps running during system suspend. libuv timers follow NTP
+ * adjustments and stop during suspend, so code that waits for a deadline must recheck this clock
+ * when its timer fires, and at least once a second. */
 uint64_t lq_clock_ms(void);
 
 /* Returns the lease clock in microseconds, for measuring durations. */

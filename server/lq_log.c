@@ -12,8 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A line is limited to what a pipe writes atomically. A value is limited so that a key and three
- * names fit in one line, however they are escaped. */
+/* A line is limited to the size that a pipe writes atomically. Each value is limited so that a lock
+ * key and three client names always fit in one line, even after escaping. */
 #define LINE_MAX_BYTES  4096
 #define VALUE_MAX_BYTES 1280
 

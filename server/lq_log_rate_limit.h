@@ -26,13 +26,15 @@ struct lq_client_log {
 
 void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop);
 
-/* Logs the pending counts and closes the timer. The loop must run once more afterward. */
+/* Logs how many lines were suppressed, and closes the timer. The loop must run once more afterward.
+ */
 void lq_client_log_close(struct lq_client_log *client_log);
 
 /* Counts an event against the rate limit. Returns the message to log, or NULL to suppress it. */
 const char *lq_client_log_admit(struct lq_client_log *client_log, enum lq_notice_kind kind);
 
-/* Callbacks for the monitor and the hub. `context` is a struct lq_client_log. */
+/* Callbacks that log a lock that expired or was force-released, and an invalid client frame.
+ * `context` is a struct lq_client_log. */
 void lq_client_log_loss(void *context, const struct lq_event *event);
 void lq_client_log_bad_frame(void *context, const struct lq_caller *caller, uint8_t error);
 

@@ -4,8 +4,8 @@
 #include "lq_log.h"
 #include "lq_mem.h"
 
-/* Sampling interval in iterations, because reading the CPU time is a system call. It is prime, so
- * that a periodic pattern of iterations is not always missed. */
+/* One in this many event loop iterations is measured, because reading the CPU time is a system
+ * call. The number is prime, so that sampling does not keep missing a periodic pattern. */
 #define SAMPLE_EVERY 61
 
 void lq_loop_stats_init(struct lq_loop_stats *stats, bool measures_all)

@@ -10,7 +10,7 @@
 
 struct lq_loop_stats {
     bool measures_all;
-    uint64_t last_us; /* CPU time at the end of the last iteration, if the next one is measured */
+    uint64_t last_us; /* the thread's CPU time at the start of the iteration being measured */
     uint64_t longest_us;
     uint64_t count;
     struct lq_histogram times; /* CPU times of the measured iterations */
@@ -20,7 +20,7 @@ struct lq_loop_stats {
  */
 void lq_loop_stats_init(struct lq_loop_stats *stats, bool measures_all);
 
-/* Records the end of an iteration. */
+/* Records the end of an event loop iteration. */
 void lq_loop_stats_record(struct lq_loop_stats *stats);
 
 /* Logs the statistics and the allocation count, if `measures_all` is set. */

@@ -1,7 +1,7 @@
-/* A timer pings the watchdog, which proves that the event loop is running. The ping is sent only if
- * every disk thread has been idle or has completed some work since the previous one. Commits are
- * not required: a node without a quorum or with a full disk is working correctly, and a restart
- * would not help. */
+/* A timer pings the systemd watchdog, which proves that the event loop is running. The ping is sent
+ * only if every disk thread has been idle or has completed some work since the previous ping. The
+ * ping does not depend on Raft commits: a node without a quorum or with a full disk is working
+ * correctly, and a restart would not help. */
 #include "lq_sd_notify.h"
 
 #include "lq_check.h"
@@ -65,8 +65,8 @@ static void describe(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY
         (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "standalone server: not ready: %s",
                        view->not_ready);
     }
-    /* The reason may contain text from a peer, and a newline would inject another sd_notify
-     * assignment. */
+    /* Replace unprintable characters. The not-ready reason may contain text from a peer, and a
+     * newline would inject another sd_notify assignment. */
     for (char *at = ret_text; *at != '\0'; at++) {
         if (*at < ' ' || *at > '~') {
             *at = '?';

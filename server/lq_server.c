@@ -16,7 +16,7 @@
  */
 #define SLEEP_MAX_MS 1000
 
-/* Interval between liveness checks of a watched connection. */
+/* Interval between liveness checks of a client connection (see lq_server_watch). */
 #define WATCH_MS 1000
 
 /* A client is assumed to be alive for this long after a write to it. */
@@ -155,8 +155,8 @@ static bool needs_watch(const struct lq_client_conn *conn)
     return conn->is_blocked || conn->interest == 0 || conn->is_unacked;
 }
 
-/* Returns true for an active connection that was written to recently. Its client gets time to send
- * something before we query the kernel. */
+/* Returns true for an active connection that was written to recently. Its liveness check is
+ * postponed, because input from the client would make the system calls unnecessary. */
 static bool is_in_grace_period(const struct lq_client_conn *conn)
 {
     return !conn->is_blocked && conn->interest != 0 &&

@@ -29,7 +29,8 @@ struct lq_listener {
     bool is_paused;                   /* not accepting, at the connection or descriptor limit */
 };
 
-/* Maximum system calls for responses per iteration. The rest are deferred to the next one. */
+/* Maximum number of system calls for writing responses in one event loop iteration. Remaining
+ * writes are deferred to the next iteration. */
 #define LQ_ITERATION_CALLS (LQ_ITERATION_WORK / LQ_ITERATION_CALL_COST)
 
 /* The phases of a graceful shutdown; see lq_server_stop.c. */
@@ -60,7 +61,8 @@ struct lq_server {
     uv_signal_t signals[4];
     struct lq_list conns;     /* all client connections */
     struct lq_list lingering; /* connections whose write side is shut down, oldest first */
-    struct lq_list watched;   /* connections whose failure the kernel may not report */
+    /* connections that need liveness checks, because the kernel may not report their failure */
+    struct lq_list watched;
     uint64_t n_conns, n_plain_conns, max_conns;
     uint64_t n_calls; /* system calls on client connections in this iteration */
     enum lq_stop_step stop;
@@ -93,7 +95,8 @@ struct lq_client_conn {
     bool is_blocked;           /* output is pending because the client is not reading */
     bool is_unacked;           /* neither data nor a TCP ACK has been seen since a write */
     uint64_t unacked_since_ms; /* loop time at which `is_unacked` was set */
-    uint64_t checked_at_ms; /* loop time of the last liveness check, or of the start of watching */
+    /* loop time of the last liveness check, or of when the connection was added to `watched` */
+    uint64_t checked_at_ms;
 };
 
 /* ---- lq_client_listener.c */
@@ -111,8 +114,8 @@ void lq_listener_stop(struct lq_listener *listener);
 /* Starts serving an accepted connection and takes ownership of `stream`. */
 void lq_client_conn_open(struct lq_server *server, struct lq_stream stream);
 
-/* Writes pending output after an iteration, carries out the session's requested action, and updates
- * the poll events. */
+/* Writes pending output, closes the connection if its session asks for that, and updates the poll
+ * events. Called at the end of an event loop iteration. */
 void lq_client_conn_serve(struct lq_client_conn *conn);
 
 /* Closes the connection immediately, in any state. */
@@ -153,7 +156,7 @@ void lq_server_start_notify(struct lq_server *server);
 /* Returns the lock table, in either cluster or standalone mode. */
 struct lq_table *lq_server_table(const struct lq_server *server);
 
-/* Schedules an iteration without waiting for I/O. */
+/* Makes the event loop run another iteration without waiting for I/O. */
 void lq_server_wake(struct lq_server *server);
 
 bool lq_server_init_loop(struct lq_server *server); /* logs and returns false on failure */
@@ -163,9 +166,10 @@ void lq_server_close(struct lq_server *server);
 
 void lq_server_log_counters(const struct lq_server *server, const char *msg);
 
-/* Runs an iteration now, from inside a libuv callback, if enough input has accumulated. Call before
- * reading or accepting. libuv may dispatch tens of thousands of ready sockets in one round, and
- * skipping them would only make it poll them again immediately. May close any connection. */
+/* Processes the accumulated input and writes the responses now, if enough input has accumulated.
+ * Call this from a libuv callback before reading or accepting. libuv may dispatch tens of thousands
+ * of ready sockets in one round, and skipping them would only make it poll them again immediately.
+ * May close any connection. */
 void lq_server_flush_if_full(struct lq_server *server);
 
 /* Checks the liveness of `conn` once a second for as long as it is blocked, is polled for no

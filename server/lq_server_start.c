@@ -16,7 +16,8 @@
 /* File descriptors reserved for uses other than client connections. */
 #define RESERVED_DESCRIPTORS 32
 
-/* The reserve of a cluster node, which also covers peers, the admin API and data files. */
+/* Like RESERVED_DESCRIPTORS, for a cluster node. It also covers peers, the admin API and data
+ * files. */
 #define NODE_RESERVED_DESCRIPTORS 320
 
 /* Warn if the descriptor limit allows fewer connections than this. */
@@ -156,7 +157,8 @@ static struct lq_server *new_server(const struct lq_config *config)
 {
     struct lq_server *server = lq_calloc(1, sizeof *server);
     uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
-    /* Reserve descriptors for the handshakes on two ports, and three per admin TLS tunnel. */
+    /* Reserve descriptors for pending TLS handshakes on the peer and admin ports, and three for
+     * each admin TLS connection. */
     if (config->cert[0] != '\0') {
         reserved += 2 * lq_server_handshakes_max() + (uint64_t)3 * LQ_ADMIN_CONNS_MAX;
     }

@@ -26,8 +26,8 @@
  * fails at that very moment. */
 #define RESPOND_MS 2000
 
-/* Time for clients to read their last responses. It keeps the shutdown within the documented
- * second. */
+/* Time for clients to read their last responses. It is short enough that shutdown takes at most a
+ * second, as documented. */
 #define FLUSH_MS 300
 
 /* Timeout for releasing undelivered grants. Their leases would expire anyway. */
@@ -77,7 +77,8 @@ void lq_server_stop(struct lq_server *server, int signum)
     lq_node_transfer_leadership(server->node);
 }
 
-/* Closes as many connections as one iteration allows. Returns true when none is left. */
+/* Closes as many connections as the system call budget of this event loop iteration allows. Returns
+ * true when none is left. */
 static bool close_conns(struct lq_server *server)
 {
     while (!lq_list_is_empty(&server->conns) && server->n_calls < LQ_ITERATION_CALLS) {

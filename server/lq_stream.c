@@ -133,9 +133,9 @@ bool lq_stream_is_unresponsive(const struct lq_stream *stream)
     if (!read_info(stream, &info) || info.tcpi_state == TCP_CLOSE) {
         return true;
     }
-    /* Silence alone is not enough: a live host with a zero window is probed at ever longer
-     * intervals. Lost probes alone are not enough either, because the first ones follow each other
-     * quickly after the window closes. */
+    /* Require both a long silence and unanswered packets. Silence alone is normal for a live host
+     * with a zero window, which is probed at ever longer intervals. Unanswered probes alone are
+     * normal just after the window closes, when probes follow each other quickly. */
     return info.tcpi_last_ack_recv > SILENCE_MS && (info.tcpi_probes >= 2 || info.tcpi_unacked > 0);
 }
 

@@ -1,6 +1,6 @@
 /* The token limit is always raised on disk first; the backend gets the new limit once it is
- * durable. A failed write is retried on later iterations. The first failure, the exhaustion of the
- * reserve, and the recovery are each logged once. */
+ * durable. A failed write is retried after RETRY_MS. The first failure, running out of reserved
+ * tokens, and the recovery are each logged once. */
 #include "lq_token_reserve.h"
 
 #include "lq_check.h"
@@ -22,10 +22,11 @@ struct lq_token_reserve {
     struct lq_tokens durable;
     struct lq_tokens next; /* the state being written */
     bool is_writing;       /* the worker thread owns `dir` and `next` */
-    bool is_write_seen;    /* lq_token_reserve_is_stalled has seen this write */
-    bool is_written;       /* the latest write succeeded */
-    bool has_failed;       /* a write failure was logged; cleared by a successful write */
-    bool is_exhausted;     /* running out of tokens was logged; cleared likewise */
+    /* the current write was already in progress at the last lq_token_reserve_is_stalled call */
+    bool is_write_seen;
+    bool is_written;   /* the latest write succeeded */
+    bool has_failed;   /* a write failure was logged; cleared by a successful write */
+    bool is_exhausted; /* running out of tokens was logged; cleared by a successful write */
     uint64_t retry_ms;
 };
 

@@ -17,13 +17,13 @@ struct lq_token_reserve;
  * lq_token_reserve_free. */
 struct lq_token_reserve *lq_token_reserve_new(uv_loop_t *loop, const char *data_dir, uint64_t step);
 
-/* Return the first and last token that may be issued until lq_token_reserve_refill reserves more.
- */
+/* These functions return the first and the last token that may be issued until
+ * lq_token_reserve_refill reserves more. */
 uint64_t lq_token_reserve_first(const struct lq_token_reserve *reserve);
 uint64_t lq_token_reserve_last(const struct lq_token_reserve *reserve);
 
-/* Starts reserving more tokens if they are running low. Call after each iteration. `backend` is the
- * standalone backend, and must stay valid while the loop runs. */
+/* Starts reserving more tokens if they are running low. Call after each event loop iteration.
+ * `backend` is the standalone backend, and must stay valid while the loop runs. */
 void lq_token_reserve_refill(struct lq_token_reserve *reserve, struct lq_backend *backend,
                              uint64_t now_ms);
 

@@ -1,3 +1,5 @@
+/* The entry point of loquetd: reads the configuration, then runs the server or an offline command.
+ */
 #include "lq_config.h"
 #include "lq_log.h"
 #include "lq_offline_commands.h"
@@ -25,7 +27,8 @@ static void set_up_memory(void)
     (void)mallopt(M_MMAP_THRESHOLD, 1 << 20);
     (void)mallopt(M_TRIM_THRESHOLD, -1);
     (void)mallopt(M_TOP_PAD, 1 << 20);
-    (void)mallopt(M_ARENA_MAX, 1); /* the loop thread frees tables that other threads allocated */
+    /* use one arena, because the loop thread frees tables that other threads allocated */
+    (void)mallopt(M_ARENA_MAX, 1);
 }
 
 /* Opens /dev/null for any closed standard descriptor. Otherwise a socket could get that number and

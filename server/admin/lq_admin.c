@@ -125,7 +125,7 @@ void lq_admin_stop(struct lq_admin *admin)
     (void)close(admin->fd);
     admin->fd = -1;
     lq_admin_jobs_step(admin);
-    lq_admin_conns_run(admin); /* send the jobs' responses */
+    lq_admin_conns_run(admin); /* sends the responses of the jobs that were just finished */
     MHD_stop_daemon(admin->daemon);
     LQ_CHECK(admin->n_conns == 0);
     lq_admin_tunnels_stop(admin);

@@ -85,10 +85,12 @@ struct lq_node_stats {
     struct lq_histogram commits;
 };
 
-/* Everything that the admin API reports. Pointers stay valid until the next `view` call or the next
- * event loop iteration. */
+/* A view of the server's state, with everything that the admin API reports. Pointers stay valid
+ * until the next lq_admin_user.view call or the next event loop iteration. */
 struct lq_node_view {
-    uint32_t node;    /* 0 on a standalone server, where `replica` has only the level and time */
+    /* this node's id; 0 on a standalone server, where `replica` has only the feature level and
+     * cluster time */
+    uint32_t node;
     const char *name; /* the node's configured name */
     uint64_t cluster; /* cluster id; 0 while the node waits for `cluster init` */
     uint64_t now_ms, started_ms;
@@ -106,9 +108,10 @@ struct lq_node_view {
     struct lq_node_peer peers[LQ_MEMBERS_MAX + LQ_MEMBERS_MAX];
     size_t n_peers;
     struct lq_node_initial_member
-        initial_members[LQ_MEMBERS_MAX]; /* filled while the cluster forms */
+        initial_members[LQ_MEMBERS_MAX]; /* filled only while the cluster is being created */
     size_t n_initial_members;
-    struct lq_node_unready unready[LQ_MEMBERS_MAX]; /* empty at the highest feature level */
+    /* members that prevent raising the feature level; empty at the highest level */
+    struct lq_node_unready unready[LQ_MEMBERS_MAX];
     size_t n_unready;
     struct lq_table_counts table;
     struct lq_hub_counters hub;
@@ -134,7 +137,7 @@ const char *lq_admin_role(const struct lq_node_view *view);
 
 enum lq_init_result {
     LQ_INIT_DONE,
-    LQ_INIT_REFUSED, /* see lq_creation_allows_init */
+    LQ_INIT_REFUSED, /* this node's state does not allow an init now (lq_creation_allows_init) */
     LQ_INIT_DISK_FAILED,
 };
 

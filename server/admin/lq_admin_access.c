@@ -44,8 +44,8 @@ static struct lq_admin_response deny(const struct lq_admin_request *request,
         is_prefix && need->right == LQ_RIGHT_SEE ? ": request a prefix that it may read" : "");
 }
 
-/* Checks the ACL. The key is parsed with the same code as in the handler, so both see the same key.
- */
+/* Checks the request against the ACL. The `key` parameter is parsed with the same code as in the
+ * route's handler, so the key that is checked is the key that is used. */
 static struct lq_admin_response check_permission(const struct lq_admin_request *request,
                                                  enum lq_admin_access access)
 {

@@ -45,7 +45,7 @@ static json_t *latency_of(const struct lq_node_view *view)
     return object;
 }
 
-/* Returns the hot keys for which the client has read permission. */
+/* Returns the hot (most often acquired) keys, limited to those that the client may read. */
 static json_t *hot_of(const struct lq_node_view *view, const char *names, uint64_t now_ms)
 {
     struct lq_hottest hottest = lq_hot_read(view->monitor->hot, now_ms);

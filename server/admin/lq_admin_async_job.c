@@ -1,10 +1,10 @@
-/* Jobs are requests with a deferred response. The connection is suspended until the job has
+/* Jobs are admin requests with a deferred response. The connection is suspended until the job has
  * produced the response.
  *
- * Among the jobs that read the table or the history, only the oldest is stepped in each run, so an
- * event loop iteration stays short however many requests are waiting. Jobs that wait for the
- * cluster are polled in every run. If a job times out or the server stops, the job gets the error
- * response for its kind. */
+ * Each call of lq_admin_run advances only the oldest of the jobs that read the lock table or the
+ * history, so an event loop iteration stays short however many requests are waiting. Jobs that wait
+ * for the cluster are polled in every call. If a job times out or the server stops, the client gets
+ * an error response that depends on the kind of job. */
 #include "lq_admin_impl.h"
 #include "lq_clock.h"
 #include "lq_mem.h"

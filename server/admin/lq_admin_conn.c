@@ -39,8 +39,9 @@ static struct lq_admin_conn *find_pending(struct lq_admin *admin, int fd)
     return NULL;
 }
 
-/* Returns the started connection, or NULL if it was already dropped. In that case the client is
- * unknown, so the socket is shut down. */
+/* Finds our record of a connection that libmicrohttpd has started, and starts its timeout. If the
+ * record was already dropped, the client is unknown, so this shuts down the socket and returns
+ * NULL. */
 static struct lq_admin_conn *start_conn(struct lq_admin *admin, struct MHD_Connection *connection)
 {
     int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
@@ -64,8 +65,8 @@ void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void *
 }
 
 /* libmicrohttpd 0.9 reports a connection as started inside MHD_add_connection, but 1.0 does so in
- * the next MHD_run, and both have the same soname. So the connection is created first and stays
- * pending until it is reported. */
+ * the next MHD_run. Both versions have the same soname, so either may be loaded. Our record of the
+ * connection is therefore created first, and stays in `pending` until libmicrohttpd reports it. */
 struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
 {
     const struct sockaddr_in unused = {.sin_family = AF_INET};
@@ -78,7 +79,8 @@ struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
         MHD_YES) {
         return conn;
     }
-    conn = find_pending(admin, fd); /* already freed if it was started and closed again */
+    /* NULL if libmicrohttpd has already started and closed the connection, which freed it */
+    conn = find_pending(admin, fd);
     if (conn != NULL) {
         free_conn(admin, conn);
     }
@@ -95,7 +97,7 @@ static void reject_handshake(struct lq_admin_conn *conn)
         return;
     }
     conn->has_input = true;
-    /* Closing with unread bytes would reset the connection. */
+    /* Read the input first, because closing with unread bytes would reset the connection. */
     if (bytes[0] == TLS_HANDSHAKE_RECORD && recv(conn->fd, bytes, sizeof bytes, 0) > 0) {
         (void)send(conn->fd, response, sizeof response - 1, MSG_NOSIGNAL);
         (void)shutdown(conn->fd, SHUT_RDWR);
@@ -111,7 +113,8 @@ void lq_admin_conns_run(struct lq_admin *admin)
     admin->is_running = true;
     (void)MHD_run(admin->daemon);
     admin->is_running = false;
-    /* libmicrohttpd silently closes a connection that it cannot start. */
+    /* Free the connections that are still pending. libmicrohttpd could not start them, and has
+     * closed them without a notification. */
     while ((dropped = lq_list_take(&admin->pending)) != NULL) {
         free_conn(admin, LQ_CONTAINER(dropped, struct lq_admin_conn, in_conns));
     }

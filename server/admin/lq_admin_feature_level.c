@@ -35,7 +35,7 @@ json_t *lq_admin_level(const struct lq_node_view *view)
     return object;
 }
 
-/* Returns an error that lists the members that are not ready. */
+/* Returns an error that lists the members that are not known to support the new feature level. */
 static struct lq_admin_response refuse(const struct lq_node_view *view)
 {
     char text[LQ_MEMBERS_MAX * 72] = "";

@@ -1,13 +1,13 @@
-/* Forced release of a lock, and /v1/ping, with which a client first checks that this admin address
- * belongs to the server that it is connected to. */
+/* Handlers for the forced release of a lock and for /v1/ping. Before a forced release, a client
+ * uses /v1/ping to check that the admin address and its lock connection lead to the same server. */
 #include "lq_admin_impl.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* A follower may learn the outcome from the leader before it has applied the release itself. A
- * query right after the response should not show the grant, so the response waits up to this long
- * for the release to be applied. */
+/* A follower may learn from the leader that a release succeeded before it has applied the release
+ * to its own table. The response is delayed for up to this long, so that a query right after it no
+ * longer shows the grant. */
 #define APPLY_MS 1000
 
 struct lq_admin_response lq_admin_ping(const struct lq_admin_request *request)

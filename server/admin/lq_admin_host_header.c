@@ -1,3 +1,4 @@
+/* Validates the Host header of admin requests, to prevent DNS rebinding. */
 #include "lq_admin_impl.h"
 
 #include <arpa/inet.h>
@@ -35,7 +36,7 @@ bool lq_admin_host_is_known(const char *header, const char *own, const struct lq
     bool is_bracketed;
     struct lq_address address;
     if (header == NULL) {
-        return true; /* browsers always send the header */
+        return true; /* not a DNS rebinding attack, because browsers always send the header */
     }
     if (!parse_host(header, host, &is_bracketed)) {
         return false;

@@ -1,6 +1,7 @@
 /* The libmicrohttpd callbacks. libmicrohttpd calls `on_request` once when the headers have arrived,
- * then with each chunk of the body, and then once more. That call either queues the response or
- * starts a job. After a job, a final call queues the job's response. */
+ * then with each chunk of the body, and once more when the request is complete. That last call
+ * either queues the response or starts a job (a deferred response). When the job is done, one
+ * further call queues its response. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_clock.h"
@@ -147,7 +148,8 @@ static struct lq_admin_response handle_request(struct lq_admin *admin,
 {
     const char *host = header_of(connection, MHD_HTTP_HEADER_HOST);
     request->view = admin->user.view(admin->user.context);
-    /* Over TLS, the browser has already checked the host against the certificate. */
+    /* Check the Host header to prevent DNS rebinding. Over TLS this is unnecessary, because the
+     * browser has already checked the host against the certificate. */
     if (!conn_of(connection)->is_encrypted &&
         !lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
         !lq_admin_host_is_known(host, request->view->name, request->view->members)) {
@@ -219,7 +221,7 @@ static enum MHD_Result append_body(struct input *input, const char *bytes, size_
     return input->len <= LQ_ADMIN_DISCARD_MAX ? MHD_YES : MHD_NO;
 }
 
-/* libmicrohttpd's signature. NOLINTNEXTLINE(readability-function-size) */
+/* libmicrohttpd dictates the parameter list. NOLINTNEXTLINE(readability-function-size) */
 static enum MHD_Result on_request(void *context, struct MHD_Connection *connection,
                                   const char *path, const char *method, const char *version,
                                   const char *bytes, size_t *bytes_left, void **request_context)
@@ -231,7 +233,9 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     const struct lq_admin_conn *conn = conn_of(connection);
     (void)version;
     if (conn == NULL || (conn->is_encrypted && conn->tunnel == NULL)) {
-        return MHD_NO; /* buffered input from a client that may no longer be authorized */
+        /* the connection was closed, so ignore buffered input: the client may no longer be
+         * authorized */
+        return MHD_NO;
     }
     if (input == NULL) {
         return begin(connection, request_context);

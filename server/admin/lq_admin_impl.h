@@ -67,11 +67,13 @@
 
 /* One HTTP connection. */
 struct lq_admin_conn {
-    struct lq_list in_conns; /* in `conns`, ordered by timeout, until the connection times out */
-    uint64_t since_ms;       /* time of the accept or of the latest completed response */
-    int fd;                  /* owned by libmicrohttpd */
+    /* entry in lq_admin.conns, which is sorted by deadline; removed when the connection times out
+     */
+    struct lq_list in_conns;
+    uint64_t since_ms; /* time of the accept or of the latest completed response */
+    int fd;            /* owned by libmicrohttpd */
     char address[LQ_STREAM_ADDRESS];
-    bool has_input; /* its first byte was inspected */
+    bool has_input; /* the first input byte has been checked for a TLS handshake */
     bool is_encrypted;
     struct lq_admin_tunnel *tunnel;   /* if encrypted; NULL once the tunnel is closed */
     char names[LQ_CERTIFICATE_NAMES]; /* names in the client certificate, or empty */
@@ -88,14 +90,14 @@ struct lq_admin {
     int fd;                   /* the listening socket; -1 once closed */
     bool is_accepting;        /* `accepting` is active: a slot and descriptors are available */
     uint64_t accept_again_ms; /* when to retry after running out of descriptors, or LQ_NEVER */
-    struct lq_handshaker *handshaker; /* NULL without TLS */
+    struct lq_handshaker *handshaker; /* the TLS handshake thread; NULL without TLS */
     struct lq_list tunnels;
     size_t n_tunnels;
     struct lq_list conns;
     struct lq_list pending; /* connections that libmicrohttpd has not reported as started yet */
     size_t n_conns;         /* includes pending and timed-out connections */
     uint64_t timeout_ms;
-    struct lq_list jobs; /* in order of arrival */
+    struct lq_list jobs; /* requests with a deferred response, in order of arrival */
     size_t n_jobs;
     size_t n_downloads; /* snapshot downloads in progress */
     uint64_t last_job;
@@ -106,8 +108,8 @@ struct lq_admin {
 
 /* ---- lq_admin.c */
 
-/* Steps the jobs, lets libmicrohttpd process ready sockets, and arms the timer for the next
- * deadline. */
+/* Advances the jobs (deferred requests), lets libmicrohttpd process ready sockets, and arms the
+ * timer for the next deadline. */
 void lq_admin_run(struct lq_admin *admin);
 
 /* ---- lq_admin_listen.c */
@@ -119,12 +121,14 @@ bool lq_admin_listen_start(struct lq_admin *admin);
 /* Resumes accepting after a connection slot has become free. */
 void lq_admin_listen_resume(struct lq_admin *admin);
 
-/* Admits connections that the handshaker has finished, while slots are free. */
+/* Starts serving connections that have passed the TLS handshake thread, for as long as connection
+ * slots are free. */
 void lq_admin_listen_admit(struct lq_admin *admin);
 
 /* ---- lq_admin_tls_tunnel.c */
 
-/* Serves an encrypted stream and takes ownership of it. */
+/* Takes ownership of a TLS stream, and opens a tunnel that relays its plaintext to libmicrohttpd.
+ */
 void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream);
 
 /* Detaches the tunnel from its closed HTTP connection. The tunnel closes once the client has
@@ -163,8 +167,8 @@ enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigne
  * descriptors run out. */
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
 
-/* Suspends a connection while its job runs, and resumes it in the next run. A suspended connection
- * does not time out. */
+/* These functions suspend a connection while its response is deferred, and resume it in the next
+ * MHD_run. A suspended connection does not time out. */
 void lq_admin_http_suspend(struct MHD_Connection *connection);
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection);
 
@@ -201,7 +205,7 @@ struct lq_admin_request {
     /* names in the client certificate, or NULL; valid while the connection is open */
     const char *names;
     bool is_encrypted;
-    bool has_room; /* a job slot is free */
+    bool has_room; /* another deferred request (job) can be started */
 };
 
 struct lq_admin_response {
@@ -248,15 +252,18 @@ json_t *lq_admin_security(const struct lq_node_view *view);
 
 struct lq_admin_query {
     const struct lq_admin_request *request;
-    unsigned taken;                 /* one bit for each parameter that was consumed */
-    struct lq_admin_response fault; /* the first error; the response if lq_admin_query_end fails */
+    unsigned taken; /* bit i is set once parameter i has been consumed */
+    /* the first error, which is the response to send if lq_admin_query_end returns false */
+    struct lq_admin_response fault;
 };
 
 /* Records the error unless an earlier one exists. Takes ownership of `fault`. */
 void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_response fault);
 
-/* These functions consume one query parameter each. If it is absent they return, in this order,
- * NULL, 0, the default limit, false (the value is not `other`) and length 0. */
+/* Each of these functions consumes the query parameter `name` (or "limit"). If the parameter is
+ * absent, _take returns NULL, _number returns 0, _limit returns the default limit, and _text
+ * returns length 0. _is accepts the values `usual` and `other`, and returns true only for `other`.
+ */
 const struct lq_admin_parameter *lq_admin_query_take(struct lq_admin_query *query,
                                                      const char *name);
 uint64_t lq_admin_query_number(struct lq_admin_query *query, const char *name, uint64_t min,
@@ -279,8 +286,8 @@ bool lq_admin_decimal(const char *text, size_t len, uint64_t *ret_number);
 /* ---- lq_admin_async_job.c */
 
 struct lq_admin_job {
-    /* The handler sets these fields. `step` does one batch of work and returns status 0 until the
-     * job is done. */
+    /* The request handler sets the following fields. `step` does one batch of work and returns the
+     * response, whose status is 0 until the job is done. */
     struct lq_admin_response (*step)(struct lq_admin_job *job, const struct lq_node_view *view);
     struct lq_query query; /* for /v1/locks */
     uint8_t key[LQ_KEY_MAX];
@@ -313,7 +320,7 @@ static inline bool lq_admin_has_room(const struct lq_admin *admin)
 bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
                         struct MHD_Connection *connection);
 
-/* Steps the running jobs. Once the listening socket is closed, finishes all of them. */
+/* Advances the running jobs. If the admin API is stopping, finishes all of them. */
 void lq_admin_jobs_step(struct lq_admin *admin);
 
 /* Frees a job that is done or was never started. Accepts NULL. */
@@ -335,8 +342,8 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
 struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_snapshot_timeout(void);
 
-/* Queues the snapshot file of a job whose response has no JSON. The job must outlive the request.
- */
+/* Queues the snapshot file as the response of a finished download job. The job must outlive the
+ * request. */
 enum MHD_Result lq_admin_snapshot_reply(struct lq_admin_job *job);
 
 /* Frees the job's download, if it has one. */
@@ -374,13 +381,15 @@ struct lq_admin_response lq_admin_transfer(const struct lq_admin_request *reques
 /* Returns an error if the request body has any field, or else a response with status 0. */
 struct lq_admin_response lq_admin_no_body(const struct lq_admin_request *request);
 
-/* Returns the response for a change result. Handlers explain LQ_CHANGE_INVALID themselves. */
+/* Returns the HTTP response for the result of a cluster change. For LQ_CHANGE_INVALID the message
+ * is generic, so handlers build a more specific error themselves. */
 struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
                                          enum lq_change_result result);
 
 /* ---- lq_admin_instance.c */
 
-/* Adds instance_id, bootstrap, creation and quarantine to a node's status. */
+/* Adds the fields about the cluster instance (such as instance_id, creation and quarantine) to a
+ * node's status. */
 void lq_admin_set_instance(json_t *object, const struct lq_node_view *view);
 struct lq_admin_response lq_admin_init(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *request);
@@ -408,7 +417,8 @@ void lq_admin_set_id(json_t *object, const char *name, uint64_t id);
 /* Sets a node id, or null for 0. */
 void lq_admin_set_node(json_t *object, const char *name, uint32_t node);
 
-/* Sets the "node" field of a holder or waiter, which is null on a standalone server. */
+/* Sets the "node" field of a holder or waiter to the node that its client used, or to null on a
+ * standalone server. */
 void lq_admin_set_origin(json_t *object, const struct lq_node_view *view, uint32_t node);
 
 /* Sets a key or name, which must be UTF-8, or null if it is empty. */

@@ -1,5 +1,5 @@
-/* The cluster instance: its id, its creation (lq_cluster_creation.h) and its quarantine
- * (lq_quarantine.h). */
+/* Status fields and handlers for the cluster's lifecycle: its instance id, its creation
+ * (lq_cluster_creation.h), and the quarantine during which it grants no locks (lq_quarantine.h). */
 #include "lq_admin_impl.h"
 #include "lq_limits.h"
 
@@ -70,7 +70,7 @@ void lq_admin_set_instance(json_t *object, const struct lq_node_view *view)
     lq_admin_set(object, "quarantine", quarantine_of(&view->quarantine));
 }
 
-/* ---- Bodies. */
+/* ---- Parsing request bodies. */
 
 struct body {
     uint64_t cluster, quarantine_ms;
@@ -129,7 +129,7 @@ static struct lq_admin_response read_body(const struct lq_admin_request *request
     return fault;
 }
 
-/* ---- Init. */
+/* ---- POST /v1/cluster/init. */
 
 static struct lq_admin_response refuse_init(const struct lq_node_view *view)
 {

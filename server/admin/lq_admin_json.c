@@ -1,3 +1,4 @@
+/* Helpers that build JSON responses and parse JSON request bodies for the admin API. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* ---- Bodies. */
+/* ---- Parsing request bodies. */
 
 enum field {
     FIELD_NODE = 1,
@@ -82,7 +82,8 @@ static struct lq_admin_response parse_fields(json_t *object, unsigned fields, st
     return no_error;
 }
 
-/* Parses a body that may contain `fields` and must contain `needed`. An empty body counts as {}. */
+/* Parses a request body. `fields` is the mask of allowed fields, and `needed` the mask of required
+ * ones. An empty body counts as {}. */
 static struct lq_admin_response read_body(const struct lq_admin_request *request, unsigned fields,
                                           unsigned needed, struct body *ret_body)
 {

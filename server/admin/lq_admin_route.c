@@ -1,3 +1,4 @@
+/* Routes admin requests to their handlers by method and path. */
 #include "lq_admin_impl.h"
 
 #include <inttypes.h>

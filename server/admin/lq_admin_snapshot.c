@@ -2,8 +2,8 @@
  *
  * The file is an ordinary snapshot, which the node writes incrementally to its data directory; the
  * request only triggers one. A job waits for the snapshot and opens it, after which the node is
- * free to replace the file. One block is sent per run, and the event loop never waits for the disk.
- */
+ * free to replace the file. One block is sent per call of MHD_run, and the event loop never waits
+ * for the disk. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_log.h"
@@ -85,7 +85,8 @@ struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *reques
 
 /* ---- Sending the snapshot. */
 
-/* Reads the next block. If this returns 0, libmicrohttpd calls again in its next run. */
+/* Reads the next block of the snapshot. Returns 0 if the data is not available yet, and
+ * libmicrohttpd then retries in the next MHD_run. */
 static ssize_t on_block(void *context, uint64_t offset, char *bytes, size_t cap)
 {
     struct lq_admin_job *job = context;

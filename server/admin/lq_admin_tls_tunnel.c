@@ -118,7 +118,8 @@ static void on_event(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     if (!relay(&tunnel->client, &tunnel->daemon)) {
-        tunnel->client.has_ended = true; /* a response may still be pending */
+        /* libmicrohttpd accepts no more input, but keep the tunnel open for a pending response */
+        tunnel->client.has_ended = true;
     }
     if (!relay(&tunnel->daemon, &tunnel->client) || tunnel->daemon.has_ended) {
         on_finished(&tunnel->timer);

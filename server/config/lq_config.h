@@ -69,7 +69,7 @@ struct lq_config {
     bool help;
     bool version;
 
-    uint64_t given; /* bit mask of the options set by any source, in table order */
+    uint64_t given; /* bit i is set if option i of the option table was set explicitly */
 };
 
 /* A configuration error. The text names the option, where it was set, and what is expected. */
@@ -77,8 +77,8 @@ struct lq_config_error {
     char text[LQ_CONFIG_ERROR];
 };
 
-/* Reads and validates the configuration from all sources. `environment` has the format of
- * environ(7). On failure, returns false and fills `ret_error`. */
+/* Reads and validates the configuration from the flags, the environment and the configuration file.
+ * `environment` has the format of environ(7). On failure, returns false and fills `ret_error`. */
 bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
                     char *const environment[], struct lq_config_error *ret_error);
 

@@ -60,7 +60,7 @@ bool lq_config_read_file(struct lq_config *config, const char *path,
 bool lq_config_read_environment(struct lq_config *config, char *const environment[],
                                 struct lq_config_error *ret_error);
 
-/* Validates combinations of cluster options, and fills config->first_members. */
+/* Validates combinations of cluster options, and fills config->initial_members. */
 bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *ret_error);
 
 /* Formats a message into `ret_error`. Always returns false. */

@@ -192,7 +192,8 @@ const struct lq_option *lq_options(size_t *ret_n)
     return options;
 }
 
-/* Returns true if the configuration file key `key` is the option `name` with `_` for `-`. */
+/* Returns true if the configuration file key `key` equals the option `name` with each `-` replaced
+ * by `_`. */
 static bool is_key_of(const char *key, const char *name)
 {
     for (; *key != '\0' && *name != '\0'; key++, name++) {

@@ -82,8 +82,8 @@ static const char *holder(const struct lq_datadir *dir, char ret_text[32])
     return ret_text;
 }
 
-/* `kind` is LOCK_EX for the writer and LOCK_SH for readers. On NFS, LOCK_EX needs a descriptor that
- * is open for writing, and LOCK_SH one that is open for reading. */
+/* Locks `fd` without blocking. `kind` is LOCK_EX for the writer and LOCK_SH for readers. On NFS,
+ * the descriptor must be open for writing to take LOCK_EX, and open for reading to take LOCK_SH. */
 static bool lock(struct lq_datadir *dir, int fd, int kind)
 {
     char text[32];
@@ -137,9 +137,10 @@ bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd)
 
 /* ---- Opening. */
 
-/* Syncs the parent directory, which makes a new data directory durable. A directory counts as new
- * until it has an identity, because an earlier start may have crashed right after creating it. If
- * this process did not create the directory, an inaccessible parent is tolerated. */
+/* Syncs the parent directory, which makes a new data directory durable. This is repeated at every
+ * start until the identity file exists, because an earlier start may have crashed right after
+ * creating the directory. If this process did not create the directory, an inaccessible parent is
+ * tolerated. */
 static bool sync_parent(struct lq_datadir *dir, bool is_created_here)
 {
     int fd = -1;
@@ -173,8 +174,8 @@ static bool open_directory(struct lq_datadir *dir)
     return dir->fd >= 0 || lq_datadir_fail_file(dir, "", "open", errno);
 }
 
-/* Checks that a directory without an identity contains only files that an interrupted first start
- * can leave. */
+/* If the identity file is missing, checks that the directory contains nothing but leftovers of an
+ * interrupted first start. */
 static bool check_node_files(struct lq_datadir *dir)
 {
     struct lq_datadir_files files;

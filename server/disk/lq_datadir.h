@@ -60,12 +60,16 @@ bool lq_datadir_is_rolled_back(struct lq_datadir *dir);
 
 struct lq_datadir_creation {
     enum lq_creation_record record;
-    uint64_t members_hash;  /* if initialized: lq_config_members_hash at that time */
-    uint64_t quarantine_ms; /* only if initialized */
+    /* lq_config_members_hash at the time of `loquet cluster init`; only for
+     * LQ_CREATION_WAS_INITIALIZED */
+    uint64_t members_hash;
+    /* quarantine of the new cluster; only for LQ_CREATION_WAS_INITIALIZED */
+    uint64_t quarantine_ms;
 };
 
-/* Read and write the `creation` file. Writes are durable, and writing LQ_CREATION_UNRECORDED
- * removes the file. On failure, both set `text` and return false. */
+/* These functions read and write the `creation` file, which tracks cluster creation. Writes are
+ * durable, and writing LQ_CREATION_UNRECORDED removes the file. On failure, both set `text` and
+ * return false. */
 bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation *ret_creation);
 bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_creation *creation);
 
@@ -75,11 +79,11 @@ void lq_datadir_close(struct lq_datadir *dir);
  * the segments, oldest first.
  *
  * Unless the directory is read-only, each file is synced before it is read, and obsolete files are
- * removed afterwards: temporary files, and all snapshots older than the accepted one except the
- * newest of those.
+ * removed afterwards. Temporary files are obsolete. Of the snapshots older than the accepted one,
+ * the newest is kept and the rest are obsolete.
  *
  * Returns the finished recovery, which the caller frees with lq_recovery_free. If a file cannot be
- * read, sets `text` and returns NULL. `secret` is the key for the table's hashes. */
+ * read, sets `text` and returns NULL. `secret` is the key for the lock table's hashes. */
 struct lq_recovery *lq_datadir_recover(struct lq_datadir *dir, const uint8_t secret[16],
                                        enum lq_recovery_verdict *ret_verdict);
 

@@ -1,3 +1,4 @@
+/* Names, lists, reads and writes the files of a data directory. */
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
@@ -43,7 +44,8 @@ static bool is_temporary(const char *name)
     return len > tmp_len && strcmp(name + len - tmp_len, LQ_DATADIR_TMP) == 0;
 }
 
-/* Parses the number at offset `at`. is_canonical catches malformed names afterwards. */
+/* Parses the number at offset `at` of a file name, without validation. is_canonical rejects
+ * malformed names afterwards. */
 static uint64_t number_at(const char *name, size_t at)
 {
     return strlen(name) > at ? strtoull(name + at, NULL, 10) : 0;
@@ -187,7 +189,8 @@ const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_file
 
 /* ---- Reading a file. */
 
-/* Waits for an io_uring write of a killed process to finish. See open_direct in lq_disk_uring.c. */
+/* Waits until any io_uring write that a killed process left in flight has finished. See open_direct
+ * in lq_disk_uring.c. */
 static void await_writer(int fd, const char *name)
 {
     if (flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {

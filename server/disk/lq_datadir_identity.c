@@ -53,7 +53,7 @@ static bool parse(struct lq_datadir *dir, const char *text)
     dir->cluster = cluster == NULL ? 0 : strtoull(cluster + strlen("\ncluster "), NULL, 16);
     long_node = node == NULL ? 0 : strtoul(node + strlen("\nnode "), NULL, 10);
     dir->node = long_node > UINT32_MAX ? 0 : (uint32_t)long_node;
-    /* Formatting the parsed values must reproduce the text. */
+    /* Validate the text by formatting the parsed values again and comparing the result. */
     format(again, dir->cluster, dir->node);
     dir->has_identity = dir->cluster != 0 && dir->node != 0 && strcmp(text, again) == 0;
     return dir->has_identity ||

@@ -37,7 +37,7 @@ enum lq_datadir_kind {
     LQ_DATADIR_IS_SEGMENT,
     LQ_DATADIR_IS_SNAPSHOT,
     LQ_DATADIR_IS_UNFINISHED, /* a temporary file created by loquetd */
-    LQ_DATADIR_IS_METADATA,   /* lock, identity, creation */
+    LQ_DATADIR_IS_METADATA,   /* the `lock`, `identity` and `creation` files */
     LQ_DATADIR_IS_TOKENS,     /* the token file of a standalone server */
     LQ_DATADIR_IS_MISNAMED,   /* has a segment or snapshot prefix, but a malformed name */
     LQ_DATADIR_IS_FOREIGN,
@@ -54,7 +54,8 @@ struct lq_datadir_file {
 struct lq_datadir_files {
     struct lq_datadir_file *items;
     size_t n, cap;
-    size_t n_segments, n_snapshots; /* counts of the first two groups in `items` */
+    /* numbers of segments and snapshots, which come first in `items` */
+    size_t n_segments, n_snapshots;
 };
 
 /* Lists the directory, including foreign files, whose names may be truncated. On failure, sets
@@ -69,7 +70,8 @@ const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_file
 enum lq_datadir_read_mode {
     LQ_DATADIR_READ_ONLY, /* changes nothing */
     LQ_DATADIR_SYNC,      /* syncs the file first */
-    /* also bypasses the page cache, which may hold data that never reached the disk */
+    /* like LQ_DATADIR_SYNC, and bypasses the page cache, which may hold data that never reached the
+     * disk */
     LQ_DATADIR_UNCACHED
 };
 

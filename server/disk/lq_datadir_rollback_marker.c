@@ -1,7 +1,7 @@
-/* The `old-copy` file marks a directory that was rolled back to an old copy. A service manager
- * restarts a node that stopped for this reason, and the node might then reach only peers that
- * cannot detect the rollback. The marker keeps the node from starting. Only its presence matters,
- * and releases 0.1.0 and 0.2.0 ignore it. */
+/* The `old-copy` file marks a data directory that was rolled back to an old copy, and keeps the
+ * node from starting. Without it, a service manager would restart the node after it stopped itself,
+ * and the node might then reach only peers that cannot detect the rollback. Only the file's
+ * presence matters. Releases 0.1.0 and 0.2.0 ignore it. */
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 

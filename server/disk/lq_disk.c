@@ -1,5 +1,6 @@
-/* Starts and stops the three I/O workers, submits effects to them and collects their results.
- * Stopping joins the threads, and the memory is freed once the loop has closed the handle.
+/* Starts and stops the three I/O workers, submits effects (the replica's disk requests) to them and
+ * collects their results. Stopping joins the threads, and the memory is freed once the loop has
+ * closed the libuv handle.
  *
  * The first worker whose write or sync fails sets has_failed and appends LQ_DISK_FAILED to the
  * finished list. Operations that finished earlier still report their results, but later ones do
@@ -133,7 +134,9 @@ static void follow_incoming(struct lq_disk *disk, const struct lq_effect *effect
 static void add_to_journal(struct lq_disk *disk, struct lq_disk_op *op)
 {
     bool is_only_op = disk->n_journal_ops++ == 0;
-    if (!is_only_op) { /* the replica never overlaps these, but lq_disk.h guarantees their order */
+    /* Preserve the order that lq_disk.h guarantees, although the replica never overlaps journal
+     * operations. */
+    if (!is_only_op) {
         lq_disk_uring_wait(disk);
     }
     if (!is_only_op || disk->ring == NULL || op->effect.kind != LQ_EFFECT_WRITE ||
@@ -284,7 +287,8 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir)
 static void on_closed(uv_handle_t *handle)
 {
     struct lq_disk *disk = handle->data;
-    lq_list_remove(&disk->failure.in_queue); /* embedded in the disk, so it must not be freed */
+    /* `failure` is part of struct lq_disk, so free_all must not free it */
+    lq_list_remove(&disk->failure.in_queue);
     free_all(&disk->journal_worker.queue);
     free_all(&disk->files_worker.queue);
     free_all(&disk->snapshots_worker.queue);

@@ -43,7 +43,8 @@ struct lq_disk_result {
     uint64_t offset;
     const uint8_t *bytes; /* valid until the next lq_disk_take */
     size_t len;
-    struct lq_snapshot_load *restored; /* same lifetime, except for parts moved out of it */
+    /* valid until the next lq_disk_take, except for parts that the caller moves out of it */
+    struct lq_snapshot_load *restored;
     const char *text;
 };
 
@@ -63,9 +64,9 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir);
  * Call this before submitting the first effect. */
 void lq_disk_use_uring(struct lq_disk *disk);
 
-/* Submits a disk effect (ALLOCATE to DELETE, or SNAPSHOT_*). The replica keeps ownership of the
- * bytes of a WRITE or SEGMENT and must not change them until the result arrives. Other bytes are
- * copied. */
+/* Submits a disk effect: ALLOCATE, SEGMENT, WRITE, DELETE or SNAPSHOT_*. The replica keeps
+ * ownership of the bytes of a WRITE or SEGMENT and must not change them until the result arrives.
+ * The bytes of other effects are copied. */
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect);
 
 /* Fetches the next result. Returns false if there is none. */
@@ -76,8 +77,8 @@ bool lq_disk_is_waiting_for_space(const struct lq_disk *disk);
 
 struct lq_disk_counters lq_disk_counters(struct lq_disk *disk);
 
-/* Returns the name of a worker that is still on the same operation as when this function last
- * returned NULL, or NULL if no worker is stalled. Never blocks. */
+/* Returns the name of a stalled worker, or NULL if there is none. A worker is stalled if it has
+ * been busy with the same operation since this function last returned NULL. Never blocks. */
 const char *lq_disk_stalled(struct lq_disk *disk);
 
 /* Waits for operations in progress, drops queued ones, joins the threads and closes the libuv

@@ -22,7 +22,7 @@
 #define LQ_DISK_SPARE_FILLING "spare-making.tmp"
 #define LQ_DISK_SPARE_READY   "spare-ready.tmp"
 
-/* Number of batches that a node writes after startup before it preallocates the next segment. */
+/* Number of journal writes after startup before a node preallocates the next segment. */
 #define LQ_DISK_WARMUP_WRITES 256
 
 struct lq_disk_op {
@@ -31,7 +31,8 @@ struct lq_disk_op {
     uint8_t *bytes;          /* owned: the data to write, or the buffer to read into */
     size_t capacity;
     /* The outcome. */
-    bool has_result; /* if false, the operation is only recycled */
+    /* if false, nothing is reported and the operation goes back to the free list */
+    bool has_result;
     struct lq_disk_result result;
     uint64_t took_us;
 };
@@ -43,9 +44,12 @@ struct lq_disk_worker {
     /* Does one step of background work; NULL if the worker has none. Returns the pause before the
      * next step in microseconds, or UINT64_MAX if no work is left. */
     uint64_t (*idle)(struct lq_disk *disk);
-    _Atomic uint64_t heartbeat; /* incremented before and after each step, so odd while busy */
-    uint64_t seen_heartbeat;    /* as last seen by lq_disk_stalled on the loop's thread */
-    atomic_bool is_full;        /* waiting for disk space in lq_disk_worker_retry */
+    /* incremented before and after each operation or `idle` call, so it is odd while the worker is
+     * busy */
+    _Atomic uint64_t heartbeat;
+    /* the value of `heartbeat` that lq_disk_stalled last saw; used only by the loop's thread */
+    uint64_t seen_heartbeat;
+    atomic_bool is_full; /* waiting for disk space in lq_disk_worker_retry */
     bool is_started;
     pthread_t thread;
     pthread_mutex_t mutex; /* guards the fields below */
@@ -60,11 +64,12 @@ struct lq_disk_journal {
     int fd;                   /* -1 if no segment is open yet */
     uint64_t number, bytes;   /* number and size of the open segment */
     uint64_t n_writes;        /* writes since an existing segment was reopened */
-    bool is_spare_due;        /* the next segment has not been requested yet */
+    bool is_spare_due;        /* preallocation of the next segment has not been requested yet */
     bool needs_separate_sync; /* see lq_file_write_durable */
 };
 
-/* The spare file, which becomes the next segment. Owned by the files worker. */
+/* The spare file: a preallocated file that becomes the next journal segment. Owned by the files
+ * worker. */
 struct lq_disk_spare {
     int fd;             /* open while the file is being filled; otherwise -1 */
     uint64_t len, done; /* target size and bytes written so far */
@@ -76,8 +81,9 @@ struct lq_disk_spare {
 struct lq_disk_part {
     int fd; /* -1 if no file is open */
     struct lq_snapshot_name name;
-    bool is_out_of_space; /* further writes are ignored until the snapshot restarts */
-    uint64_t n_unsynced;  /* bytes written since the last sync */
+    /* the disk was full, so further writes are ignored until the snapshot restarts at offset 0 */
+    bool is_out_of_space;
+    uint64_t n_unsynced; /* bytes written since the last sync */
 };
 
 struct lq_disk {
@@ -89,7 +95,7 @@ struct lq_disk {
     struct lq_disk_spare spare;
     struct lq_disk_part parts[2]; /* indexed by is_incoming */
     struct {
-        int fd; /* the most recently read finished snapshot, or -1 */
+        int fd; /* the snapshot file that was read most recently, or -1 */
         struct lq_snapshot_name name;
     } reading;
     uint8_t *zeros;                      /* a buffer of LQ_DISK_CHUNK zero bytes */
@@ -120,12 +126,13 @@ void lq_disk_worker_add(struct lq_disk_worker *worker, struct lq_disk_op *op);
 void lq_disk_worker_poke(struct lq_disk_worker *worker);
 
 /* Decides whether the worker should repeat a call that returned `error` (0 for success). If the
- * disk is full, reports that to the loop, sleeps and returns true, unless the disk is stopping. Use
- * this only for calls that redo all of their work, never for a bare sync (docs/decisions/0016). */
+ * disk is full, reports that to the loop, sleeps and returns true, unless the workers are being
+ * stopped. Use this only for calls that redo all of their work, never for a bare sync
+ * (docs/decisions/0016). */
 bool lq_disk_worker_retry(struct lq_disk_worker *worker, int error);
 
-/* Removes a file, waiting for space if a copy-on-write file system needs some. Returns 0 or an
- * errno. */
+/* Removes a file. On a full copy-on-write file system even that needs space, in which case this
+ * waits. Returns 0 or an errno. */
 int lq_disk_worker_remove(struct lq_disk_worker *worker, const char *name);
 
 /* Waits for the worker's thread to exit. disk->is_stopping must already be set. */
@@ -168,8 +175,8 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end);
  * instead. */
 bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op);
 
-/* These functions finish the write in flight: the first only if it has completed, the second by
- * waiting for it. */
+/* These functions finish the write in flight. lq_disk_uring_poll does so only if the write has
+ * completed, while lq_disk_uring_wait blocks until it has. */
 void lq_disk_uring_poll(struct lq_disk *disk);
 void lq_disk_uring_wait(struct lq_disk *disk);
 

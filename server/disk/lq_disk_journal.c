@@ -19,8 +19,9 @@ static void request_spare(struct lq_disk *disk)
     }
 }
 
-/* Requests the spare file after the warmup, or earlier if the open segment is nearly full. A node
- * that has just started has more urgent I/O than filling a file with zeros. */
+/* Requests preallocation of the next segment after LQ_DISK_WARMUP_WRITES writes, or earlier if the
+ * open segment is nearly full. A node that has just started has more urgent I/O than filling a file
+ * with zeros. */
 static void request_spare_if_due(struct lq_disk *disk, uint64_t end)
 {
     struct lq_disk_journal *journal = &disk->journal;
@@ -97,7 +98,8 @@ static void write_batch(struct lq_disk *disk, struct lq_disk_op *op)
 
 /* ---- SEGMENT. */
 
-/* Durably writes the header to the spare file, then renames the file and syncs the directory. */
+/* Turns the preallocated spare file into the next segment: durably writes the header, renames the
+ * file and syncs the directory. */
 static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *header, int *ret_fd)
 {
     char name[LQ_DATADIR_NAME];
@@ -126,7 +128,8 @@ static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *h
     return error == 0;
 }
 
-/* Writes the seal into the last sector of the previous segment, which is usually still open. */
+/* Marks the previous segment as complete by writing the seal record into its last sector. That
+ * segment is usually still open. */
 static bool seal_segment(struct lq_disk *disk, const struct lq_journal_write *seal)
 {
     bool is_open = disk->journal.fd >= 0 && disk->journal.number == seal->number;

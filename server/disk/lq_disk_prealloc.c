@@ -1,10 +1,11 @@
-/* The files worker, which preallocates segments and removes old ones.
+/* The files worker, which preallocates the next journal segment (the spare file) and removes old
+ * segments.
  *
- * A new segment is filled with real zeros, because with space that is only reserved, every journal
+ * The spare file is filled with real zeros, because with space that is only reserved, every journal
  * write would also update file system metadata. Filling takes a while and is done in chunks, so
  * that it does not delay journal writes. It starts in the background as soon as the previous spare
- * file is used, and takes half of the disk's time. ALLOCATE then finds the file ready, or finishes
- * it at full speed.
+ * file is used, and pauses after each chunk for as long as the chunk took. ALLOCATE then finds the
+ * file ready, or finishes it at full speed.
  *
  * If background filling runs out of space, the file is silently discarded. The next ALLOCATE tries
  * again and reports a full disk. */
@@ -61,7 +62,7 @@ static int grow(struct lq_disk *disk)
     return error != 0 || spare->done < spare->len ? error : complete(disk);
 }
 
-/* Does the next step toward a spare file of `len` bytes. */
+/* Creates a spare file of `len` bytes, or writes its next chunk if it already exists. */
 static int step(struct lq_disk *disk, uint64_t len)
 {
     const struct lq_disk_spare *spare = &disk->spare;

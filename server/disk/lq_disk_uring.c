@@ -48,9 +48,9 @@ static void log_fallback(const char *unusable, int error)
 
 /* ---- Called on the journal worker's thread. */
 
-/* Opens and locks the segment for direct writes. A write in flight can outlive a killed process.
- * That write keeps the file open and therefore locked, and the next start waits for the lock before
- * reading. */
+/* Opens and locks the segment for direct writes. The lock matters if this process is killed: a
+ * write in flight can outlive the process, and keeps the file open and locked. The next process
+ * waits for the lock before it reads the segment. */
 static int open_direct(struct lq_disk *disk, struct lq_disk_uring *ring)
 {
     char name[LQ_DATADIR_NAME];
@@ -121,7 +121,8 @@ bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
     io_uring_prep_write(entry, ring->fd, ring->blocks, (unsigned)len, write->offset - head);
     ring->start_us = lq_clock_us();
     n = io_uring_submit(&ring->uring);
-    if (n != 1) { /* stop using io_uring permanently, because the entry is still queued */
+    /* never use this io_uring again, because the failed entry is still in its submission queue */
+    if (n != 1) {
         ring->unusable = "a write could not be submitted to io_uring";
         ring->error = -n;
         return false;
@@ -154,7 +155,8 @@ static bool is_unsupported(int result)
     return result == -EINVAL || result == -EOPNOTSUPP || result == -EAGAIN || result == -ECANCELED;
 }
 
-/* A direct write is short when space runs out in the middle. An I/O error fails the whole write. */
+/* Returns whether a write failed because the disk is full. A short write counts, because a direct
+ * write is cut short when space runs out, whereas an I/O error fails the whole write. */
 static bool is_out_of_space(const struct lq_disk_uring *ring, int result)
 {
     return lq_file_is_no_space(-result) || (result > 0 && result < (int)ring->len);

@@ -1,7 +1,7 @@
 /* An I/O worker is a thread that executes the operations in its queue in order, and sleeps when the
- * queue is empty. When the disk stops, the worker finishes its current operation and leaves the
- * rest queued. After a failure in any worker, operations are passed to the finished list without
- * being executed. */
+ * queue is empty. After lq_disk_stop, the worker finishes its current operation and leaves the rest
+ * queued. After a failure in any worker, operations are passed to the finished list without being
+ * executed. */
 #include "lq_check.h"
 #include "lq_disk_impl.h"
 #include "lq_file.h"
@@ -47,8 +47,8 @@ static void sleep_for(struct lq_disk_worker *worker, uint64_t us)
     }
 }
 
-/* Waits for the next operation, doing background work meanwhile. Returns NULL when the disk stops.
- */
+/* Waits for the next operation, doing background work meanwhile. Returns NULL when the worker must
+ * stop. */
 static struct lq_disk_op *next(struct lq_disk_worker *worker)
 {
     struct lq_list *link = NULL;
@@ -107,7 +107,7 @@ void lq_disk_worker_add(struct lq_disk_worker *worker, struct lq_disk_op *op)
     LQ_CHECK(pthread_mutex_lock(&worker->mutex) == 0);
     lq_list_append(&worker->queue, &op->in_queue);
     LQ_CHECK(pthread_mutex_unlock(&worker->mutex) == 0);
-    /* after unlocking, so the worker finds the mutex free */
+    /* Signal after unlocking, so that the worker does not wake up only to block on the mutex. */
     LQ_CHECK(pthread_cond_signal(&worker->wake) == 0);
 }
 

@@ -214,7 +214,7 @@ int lq_inspect(const char *path, json_t **ret_object)
         put_identity(&inspection);
         put_verdict(&inspection);
         put_files(&inspection);
-        /* a refused directory has no valid state */
+        /* If recovery rejected the directory, there is no valid state to print. */
         if (!lq_recovery_is_refused(inspection.verdict)) {
             put_summary(&inspection);
             put_state(&inspection);

@@ -1,3 +1,4 @@
+/* Prints the result of `loquetd --inspect` as text. */
 #include "lq_inspect.h"
 
 #include <string.h>

@@ -32,10 +32,9 @@ struct lq_offline_options {
 };
 
 /* These functions create the data directory of a new one-node cluster. They print to `out` what was
- * done, what was lost, the new cluster id and the next steps (the text of lq_disaster_recovery and
- * the steps of decision 0013). No node can start on the result of an interrupted run.
- *
- * They return the exit status: 0, or 1 with a message on `out` and nothing changed. */
+ * done, what was lost, the new cluster id and the next steps. If they are interrupted, no node can
+ * start on the incomplete directory. They return the exit status: 0 on success, or 1 after printing
+ * an error and changing nothing. */
 int lq_offline_recover(const struct lq_offline_options *options, FILE *out);
 int lq_offline_restore(const struct lq_offline_options *options, FILE *out);
 

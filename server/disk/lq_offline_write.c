@@ -61,7 +61,7 @@ static bool rename_into_place(struct lq_datadir *dir, const char *to)
         return refuse_occupied(dir, to);
     }
     if (error == 0) {
-        /* shorter than the old path, so it fits */
+        /* `to` is shorter than the temporary path, so it fits. */
         (void)snprintf(dir->path, sizeof dir->path, "%s", to);
         error = lq_file_open(dir->fd, "..", O_RDONLY | O_DIRECTORY, &fd);
     }
@@ -155,7 +155,8 @@ static bool write_in_place(const char *to, const struct lq_disaster_recovery_opt
     return is_done;
 }
 
-/* A node that waits for `loquet cluster init` leaves a lock file, which does not count. */
+/* Returns whether `path` is a directory without node data. The lock file left by a node that was
+ * waiting for `loquet cluster init` is ignored. */
 static bool is_empty_directory(const char *path)
 {
     struct lq_datadir dir;

@@ -28,7 +28,8 @@ bool lq_tokens_parse(const char *text, struct lq_tokens *ret_tokens)
     struct lq_tokens tokens = {.last = number_of(text, "\nlast "),
                                .clock_us = number_of(text, "\nclock ")};
     char again[LQ_TOKENS_TEXT];
-    /* Formatting the parsed values must reproduce the text, including the checksum. */
+    /* Validate the text, including its checksum, by formatting the parsed values again and
+     * comparing the result. */
     lq_tokens_format(&tokens, again);
     if (strcmp(text, again) != 0 || tokens.last > LQ_TOKENS_MAX ||
         tokens.clock_us > LQ_TOKENS_MAX) {

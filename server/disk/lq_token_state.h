@@ -20,9 +20,9 @@
 /* Upper limit for plausible token and clock values. */
 #define LQ_TOKENS_MAX (UINT64_MAX >> 1)
 
-/* How far a server advances the bound at a time. Half a step lasts ten seconds at the highest grant
- * rate, which tolerates a slow disk. A whole step equals one second of the clock, which is how far
- * tokens run ahead of the clock after a crash. */
+/* Number of tokens that a server reserves at a time. Half of them last ten seconds at the highest
+ * grant rate, which leaves a slow disk time to reserve more. Tokens start from the wall clock in
+ * microseconds, so after a crash they can be about one second ahead of the clock. */
 #define LQ_TOKENS_STEP (UINT64_C(1) << 20)
 
 struct lq_tokens {
@@ -35,15 +35,16 @@ void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TE
 /* Returns false if the text is damaged or from a later version. */
 bool lq_tokens_parse(const char *text, struct lq_tokens *ret_tokens);
 
-/* Computes the starting state of a run from the previous run's state `before` (zeros for the first
- * run) and the wall clock `now_us`. Sets the first token, and the state that must be durable before
- * that token is issued. Returns how far the clock has gone back if that would have caused tokens to
- * repeat, or else 0. */
+/* Computes the token state at server startup from the previous run's state `before` (zeros for the
+ * first run) and the wall clock `now_us`. Sets the first token, and the state that must be durable
+ * before that token is issued. If starting from the clock would have repeated tokens, returns how
+ * many microseconds the clock has gone back. Otherwise returns 0. */
 uint64_t lq_tokens_begin(const struct lq_tokens *before, uint64_t now_us, uint64_t step,
                          uint64_t *ret_first, struct lq_tokens *ret_tokens);
 
-/* Returns the next bound to persist, given that tokens up to `promised` have been or will be
- * issued. Returns the current bound `last` while more than half a step remains. */
+/* Returns the next upper bound on tokens to persist, given that tokens up to `promised` have been
+ * or will be issued. Returns the current bound `last` while more than `step` / 2 tokens remain
+ * below it. */
 uint64_t lq_tokens_ahead(uint64_t last, uint64_t promised, uint64_t step);
 
 #endif

@@ -60,7 +60,8 @@ void lq_node_end(struct lq_node *node)
     lq_node_creation_iterate(node);
     lq_node_probes_iterate(node);
     lq_links_flush(node->links);
-    /* Write locally only after sending: the followers' writes also need a network round trip. */
+    /* Start the local journal write only after sending to the followers, whose writes take longer
+     * because they include a network round trip. */
     if (node->has_write) {
         node->has_write = false;
         lq_disk_submit(node->disk, &node->write);

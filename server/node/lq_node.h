@@ -45,7 +45,8 @@ void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view);
 /* Returns the name of a stalled disk thread, or NULL; see lq_disk_stalled. */
 const char *lq_node_stalled(struct lq_node *node);
 
-/* Wakes the node and returns its replica, ready to accept a change. */
+/* Updates the node's clock (lq_node_wake) and returns its replica, so that the caller can request a
+ * cluster change. */
 struct lq_replica *lq_node_replica(struct lq_node *node);
 
 /* Executes `loquet cluster init` on this node (lq_cluster_creation.h). */
@@ -56,22 +57,26 @@ enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_
  * retry. */
 int lq_node_snapshot(struct lq_node *node, uint64_t index, struct lq_snapshot_reader *ret_file);
 
-/* Updates the node's clock when an event arrives. Only the first call per iteration reads it. */
+/* Updates the node's clock when an event arrives. Only the first call in an event loop iteration
+ * reads the clock. */
 void lq_node_wake(struct lq_node *node);
 
-/* Starts an iteration at `now_ms`: processes disk completions and due timers. */
+/* Starts the node's work for an event loop iteration at `now_ms`: processes disk completions and
+ * due timers. */
 void lq_node_begin(struct lq_node *node, uint64_t now_ms);
 
-/* Ends an iteration: sends the batched messages to the peers and the batched writes to disk. */
+/* Ends the node's work for an event loop iteration: sends the batched messages to the peers and the
+ * batched writes to disk. */
 void lq_node_end(struct lq_node *node);
 
 /* Returns true if the node failed to start or has stopped itself; the reason is logged. A failed
  * node can only be closed. */
 bool lq_node_has_failed(const struct lq_node *node);
 
-/* The two steps of a graceful shutdown. First, leadership is transferred while clients are still
- * served. Then, after the clients are gone, the node's origin is closed in the log. Each predicate
- * becomes true within about a second, even if its step fails. */
+/* The two steps of a graceful shutdown, each with a function that reports its completion. First,
+ * leadership is transferred while clients are still served. Then, after the clients have
+ * disconnected, the node announces in the Raft log that it submits no more commands. Each step is
+ * reported as complete within about a second, even if it fails. */
 void lq_node_transfer_leadership(struct lq_node *node);
 bool lq_node_transfer_is_done(struct lq_node *node);
 void lq_node_leave(struct lq_node *node);

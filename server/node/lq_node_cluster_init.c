@@ -1,6 +1,6 @@
 /* Determines which cluster a node belongs to, from its data directory and its configuration. For an
- * empty initial member, this file also persists the state of cluster creation
- * (lq_cluster_creation.h). */
+ * initial member with an empty data directory, this file also persists the progress of cluster
+ * creation (lq_cluster_creation.h). */
 #include "lq_log.h"
 #include "lq_node_impl.h"
 #include "lq_random.h"
@@ -23,8 +23,8 @@ static bool is_initial_member(const struct lq_node *node, const struct lq_config
 
 /* ---- At startup. */
 
-/* Chooses the cluster ID for a data directory that has no identity yet. A creation record found
- * there is left over from an interrupted init. */
+/* Chooses the cluster ID for a data directory that has no identity file yet. Any `creation` file
+ * there is left over from an interrupted `loquet cluster init`. */
 static bool identify_empty(struct lq_node *node, const struct lq_config *config)
 {
     node->cluster = config->bootstrap ? node->members_hash : lq_config_cluster_id(config);
@@ -44,8 +44,8 @@ static bool identify_empty(struct lq_node *node, const struct lq_config *config)
            refuse(node->dir.text, node);
 }
 
-/* The identity in the data directory takes precedence. A configuration that contradicts it is an
- * error. */
+/* The cluster and node IDs in the data directory take precedence. A configuration that contradicts
+ * them is an error. */
 bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
 {
     char text[320];

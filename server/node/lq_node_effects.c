@@ -7,7 +7,8 @@
 #include <stdio.h>
 #include <sys/random.h>
 
-/* Minimum interval between log lines about fast elections. */
+/* Minimum interval between log lines about fast elections, which start without waiting for the
+ * election timeout. */
 #define FAST_ELECTION_LOG_MS 10000
 
 static void fail(struct lq_node *node, const char *text)
@@ -105,7 +106,8 @@ static void log_role(const struct lq_node *node, const struct lq_effect *effect)
     }
 }
 
-/* Logs that the cluster has closed this node's origin, which is expected during shutdown. */
+/* Logs that the cluster has closed this node's origin, that is, it accepts no more commands from
+ * this incarnation of the node. This is expected during shutdown. */
 static void log_closed(const struct lq_node *node, uint64_t incarnation)
 {
     if (node->is_leaving) {
@@ -170,7 +172,8 @@ static void change_members(struct lq_node *node, uint64_t index)
     lq_links_set_members(node->links, members);
 }
 
-/* Logs a fast election. This is rate-limited, because a node without a quorum keeps retrying. */
+/* Logs an election that starts without waiting for the election timeout. This is rate-limited,
+ * because a node without a quorum keeps retrying. */
 static void log_fast_election(struct lq_node *node, uint64_t leader)
 {
     const char *msg = leader != 0

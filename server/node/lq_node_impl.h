@@ -22,7 +22,7 @@ struct lq_pending_commit {
 struct lq_pending_commits {
     struct lq_pending_commit items[LQ_PENDING_COMMITS_MAX]; /* a ring buffer */
     uint64_t first, end;
-    uint64_t last_index; /* last log index at the end of the latest iteration */
+    uint64_t last_index; /* last log index at the end of the latest event loop iteration */
 };
 
 struct lq_node {
@@ -33,19 +33,23 @@ struct lq_node {
     struct lq_replica *replica;
     struct lq_disk *disk;
     struct lq_links *links;
-    struct lq_datadir_creation creation; /* the creation record in the data directory */
+    struct lq_datadir_creation creation; /* contents of the `creation` file in the data directory */
     uint64_t members_hash;               /* hash of the configured initial members */
-    struct lq_links *probes;             /* links that probe former members (lq_quarantine.h) */
-    uint64_t probes_ms;                  /* when to refresh the list of addresses to probe */
-    /* ID of a restored cluster that recently probed this node, and when to stop reporting it. */
+    /* connections that check whether the old cluster still runs after a restore (lq_quarantine.h)
+     */
+    struct lq_links *probes;
+    uint64_t probes_ms; /* when to refresh the list of addresses to probe */
+    /* The ID of a restored cluster that recently contacted this node as one of its former members,
+     * and the time until which the status shows that ID. */
     uint64_t probed_by, probed_until_ms;
     struct lq_limiter other_cluster_limiter; /* rate-limits log lines about other clusters */
-    uint64_t now_ms;                         /* time of the current iteration */
-    struct lq_limiter fast_election_limiter; /* rate-limits log lines about fast elections */
+    uint64_t now_ms;                         /* time of the current event loop iteration */
+    /* rate-limits log lines about elections that start before the timeout */
+    struct lq_limiter fast_election_limiter;
     struct lq_effect write; /* a journal write, deferred until peer messages are sent */
     bool has_write;
     bool has_bootstrap; /* --bootstrap is set */
-    bool is_awake;      /* the clock has been read in this iteration */
+    bool is_awake;      /* the clock has been read in this event loop iteration */
     bool is_rolled_back;
     bool has_failed;
     bool is_transferring, is_leaving;
@@ -74,14 +78,15 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
  * before the first log entry. */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery);
 
-/* Handles a peer's HELLO; see lq_links_user.heard. */
+/* Handles a peer's HELLO; see lq_links_user.hello_received. */
 bool lq_node_on_hello(void *context, const struct lq_hello *hello);
 
 /* Handles LQ_NOTE_CREATION_FORBIDDEN: disconnects from the peers, and durably records that this
  * node must not create a cluster. */
 void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter);
 
-/* Clears the record of `loquet cluster init` once the log durably holds the same information. */
+/* Removes the `creation` file that `loquet cluster init` wrote, once the Raft log durably holds the
+ * same information. */
 void lq_node_creation_iterate(struct lq_node *node);
 
 /* ---- lq_node_quarantine_probes.c */
@@ -89,8 +94,8 @@ void lq_node_creation_iterate(struct lq_node *node);
 void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
 void lq_node_probes_iterate(struct lq_node *node);
 
-/* Records and logs a probe from a restored cluster, received while this node holds the state of a
- * different cluster. */
+/* Records and logs that the restored cluster `cluster` has probed this node, which still holds the
+ * state of a different cluster. */
 void lq_node_record_probe(struct lq_node *node, uint64_t cluster);
 
 /* ---- lq_node_effects.c */
@@ -103,7 +108,7 @@ void lq_node_run_effects(struct lq_node *node);
 
 /* ---- lq_node_stats.c */
 
-/* Updates the leader history and the commit latencies after an iteration. */
+/* Updates the leader history and the commit latencies after an event loop iteration. */
 void lq_node_stats_iterate(struct lq_node *node);
 
 /* Logs how `members` differs from the previous membership, and stores it. */

@@ -1,6 +1,6 @@
 /* After a restore, probes the former members' addresses to detect whether the old cluster is still
- * running (lq_quarantine.h). The probes use a second, outbound-only set of peer links, which stays
- * empty in any other cluster. */
+ * running (lq_quarantine.h). The probes use a second, outbound-only set of peer links. In a cluster
+ * that was never restored, that set stays empty. */
 #include "lq_feature_level.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"

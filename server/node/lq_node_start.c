@@ -155,7 +155,8 @@ static void on_full(void *context, uint32_t peer, bool is_full)
 static bool on_message(void *context, uint32_t peer, const uint8_t *body, size_t len)
 {
     struct lq_node *node = context;
-    /* The iteration may have started long before this message was read. */
+    /* Read the clock again, because the event loop iteration may have started long before this
+     * message arrived. */
     node->now_ms = lq_clock_ms();
     return lq_replica_receive(node->replica, peer, body, len, node->now_ms);
 }

@@ -23,7 +23,7 @@ static void record_leader(struct lq_node *node, const struct lq_replica_status *
 }
 
 /* ---- Commit latency. It is measured here because the replica's clock has only millisecond
- * resolution. The entries of one iteration count as one sample. */
+ * resolution. All entries appended in one event loop iteration count as one sample. */
 
 static void time_commits(struct lq_node *node, const struct lq_replica_status *status)
 {

@@ -4,17 +4,17 @@
  *       ^            |            |  next address  |
  *       +------------+------------+----------------+   exponential backoff with jitter
  *
- * If a peer closes the connection on the HELLO without replying, it is retried at once with the
- * first form of the HELLO, the only one that release 0.1.0 supports. This fallback requires that
- * the whole HELLO was delivered and the connection was closed cleanly, because a dying process or a
- * port without a process usually fails in another way. A mistaken fallback is corrected later
+ * If a peer closes the connection on the HELLO without replying, it is retried at once with version
+ * 1 of the HELLO, the only one that release 0.1.0 supports. This fallback requires that the whole
+ * HELLO was delivered and the connection was closed cleanly, because a dying process or a port
+ * without a process usually fails in another way. A mistaken fallback is corrected later
  * (lq_version_probe.c).
  *
  * The host name is resolved on every attempt, so a peer can change its IP address. Numeric
  * addresses need no resolver thread.
  *
  * When a link breaks, the first attempt follows immediately, because a refused connection shows at
- * once that the peer's process is gone. The node is notified of that only if none of the peer's
+ * once that the peer's process has exited. The node is notified of that only if none of the peer's
  * addresses failed in any other way. */
 #include "lq_check.h"
 #include "lq_clock.h"
@@ -54,8 +54,8 @@ static uint64_t next_delay(const struct lq_links_peer *peer)
     return lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
 }
 
-/* Only one immediate reconnect is made per retry_max_ms, so a link that keeps breaking backs off.
- */
+/* At most one reconnect per retry_max_ms is immediate, so that a link that keeps breaking backs
+ * off. */
 void lq_dialer_reconnect(struct lq_links_peer *peer)
 {
     uint64_t now_ms = lq_clock_ms(), stable_ms = peer->links->options.retry_max_ms;
@@ -95,12 +95,13 @@ void lq_dialer_stop(struct lq_links_peer *peer)
     }
 }
 
-/* Ends an attempt in which every address failed. A changed reason is logged, with a rate limit in
- * case reasons alternate. */
+/* Ends a connection attempt in which every address failed. The reason is logged only if it has
+ * changed, with a rate limit in case two reasons alternate. */
 static void give_up(struct lq_links_peer *peer, const char *why)
 {
     struct lq_links *links = peer->links;
-    bool is_probe = lq_links_are_probes(links); /* probes expect no response */
+    /* a failed probe of a former member is normal, so it is not logged or reported */
+    bool is_probe = lq_links_are_probes(links);
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);
     peer->is_refused_pending = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
@@ -131,7 +132,8 @@ void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *w
     }
 }
 
-/* Returns whether the peer received a whole second-form HELLO and then closed without replying. */
+/* Returns whether the peer received a whole version 2 HELLO and then closed without replying, as
+ * release 0.1.0 does. */
 static bool closed_on_v2_hello(const struct lq_conn *conn, enum lq_end end)
 {
     int unread = 0;

@@ -1,8 +1,8 @@
-/* Instance probes are links that dial their members repeatedly, only to learn which cluster
- * responds at each address. A probe is a HELLO with `is_question` set, to which a node of any
- * cluster replies with its own HELLO. Release 0.1.0 does not support probes, so the dialer falls
- * back to the first form of the HELLO, and the REFUSAL names the cluster. DNS, TLS and retries work
- * as for ordinary links. */
+/* Instance probes find out which cluster responds at each of a list of addresses. They use a
+ * separate set of links, which dials the addresses repeatedly and never keeps a connection. A probe
+ * is a HELLO with `is_probe` set, to which a node of any cluster replies with its own HELLO.
+ * Release 0.1.0 does not support probes, so the dialer falls back to a version 1 HELLO and learns
+ * the cluster from the REFUSAL. DNS, TLS and retries work as for ordinary links. */
 #include "lq_links_impl.h"
 
 void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t len)

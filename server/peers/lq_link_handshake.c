@@ -1,11 +1,11 @@
 /* The link handshake: HELLO and REFUSAL identify the peer and decide whether a connection becomes
  * the link.
  *
- * On an incoming connection, the HELLO is held until this node knows its own boot counter and no
- * competing connection to the same peer has to be waited for (lq_link_policy.h). The node then
- * validates the HELLO. It either replies with its own HELLO, which establishes the link, or sends a
- * REFUSAL. On an outgoing connection, the reply is validated at once, because the peer has already
- * decided. */
+ * On an incoming connection, the response to the HELLO is postponed (state HELD) while this node
+ * does not know its own boot counter, or while it waits for a competing connection to the same peer
+ * (lq_link_policy.h). The node then validates the HELLO. It either replies with its own HELLO,
+ * which establishes the link, or sends a REFUSAL. On an outgoing connection, the reply is validated
+ * at once, because the peer has already decided. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -123,7 +123,8 @@ static void refuse_verdict(struct lq_conn *conn, enum lq_link_verdict verdict)
     struct lq_link_refusal_text text;
     lq_link_refusal_of_other(verdict, &mine, &conn->hello, &text);
     if (verdict == LQ_LINK_OLD_LEVEL && peer != NULL) {
-        lq_links_set_reason(peer, text.why); /* no other code records this reason in the status */
+        /* for the link status, where no other code would record this reason */
+        lq_links_set_reason(peer, text.why);
     }
     refuse(conn, lq_link_refusal_reason(verdict), &text);
 }
@@ -153,7 +154,7 @@ static bool has_refused(const struct lq_links *links, uint32_t node)
     return lq_limiter_knows(&links->refusals, key, lq_clock_ms());
 }
 
-/* Records which form of the HELLO the peer supports, based on its reply on `conn`. */
+/* Records which HELLO version the peer supports, based on its reply on `conn`. */
 static void record_hello_version(struct lq_links_peer *peer, const struct lq_conn *conn)
 {
     if (!conn->fell_back) {
@@ -220,7 +221,8 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
     struct lq_link_refusal_text text;
     char key[LQ_LIMITER_KEY], cluster[20];
     if (refusal->cluster != links->options.cluster && verdict != LQ_LINK_WRONG_CLUSTER) {
-        verdict = LQ_LINK_OK; /* ignore it: from another cluster, only WRONG_CLUSTER is valid */
+        /* ignore the refusal: a node of another cluster may only refuse with WRONG_CLUSTER */
+        verdict = LQ_LINK_OK;
     }
     if (verdict != LQ_LINK_OK) {
         peer->pending_verdict = verdict;
@@ -237,8 +239,8 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
     lq_links_schedule(links);
 }
 
-/* Returns whether the refusal may have been caused only by using the first form of the HELLO. If
- * so, the next attempt uses the second form, and its reply is authoritative. */
+/* Returns whether the peer may have refused only because this node sent a version 1 HELLO. If so,
+ * the next attempt uses version 2, and the reply to that is authoritative. */
 static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal *refusal)
 {
     struct lq_hello mine = own_hello(conn->links, conn->peer->node);
@@ -385,12 +387,14 @@ static enum lq_link_policy break_tie(const struct lq_conn *conn, uint64_t now_ms
     });
 }
 
-/* Accepts or refuses an incoming connection that has won the tie-break. */
+/* Accepts or refuses an incoming connection that lq_link_policy_decide has preferred over any
+ * competing one. */
 static void decide(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
     enum lq_link_verdict verdict = LQ_LINK_OK;
-    /* the peer became a member while its HELLO was held */
+    /* Check the certificate again, because the peer may have become a member since its HELLO
+     * arrived. */
     if (!lq_links_tls_matches_peer(conn, peer)) {
         refuse_or_close(conn, LQ_REFUSAL_WRONG_HOST);
         return;
@@ -410,8 +414,8 @@ static void decide(struct lq_conn *conn)
 
 static void review_held(struct lq_conn *conn, uint64_t now_ms)
 {
-    /* A HELLO addressed to another node skips the tie-break, so that it is refused for that reason.
-     */
+    /* A HELLO addressed to another node bypasses the choice between competing connections, so that
+     * it is refused as misdirected and not as a duplicate. */
     bool is_misdirected = conn->hello.to != conn->links->options.node;
     switch (is_misdirected ? LQ_LINK_POLICY_TAKE : break_tie(conn, now_ms)) {
     case LQ_LINK_POLICY_TAKE:
@@ -426,7 +430,8 @@ static void review_held(struct lq_conn *conn, uint64_t now_ms)
     }
 }
 
-/* Returns a HELD connection that has not been reviewed in this pass, or NULL. */
+/* Returns a connection in state HELD (HELLO not answered yet) that is due for a decision, or NULL.
+ */
 static struct lq_conn *next_held(const struct lq_links *links, uint64_t now_ms)
 {
     for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {

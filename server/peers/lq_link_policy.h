@@ -25,12 +25,13 @@ enum lq_link_policy {
 
 /* The inputs for deciding on a new incoming connection whose HELLO has arrived. */
 struct lq_link_policy_state {
-    uint32_t node, peer;     /* this node's id and the peer's */
-    uint64_t boot;           /* boot counter in the new connection's HELLO */
-    uint64_t waited_ms;      /* time since that HELLO arrived */
-    bool is_linked;          /* a link to the peer already exists */
-    uint64_t link_boot;      /* boot counter in the existing link's HELLO */
-    bool is_link_alive;      /* see LQ_LINK_POLICY_ALIVE_MS */
+    uint32_t node, peer; /* this node's id and the peer's */
+    uint64_t boot;       /* boot counter in the new connection's HELLO */
+    uint64_t waited_ms;  /* time since that HELLO arrived */
+    bool is_linked;      /* a link to the peer already exists */
+    uint64_t link_boot;  /* boot counter in the existing link's HELLO */
+    /* the existing link has received data since the new HELLO; see LQ_LINK_POLICY_ALIVE_MS */
+    bool is_link_alive;
     bool awaits_hello_reply; /* this node has dialed the peer and awaits the reply to its HELLO */
 };
 

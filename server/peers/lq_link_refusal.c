@@ -65,7 +65,7 @@ static bool is_new(const struct lq_hello *hello)
     return hello->is_blank || hello->is_fresh;
 }
 
-/* Explains how a node whose id can no longer be used rejoins the cluster. */
+/* Sets the advice for a node whose id can no longer be used: how to rejoin under a new id. */
 static void advise_new_id(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster)
 {
     advise(text,

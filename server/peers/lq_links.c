@@ -1,11 +1,12 @@
 /* The set of peer links: which nodes to connect to, event delivery to the node, and the single
  * timer.
  *
- * Events are recorded on their peer and delivered by lq_links_run_pending. That runs at the end of
- * the libuv callback in which the event occurred, or from the timer if it occurred inside a call
- * from the node. The order is: broken links, incoming connections, connection attempts, and their
- * outcomes. As a result, a peer whose new connection has already arrived is never dialed, and a
- * refused attempt is reported after the broken link. */
+ * Events are recorded on their peer and delivered by lq_links_run_pending. That function runs at
+ * the end of the libuv callback in which the event occurred. If the event occurred inside a call
+ * from the node, it runs from the timer instead. It handles broken links first, then incoming
+ * connections, then new connection attempts, and then their outcomes. As a result, a peer whose new
+ * connection has already arrived is never dialed, and a refused attempt is reported after the
+ * broken link. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -333,7 +334,8 @@ void lq_links_wake_at(struct lq_links *links, uint64_t at_ms)
     LQ_CHECK(uv_timer_start(&links->timer, on_timer, at_ms > now_ms ? at_ms - now_ms : 0, 0) == 0);
 }
 
-/* Searches from the start each time, because expiring one connection may close others. */
+/* Returns a connection whose deadline has passed, or NULL. Searches from the start each time,
+ * because expiring one connection may close others. */
 static struct lq_conn *next_expired(const struct lq_links *links, uint64_t now_ms)
 {
     for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {

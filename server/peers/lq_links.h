@@ -39,8 +39,8 @@ struct lq_links;
 struct lq_links_user {
     void *context;
     void (*wake)(void *context);
-    /* `hello` returns the HELLO to send to node `to`. It is called only once the predicate below
-     * returns true. */
+    /* `hello` returns the HELLO to send to node `to`. It is called only after `can_send_hello` has
+     * returned true. */
     bool (*can_send_hello)(void *context);
     struct lq_hello (*hello)(void *context, uint32_t to);
     /* Returns the lowest feature level that a peer must support. */
@@ -50,8 +50,8 @@ struct lq_links_user {
      */
     enum lq_link_verdict (*up)(void *context, const struct lq_hello *hello);
     /* Called when a link breaks. Called again with `is_refused` for each later attempt whose TCP
-     * connection is refused, which means that the peer's process is gone. Never called for a link
-     * that was replaced through `up` or closed by lq_links_unlink. */
+     * connection is refused, which means that the peer's process has exited. Never called for a
+     * link that was replaced through `up` or closed by lq_links_unlink. */
     void (*down)(void *context, uint32_t node, bool is_refused);
     /* Called when the send queue to `node` becomes full or has room again. */
     void (*full)(void *context, uint32_t node, bool is_full);
@@ -62,9 +62,10 @@ struct lq_links_user {
     /* Called when a HELLO arrives on an incoming connection, before any decision about it. Returns
      * false to make the sender retry later. May be NULL. */
     bool (*hello_received)(void *context, const struct lq_hello *hello);
-    /* Set only for links that merely probe their members (lq_instance_probe.c), which use no other
-     * callback declared after `level`. Called when a node with state responds at `address`.
-     * `cluster` is 0 if the node did not name its cluster. */
+    /* Called when a probe finds a node with a non-empty data directory at `address`. `cluster` is 0
+     * if that node did not name its cluster. Setting this callback makes the links only probe their
+     * members (lq_instance_probe.c), and the callbacks from `up` to `hello_received` are then
+     * unused. */
     void (*probed)(void *context, const char *address, uint64_t cluster);
 };
 

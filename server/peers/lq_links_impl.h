@@ -5,12 +5,12 @@
  *   lq_peer_conn_read.c        reading and framing
  *   lq_link_handshake.c   HELLO and REFUSAL, and choosing between two connections
  *   lq_dialer.c           outgoing connection attempts
- *   lq_version_probe.c    checking whether a peer supports the second form of the HELLO
+ *   lq_version_probe.c    checking whether a peer supports version 2 of the HELLO
  *   lq_instance_probe.c   checking which cluster responds at an address, without making a link
  *   lq_peer_listener.c    accepting connections
  *   lq_links_tls.c        TLS handshakes and certificate checks
  *
- * The "first form" of the HELLO is the only one that release 0.1.0 understands (lq_message.h).
+ * Version 1 of the HELLO is the only one that release 0.1.0 understands (lq_message.h).
  *
  * The node's callbacks (struct lq_links_user) run only from the event loop. Code that can run
  * inside an lq_links_* call therefore only records an event, and the timer delivers it later. A
@@ -39,12 +39,14 @@
 /* Maximum number of accepted connections that are not links. The oldest is closed to make room. */
 #define LQ_UNIDENTIFIED_MAX 64
 
-/* Retry interval for a peer whose release is too old to read the log. It is not shorter because the
- * peer logs every attempt. It is not much longer because an upgraded replacement with an empty disk
- * does not know whom to dial, and has to wait for this node. */
+/* Retry interval for a peer whose release is too old to read the Raft log. A shorter one would
+ * flood the peer's log, which records every attempt. A much longer one would delay an upgraded
+ * replacement with an empty disk, which does not know whom to dial and has to wait for this node.
+ */
 #define LQ_OLD_RETRY_MS 5000
 
-/* How often HELD connections are reconsidered in the absence of other events. */
+/* How often a connection whose HELLO is still unanswered (state HELD) is reconsidered in the
+ * absence of other events. */
 #define LQ_RECHECK_MS 20
 
 /* Maximum bytes read from one peer per event loop iteration, and the initial size of a link's read
@@ -72,8 +74,9 @@ enum lq_conn_state {
 
 /* Why a connection ended. */
 enum lq_end {
-    LQ_END_CLOSED,  /* the peer closed it */
-    LQ_END_RESET,   /* the peer's kernel reset it, so no process is there */
+    LQ_END_CLOSED, /* the peer closed it */
+    /* the peer's kernel reset it, which suggests that the peer's process has exited */
+    LQ_END_RESET,
     LQ_END_BROKEN,  /* any other failure */
     LQ_END_TIMEOUT, /* its deadline passed */
     LQ_END_BAD,     /* the peer violated the protocol */
@@ -94,10 +97,11 @@ struct lq_conn {
     bool is_log_deferred;
     bool is_full;
     bool handshake_wants_read; /* in CONNECTING: the TLS handshake is waiting for input */
-    bool sent_v2_hello;        /* this node sent the second form of the HELLO */
-    /* this node dialed with the first form, because the peer seems to lack the second */
+    bool sent_v2_hello;        /* this node sent version 2 of the HELLO */
+    /* this node dialed with a version 1 HELLO, because the peer seems not to support version 2 */
     bool fell_back;
-    uint32_t probed_node;   /* the target's id if this connection is only a version probe, or 0 */
+    /* the peer's id if this connection only probes the peer's HELLO version; otherwise 0 */
+    uint32_t probed_node;
     int interest;           /* the events that `poll` watches */
     uint64_t deadline_ms;   /* deadline of the current state, or LQ_NEVER */
     uint64_t hello_ms;      /* when the peer's HELLO arrived */
@@ -146,10 +150,11 @@ void lq_conn_close(struct lq_conn *conn);
 
 /* ---- lq_peer_conn_read.c */
 
-/* Reads up to LQ_ITERATION_BYTES and handles the complete frames. May run callbacks. */
+/* Reads up to LQ_ITERATION_BYTES and handles the complete frames. May call back into the node. */
 void lq_conn_read(struct lq_conn *conn);
 
-/* Handles the remaining input of a broken connection and then ends it. May run callbacks. */
+/* Handles the remaining input of a broken connection and then ends it. May call back into the node.
+ */
 void lq_conn_read_rest(struct lq_conn *conn);
 
 /* ---- One peer: a member, or a non-member for as long as it has a link. */
@@ -161,13 +166,17 @@ struct lq_dialer {
     struct lq_resolver *resolving; /* the DNS lookup in progress, or NULL */
     struct addrinfo *infos, *next; /* the peer's addresses, and the next one to try */
     struct addrinfo *tried;        /* the address being tried */
-    bool falls_back;               /* this attempt uses the first form of the HELLO */
+    bool falls_back;               /* this attempt uses version 1 of the HELLO */
     struct lq_conn *conn;          /* the connection of the current attempt */
     uint64_t at_ms;    /* time of the next attempt; LQ_NEVER if one is running or none is needed */
     uint64_t delay_ms; /* the latest backoff delay */
     uint64_t immediate_reconnect_ms; /* time of the latest immediate reconnect, or 0 */
-    bool saw_refused, saw_other;     /* outcomes of the addresses tried so far */
-    uint64_t probe_ms; /* until this time, assume that the peer supports only the first form */
+    /* whether an address of this attempt refused the connection, and whether one failed in another
+     * way */
+    bool saw_refused, saw_other;
+    /* time of the next version probe; until then, assume that the peer supports only the version 1
+     * HELLO */
+    uint64_t probe_ms;
     uint64_t probe_delay_ms; /* the latest interval between version probes, or 0 */
 };
 
@@ -207,9 +216,10 @@ struct lq_links {
     uint64_t port_at_ms; /* when to resume accepting; LQ_NEVER if not paused */
     uint64_t random;
     bool is_closing;
-    bool has_pending_events; /* an event is waiting to be reported, or an attempt to be started */
-    unsigned n_held;         /* number of connections in state HELD */
-    unsigned n_open;         /* libuv handles and requests with an outstanding callback */
+    /* an event has yet to be reported, or a connection attempt has yet to be started */
+    bool has_pending_events;
+    unsigned n_held; /* number of connections in state HELD */
+    unsigned n_open; /* libuv handles and requests with an outstanding callback */
     struct lq_limiter bad_frames, refusals, failures;
 };
 
@@ -221,60 +231,64 @@ struct lq_links_peer *lq_links_get(struct lq_links *links, uint32_t node);
 /* Ensures that lq_links_run_pending runs soon, from the timer at the latest. */
 void lq_links_schedule(struct lq_links *links);
 
-/* Reports pending events to the node, decides on HELD connections and starts due attempts. Called
- * from the event loop. */
+/* Reports pending events to the node, decides on unanswered HELLOs, and starts connection attempts
+ * that are due. Called from the event loop. */
 void lq_links_run_pending(struct lq_links *links);
 
 /* Ensures that the timer fires no later than `at_ms`. */
 void lq_links_wake_at(struct lq_links *links, uint64_t at_ms);
 
-/* Drops the reference held by a finished handle or request. The last one frees `links`. */
+/* Drops the reference to `links` that a finished libuv handle or request held. Dropping the last
+ * reference frees `links`. */
 void lq_links_release(struct lq_links *links);
 
 uint64_t lq_links_random(struct lq_links *links);
 
 /* ---- lq_link_handshake.c */
 
-/* Sends this node's HELLO, in the form that the peer is believed to support. */
+/* Sends this node's HELLO, in the version that the peer is believed to support. */
 void lq_link_handshake_send_hello(struct lq_conn *conn, uint32_t to);
 
 /* Logs "link up". */
 void lq_link_handshake_log_up(struct lq_conn *conn, const char *replaces);
 
-/* Handles the first message on a connection in state WAITING or HELLO_SENT. May run callbacks. */
+/* Handles the first message on a connection in state WAITING or HELLO_SENT. May call back into the
+ * node. */
 void lq_link_handshake_first_message(struct lq_conn *conn, const uint8_t *body, size_t len);
 
-/* Accepts, refuses or keeps holding each HELD connection. May run callbacks. */
+/* Decides on each connection whose HELLO is still unanswered (state HELD): accepts it, refuses it
+ * or keeps it waiting. May call back into the node. */
 void lq_link_handshake_decide_held(struct lq_links *links);
 
 /* Checks whether the first message on an incoming link is a REFUSAL from the dialer. If so, ends
  * the link and returns true. */
 bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, size_t len);
 
-/* Closes a connection that is not a link, without deciding on it. A peer that sent the second form
- * of the HELLO gets a REFUSAL, because it would take a silent close to mean that this node supports
- * only the first form. */
+/* Closes a connection that is not a link, without validating its HELLO. A peer that sent a version
+ * 2 HELLO gets a REFUSAL, because it would take a silent close to mean that this node supports only
+ * version 1. */
 void lq_link_handshake_dismiss(struct lq_conn *conn);
 
-/* Logs that the peer's release is too old: the peer closed the connection on this node's HELLO, and
- * the log requires a feature level above 1. Returns the reason for the link status. */
+/* Logs that the peer's release is too old. Called if the peer closed the connection in response to
+ * this node's HELLO while the Raft log requires a feature level above 1. Returns the reason for the
+ * link status. */
 const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char *address);
 
 /* ---- lq_version_probe.c */
 
-/* Schedules the next version probe for a peer that seems to support only the first form. */
+/* Schedules the next version probe for a peer that seems to support only HELLO version 1. */
 void lq_version_probe_schedule(struct lq_links_peer *peer);
 
-/* Forgets which form the peer supports, because its process may have changed or it has responded to
- * the second form. */
+/* Forgets that the peer seemed to support only the version 1 HELLO. Called when the peer may have
+ * restarted, or has replied to version 2. */
 void lq_version_probe_reset(struct lq_links_peer *peer);
 
 /* These functions return the time of the next version probe, and start that probe. */
 uint64_t lq_version_probe_due(const struct lq_links_peer *peer);
 void lq_version_probe_start(struct lq_links_peer *peer);
 
-/* These functions handle a probe's connection being established, and the end of the probe. `hello`
- * is the reply, or NULL if there was none. */
+/* lq_version_probe_connected sends the probe's HELLO once its connection is established.
+ * lq_version_probe_finish ends the probe; `hello` is the reply, or NULL if there was none. */
 void lq_version_probe_connected(struct lq_conn *conn);
 void lq_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello);
 
@@ -288,7 +302,8 @@ static inline bool lq_links_are_probes(const struct lq_links *links)
     return links->user.probed != NULL;
 }
 
-/* Handles the reply to an instance probe. May run callbacks. */
+/* Handles the reply to a probe that asked which cluster runs at an address. May call back into the
+ * node. */
 void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* ---- lq_dialer.c */
@@ -328,7 +343,7 @@ void lq_dialer_reconnect(struct lq_links_peer *peer);
  * TLS. */
 bool lq_links_tls_dial(struct lq_conn *conn);
 
-/* Advances the TLS handshake. May run callbacks. */
+/* Advances the TLS handshake. May call back into the node. */
 void lq_links_tls_handshake(struct lq_conn *conn);
 
 /* Ends the connection and returns true if it has a TLS error. */

@@ -20,7 +20,8 @@ bool lq_links_tls_dial(struct lq_conn *conn)
     if (lq_security_allows_plain(security)) {
         return false;
     }
-    (void)lq_address_parse(conn->peer->address, &address); /* already parsed when it was resolved */
+    /* cannot fail, because the address was already parsed for the DNS lookup */
+    (void)lq_address_parse(conn->peer->address, &address);
     lq_tls_dial(&conn->stream, security->trust, address.host);
     lq_conn_move(conn, LQ_CONN_CONNECTING, lq_clock_ms() + LQ_HELLO_TIMEOUT_MS);
     return true;
@@ -118,6 +119,7 @@ void lq_links_check_certificates(struct lq_links *links)
         if (why != NULL) {
             lq_conn_end(conn, LQ_END_BROKEN, why);
         }
-        at = why == NULL ? at->next : links->conns.next; /* ending one may close others */
+        /* restart from the head, because ending one connection may close others */
+        at = why == NULL ? at->next : links->conns.next;
     }
 }

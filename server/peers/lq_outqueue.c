@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-/* Size of a piece, unless a single append is larger. */
+/* Size of each buffer (piece) in the queue, unless a single append is larger. */
 #define PIECE_BYTES ((size_t)64 << 10)
 
 /* `bytes` is allocated at full capacity from the start. The last piece is never empty, except that

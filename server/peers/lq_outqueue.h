@@ -1,5 +1,5 @@
-/* The send queue of a peer connection. It is a list of pieces, so a long queue is never moved or
- * copied when it grows. */
+/* The send queue of a peer connection. It is a list of buffers (pieces), so a long queue is never
+ * moved or copied when it grows. */
 #ifndef LQ_OUTQUEUE_H
 #define LQ_OUTQUEUE_H
 

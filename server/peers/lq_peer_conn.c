@@ -152,8 +152,8 @@ static void end_link(struct lq_conn *conn, enum lq_end end, const char *why)
     lq_links_schedule(conn->links);
 }
 
-/* Ends an incoming connection that has no peer yet. A disconnect is not logged unless it interrupts
- * the HELLO. */
+/* Ends an incoming connection that has not become a link. A disconnect is not logged unless it
+ * interrupts the HELLO. */
 static void end_unidentified(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     bool is_quiet = (end == LQ_END_CLOSED || end == LQ_END_RESET || end == LQ_END_BROKEN) &&
@@ -236,7 +236,8 @@ void lq_conn_write(struct lq_conn *conn)
 
 void lq_conn_flush(struct lq_conn *conn)
 {
-    /* otherwise on_event writes once the socket is writable */
+    /* If the socket is known to be full, skip the write; on_event writes once it becomes writable.
+     */
     if ((conn->interest & UV_WRITABLE) == 0) {
         (void)write_once(conn);
         update_poll(conn);
@@ -256,8 +257,9 @@ void lq_conn_linger(struct lq_conn *conn)
 
 /* ---- Events. */
 
-/* Closes the link if it has been silent for too long. After this process was paused, timers run
- * before pending input is read, so a link that seems silent is checked a second time first. */
+/* Closes the link if it has been silent for too long. A link that seems silent gets a second check
+ * shortly afterward, because after a pause of this process, timers run before pending input is
+ * read. */
 static void check_silence(struct lq_conn *conn)
 {
     uint32_t silence_ms = conn->links->options.silence_ms;

@@ -1,6 +1,6 @@
-/* Resolves peer host names, each on a detached thread. getaddrinfo can block indefinitely, and
- * neither the event loop nor process exit waits for these threads. Both would wait for a thread of
- * libuv's pool. */
+/* Resolves peer host names, each on a detached thread, because getaddrinfo can block indefinitely.
+ * libuv's thread pool is not used, because the event loop and process exit would wait for its
+ * threads. */
 #ifndef LQ_RESOLVER_H
 #define LQ_RESOLVER_H
 

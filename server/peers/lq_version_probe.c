@@ -1,6 +1,6 @@
-/* Version probes correct a mistaken fallback to the first form of the HELLO. The peer may have
- * closed the connection without a reply only because it was dying. The dialer therefore retries the
- * second form periodically on a short-lived extra connection. If the peer replies, the link is
+/* Version probes correct a mistaken fallback to version 1 of the HELLO. The peer may have closed
+ * the connection without a reply only because it was dying. The dialer therefore retries HELLO
+ * version 2 periodically on a short-lived extra connection. If the peer replies, the link is
  * reestablished. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
@@ -9,8 +9,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* The interval between probes. It starts short, because the first probe usually reveals a mistake,
- * and grows quickly, because a peer without the second form logs every probe. */
+/* The interval between probes. It starts short, because the first probe usually reveals a mistaken
+ * fallback. It grows quickly, because a peer that supports only the version 1 HELLO logs every
+ * probe. */
 #define FIRST_MS 2000
 #define LAST_MS  3600000
 #define GROWTH   8

@@ -117,8 +117,8 @@ bool lq_certificate_has_purpose(gnutls_x509_crt_t cert, const char *purpose)
     return false;
 }
 
-/* GnuTLS falls back to the CN if there is no DNS name or IP address, so check first that one
- * exists. */
+/* GnuTLS falls back to the CN if the certificate has no DNS name or IP address. The CN must be
+ * ignored, so check first that such a name exists. */
 bool lq_certificate_matches_host(gnutls_x509_crt_t cert, const char *host)
 {
     int kind = 0;

@@ -11,9 +11,9 @@
 
 struct lq_handshaker;
 
-/* Starts the thread. `on_progress` is called from the loop when a connection is ready to take or
- * the count has dropped. With `max` connections pending, the oldest is closed to make room. Logs
- * the error and returns NULL if no thread or descriptor is available. */
+/* Starts the thread. `on_progress` is called from the loop when lq_handshaker_take has a connection
+ * or lq_handshaker_count has dropped. With `max` connections pending, the oldest is closed to make
+ * room. Logs the error and returns NULL if no thread or descriptor is available. */
 struct lq_handshaker *lq_handshaker_start(struct lq_security *security, enum lq_port_kind port,
                                           size_t max, void (*on_progress)(void *context),
                                           void *context);

@@ -10,16 +10,17 @@
 
 /* The states of a pending connection, in eviction order. */
 enum lq_pending_state {
-    /* alert sent; drained until the client closes, so that no TCP reset overtakes the alert */
+    /* the TLS alert was sent; input is discarded until the client closes, so that no TCP reset
+     * overtakes the alert */
     LQ_PENDING_ALERTED,
-    LQ_PENDING_REFUSED, /* waiting for its rate-limited alert */
+    LQ_PENDING_REFUSED, /* the handshake failed, and the rate limit is delaying the TLS alert */
     LQ_PENDING_HANDSHAKING,
 };
 
 #define LQ_PENDING_STATES 3
 
-/* A connection that the handshaker owns. When it returns to the loop, its stream is open only if it
- * succeeded. */
+/* A connection that the handshake thread owns. When it is handed back to the event loop, its stream
+ * is still open unless the connection failed. */
 struct lq_pending_conn {
     struct lq_list in_list;
     struct lq_stream stream;
@@ -51,10 +52,12 @@ struct lq_handshaker {
     size_t n_owned;
 
     /* Used only by the handshaker thread. */
-    int new_epoll, active_epoll; /* for connections before their first byte, and for all others */
+    /* `new_epoll` watches connections until their first byte arrives, and `active_epoll` afterward
+     */
+    int new_epoll, active_epoll;
     struct lq_list pending[LQ_PENDING_STATES]; /* one list per state, sorted by deadline */
     size_t n_pending;
-    uint64_t alert_at_ms; /* when the alert for the latest refusal is due */
+    uint64_t alert_at_ms; /* when the most recently scheduled TLS alert is due */
 };
 
 /* The thread's main function. Returns once `is_stopping` is set and `wakeup_fd` is signaled. */

@@ -19,7 +19,7 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
-/* Handshakes in progress to advance per new connection. */
+/* Maximum number of handshakes in progress that are advanced for each new one that is started. */
 #define ACTIVE_PER_NEW 8
 
 static void move(struct lq_handshaker *handshaker, struct lq_pending_conn *conn,

@@ -53,8 +53,9 @@ static bool has_only_comments(const gnutls_datum_t *text)
     return true;
 }
 
-/* Checks for stray data. Text between blocks is allowed, because tools write it there. DER, UTF-16
- * or a block without a BEGIN line is an error, because the operator meant it to be used. */
+/* Returns why `text` has invalid data outside its PEM blocks, or NULL. Plain text between blocks is
+ * allowed, because tools write it there. DER, UTF-16 or a block without a BEGIN line is an error,
+ * because skipping it would ignore data that the operator meant to be used. */
 static const char *stray_in(const gnutls_datum_t *text)
 {
     unsigned char *end = text->data + text->size;

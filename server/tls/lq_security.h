@@ -13,7 +13,8 @@ struct lq_security {
     /* The owner sets these fields before lq_security_start. */
     const struct lq_config *config;
     struct lq_client_log *notices;
-    /* limit on pending handshakes, for the peer port and for the admin port */
+    /* Maximum number of pending handshakes. It applies separately to the peer port and to the admin
+     * port. */
     size_t handshakes_max;
     /* Called when the trust store has changed or a certificate in use has expired. The owner must
      * then check every connection with lq_security_recheck. */
@@ -29,7 +30,7 @@ struct lq_security {
     int64_t first_expiry_s; /* no certificate of an open connection expires before this time */
     uint64_t warn_at_ms;
     bool is_reading, is_reload_queued;
-    /* this field and the next belong to the reload thread while it runs */
+    /* `read` and `read_error` belong to the reload thread while it runs. */
     struct lq_trust_store *read;
     struct lq_config_error read_error;
 };
@@ -49,8 +50,9 @@ static inline bool lq_security_allows_plain(const struct lq_security *security)
     return security == NULL || security->config->plain;
 }
 
-/* Rechecks a stream's certificate. Returns NULL if the stream has none, or if it is still accepted,
- * in which case its expiry is watched. Otherwise logs and returns the reason. */
+/* Rechecks a stream's certificate against the current trust store. Returns NULL if the stream has
+ * no certificate or it is still accepted. In the latter case, `on_change` will be called when it
+ * expires. Otherwise logs and returns the reason for rejecting it. */
 const char *lq_security_recheck(struct lq_security *security, enum lq_port_kind port,
                                 const struct lq_stream *stream);
 
@@ -60,7 +62,8 @@ void lq_security_refused(struct lq_security *security, enum lq_port_kind port, c
 void lq_security_denied(struct lq_security *security, const char *address, const char *names,
                         const struct lq_need *need);
 
-/* Logs and counts a closing stream as refused, if it had a TLS error. */
+/* If the stream had a TLS error, logs and counts it as a refused connection. Call this when closing
+ * a stream. */
 void lq_security_broken(struct lq_security *security, enum lq_port_kind port,
                         const struct lq_stream *stream);
 

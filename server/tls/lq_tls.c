@@ -214,7 +214,8 @@ static enum lq_stream_result tls_write(struct lq_stream *stream, const struct lq
 
 /* ---- Setup and teardown. */
 
-/* A partially sent record was not counted as written, so it must never be completed. */
+/* Sends close_notify only if no record is partially sent. Such a record was not counted as written,
+ * so it must never be completed. */
 static void tls_shutdown(struct lq_stream *stream)
 {
     if (stream->tls->is_established && stream->tls->out.len == 0) {

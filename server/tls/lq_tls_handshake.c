@@ -53,7 +53,9 @@ void lq_tls_explain(struct lq_tls *tls, int code)
     if (code == GNUTLS_E_FATAL_ALERT_RECEIVED || code == GNUTLS_E_WARNING_ALERT_RECEIVED) {
         explain_alert(gnutls_alert_get(tls->session), &fault);
     } else if (code == GNUTLS_E_DECRYPTION_FAILED &&
-               tls->plaintext_alert != 0) { /* OpenSSL sends such alerts unencrypted */
+               /* decryption failed because the record was an unencrypted alert, as OpenSSL sends
+                * during the handshake */
+               tls->plaintext_alert != 0) {
         explain_alert((gnutls_alert_description_t)tls->plaintext_alert, &fault);
     } else if (code == GNUTLS_E_CERTIFICATE_REQUIRED || code == GNUTLS_E_NO_CERTIFICATE_FOUND) {
         (void)lq_tls_fail(&fault,

@@ -90,8 +90,8 @@ static unsigned verify(const struct lq_anchor *anchor, enum lq_port_kind port,
                : status;
 }
 
-/* Explains a failed verification. `status` combines the results of the CAs that the chain names as
- * its issuer, and is 0 if there are none. */
+/* Explains a failed verification. `status` is the union of the error flags from all trusted CAs
+ * whose name matches the chain's issuer. It is 0 if no CA matches. */
 static void explain(unsigned status, gnutls_x509_crt_t cert, struct lq_tls_fault *ret_fault)
 {
     if (status == 0 || (status & GNUTLS_CERT_SIGNATURE_FAILURE) != 0) {

@@ -14,7 +14,7 @@
 /* Maximum length of a peer's certificate chain. */
 #define LQ_CHAIN_MAX 8
 
-/* Buffer size for a refusal reason, the same as in the status of a link. */
+/* Buffer size for a refusal reason; equal to the size of lq_link_status.text. */
 #define LQ_TLS_WHY 128
 
 enum lq_port_kind {
@@ -46,7 +46,8 @@ struct lq_trust_store {
     struct lq_anchors clients, peers; /* without peer_ca, `clients` is used for both */
     struct lq_cert_id *revoked;       /* sorted */
     size_t n_revoked;
-    bool is_revoked_empty; /* the revoked file was empty, as it is while being overwritten */
+    /* the --revoked file was empty, which can happen while it is being overwritten */
+    bool is_revoked_empty;
     struct lq_acl *rights; /* the ACL; NULL allows everything */
     int64_t ends_s;        /* expiry of this server's certificate */
     int64_t ca_ends_s;     /* earliest expiry of any CA; INT64_MAX if there are none */

@@ -157,7 +157,7 @@ static const char *parse_revoked(struct loading *loading, const gnutls_datum_t *
 static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text)
 {
     struct lq_acl_fault fault;
-    if (text->size == 0) { /* probably caught while being overwritten */
+    if (text->size == 0) { /* the file is probably being overwritten */
         return "the file is empty; to allow nothing, write a line that begins with #";
     }
     loading->trust->rights = lq_acl_new(text->data, text->size, &fault);
@@ -218,8 +218,8 @@ static bool has_unsupported_key(gnutls_x509_crt_t cert)
            bits < (kind == GNUTLS_PK_RSA || kind == GNUTLS_PK_RSA_PSS ? 2048 : 256);
 }
 
-/* Verifies this server's own certificate as others will. A bad file is better rejected here than
- * discovered when all links fail. */
+/* Verifies this server's own certificate as clients and peers will, so that a bad file is rejected
+ * at load time instead of breaking every connection. */
 static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *ret_fault)
 {
     gnutls_x509_crt_t cert;

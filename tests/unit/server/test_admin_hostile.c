@@ -260,7 +260,8 @@ START_TEST(slow_client_times_out)
     rig.admin->timeout_ms = 300;
     client_open(&rig, &client);
     client_send_text(&rig, &client, "GET /livez HTTP/1.1\r\n");
-    while (!client.is_ended) { /* send a byte per iteration, so the client is never idle */
+    /* send one byte per event loop iteration, so the client is never idle */
+    while (!client.is_ended) {
         client_send_text(&rig, &client, "a");
         (void)usleep(1000);
         rig_iterate(&rig);
@@ -291,7 +292,7 @@ START_TEST(a_tls_handshake_is_answered_in_plain_text)
     rig_open(&rig);
     client_open(&rig, &client);
     if (_i == 1) {
-        rig_iterate(&rig); /* accepted before the first byte arrives */
+        rig_iterate(&rig); /* let the server accept the connection before the first byte arrives */
     }
     client_send(&rig, &client, hello, sizeof hello);
     client_await_end(&rig, &client);

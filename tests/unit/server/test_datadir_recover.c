@@ -310,7 +310,8 @@ START_TEST(every_failure_is_reported)
         ck_assert_ptr_null(recovery);
         assert_contains(dir.text, expected[_i]);
     }
-    ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3); /* covers at least the directory and two files */
+    /* calls were failed for at least the directory and two files */
+    ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3);
 }
 END_TEST
 

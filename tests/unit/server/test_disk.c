@@ -1,4 +1,5 @@
-/* Tests the disk effects of a replica, and what is on disk when each result is reported. */
+/* Tests the disk operations that a replica requests, and what is on disk when each result is
+ * reported. */
 #include "support/disk_rig.h"
 
 static void is_zero(const char *name, uint64_t from, uint64_t to)

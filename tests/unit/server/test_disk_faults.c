@@ -5,7 +5,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* ---- Failing calls. lq_file_calls is set before the threads start; these may change later. */
+/* ---- Failing system calls. lq_file_calls is set before the threads start, but the variables below
+ * may change while they run. */
 
 static atomic_int fail_with; /* the errno to inject, or 0 */
 static atomic_int n_left;    /* number of calls that succeed before the first failure */
@@ -24,7 +25,7 @@ static bool fails(void)
     return true;
 }
 
-/* ---- Blocking calls: journal writes wait while the gate is shut. */
+/* ---- Blocking system calls: journal writes block while `is_shut` is set. */
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t moved = PTHREAD_COND_INITIALIZER;
@@ -138,7 +139,7 @@ static void break_disk(bool *which, int n, int error)
 
 /* ---- The journal: every error except a full disk is fatal. */
 
-/* Leaves the disk idle, with one segment in use and the spare file ready. */
+/* Leaves the disk idle, with one segment in use and the next one preallocated. */
 static void write_one_and_wait(void)
 {
     write_term(1);
@@ -308,7 +309,8 @@ START_TEST(a_removal_waits_for_space)
 }
 END_TEST
 
-/* A second sync could succeed without writing anything. */
+/* A failed directory sync is fatal, because a second sync could succeed without writing anything.
+ */
 START_TEST(a_directory_sync_is_never_retried)
 {
     write_one_and_wait();
@@ -461,7 +463,8 @@ static void *open_gate(void *argument)
 {
     (void)argument;
     await_waiting();
-    (void)usleep(20000); /* usually lets the stop begin first; either order is valid */
+    /* usually lets lq_disk_stop begin before the write is unblocked; either order is valid */
+    (void)usleep(20000);
     set_gate(false);
     return NULL;
 }

@@ -268,7 +268,7 @@ START_TEST(a_peer_that_was_never_there_is_refused)
     RUN_UNTIL(&rig, a->events[2].refused_downs > 0 && a->events[3].refused_downs > 0);
     ck_assert_uint_eq(a->events[2].downs, 0);
     run_for(&rig, 200);
-    /* once per peer, however many attempts fail */
+    /* The failure is logged once per peer, however many attempts fail. */
     ck_assert_uint_eq(log_lines(&rig, "cannot reach a node"), 2);
     node_start(&rig.nodes[2]);
     RUN_UNTIL(&rig, are_linked(a, &rig.nodes[2]));
@@ -283,7 +283,7 @@ START_TEST(unlink_delivers_queued_messages)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
     start(2);
-    /* unread input at `a`, so an immediate close would send a reset */
+    /* Give `a` unread input, so that an immediate close would send a TCP reset. */
     node_send(b, a->id, 20000, 0);
     node_flush(b);
     node_send(a, b->id, 1000, 0);
@@ -359,7 +359,8 @@ START_TEST(names_are_resolved)
     add_member_at(&members, 3, "no-such-host.invalid", b->port);
     node_start(a);
     node_set_members(a, &members);
-    RUN_UNTIL(&rig, a->events[2].refused_downs > 0); /* however many addresses the name has */
+    /* the refusal is reported however many addresses the host name has */
+    RUN_UNTIL(&rig, a->events[2].refused_downs > 0);
     node_start(b);
     RUN_UNTIL(&rig, are_linked(a, b));
     RUN_UNTIL(&rig, log_lines(&rig, "cannot resolve") == 1);

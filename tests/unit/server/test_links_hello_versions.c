@@ -1,11 +1,11 @@
 /* Tests the handshake between different releases. The old node is a plain socket that behaves like
- * release 0.1.0: it supports only the first form of the HELLO, and closes the connection on any
- * other. */
+ * release 0.1.0: it supports only version 1 of the HELLO, and closes the connection on any other.
+ */
 #include "support/links_rig.h"
 
 static uint64_t seed;
 static struct rig rig;
-static struct node *a; /* supports both forms */
+static struct node *a; /* node 1, which supports both HELLO versions */
 static int port_fd;    /* listening socket of node 2, the old node */
 
 static void setup(void)
@@ -46,8 +46,8 @@ static int take_hello(struct lq_hello *ret_hello)
 
 static const struct lq_hello old_hello = {.cluster = CLUSTER, .from = 2, .to = 1, .boot = 7};
 
-/* Rejects node 1's second-form HELLO and accepts the retry in the first form. Returns the link's
- * socket. */
+/* Rejects node 1's version 2 HELLO and accepts the retry with version 1. Returns the link's socket.
+ */
 static int link_with_old(void)
 {
     struct lq_hello hello;
@@ -90,8 +90,8 @@ START_TEST(old_peer_is_probed_again)
 }
 END_TEST
 
-/* A peer that closed for another reason replies to the probe, and the link is reestablished in the
- * second form. */
+/* A peer that did not close because of its release replies to the version probe, and the link is
+ * reestablished with version 2. */
 START_TEST(mistaken_fallback_is_corrected)
 {
     struct lq_hello hello, mine = old_hello;
@@ -134,7 +134,7 @@ START_TEST(probe_gets_a_reply_but_no_link)
 }
 END_TEST
 
-/* A HELLO in the first form gets a reply in the first form. */
+/* A version 1 HELLO gets a version 1 reply. */
 START_TEST(old_dialer_gets_the_first_form)
 {
     int fd = raw_connect(a->port);
@@ -156,7 +156,8 @@ static void refuse_as_copy(int fd)
     close(fd);
 }
 
-/* Release 0.2.0 wrongly refuses a healthy node in this way, regardless of which side dialed. */
+/* Release 0.2.0 can mistake a healthy node's version 1 HELLO for a disk rollback, regardless of
+ * which side dialed. The node therefore retries with version 2. */
 START_TEST(a_refused_first_form_is_repeated_in_the_second)
 {
     struct lq_hello hello;
@@ -182,7 +183,8 @@ START_TEST(a_refused_first_form_is_repeated_in_the_second)
 }
 END_TEST
 
-/* If the node has no earlier inactive boots, both forms carry the same information. */
+/* If version 2 of the HELLO would add nothing about the node's earlier boots, a refusal of version
+ * 1 is final. */
 START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
 {
     struct lq_hello hello;
@@ -206,12 +208,14 @@ START_TEST(an_old_node_is_not_dialled_in_its_form)
     ck_assert_uint_eq(log_lines(&rig, "install this node's release on node 2"), 1);
     ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "release is too old"));
     run_for(&rig, 1500);
-    ck_assert_int_lt(accept(port_fd, NULL, NULL), 0); /* no quick retry floods its log */
+    /* the node does not retry quickly, which would flood the old node's log */
+    ck_assert_int_lt(accept(port_fd, NULL, NULL), 0);
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
 }
 END_TEST
 
-/* The old node does not know this refusal reason, so it gets no REFUSAL. */
+/* The old node does not know LQ_REFUSAL_OLD_LEVEL, so its connection is closed without a REFUSAL.
+ */
 START_TEST(an_old_node_that_dials_is_closed)
 {
     int fd = raw_connect(a->port);
@@ -226,7 +230,7 @@ START_TEST(an_old_node_that_dials_is_closed)
 }
 END_TEST
 
-/* A newer release that knows the reason does get a REFUSAL. */
+/* A peer whose release knows LQ_REFUSAL_OLD_LEVEL gets a REFUSAL with that reason. */
 START_TEST(newer_node_receives_the_reason)
 {
     struct node *b = &rig.nodes[2];

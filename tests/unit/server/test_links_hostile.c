@@ -311,7 +311,8 @@ START_TEST(refused_dialer_receives_the_reason)
 }
 END_TEST
 
-/* The accepting node also receives the reason, over the link that it considered established. */
+/* When the dialer refuses the reply, the accepting node receives the reason over the link that it
+ * already considered established. */
 START_TEST(dialer_may_refuse_the_reply)
 {
     struct node *c = &rig.nodes[3];

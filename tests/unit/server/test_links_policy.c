@@ -10,7 +10,7 @@
 
 static uint64_t seed;
 
-/* ---- The tie-break. */
+/* ---- Choosing between two connections to the same peer. */
 
 /* An independent statement of the rules in lq_link_policy.h. */
 static enum lq_link_policy expected(const struct lq_link_policy_state *state)
@@ -52,7 +52,7 @@ START_TEST(every_state_follows_the_rules)
 }
 END_TEST
 
-/* When both nodes have sent a HELLO, the higher id accepts while the lower id waits. */
+/* When both nodes have sent a HELLO, the node with the higher id accepts while the other waits. */
 START_TEST(both_sides_keep_the_same_connection)
 {
     struct lq_link_policy_state low = {.node = 1, .peer = 2, .awaits_hello_reply = true};

@@ -95,7 +95,7 @@ static void on_network(uv_timer_t *timer)
             end->first = packet->next;
             end->last = end->first == NULL ? &end->first : end->last;
             if (packet->len > 0 && other != NULL) {
-                /* the socket may be closed */
+                /* Ignore errors, because the socket may be closed. */
                 (void)uv_try_write((uv_stream_t *)&other->tcp, &buf, 1);
             } else if (packet->len == 0) {
                 close_end(end);

@@ -183,7 +183,7 @@ START_TEST(damage_exits_2)
     }
     ck_assert_int_eq(inspect(false), 2);
     assert_contains(output, expected[_i]);
-    /* omitted if the log is corrupt */
+    /* last_index is omitted if the log is corrupt. */
     ck_assert_int_eq(strstr(output, "last_index") == NULL, _i == 0);
 }
 END_TEST

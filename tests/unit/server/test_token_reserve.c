@@ -105,7 +105,8 @@ END_TEST
 START_TEST(no_token_is_issued_before_it_is_reserved)
 {
     (void)start();
-    ck_assert_uint_eq(acquire_keys(STEP + 50), STEP + 1); /* the first token plus one step */
+    /* the first token plus the STEP tokens reserved at startup */
+    ck_assert_uint_eq(acquire_keys(STEP + 50), STEP + 1);
     ck_assert_uint_eq(acquire_keys(1), 0); /* the next reservation is still being written */
     finish_writing();
     ck_assert_uint_eq(acquire_keys(1), 1);

@@ -51,7 +51,8 @@ START_TEST(a_clock_that_was_set_back)
 }
 END_TEST
 
-/* A killed server leaves a limit above its tokens. That must not be reported as a clock error. */
+/* A killed server leaves a reserved token limit that is ahead of the clock. The next start must not
+ * report that as a clock error. */
 START_TEST(a_start_right_after_a_kill)
 {
     (void)begin_after(0, 0, NOW);
@@ -101,7 +102,7 @@ START_TEST(damage_is_noticed)
         ck_assert_msg(!lq_tokens_parse(bad, &read), "cut at %zu", i);
     }
     ck_assert_uint_eq(read.last, 1);
-    /* An impossible token. */
+    /* A token above LQ_TOKENS_MAX is rejected even with a valid checksum. */
     lq_tokens_format(&(struct lq_tokens){.last = LQ_TOKENS_MAX + 1}, text);
     ck_assert(!lq_tokens_parse(text, &read));
 }

@@ -141,7 +141,8 @@ struct lq_effect snapshot_effect(enum lq_effect_kind kind, uint64_t index, bool 
 void write_snapshot_at(uint64_t index, bool is_incoming, uint64_t offset, const char *text)
 {
     struct lq_effect effect = snapshot_effect(LQ_EFFECT_SNAPSHOT_WRITE, index, is_incoming);
-    char *copy = strdup(text); /* overwritten below, so the disk must copy it */
+    /* overwritten below, to check that lq_disk_submit copies the bytes */
+    char *copy = strdup(text);
     effect.offset = offset;
     effect.bytes = (const uint8_t *)copy;
     effect.len = strlen(text);

@@ -137,7 +137,7 @@ static bool user_message(void *context, uint32_t peer, const uint8_t *body, size
     events->next++;
     events->messages++;
     if (node->unlink_at != 0 && parts[0] == node->unlink_at) {
-        /* as a real node may do inside `wake` */
+        /* Unlink from inside a callback, as a real node may do in `wake`. */
         lq_links_unlink(node->links, peer, "the test wants it");
         events->is_linked = false;
     }

@@ -45,7 +45,7 @@ struct node {
     uint32_t id;
     uint64_t boot, cluster;
     uint64_t since;    /* `since` in this node's HELLO; 0 means the same as `boot` */
-    uint8_t level;     /* feature level in the HELLO; 0 or 1 selects the first form */
+    uint8_t level;     /* feature level in the HELLO; 0 or 1 selects a version 1 HELLO */
     uint8_t log_level; /* feature level that peers must support */
     unsigned port;
     uint32_t silence_ms; /* 0 means WAIT_LIMIT_MS, because test nodes send no heartbeats */
