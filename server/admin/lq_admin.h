@@ -130,10 +130,9 @@ struct lq_node_view {
 const char *lq_admin_role(const struct lq_node_view *view);
 
 #define LQ_OTHER_INSTANCE_ADVICE                                                                   \
-    "stop that node. A backup is restored on one machine only; empty the others and add them "     \
-    "with "                                                                                        \
-    "loquet member add. If the two clusters share no clients: loquet cluster end-quarantine "      \
-    "--force"
+    "stop the node at that address. Restore a backup on one machine only; empty the data "         \
+    "directories of the others and add them with loquet member add. If the two clusters "          \
+    "share no clients, run loquet cluster end-quarantine --force"
 
 enum lq_init_result {
     LQ_INIT_DONE,

@@ -97,7 +97,7 @@ static struct lq_admin_response parse_init_field(const char *name, const json_t 
         return LQ_ADMIN_INVALID("%s: unknown field", name);
     }
     if (!json_is_integer(value) || number < 0 || number > (json_int_t)LQ_QUARANTINE_MAX_MS) {
-        return LQ_ADMIN_INVALID("quarantine_ms: must be a whole number from 0 to %d",
+        return LQ_ADMIN_INVALID("quarantine_ms: expected an integer from 0 to %d",
                                 LQ_QUARANTINE_MAX_MS);
     }
     body->quarantine_ms = (uint64_t)number;
@@ -111,7 +111,7 @@ static struct lq_admin_response parse_end_field(const char *name, const json_t *
         return LQ_ADMIN_INVALID("%s: unknown field", name);
     }
     body->is_forced = json_is_true(value);
-    return json_is_boolean(value) ? no_error : LQ_ADMIN_INVALID("force: must be true or false");
+    return json_is_boolean(value) ? no_error : LQ_ADMIN_INVALID("force: expected true or false");
 }
 
 static struct lq_admin_response read_body(const struct lq_admin_request *request,
@@ -145,7 +145,8 @@ static struct lq_admin_response refuse_init(const struct lq_node_view *view)
                               view->creation.existing_cluster, view->node);
     }
     return lq_admin_error(MHD_HTTP_CONFLICT, "busy",
-                          "node %" PRIu32 " is still listening for an existing cluster: try again",
+                          "node %" PRIu32
+                          " is still checking whether the cluster already exists: try again",
                           view->node);
 }
 
@@ -159,7 +160,8 @@ struct lq_admin_response lq_admin_init(const struct lq_admin_request *request)
         return fault;
     }
     if (body.cluster == 0) {
-        return LQ_ADMIN_INVALID("cluster_id: must be 16 random hexadecimal digits, not all 0");
+        return LQ_ADMIN_INVALID(
+            "cluster_id: expected a random, nonzero ID of 16 hexadecimal digits");
     }
     if (body.cluster == view->cluster && view->creation.is_initialized &&
         body.quarantine_ms <= view->creation.quarantine_ms) {

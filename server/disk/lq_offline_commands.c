@@ -68,20 +68,19 @@ static uint64_t seconds_of(uint64_t ms)
 
 static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE *out)
 {
-    (void)fprintf(out,
-                  "The new cluster is at feature level %d: releases before 0.3.0 cannot run it.\n"
-                  "It grants and renews nothing for %" PRIu64
-                  " s after its start (quarantine), since clients may hold leases of up to %" PRIu64
-                  " s that it does not know of. A higher max_lease in the node's configuration "
-                  "extends the quarantine.\n",
-                  LQ_LEVEL_MAX, seconds_of(recovered->quarantine_ms),
-                  seconds_of(recovered->lease_ms));
+    (void)fprintf(
+        out,
+        "The new cluster is at feature level %d: releases before 0.3.0 cannot run it.\n"
+        "It will not grant or renew locks for %" PRIu64
+        " s after it starts (quarantine), because clients may still hold leases of up to %" PRIu64
+        " s from the old cluster. A higher max_lease in the node's configuration "
+        "extends the quarantine.\n",
+        LQ_LEVEL_MAX, seconds_of(recovered->quarantine_ms), seconds_of(recovered->lease_ms));
     if (recovered->is_lease_assumed) {
-        (void)fputs(
-            "WARNING: this state does not record max_lease, so the default of 1h is assumed. "
-            "If the old cluster allowed longer leases, remove the new directory and repeat "
-            "this with --max-lease.\n",
-            out);
+        (void)fputs("WARNING: the recovered state does not include max_lease, so the default of 1h "
+                    "is assumed. If the old cluster allowed longer leases, remove the new "
+                    "directory and run this command again with --max-lease.\n",
+                    out);
     }
 }
 
@@ -94,7 +93,7 @@ static void print_probes(const struct lq_offline_options *options,
                     "command its --admin address.\n",
                     out);
     } else if (recovered->former.n > 0) {
-        (void)fputs("The quarantine starts over whenever another cluster responds at", out);
+        (void)fputs("The quarantine restarts whenever another cluster responds at", out);
         for (size_t i = 0; i < recovered->former.n; i++) {
             (void)fprintf(out, "%s %s", i == 0 ? "" : ",", recovered->former.items[i].address);
         }
@@ -115,10 +114,11 @@ static void print_next_steps(const struct lq_offline_options *options,
         "2. Start node %" PRIu32
         " with the data directory %s, which must be owned by the user that loquetd runs as, and "
         "the peer address %s. The id of the new cluster is %016" PRIx64 ".\n"
-        "3. Do not repeat this on the other machines: each would become a cluster of its own. Add "
-        "each with an empty data directory, that cluster id and no bootstrap: loquet member add.\n"
-        "4. Wait; loquet status shows the time left. If no client can hold a lock any more, end "
-        "the quarantine early: loquet cluster end-quarantine.\n",
+        "3. Do not repeat this on the other machines: each would become a separate cluster. Start "
+        "them with an empty data directory, the new cluster id and without bootstrap, and add them "
+        "with loquet member add.\n"
+        "4. Wait for the quarantine to end; loquet status shows the time left. If no client can "
+        "still hold a lock, end it early with loquet cluster end-quarantine.\n",
         options->is_drill
             ? "Leave the old cluster as it is."
             : "Stop all nodes of the old cluster, and make sure that none of them restarts.",

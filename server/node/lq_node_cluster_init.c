@@ -29,14 +29,14 @@ static bool identify_empty(struct lq_node *node, const struct lq_config *config)
 {
     node->cluster = config->bootstrap ? node->members_hash : lq_config_cluster_id(config);
     if (node->cluster == 0 && !is_initial_member(node, config)) {
-        return refuse("the data directory is empty. To create a cluster give --initial-cluster, "
-                      "with this node in it, and run `loquet cluster init` (or, for a demo, give "
-                      "--bootstrap); to join one, add this node there (loquet member add) and give "
-                      "its --cluster-id, which `loquet status` shows",
-                      node);
+        return refuse(
+            "the data directory is empty. To create a cluster, list this node in --initial-cluster "
+            "and run `loquet cluster init` (or use --bootstrap for a demo). To join a cluster, run "
+            "`loquet member add` and set --cluster-id to the ID that `loquet status` shows",
+            node);
     }
     if (node->cluster == 0) {
-        lq_log(LQ_LOG_INFO, "waits for `loquet cluster init`", LQ_NUMBER("node", node->id));
+        lq_log(LQ_LOG_INFO, "waiting for `loquet cluster init`", LQ_NUMBER("node", node->id));
         return true;
     }
     return (lq_datadir_write_creation(&node->dir, &node->creation) &&
@@ -100,8 +100,8 @@ bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery
            lq_recovery_summary(recovery).term > 0 ||
            refuse(
                "initial_cluster or cluster_name has changed since `loquet cluster init`, and the "
-               "cluster has not formed yet. Change it back; or empty the data directories of all "
-               "first members and run `loquet cluster init` again",
+               "cluster has not formed yet. Revert the change, or empty the data directories of "
+               "all initial members and run `loquet cluster init` again",
                node);
 }
 
@@ -130,8 +130,8 @@ enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_
     lq_links_set_cluster(node->links, cluster);
     lq_replica_init(node->replica, cluster, creation.quarantine_ms);
     (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
-    lq_log(LQ_LOG_INFO, "was initialized as a first member of a new cluster",
-           LQ_TEXT("cluster", id), LQ_NUMBER("quarantine_ms", creation.quarantine_ms));
+    lq_log(LQ_LOG_INFO, "initialized as a member of a new cluster", LQ_TEXT("cluster", id),
+           LQ_NUMBER("quarantine_ms", creation.quarantine_ms));
     return LQ_INIT_DONE;
 }
 
@@ -148,7 +148,8 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello)
         lq_limiter_allows(&node->other_cluster_limiter, "existing", node->now_ms,
                           EXISTING_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, hello->cluster);
-        lq_log(LQ_LOG_ERROR, "an existing cluster contacts this empty node",
+        lq_log(LQ_LOG_ERROR,
+               "an existing cluster is contacting this node, but its data directory is empty",
                LQ_TEXT("its_cluster", id),
                LQ_TEXT("advice",
                        lq_hello_is_probe(hello)
@@ -165,7 +166,8 @@ void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter)
     lq_links_set_members(node->links, &(struct lq_members){0});
     lq_log(
         LQ_LOG_ERROR,
-        "will not create a cluster: it exists already, so this node's disk was lost or emptied",
+        "refusing to create the cluster: it already exists, so this node's disk was lost or "
+        "emptied",
         LQ_NUMBER("reported_by", reporter == LQ_PROBE_NODE ? 0 : reporter),
         LQ_TEXT(
             "advice",

@@ -23,7 +23,7 @@ static void stop(struct lq_node *node, const struct lq_effect *effect)
 {
     if (effect->is_rolled_back && !lq_datadir_mark_rolled_back(&node->dir, effect->text)) {
         lq_log(LQ_LOG_ERROR,
-               "cannot mark the data directory as an old copy: do not restart this node",
+               "cannot mark the data directory as rolled back; do not restart this node",
                LQ_TEXT("why", node->dir.text));
     }
     node->is_rolled_back = effect->is_rolled_back;
@@ -152,11 +152,11 @@ static void log_quarantine(const struct lq_node *node, const struct lq_effect *e
 {
     if (effect->note == LQ_NOTE_QUARANTINE_SHORT) {
         lq_log(LQ_LOG_WARN,
-               "the new cluster has a shorter quarantine than this node's option: give all first "
-               "members the same",
+               "the new cluster's quarantine is shorter than this node's --quarantine; use the "
+               "same value on all initial members",
                LQ_NUMBER("quarantine_ms", effect->a));
     } else if (effect->a != 0) {
-        lq_log(LQ_LOG_WARN, "the cluster is in quarantine: it grants and renews nothing",
+        lq_log(LQ_LOG_WARN, "the cluster is in quarantine: no locks are granted or renewed",
                LQ_NUMBER("left_ms", effect->b));
     } else {
         lq_log(LQ_LOG_INFO, "the quarantine has ended", LQ_NUMBER("node", node->id));

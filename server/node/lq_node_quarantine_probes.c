@@ -50,7 +50,7 @@ static void on_probed(void *context, const char *address, uint64_t cluster)
     if (cluster != node->cluster && lq_replica_quarantine(node->replica).other_address != NULL &&
         lq_limiter_allows(&node->other_cluster_limiter, address, node->now_ms, OTHER_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
-        lq_log(LQ_LOG_ERROR, "another cluster answers at the address of a former member",
+        lq_log(LQ_LOG_ERROR, "another cluster is responding at the address of a former member",
                LQ_TEXT("address", address), LQ_TEXT("its_cluster", cluster == 0 ? "unknown" : id),
                LQ_TEXT("advice", LQ_OTHER_INSTANCE_ADVICE));
     }
@@ -93,7 +93,7 @@ void lq_node_record_probe(struct lq_node *node, uint64_t cluster)
     if (lq_limiter_allows(&node->other_cluster_limiter, "probed", node->now_ms, OTHER_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
         lq_log(
-            LQ_LOG_ERROR, "a restored cluster has taken the place of this one",
+            LQ_LOG_ERROR, "this node's cluster has been replaced by a restored cluster",
             LQ_TEXT("its_cluster", id),
             LQ_TEXT(
                 "advice",

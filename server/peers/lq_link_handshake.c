@@ -250,8 +250,7 @@ static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal 
 
 static void retry_v2_hello(struct lq_links_peer *peer)
 {
-    lq_links_set_reason(peer,
-                        "the peer refused the first form of the HELLO; trying the second form");
+    lq_links_set_reason(peer, "the peer refused a version 1 HELLO; retrying with version 2");
     lq_version_probe_reset(peer);
     lq_dialer_schedule(peer, peer->links->options.retry_max_ms);
 }
@@ -358,7 +357,7 @@ bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, siz
         return false;
     }
     if (is_inconclusive(conn, &refusal)) {
-        lq_conn_end(conn, LQ_END_CLOSED, "the peer refused the first form of the HELLO");
+        lq_conn_end(conn, LQ_END_CLOSED, "the peer refused a version 1 HELLO");
         retry_v2_hello(peer);
         return true;
     }

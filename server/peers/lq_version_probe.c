@@ -76,7 +76,7 @@ void lq_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello)
     if (knows_v2_hello && peer != NULL && peer->link != NULL && peer->link->fell_back) {
         lq_version_probe_reset(peer);
         lq_conn_end(peer->link, LQ_END_CLOSED,
-                    "reconnecting, because the peer supports the second form of the HELLO");
+                    "reconnecting, because the peer supports version 2 of the HELLO");
     }
 }
 

@@ -65,7 +65,7 @@ class Restore(OperatorCase):
         leader.kill()
 
         first, said = self.restore(saved, 4)
-        self.assertIn("nothing for 3636 s", said)
+        self.assertIn("renew locks for 3636 s", said)
         self.assertIn("1 locks held, 1 waiters dropped", said)
         cluster_id = first.start().status()["cluster_id"]
         self.assertNotEqual(cluster_id, saved["cluster_id"])

@@ -25,7 +25,7 @@ class Alone(OperatorCase):
         token, ends = self.grant(c, later, lease=2), time.monotonic() + 2
         old.kill()
         new, said = self.restore(saved, 2)
-        self.assertIn("nothing for 3 s", said)
+        self.assertIn("renew locks for 3 s", said)
         self.wait_for_quarantine(new.start())
         self.assertUnavailable(new, later)
         wait_until("it takes requests", lambda: new.status()["serving"])
@@ -41,7 +41,7 @@ class Alone(OperatorCase):
     def test_the_option_lengthens_it_at_the_restore_and_at_the_start(self):
         saved = self.save(self.cluster[1])
         self.cluster.stop()
-        self.assertIn("nothing for 600 s", self.restore(saved, 2, "--quarantine=10m")[1])
+        self.assertIn("renew locks for 600 s", self.restore(saved, 2, "--quarantine=10m")[1])
         new, _ = self.restore(saved, 3)
         new.options.append("--quarantine=10m")
         self.assertGreater(self.wait_for_quarantine(new.start())["left_ms"], 500000)

@@ -239,8 +239,8 @@ START_TEST(a_survivor_is_recovered)
         ck_abort_msg("%s", output);
     }
     assert_contains(output, "up to log index 6 of term 2");
-    assert_contains(output, "nothing for 3636 s after its start");
-    assert_contains(output, "WARNING: this state does not record max_lease");
+    assert_contains(output, "renew locks for 3636 s after it starts");
+    assert_contains(output, "WARNING: the recovered state does not include max_lease");
     assert_contains(output, "This node has term 2, index 6");
     assert_contains(output, "Do not repeat this on the other machines");
     check_new_datadir(NODE);
@@ -262,7 +262,7 @@ START_TEST(a_backup_is_restored)
         ck_abort_msg("%s", output);
     }
     assert_contains(output, "up to log index 5 of term 1");
-    assert_contains(output, "nothing for 7272 s after its start");
+    assert_contains(output, "renew locks for 7272 s after it starts");
     ck_assert_ptr_null(strstr(output, "WARNING"));
     check_new_datadir(9);
 }
