@@ -35,7 +35,7 @@ static const struct lq_node_view *get_view(void *context)
     view->locks = lq_server_table(server);
     view->monitor = &server->monitor;
     view->sessions = server->hub;
-    view->caps = lq_config_limits(server->config);
+    view->limits = lq_config_limits(server->config);
     view->table = lq_table_counts(view->locks);
     view->hub = lq_hub_counters(server->hub);
     view->connections = server->n_conns;

@@ -309,7 +309,7 @@ static void fill(struct draft *draft, uint64_t time_ms)
 void lq_lead_propose(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
-    struct lq_stamp stamp = {.limits = replica->options.caps};
+    struct lq_stamp stamp = {.limits = replica->options.limits};
     uint64_t last_ms = lq_replica_last_stamp(replica);
     struct draft draft = {.replica = replica};
     if (lq_change_stops_proposals(replica)) {

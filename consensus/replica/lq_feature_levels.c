@@ -119,7 +119,7 @@ static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level
     struct lq_level_entry entry = {.level = level,
                                    .token = lq_level_token(replica->levels.wall_us),
                                    .instance = options->cluster,
-                                   .max_lease_ms = options->caps.lease_ms,
+                                   .max_lease_ms = options->limits.lease_ms,
                                    .time_ms = lq_replica_cluster_ms(replica)};
     if (lq_levels_is_unused(replica)) {
         entry.instance =

@@ -16,7 +16,7 @@
 static uint64_t length_ms(const struct lq_replica *replica)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
-    uint64_t lease_ms = instance->is_restored ? replica->options.caps.lease_ms : 0;
+    uint64_t lease_ms = instance->is_restored ? replica->options.limits.lease_ms : 0;
     return lq_later(instance->quarantine_ms,
                     lq_later(replica->options.quarantine_ms, lq_quarantine_for_ms(lease_ms)));
 }

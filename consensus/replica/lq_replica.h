@@ -56,9 +56,9 @@ struct lq_replica_options {
     enum lq_creation_record creation_record;
     /* How long to listen for an existing cluster before creating one (lq_cluster_creation.h). */
     uint32_t create_delay_ms;
-    struct lq_table_limits caps; /* limits that apply while this node is the leader */
-    uint8_t secret[16];          /* random key for the hash maps */
-    uint32_t seed;               /* random seed for delays and for a new disk's boot counter */
+    struct lq_table_limits limits; /* limits that apply while this node is the leader */
+    uint8_t secret[16];            /* random key for the hash maps */
+    uint32_t seed;                 /* random seed for delays and for a new disk's boot counter */
     uint32_t heartbeat_ms;
     uint32_t election_ms; /* election timeout; randomized between 1 and 2 times this */
     /* The leader removes a node's clients from wait queues once the node is silent this long. */

@@ -14,10 +14,10 @@ void lq_replica_defaults(struct lq_replica_options *options)
 {
     *options = (struct lq_replica_options){
         .level_max = LQ_LEVEL_MAX,
-        .caps = {.keys = LQ_KEYS_DEFAULT,
-                 .waiters_per_key = LQ_WAITERS_PER_KEY_DEFAULT,
-                 .waiters = LQ_WAITERS_DEFAULT,
-                 .state_bytes = LQ_STATE_BYTES_DEFAULT},
+        .limits = {.keys = LQ_KEYS_DEFAULT,
+                   .waiters_per_key = LQ_WAITERS_PER_KEY_DEFAULT,
+                   .waiters = LQ_WAITERS_DEFAULT,
+                   .state_bytes = LQ_STATE_BYTES_DEFAULT},
         .heartbeat_ms = 40,
         .election_ms = 250,
         .origin_timeout_ms = 5000,

@@ -23,7 +23,7 @@
  * limit. */
 static uint64_t total_max(const struct lq_replica *replica)
 {
-    return 4 * replica->options.caps.state_bytes + (UINT64_C(64) << 20);
+    return 4 * replica->options.limits.state_bytes + (UINT64_C(64) << 20);
 }
 
 /* ---- The leader's side. */

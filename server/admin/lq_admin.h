@@ -120,7 +120,7 @@ struct lq_node_view {
     struct lq_disk_counters disk;
     struct lq_node_stats record;
     struct lq_loop_stats turns;
-    struct lq_table_limits caps;
+    struct lq_table_limits limits;
     struct lq_table *locks;
     const struct lq_monitor *monitor;
     struct lq_hub *sessions;

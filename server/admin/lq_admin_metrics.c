@@ -54,14 +54,14 @@ static void expose_server(struct lq_prometheus_text *out, const struct lq_node_v
 static void expose_table(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     lq_expose_gauge(out, "loquet_locks", view->table.keys, "Keys that are currently held.");
-    lq_expose_gauge(out, "loquet_locks_limit", view->caps.keys,
+    lq_expose_gauge(out, "loquet_locks_limit", view->limits.keys,
                     "Maximum number of held keys (max_keys).");
     lq_expose_gauge(out, "loquet_waiters", view->table.waiters, "Requests waiting for a lock.");
-    lq_expose_gauge(out, "loquet_waiters_limit", view->caps.waiters,
+    lq_expose_gauge(out, "loquet_waiters_limit", view->limits.waiters,
                     "Maximum number of waiting requests (max_waiters).");
     lq_expose_gauge(out, "loquet_state_bytes", view->table.state_bytes,
                     "Memory used by the lock table.");
-    lq_expose_gauge(out, "loquet_state_limit_bytes", view->caps.state_bytes,
+    lq_expose_gauge(out, "loquet_state_limit_bytes", view->limits.state_bytes,
                     "Maximum memory of the lock table (max_state_bytes).");
 }
 

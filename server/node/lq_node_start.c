@@ -31,7 +31,7 @@ static struct lq_replica_options replica_options(const struct lq_node *node,
     options.cluster = node->cluster;
     options.node = node->id;
     lq_node_creation_options(node, config, &options);
-    options.caps = lq_config_limits(config);
+    options.limits = lq_config_limits(config);
     options.heartbeat_ms = (uint32_t)config->heartbeat_ms;
     options.election_ms = (uint32_t)config->election_ms;
     options.origin_timeout_ms = (uint32_t)config->origin_timeout_ms;

@@ -19,8 +19,8 @@ static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *optio
                                  : UINT64_C(64) << 10;
     options->entry_bytes = sim_percent(sim, 30) ? 1024 : UINT32_C(1) << 20;
     options->outbox_bytes = sim_percent(sim, 30) ? 4096 : UINT64_C(16) << 20;
-    options->caps.waiters_per_key = sim_percent(sim, 20) ? 1 : LQ_WAITERS_PER_KEY_DEFAULT;
-    options->caps.waiters = sim_percent(sim, 10) ? 1 : LQ_WAITERS_DEFAULT;
+    options->limits.waiters_per_key = sim_percent(sim, 20) ? 1 : LQ_WAITERS_PER_KEY_DEFAULT;
+    options->limits.waiters = sim_percent(sim, 10) ? 1 : LQ_WAITERS_DEFAULT;
 }
 
 /* Sizes are small so that new segments, snapshots and compactions are frequent. */
@@ -37,7 +37,7 @@ void sim_config_init(struct sim *sim)
     if (sim_percent(sim, 20)) {
         options->outbox_bytes = UINT64_C(4096) << sim_between(sim, 0, 4);
     }
-    options->caps.lease_ms = LQ_LEASE_DEFAULT_MS;
+    options->limits.lease_ms = LQ_LEASE_DEFAULT_MS;
     sim->config.varies_max_lease = !sim->options.is_uniform && sim_percent(sim, MAX_LEASE_PERCENT);
     sim->config.is_extreme = !sim->options.is_uniform && sim_percent(sim, EXTREME_PERCENT);
     if (sim->config.is_extreme) {
@@ -57,7 +57,7 @@ void sim_config_vary(struct sim *sim, struct lq_replica_options *options)
         draw_extreme_sizes(sim, options);
     }
     if (sim->config.varies_max_lease && sim_percent(sim, 50)) {
-        options->caps.lease_ms = LOW_MAX_LEASE_MS;
+        options->limits.lease_ms = LOW_MAX_LEASE_MS;
     }
 }
 

@@ -361,7 +361,7 @@ static void inject_corrupt_state(struct sim *sim)
     const struct lq_command shut = {.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = {999, 1}};
     struct lq_outcomes outcomes;
     struct lq_table *table;
-    struct lq_stamp stamp = {.limits = sim->replica.caps};
+    struct lq_stamp stamp = {.limits = sim->replica.limits};
     if (node == NULL || !sim_operator_can_lose(sim, node->id)) {
         return;
     }

@@ -24,7 +24,7 @@ static void node_start(struct node *node, const struct lq_buffer *snapshot, uint
     lq_replica_defaults(&options);
     options.cluster = NEW_CLUSTER;
     options.node = id;
-    options.caps = caps;
+    options.limits = table_limits;
     options.seed = 5;
     options.segment_bytes = SEGMENT_BYTES;
     memcpy(options.secret, secret, sizeof secret);

@@ -48,7 +48,7 @@ static void restore(uint8_t level, uint64_t max_lease_ms, const char *key, uint3
         command.origin = one;
         command.seq = 4;
         command.lease_ms = lease_ms;
-        lq_table_apply(table, &command, &(struct lq_stamp){.time_ms = 6000, .limits = caps},
+        lq_table_apply(table, &command, &(struct lq_stamp){.time_ms = 6000, .limits = table_limits},
                        &outcomes);
     }
     file = file_of(head, table);

@@ -21,7 +21,7 @@ static void restart(uint64_t max_lease_ms)
     for (uint32_t id = 1; id <= 3 && nodes.nodes[id].replica != NULL; id++) {
         lq_nodes_kill(&nodes, id);
     }
-    nodes.options.caps.lease_ms = max_lease_ms;
+    nodes.options.limits.lease_ms = max_lease_ms;
     client = lq_nodes_connect(&nodes, lq_nodes_form(&nodes, 3) % 3 + 1);
 }
 

@@ -24,7 +24,7 @@ static void set_up_level_1(void)
 static void set_up_short_leases(void)
 {
     lq_nodes_init(&nodes, 3);
-    nodes.options.caps.lease_ms = 10000;
+    nodes.options.limits.lease_ms = 10000;
     (void)lq_nodes_form(&nodes, 3);
 }
 

@@ -97,11 +97,11 @@ static void draw_options(void)
     options->snapshot_entries = PICK(1, 64, LARGE);
     options->snapshot_bytes = PICK(4096, LARGE);
     options->trailing_entries = PICK(0, LARGE, LARGE);
-    options->caps = (struct lq_table_limits){.keys = PICK(1, LARGE, LARGE, LARGE),
-                                             .waiters_per_key = PICK(1, LARGE, LARGE),
-                                             .waiters = PICK(1, LARGE, LARGE),
-                                             .state_bytes = PICK(4096, LARGE, LARGE, LARGE),
-                                             .lease_ms = PICK(LQ_LEASE_MIN_MS, LQ_LEASE_MAX_MS)};
+    options->limits = (struct lq_table_limits){.keys = PICK(1, LARGE, LARGE, LARGE),
+                                               .waiters_per_key = PICK(1, LARGE, LARGE),
+                                               .waiters = PICK(1, LARGE, LARGE),
+                                               .state_bytes = PICK(4096, LARGE, LARGE, LARGE),
+                                               .lease_ms = PICK(LQ_LEASE_MIN_MS, LQ_LEASE_MAX_MS)};
 }
 
 /* Fills the member list with standbys that have the longest addresses and never start. */

@@ -1,7 +1,7 @@
 #include "disaster_recovery_rig.h"
 
 const uint8_t secret[16] = {1, 2, 3};
-const struct lq_table_limits caps = {100, 100, 100, 1 << 20, 0};
+const struct lq_table_limits table_limits = {100, 100, 100, 1 << 20, 0};
 const struct lq_origin_id one = {1, UINT64_C(1) << 32 | 1};
 const struct lq_origin_id three = {NODE, BOOT << 32 | 2};
 
@@ -21,7 +21,7 @@ struct lq_command acquire(const char *key, uint8_t wait_s, uint8_t lease_s)
 void begin_entry(struct lq_buffer *out, uint64_t time_ms)
 {
     lq_buffer_init(out);
-    lq_entry_begin(out, &(struct lq_stamp){.time_ms = time_ms, .limits = caps}, 1);
+    lq_entry_begin(out, &(struct lq_stamp){.time_ms = time_ms, .limits = table_limits}, 1);
 }
 
 static void add_command(struct lq_buffer *out, struct lq_origin_id origin, uint64_t seq,

@@ -18,7 +18,7 @@
 #define SEEN_TERM     4 /* a term with a vote but no entry */
 
 extern const uint8_t secret[16];
-extern const struct lq_table_limits caps;
+extern const struct lq_table_limits table_limits;
 extern const struct lq_origin_id one;
 extern const struct lq_origin_id three;
 
