@@ -9,9 +9,8 @@ struct lq_tls {
     gnutls_session_t session;
     int fd;
     bool is_established;
-    uint8_t
-        /* the alert code if the latest handshake record was an unencrypted alert, or 0 */
-        plaintext_alert;
+    /* the alert code if the latest handshake record was an unencrypted alert, or 0 */
+    uint8_t plaintext_alert;
     /* how the input ends once `in` is consumed; OK if it has not ended */
     enum lq_stream_result end;
     int read_error, write_error;

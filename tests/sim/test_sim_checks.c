@@ -432,9 +432,8 @@ START_TEST(store_rejects_stale_tokens)
     ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 5, 1, 0}, 100, true));
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){2, 4, 1, 200}, 100));
     ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 4, 1, 0}, 150, false));
-    ck_assert_ptr_null(
-        /* a shared holder's write does not raise the lowest token that the store accepts */
-        store_write(&store, (struct sim_claim){3, 9, 5, 0}, 300, true));
+    /* A shared holder's write does not raise the lowest token that the store accepts. */
+    ck_assert_ptr_null(store_write(&store, (struct sim_claim){3, 9, 5, 0}, 300, true));
     ck_assert_ptr_null(store_write(&store, (struct sim_claim){4, 8, 5, 0}, 300, true));
     sim_store_done(&store);
 }
