@@ -146,7 +146,7 @@ static bool is_initial_member(const struct lq_replica *replica, uint32_t node)
 }
 
 /* Returns the HELLO as this node would parse it. A node limited to feature level 1 only understands
- * the first format. */
+ * version 1. */
 static struct lq_hello as_read(const struct lq_replica *replica, const struct lq_hello *hello)
 {
     return replica->options.level_max == 1 ? lq_hello_to_v1(hello) : *hello;

@@ -1,5 +1,5 @@
 """Tests a cluster that is upgraded but whose feature level is not yet raised. A proxy can make its healthy nodes
-fall back to the older format (the "first form") of the peer HELLO message."""
+fall back to version 1 of the peer HELLO message."""
 
 import contextlib
 import socket
@@ -93,14 +93,14 @@ class Fallback(UpgradeCase):
             wait_until("its boot number is durable", lambda: (node.status() or {}).get("boot"))
             node.kill()
         self.cluster.start()
-        wait_until("all links have the second form", lambda: not released.see("status")["level"]["not_ready"])
+        wait_until("all links use version 2", lambda: not released.see("status")["level"]["not_ready"])
 
         for node in self.nodes():
             node.proxy.drops = True
         for node in self.nodes():
             node.proxy.cut()
         self.wait_while_all_run(
-            "the nodes of this release link in the first form",
+            "the nodes of this release link with version 1",
             lambda: any({one.id, two.id} in node.proxy.first_form_links for node in (one, two)),
         )
         self.wait_while_all_run("0.2.0 refuses a healthy node", lambda: "is an old copy" in released.story(200))
