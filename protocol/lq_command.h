@@ -29,25 +29,28 @@ struct lq_stamp {
     struct lq_table_limits limits;
 };
 
-/* The values are part of the log format. */
+/* Command types. The numeric values are stored in the log and must not change. */
 enum lq_command_type {
     LQ_COMMAND_ACQUIRE = 1,
     LQ_COMMAND_RELEASE = 2,
     LQ_COMMAND_RENEW = 3,
-    LQ_COMMAND_CANCEL = 4,        /* removes a queued acquire */
-    LQ_COMMAND_EXPIRE = 5,        /* from the leader: a lease has expired */
-    LQ_COMMAND_ORIGIN_OPEN = 6,   /* from the leader: lets a node incarnation submit commands */
-    LQ_COMMAND_ORIGIN_CLOSE = 7,  /* from the leader: undoes ORIGIN_OPEN and drops its waiters */
+    LQ_COMMAND_CANCEL = 4,      /* removes a queued acquire */
+    LQ_COMMAND_EXPIRE = 5,      /* from the leader: a lease has expired */
+    LQ_COMMAND_ORIGIN_OPEN = 6, /* from the leader: lets one run of a node submit commands */
+    /* from the leader: revokes ORIGIN_OPEN and drops that node's waiters */
+    LQ_COMMAND_ORIGIN_CLOSE = 7,
     LQ_COMMAND_FORCE_RELEASE = 8, /* an operator's release; token 0 selects the oldest holder */
     LQ_COMMAND_LOOK = 9,          /* queries the holders of a key; read-only */
-    LQ_COMMAND_ADMIT = 10,       /* from the leader: grants the key to waiters that now have room */
+    /* from the leader: grants the key to waiters that now fit its holder limit */
+    LQ_COMMAND_ADMIT = 10,
     LQ_COMMAND_EXTEND_ONLY = 11, /* a renewal that never shortens the lease */
     LQ_COMMAND_QUARANTINE = 12,  /* from the leader: see enum lq_quarantine_action */
 };
 
-/* The values are part of the log format. */
+/* Actions of a QUARANTINE command. During a quarantine, no lock is granted. The numeric values are
+ * stored in the log and must not change. */
 enum lq_quarantine_action {
-    LQ_QUARANTINE_RESTART = 1,   /* another cluster instance responded: restart the quarantine */
+    LQ_QUARANTINE_RESTART = 1,   /* another copy of the cluster responded, so start over */
     LQ_QUARANTINE_EXPIRE = 2,    /* end the quarantine if its time has elapsed */
     LQ_QUARANTINE_END = 3,       /* an operator ends the quarantine */
     LQ_QUARANTINE_FORCE_END = 4, /* like END, and stop probing the pre-restore cluster */
@@ -71,9 +74,9 @@ struct lq_command {
     struct lq_origin_id origin; /* the submitting node; unused in EXPIRE, ADMIT and QUARANTINE */
     uint64_t seq;               /* numbers the submitting node's commands consecutively */
     uint64_t owner;             /* ACQUIRE: the client's correlation id */
-    uint64_t token;             /* RELEASE, RENEW, EXTEND_ONLY, EXPIRE, FORCE_RELEASE */
-    uint64_t target;            /* CANCEL: `seq` of the acquire to cancel */
-    const uint8_t *key;         /* not owned */
+    uint64_t token;  /* the lock's token in RELEASE, RENEW, EXTEND_ONLY, EXPIRE and FORCE_RELEASE */
+    uint64_t target; /* CANCEL: `seq` of the acquire to cancel */
+    const uint8_t *key; /* not owned */
     /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE: the client's name (lq_holder_name.h); not owned. */
     const uint8_t *name;
     const uint8_t *reason; /* FORCE_RELEASE: the operator's explanation; not owned */

@@ -16,8 +16,8 @@ struct lq_loop_stats {
     struct lq_histogram times; /* CPU times of the measured iterations */
 };
 
-/* Initializes `stats`. If `measures_all` is false, iterations are only sampled and `longest_us` stays 0.
- */
+/* Initializes `stats`. If `measures_all` is false, only a sample of the event loop iterations is
+ * measured, and `stats->longest_us` stays 0. */
 void lq_loop_stats_init(struct lq_loop_stats *stats, bool measures_all);
 
 /* Records the end of an event loop iteration. */

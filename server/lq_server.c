@@ -145,7 +145,9 @@ static void on_timer(uv_timer_t *timer)
 
 static void on_idle(uv_idle_t *idle)
 {
-    (void)idle; /* an active idle handle makes the poll non-blocking; on_check does the work */
+    /* Nothing to do: on_check does the work. The idle handle only keeps libuv from blocking in
+     * poll. */
+    (void)idle;
 }
 
 /* ---- Liveness checks for connections whose failure the kernel may not report. */
@@ -156,7 +158,8 @@ static bool needs_watch(const struct lq_client_conn *conn)
 }
 
 /* Returns true for an active connection that was written to recently. Its liveness check is
- * postponed, because input from the client would make the system calls unnecessary. */
+ * postponed: the client will probably send more input, which proves it alive without extra system
+ * calls. */
 static bool is_in_grace_period(const struct lq_client_conn *conn)
 {
     return !conn->is_blocked && conn->interest != 0 &&

@@ -20,7 +20,7 @@ struct lq_endpoint {
 struct lq_endpoint_address {
     struct sockaddr_storage socket_address;
     socklen_t len;   /* 0 if no address is known */
-    bool is_missing; /* `len` is 0 because the lookup failed, not because it is pending */
+    bool is_missing; /* the DNS lookup failed; false while it is still pending */
     size_t endpoint; /* index of the endpoint that this address belongs to */
 };
 

@@ -33,7 +33,7 @@ void lq_driver_init(struct lq_driver *driver)
     lq_cluster_init(&driver->cluster);
 }
 
-/* ---- Links. */
+/* ---- Links: the socket of each channel. */
 
 static struct lq_driver_link *add_link(struct lq_driver *driver, struct lq_channel *channel)
 {
@@ -180,7 +180,8 @@ static void read_link(struct lq_driver *driver, struct lq_driver_link *link)
     if (link->fd < 0 || lq_core_is_closed(link->channel)) {
         return;
     }
-    /* if the socket is still full, the write fails harmlessly */
+    /* Assume that the socket is writable. If its send buffer is still full, the next write fails
+     * harmlessly. */
     lq_core_writable(core, link->channel);
     if (link->dialing) {
         finish_dial(driver, link);
@@ -279,7 +280,8 @@ static void run_turn(struct lq_driver *driver, bool read_all)
     driver->iteration++;
     read_links(driver, read_all);
     due_ms = lq_core_due_ms(core);
-    if (due_ms > 0 && due_ms <= lq_time_now_ms()) { /* 0 means pending output rather than a timer */
+    /* A `due_ms` of 0 means that output is pending, not that a timer is due. */
+    if (due_ms > 0 && due_ms <= lq_time_now_ms()) {
         read_links(driver, true);
         lq_core_tick(core, lq_time_now_ms());
     }

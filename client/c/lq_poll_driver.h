@@ -57,17 +57,17 @@ void lq_driver_drop(struct lq_driver *driver);
 enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char *text,
                                            struct loquet_why *ret_why);
 
-/* Sets or replaces the resolved endpoints. An address of length 0 stands for a name that is still
- * being resolved. A dial to such an address waits for the next call of this function, and then
- * restarts. */
+/* Sets or replaces the resolved endpoints. An address of length 0 stands for a host name that is
+ * still being resolved. Connecting to such an address is postponed until this function is called
+ * again. */
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
 
 /* Validates and starts a request. See lq_cluster_submit. */
 struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
                                       struct loquet_why *ret_why);
 
-/* Do all work that is possible without blocking. lq_driver_iterate reads only the sockets that were
- * reported ready, and lq_driver_step tries all sockets. */
+/* Both functions do all work that is possible without blocking. lq_driver_iterate reads only the
+ * sockets that were reported ready, while lq_driver_step tries all sockets. */
 void lq_driver_iterate(struct lq_driver *driver);
 void lq_driver_step(struct lq_driver *driver);
 
@@ -77,7 +77,7 @@ bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_o
 /* Returns when the driver must run again even without socket events, or LQ_NEVER. */
 uint64_t lq_driver_due_ms(const struct lq_driver *driver);
 
-/* Marks a socket as possibly readable or writable, so that the next iteration checks it. */
+/* Marks a socket as possibly readable or writable, so that the next lq_driver_iterate checks it. */
 void lq_driver_ready(struct lq_driver_link *link);
 
 /* Returns the descriptors to poll: the caller's `n_own` descriptors, followed by the sockets. The
@@ -85,8 +85,8 @@ void lq_driver_ready(struct lq_driver_link *link);
 struct pollfd *lq_driver_pollfds(struct lq_driver *driver, const struct pollfd *own, size_t n_own,
                                  nfds_t *ret_n);
 
-/* Processes the poll results in the array from lq_driver_pollfds. Sockets may have been opened or
- * closed in the meantime. */
+/* Processes the results of poll(2) in the array that lq_driver_pollfds returned. It is safe to call
+ * even if sockets were opened or closed after the array was built. */
 void lq_driver_polled(struct lq_driver *driver, size_t n_own, nfds_t n);
 
 /* Blocks until a socket or one of the caller's descriptors has an event. */

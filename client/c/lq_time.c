@@ -6,8 +6,8 @@
 #include <sys/timerfd.h>
 #include <time.h>
 
-/* Alarms are normally set early, in case CLOCK_BOOTTIME runs slow. An alarm that is due within
- * SOON_MS is set exactly, and so fires at most a tenth of SOON_MS late. */
+/* Alarms are normally set early, in case CLOCK_BOOTTIME runs up to 10% slow. An alarm that is due
+ * within SOON_MS is not set early, so it may fire up to SOON_MS / 10 late. */
 #define SOON_MS 20
 
 static int64_t read_system(void *context, enum lq_lease_clock_source clock)
@@ -59,7 +59,8 @@ static uint64_t left_ms(uint64_t until_ms)
 
 uint64_t lq_time_as_boottime(uint64_t ends_ms)
 {
-    /* Read this clock first, so that a pause between the two readings makes the result earlier. */
+    /* Read CLOCK_BOOTTIME before the lease clock, so that a pause between the two readings can only
+     * make the result earlier, which is safe. */
     uint64_t boottime_ms = lq_time_boottime_ms();
     return ends_ms == 0 ? 0 : boottime_ms + shorten(left_ms(ends_ms));
 }

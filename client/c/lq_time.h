@@ -7,11 +7,12 @@
 
 #include <stdint.h>
 
-/* Return the time of the lease clock, on which the client bases all decisions. */
+/* These functions return the current time of the lease clock (lq_lease_clock.h). The client bases
+ * all timing decisions on this clock. */
 uint64_t lq_time_now_ms(void);
 uint64_t lq_time_now_us(void);
 
-/* Returns CLOCK_BOOTTIME, whose rate time synchronization may adjust. */
+/* Returns the current CLOCK_BOOTTIME. NTP may speed this clock up or slow it down. */
 uint64_t lq_time_boottime_ms(void);
 
 /* Converts `ends_ms` from the lease clock to CLOCK_BOOTTIME. The result is never later than

@@ -127,7 +127,7 @@ static void release_late_grants(struct acquisition *acquisition)
     }
 }
 
-/* ---- Other requests. */
+/* ---- Requests other than acquires. */
 
 struct lq_request_params lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
                                             uint64_t by_ms)
@@ -264,8 +264,8 @@ static struct lq_operation_outcome acquire_with_retries(struct acquisition *acqu
     return unknown.result == LOQUET_INDETERMINATE ? unknown : outcome;
 }
 
-/* Reports why the lock was not acquired. After a signal, the message is dropped if writing it would
- * block. */
+/* Reports why the lock was not acquired. If a signal interrupted the acquire and printing would
+ * block, nothing is printed. */
 static enum lq_exit report_failure(const struct acquisition *acquisition,
                                    const struct lq_operation_outcome *outcome)
 {
@@ -311,8 +311,8 @@ enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *dri
     if (outcome.result == LOQUET_ACQUIRED) {
         store_grant(ret_held, &params, &outcome);
         if (ret_held->has_stray && !cli->command->runs_command) {
-            /* An unanswered renewal may still shorten the lease. The script that receives the token
-             * could not know that, so do not report success. */
+            /* An unanswered renewal may still reach a server and shorten the lease. The script that
+             * receives the token could not know about this risk, so do not report success. */
             outcome.result = LOQUET_INDETERMINATE;
             outcome.why = LQ_WHY_STRAY;
         } else if (acquisition.signal == 0) {

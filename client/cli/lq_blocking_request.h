@@ -12,14 +12,15 @@
  * LQ_EXIT_OK, or prints the error and returns its exit code. */
 enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver);
 
-/* Acquires the key in the first argument according to the options. Returns LQ_EXIT_OK and fills
- * `ret_held`, or prints the error and returns its exit code. A signal yields LQ_EXIT_SIGNAL plus
- * the signal number, and leaves no lock or queue entry behind. */
+/* Acquires the key given as the first command-line argument, with the options in `cli`. Returns
+ * LQ_EXIT_OK and fills `ret_held`, or prints the error and returns its exit code. If a signal
+ * interrupts the wait, returns LQ_EXIT_SIGNAL plus the signal number, and leaves no lock or queue
+ * entry behind. */
 enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *driver,
                                  const struct lq_signals *signals, struct lq_held_lock *ret_held);
 
-/* Builds the parameters for a release, a renewal or a ping (`held` is NULL), with
- * deadline `by_ms`. */
+/* Builds the parameters for a release, a renewal or a ping, with the deadline `by_ms`. For a ping,
+ * `held` is NULL. */
 struct lq_request_params lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
                                             uint64_t by_ms);
 

@@ -6,10 +6,10 @@ import "time"
 const (
 	maxText    = 1024 // maximum length of a key or name, in bytes
 	maxHolders = 65535
-	maxListed  = 1000 // number of holders that a holder query can index
+	maxListed  = 1000 // a holder query can return only the oldest 1000 holders
 	minLease   = time.Second
 	maxTime    = 24 * time.Hour    // longest wait or lease
-	maxBasic   = 255 * time.Second // longest time that the basic opAcquire and opRenew frames can encode
+	maxBasic   = 255 * time.Second // longest wait or lease that opAcquire and opRenew frames can encode
 )
 
 // Defaults, the same as in the command-line client.
@@ -23,17 +23,18 @@ const (
 const (
 	callTimeout    = 5 * time.Second         // timeout of every call that does not wait in a queue
 	deadlineMargin = 1250 * time.Millisecond // how long to wait for a response after canceling an acquire at its deadline
-	cancelMargin   = 500 * time.Millisecond  // replaces deadlineMargin when the caller has given up on the acquire
-	// minimum wait before trying another server; a lost packet costs 200 ms or more
+	cancelMargin   = 500 * time.Millisecond  // how long to wait for a response after the caller cancels an acquire
+	// minimum wait for a response before trying another server; a lost packet costs 200 ms or more
 	minAttemptTimeout  = 500 * time.Millisecond
 	holderQueryTimeout = 250 * time.Millisecond // timeout for finding the holder after a failed acquire
 	closeTimeout       = 2 * time.Second        // how long Close waits for pending calls and releases
-	// a long lease is first acquired for this time and then extended (the "start with a short lease" rule)
+	// A long lease is first acquired for this duration and then extended, so that a lost grant does not block the lock
+	// for long (the "start with a short lease" rule).
 	firstLease = time.Minute
 	// longest renewal interval, which bounds how long a forced release goes unnoticed
 	maxRenewGap = time.Minute
 	maxRetryGap = 10 * time.Second // longest delay after a failed renewal
-	// timers stop while the machine is suspended, so recheck the lease clock this often
+	// longest timer delay; timers stop while the machine is suspended, so the lease clock must be read this often
 	maxTimerDelay = time.Second
 	century       = 36500 * maxTime // stands in for "no deadline"
 )
@@ -42,17 +43,17 @@ const (
 const (
 	maxEndpoints = 16 // a cluster has at most nine members
 	maxAddresses = 32 // per host name
-	// maximum waiting acquires per connection; bounded because closing it aborts all of them
+	// maximum number of waiting acquires per connection; closing the connection to abort one aborts them all
 	waitsPerConn     = 8
 	maxDials         = 16               // concurrent dials to a healthy server; far below its listen backlog
-	maxBatch         = 16 << 10         // bytes per write; every request in a batch counts as sent
+	maxBatch         = 16 << 10         // maximum bytes per write; all requests in a write count as sent
 	dialTimeout      = 2 * time.Second  // connect timeout; allows for one lost SYN
 	probeTimeout     = time.Second      // how long to wait for a handshake before trying the next server
 	handshakeTimeout = 10 * time.Second // how long a server may queue a TLS handshake
 	keepAlive        = 5 * time.Second  // TCP keepalive interval; idle connections are not pinged
 	pingAfter        = 2 * time.Second  // a server that owes a response is pinged after this much silence
 	pingTimeout      = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
-	// if connections report different instance IDs, each has this long to respond to a ping
+	// if connections report different cluster instance IDs, each server has this long to respond to a ping
 	instanceCheck   = 2 * time.Second
 	instancePoll    = 5 * time.Millisecond   // polling interval while waiting for the pongs during instanceCheck
 	idleTimeout     = 10 * time.Second       // how long a spare connection is kept
@@ -61,5 +62,5 @@ const (
 	maxBackoff      = time.Second
 	tlsBackoff      = time.Second            // backoff after a certificate was rejected
 	reconnectJitter = 250 * time.Millisecond // waiters spread their TLS handshakes over this time after a server fails
-	lookupGap       = time.Second            // minimum interval between DNS lookups of a name whose servers fail
+	lookupGap       = time.Second            // minimum interval between DNS lookups of a host name that is unreachable
 )

@@ -20,11 +20,12 @@ import (
 type request struct {
 	requestFrame
 	deadline time.Time // the request is not sent after this time, and an acquire stops waiting at this time
-	once     bool      // fail as soon as every server has failed once
+	once     bool      // try each server only once, instead of retrying until the deadline
 	// if an extend-only renewal leaves a longer lease than requested, send a plain renewal to shorten it
 	mustShorten bool
-	noResend    bool // do not resend if it may have been executed; set on the plain renewal that mustShorten triggers
-	tries       int  // number of earlier attempts in the same call
+	// Do not resend the request if it may have been executed. Set on a renewal that is sent to shorten a lease.
+	noResend bool
+	tries    int // number of earlier attempts in the same call
 
 	done      chan struct{}
 	since     uint64 // value of pool.failures when the request was submitted
@@ -45,7 +46,8 @@ func (r *request) class() connClass {
 	return immediateClass
 }
 
-// await waits until r is done, the maximum time has passed, or a stop channel is closed. It reports whether r is done.
+// await waits until r is done, the duration maximum has passed, or stop or stopToo is closed. It reports whether r is
+// done.
 func (r *request) await(maximum time.Duration, stop, stopToo <-chan struct{}) bool {
 	timer := time.NewTimer(maximum)
 	defer timer.Stop()
@@ -150,7 +152,7 @@ func (p *pool) abandon(r *request) {
 		return
 	}
 	r.conn.abandon(r)
-	if r.acquires() { // The server did not respond within the cancel margin.
+	if r.acquires() { // The server did not respond to the cancellation in time, so stop using it.
 		p.drainServer(r.conn.server)
 	}
 }

@@ -162,7 +162,7 @@ func dialError(e endpoint, err error) *Error {
 	)
 	detail := err
 	if errors.As(err, &op) {
-		detail = op.Err // the inner error does not repeat the addresses
+		detail = op.Err // unlike op, the inner error does not repeat the network addresses
 		if text, ok := alerts[strings.TrimPrefix(detail.Error(), "tls: ")]; ok && op.Op == "remote error" {
 			return fail(ErrTLS, "%s %s", e, text).because(err)
 		}

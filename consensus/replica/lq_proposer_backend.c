@@ -45,7 +45,8 @@ static void backend_submit(struct lq_backend *backend, struct lq_request *reques
     lq_list_init(&request->in_timer);
     request->is_overdue = request->is_followed = false;
     if (request->op == LQ_OP_ACQUIRE && request->wait_ms > 0) {
-        lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0); /* the wait starts now */
+        /* Tell the session that the acquire is now waiting and can be canceled. */
+        lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0);
     }
     if (replica->proposer.n_held == 0 && can_number(replica)) {
         lq_proposer_number_request(replica, request);
@@ -95,10 +96,10 @@ static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
                                                                             : LQ_ANSWER_REFUSED;
 }
 
-/* Rejects the requests that wait to be submitted (`held`) while this node is not ready, so that
- * clients that understand the rejection can try another server. Responses for one token must stay
- * in order, so a request stays held if a leader may have seen an earlier request for the same
- * token. */
+/* While this node is not ready, rejects the requests that wait to be submitted (`proposer->held`),
+ * so that their clients can try another server. Two kinds of request keep waiting: those whose
+ * client does not understand a FAILED response, and those that follow a request for the same token
+ * that a leader may have seen. The latter keeps the responses for one token in order. */
 static void reject_held(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
@@ -159,7 +160,7 @@ static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
 
 static void backend_end(struct lq_backend *backend)
 {
-    (void)backend; /* lq_replica_flush sends the batch after lq_hub_iterate */
+    (void)backend; /* nothing to do: lq_replica_flush sends the batched commands later */
 }
 
 static bool backend_take(struct lq_backend *backend, struct lq_answer *ret_answer)

@@ -95,7 +95,7 @@ void lq_instance_quarantine(struct lq_apply *apply)
     }
 }
 
-/* ---- The longest lease. */
+/* ---- Finding the longest lease of any holder or waiter. */
 
 static void update_longest(uint32_t *longest_ms, uint16_t length)
 {

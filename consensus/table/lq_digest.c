@@ -46,8 +46,8 @@ static uint64_t digest_of_name(const struct lq_table *table, uint32_t number)
     return name == NULL ? 0 : name->digest;
 }
 
-/* Writes a lease in whole seconds as one byte, to match the digest of feature level 1. Any other
- * lease is written as 0 here, and mix_new_fields covers it instead. */
+/* Writes the lease length as one byte, as the digest of feature level 1 does. A lease that is not a
+ * whole number of seconds up to 255 is written as 0, and mix_new_fields hashes it instead. */
 static void write_length(struct lq_writer *writer, uint16_t length)
 {
     lq_write_u8(writer, length <= LQ_SECONDS_MAX ? (uint8_t)length : 0);
@@ -62,8 +62,8 @@ static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, 
            lq_map_hash_u64(~((uint64_t)length << 16 | limit));
 }
 
-/* The fields of feature level 2 are hashed only if they are set, so raising the level requires no
- * rehashing. */
+/* The fields that feature level 2 added are hashed only if they are set, so existing grants keep
+ * their hashes when the feature level is raised. */
 uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant)
 {
     const struct lq_lock *lock = lq_grant_lock(grant);

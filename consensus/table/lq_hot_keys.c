@@ -1,7 +1,7 @@
-/* A window records every acquire until it is full. It then drops half of its samples and halves the
- * sampling rate, so every sample represents `stride` acquires. The gaps between samples are
- * randomized, because clients often cycle through their keys and a fixed gap would miss some of
- * them. */
+/* Acquires are sampled in time windows. Each window records every acquire until its sample array is
+ * full. It then drops half of its samples and halves the sampling rate, so every sample represents
+ * `window->stride` acquires. The number of acquires between two samples is randomized, because
+ * clients often cycle through their keys and a fixed interval would miss some keys. */
 #include "lq_hot_keys.h"
 
 #include "lq_limits.h"
@@ -33,7 +33,7 @@ struct window {
 
 struct lq_hot {
     uint64_t skip;   /* number of acquires to skip before the next sample */
-    uint64_t end_ms; /* end of the current window */
+    uint64_t end_ms; /* end of the current sampling window */
     uint64_t n_draws;
     struct window windows[2];
 };

@@ -29,7 +29,7 @@ struct lq_hot_key {
 
 struct lq_hottest {
     uint64_t from_ms; /* start of the period covered */
-    bool is_exact;    /* false if sampled; keys with too few samples are then omitted */
+    bool is_exact; /* false if acquires were sampled, in which case rarely seen keys are omitted */
     size_t n;
     struct lq_hot_key keys[LQ_HOT_KEYS]; /* most frequently acquired first */
 };

@@ -176,7 +176,7 @@ void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_
     add_sharer(apply, lock, grantee);
 }
 
-/* Returns true if the first waiter can be granted. */
+/* Returns true if the lock can now be granted to its first waiter. */
 static bool may_enter(const struct lq_apply *apply, const struct lq_lock *lock)
 {
     if (LQ_PLANTED(LQ_PLANT_LIMIT_FORGOTTEN) && apply->command->type == LQ_COMMAND_CANCEL &&

@@ -42,13 +42,14 @@
 
 struct lq_snapshot;
 
-/* Starts a snapshot of the table's current state, and appends the header and the origins to `out`.
- * A table can have only one snapshot in progress. Call lq_snapshot_end before freeing the table. */
+/* Starts a snapshot of the table's current state. Appends the header and the origins (the nodes
+ * that submit commands) to `out`. A table can have only one snapshot in progress. Call
+ * lq_snapshot_end before freeing the table. */
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out);
 
-/* Appends up to `budget` more locks to `out`, where 8 waiters count as one lock, and appends the
- * trailer after the last lock. The caller may drain `out` between calls. Returns true once the
- * snapshot is complete. */
+/* Appends up to `budget` more locks to `out`. Every 8 waiters count as one more lock against the
+ * budget. The trailer follows the last lock. The caller may drain `out` between calls. Returns true
+ * once the snapshot is complete. */
 bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_buffer *out);
 
 /* Frees `snapshot`, which may be incomplete or NULL. */

@@ -20,9 +20,9 @@ static void raise_suspended(struct lq_lease_clock *lease_clock, int64_t suspende
     }
 }
 
-/* Measures how long the machine has been suspended in total. The sample gets the timestamp
- * `raw_ns`, which was read beforehand, so a sample during which the thread was preempted is stale
- * at once. Returns a new reading of the raw clock. */
+/* Measures how long the machine has been suspended in total, and returns a new reading of the raw
+ * clock. The sample is timestamped with `raw_ns`, which the caller read beforehand. If the thread
+ * is preempted while sampling, the sample therefore already counts as stale and is taken again. */
 static int64_t sample(struct lq_lease_clock *lease_clock, int64_t raw_ns,
                       lq_lease_clock_read_fn *read, void *context)
 {

@@ -16,7 +16,7 @@ struct lq_admin_response lq_admin_web_ui(const struct lq_admin_request *request)
                                       .policy = lq_page_policy};
 }
 
-/* ---- Probes. */
+/* ---- Liveness and readiness probes. */
 
 struct lq_admin_response lq_admin_livez(const struct lq_admin_request *request)
 {
@@ -248,7 +248,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     return (struct lq_admin_response){.status = MHD_HTTP_OK, .json = object};
 }
 
-/* ---- The "as_of" field of responses about locks. */
+/* ---- The "as_of" field, which says how current a response about locks is. */
 
 struct lq_moment lq_admin_now(const struct lq_node_view *view)
 {

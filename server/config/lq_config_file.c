@@ -19,7 +19,7 @@
 struct file {
     char path[2 * LQ_CONFIG_TEXT];
     unsigned depth;                /* include depth; 0 for the --config file */
-    char text[FILE_BYTES_MAX + 2]; /* two extra bytes, as lq_conf_begin requires */
+    char text[FILE_BYTES_MAX + 2]; /* plus the NUL and one spare byte for lq_conf_begin */
     config_t config;
 };
 

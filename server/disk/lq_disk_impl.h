@@ -27,11 +27,11 @@
 
 struct lq_disk_op {
     struct lq_list in_queue; /* in a worker's queue, the finished list or the free list */
-    struct lq_effect effect; /* `effect.bytes` is not used */
+    struct lq_effect effect; /* what to do; its data is in `bytes` below, not in `effect.bytes` */
     uint8_t *bytes;          /* owned: the data to write, or the buffer to read into */
     size_t capacity;
-    /* The outcome. */
-    /* if false, nothing is reported and the operation goes back to the free list */
+    /* The outcome of the operation follows. */
+    /* if false, the operation goes back to the free list without reporting a result */
     bool has_result;
     struct lq_disk_result result;
     uint64_t took_us;
@@ -55,7 +55,7 @@ struct lq_disk_worker {
     pthread_mutex_t mutex; /* guards the fields below */
     pthread_cond_t wake;
     struct lq_list queue;
-    bool is_poked; /* `idle` should be called again */
+    bool is_poked; /* the worker should call its `idle` function again */
 };
 
 /* The segment that is being written. Owned by the journal worker, or by the io_uring path while
@@ -65,7 +65,7 @@ struct lq_disk_journal {
     uint64_t number, bytes;   /* number and size of the open segment */
     uint64_t n_writes;        /* writes since an existing segment was reopened */
     bool is_spare_due;        /* preallocation of the next segment has not been requested yet */
-    bool needs_separate_sync; /* see lq_file_write_durable */
+    bool needs_separate_sync; /* the kernel or file system cannot write and sync in one call */
 };
 
 /* The spare file: a preallocated file that becomes the next journal segment. Owned by the files
@@ -126,19 +126,19 @@ void lq_disk_worker_add(struct lq_disk_worker *worker, struct lq_disk_op *op);
 void lq_disk_worker_poke(struct lq_disk_worker *worker);
 
 /* Decides whether the worker should repeat a call that returned `error` (0 for success). If the
- * disk is full, reports that to the loop, sleeps and returns true, unless the workers are being
- * stopped. Use this only for calls that redo all of their work, never for a bare sync
+ * disk is full, notifies the event loop, sleeps and returns true. Returns false if the workers are
+ * being stopped. Use this only for calls that redo all of their work, never to repeat just a sync
  * (docs/decisions/0016). */
 bool lq_disk_worker_retry(struct lq_disk_worker *worker, int error);
 
-/* Removes a file. On a full copy-on-write file system even that needs space, in which case this
- * waits. Returns 0 or an errno. */
+/* Removes a file. A copy-on-write file system needs free space even for a removal, so this function
+ * waits for space if necessary. Returns 0 or an errno. */
 int lq_disk_worker_remove(struct lq_disk_worker *worker, const char *name);
 
 /* Waits for the worker's thread to exit. disk->is_stopping must already be set. */
 void lq_disk_worker_join(struct lq_disk_worker *worker);
 
-/* ---- lq_disk.c. */
+/* ---- lq_disk.c: reporting results to the event loop. */
 
 /* Appends an operation to the finished list and wakes the loop. */
 void lq_disk_finish(struct lq_disk *disk, struct lq_disk_op *op);
@@ -162,7 +162,7 @@ void lq_disk_snapshots_execute(struct lq_disk *disk, struct lq_disk_op *op);
 /* Completes a WRITE that started at `start_us` and is now durable. */
 void lq_disk_journal_written(struct lq_disk *disk, struct lq_disk_op *op, uint64_t start_us);
 
-/* Does one step of preallocating the spare file, if one was requested. */
+/* Preallocates one more part of the spare file (the next journal segment), if one was requested. */
 uint64_t lq_disk_spare_idle(struct lq_disk *disk);
 
 /* ---- lq_disk_uring.c. Without io_uring, all functions but lq_disk_uring_write are no-ops. */
@@ -171,8 +171,8 @@ uint64_t lq_disk_spare_idle(struct lq_disk *disk);
  * `end`. */
 void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end);
 
-/* Starts a WRITE while the journal worker is idle. Returns false if the worker must do this write
- * instead. */
+/* Starts a journal WRITE through io_uring. The journal worker must be idle. Returns false if the
+ * worker must do this write instead. */
 bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op);
 
 /* These functions finish the write in flight. lq_disk_uring_poll does so only if the write has

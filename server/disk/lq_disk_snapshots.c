@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- Names. */
+/* ---- Snapshot file names. */
 
 static void part_name(const struct lq_snapshot_name *name, char ret_name[LQ_DATADIR_NAME])
 {

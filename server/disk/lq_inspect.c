@@ -27,7 +27,7 @@ struct inspection {
     enum status status;
 };
 
-/* ---- Values. */
+/* ---- Helpers that add JSON values. */
 
 static void put(json_t *object, const char *key, json_t *value)
 {

@@ -7,14 +7,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* How long a new incoming connection waits for a competing connection to close. This exceeds any
- * round-trip time, so if the peer abandoned the competing connection, its close has arrived by
+/* How long a new incoming connection waits for another connection to the same peer to close. This
+ * exceeds any round-trip time, so if the peer has closed the other connection, this node knows by
  * then. */
 #define LQ_LINK_POLICY_HOLD_MS 1000
 
-/* Data that arrives on the existing link this long after the new connection's HELLO proves that the
- * link is alive. A peer closes its link before dialing again, so any data left on a dead link has
- * been read by then. */
+/* The existing link counts as alive if it receives data at least this long after the new
+ * connection's HELLO. Earlier data proves nothing: a peer closes its link before dialing again, but
+ * data may still be unread on the dead link. */
 #define LQ_LINK_POLICY_ALIVE_MS 100
 
 enum lq_link_policy {
@@ -27,7 +27,7 @@ enum lq_link_policy {
 struct lq_link_policy_state {
     uint32_t node, peer; /* this node's id and the peer's */
     uint64_t boot;       /* boot counter in the new connection's HELLO */
-    uint64_t waited_ms;  /* time since that HELLO arrived */
+    uint64_t waited_ms;  /* time since the new connection's HELLO arrived */
     bool is_linked;      /* a link to the peer already exists */
     uint64_t link_boot;  /* boot counter in the existing link's HELLO */
     /* the existing link has received data since the new HELLO; see LQ_LINK_POLICY_ALIVE_MS */
@@ -72,7 +72,7 @@ struct lq_limiter {
 bool lq_limiter_allows(struct lq_limiter *limiter, const char *key, uint64_t now_ms,
                        uint64_t period_ms);
 
-/* Returns whether `key` was logged and its period has not expired. */
+/* Returns whether a message with `key` was logged recently enough that a repeat is suppressed. */
 bool lq_limiter_knows(const struct lq_limiter *limiter, const char *key, uint64_t now_ms);
 
 #endif

@@ -27,7 +27,7 @@ import lqpki
 import lqwire
 
 IDLE, STRANGERS = 1000, 500
-SETTLE_S = 5  # longer than the server delays a refusal
+SETTLE_S = 5  # pause before measuring; longer than the server's delay in refusing a certificate
 REFUSED = 'loquet_refused_connections_total{port="client"}'
 
 

@@ -152,7 +152,7 @@ class NodeSelection(FakeNodeCase):
             return all((answer["admin"], answer["outdated"]) == (node.admin, is_outdated) for answer in answers)
 
         def assert_preferred(node, is_outdated, what):
-            # Retry once: if the machine stalls and the node responds 300 ms late, the CLI rightly chooses another.
+            # Retry once: if the machine stalls and the node responds 300 ms late, the CLI rightly picks another node.
             self.assertTrue(always_chosen(node, is_outdated) or always_chosen(node, is_outdated), what + " is not preferred")
 
         first, second, leader = self.start_fakes("follower", "follower", "leader")

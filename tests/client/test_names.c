@@ -105,7 +105,8 @@ static size_t count_lookups(void)
     return n;
 }
 
-/* Unblocks the lookup of a closed client, and checks that its thread exits. */
+/* Unblocks the hanging DNS lookup that a closed client left behind, and checks that the lookup's
+ * thread exits. */
 static void end_lookup(void)
 {
     uint64_t began_ms = loquet_now_ms();

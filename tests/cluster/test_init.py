@@ -123,7 +123,7 @@ class Init(Case):
         self.assertStates([node], "awaits_init")
 
     def test_it_is_refused_while_later_members_run(self):
-        """The operator lists only the empty nodes, and runs init immediately after starting them."""
+        """Init is refused even if it lists only the empty nodes and runs immediately after they start."""
         self.start(self.first)
         created = self.init(self.first)["cluster_id"]
         later = self.grow(4, 5)

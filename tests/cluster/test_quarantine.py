@@ -1,5 +1,5 @@
 """Tests that a restored cluster grants no locks until the old cluster's leases have expired. It also must grant none
-while another instance of the cluster still responds.
+while a node of the old cluster still responds.
 """
 
 import os

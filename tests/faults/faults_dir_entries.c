@@ -57,8 +57,8 @@ static uint64_t create_backup(const char *path)
     return backup;
 }
 
-/* Lets the next sync of the parent directory of `path` also persist entries that an earlier failed
- * sync dropped. Any change to a directory causes it to be written again. */
+/* Marks the parent directory of `path` as changed. A changed directory is written again in full, so
+ * its next sync also persists the entries that an earlier failed sync dropped. */
 static void dirty_parent(const char *path)
 {
     char dir[LQ_FAULTS_PATH];
@@ -103,7 +103,7 @@ static bool is_root(const struct lq_faults_file *file)
     return strcmp(file->path, ".") == 0;
 }
 
-/* ---- Opening. */
+/* ---- Opening and creating files. */
 
 static int open_new(int at, const char *path, int flags, mode_t mode)
 {
@@ -123,8 +123,8 @@ static int open_new(int at, const char *path, int flags, mode_t mode)
     return fd;
 }
 
-/* Opens an existing file with O_TRUNC. The layer truncates the file itself, so that the old
- * contents are logged first. */
+/* Opens an existing file with O_TRUNC. The truncation is done here rather than by open(2), so that
+ * the old contents are saved in the undo log first. */
 static int open_truncated(int at, const char *path, int flags)
 {
     int fd = (int)lq_faults_raw(SYS_openat, at, path, flags & ~O_TRUNC, 0);
@@ -165,7 +165,7 @@ int lq_faults_open(int at, const char *path, int flags, mode_t mode)
     return fd;
 }
 
-/* ---- Removing. */
+/* ---- Removing files. */
 
 static bool is_directory(const struct lq_faults_file *file)
 {

@@ -155,7 +155,8 @@ static bool needs_space(const struct lq_faults_file *file, uint64_t offset, uint
     return st.st_blocks * 512 < st.st_size && has_hole(file->reader, offset, len) == 1;
 }
 
-/* Applies the fault rules to an allocation. A rule may stall, so the lock is released first. */
+/* Applies the fault injection rules to a disk space allocation. A rule may block the thread, so
+ * lq_faults_lock is not held while the rules run. */
 static int inject_allocation(int fd, enum lq_faults_op op, off_t offset, size_t len)
 {
     struct lq_faults_file file;
@@ -177,8 +178,8 @@ static int fail(int error)
     return -1;
 }
 
-/* Syncs the file, or injects a sync failure, and updates the undo records in `scope`. The scope was
- * determined before the sync, so it does not cover concurrent writes. */
+/* Syncs the file, or injects a sync failure, and marks the undo records in `scope` as durable or
+ * lost. The scope was determined before the sync, so it does not cover concurrent writes. */
 static int sync_scope(int fd, bool only_data, const char *path, const struct lq_faults_scope *scope)
 {
     if (lq_faults_skips_sync()) {
@@ -245,7 +246,7 @@ static off_t offset_of(const struct lq_faults_write_args *args, const struct lq_
 /* Passes the first `len` bytes of the write to the kernel, without the sync flags. */
 static ssize_t pass_on(const struct lq_faults_write_args *args, size_t len)
 {
-    static struct iovec cut[IOV_MAX]; /* protected by the lock */
+    static struct iovec cut[IOV_MAX]; /* protected by lq_faults_lock */
     int count = 0;
     for (size_t left = len; left > 0 && count < args->count; count++) {
         cut[count] = args->parts[count];
@@ -272,8 +273,9 @@ static size_t len_without_growth(const struct lq_faults_file *file, off_t at, si
     return needs_space(file, (uint64_t)at, within) ? 0 : within;
 }
 
-/* Logs and performs a write. Sets `ret_scope` to the range that a sync of this write would make
- * durable. `is_full` simulates a full disk. The caller must hold the lock. */
+/* Records a write in the undo log and performs it. Sets `ret_scope` to the range that a sync of
+ * this write would make durable. `is_full` simulates a full disk. The caller must hold
+ * lq_faults_lock. */
 static ssize_t write_locked(const struct lq_faults_write_args *args,
                             const struct lq_faults_file *file, bool is_full,
                             struct lq_faults_scope *ret_scope)
@@ -328,7 +330,7 @@ ssize_t lq_faults_write(const struct lq_faults_write_args *args, struct lq_fault
     return n;
 }
 
-/* ---- Sizes. */
+/* ---- Truncating and preallocating files. */
 
 int lq_faults_truncate(int fd, off_t length)
 {

@@ -63,7 +63,7 @@ static struct lq_frame frame_of(const json_t *json)
     return frame;
 }
 
-/* ---- One vector. */
+/* ---- Checking a single test vector. */
 
 static const char *check_frame(const struct lq_direction *direction,
                                const struct golden_bytes *bytes, const json_t *json)

@@ -50,7 +50,7 @@ class Upgrade(PackageCase):
         self.assertEqual(node.running_version(), "0.1.0", said)
 
     def hold_back(self, node):
-        """Checks each condition under which a node must not be restarted."""
+        """Checks each condition under which a package upgrade or loquet-restart must not restart a node."""
         pid = node.show("MainPID")
         node.sh("printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d")
         follow(node, "Upgrade", 0)
@@ -66,7 +66,7 @@ class Upgrade(PackageCase):
         self.assertIn("point to different clusters", node.sh("LOQUET_ENDPOINTS=127.0.0.1:7321 loquet-restart loquetd", 1))
         self.nodes[2].sh("echo ExecStartPre=false >>/run/systemd/system/loquetd.service.d/slow.conf && systemctl daemon-reload")
         self.assertIn("the cluster has not fully recovered", self.nodes[2].sh("loquet-restart", 1))
-        # the node stays stopped
+        # Reinstalling the package leaves the stopped node stopped.
         self.nodes[2].sh("systemctl stop loquetd && systemctl revert loquetd && dpkg --install loquetd_*.deb")
         self.assertRegex(node.sh("loquet-restart --patience 1 loquetd", 1), "not all members are ready: .*10.0.0.3")
         self.nodes[2].sh("systemctl start loquetd")

@@ -1,6 +1,7 @@
 /* Checks lease durations in real time. The exact start of a lease is unknown, but it has two
- * bounds. The lease starts after clients sent all requests that precede it in the log, and before
- * any node applies its entry. The checks use these bounds, so they raise no false alarms. */
+ * bounds. It is no earlier than the sending of any request that precedes the grant in the log, and
+ * no later than the moment when a node first applies the grant's entry. The checks use these
+ * bounds, so they raise no false alarms. */
 #include "lq_entry.h"
 #include "lq_heap.h"
 #include "lq_journal.h"
@@ -42,8 +43,8 @@ static void begin_lease(struct sim_checks *checks, const struct sim_fact *fact)
     grant->due_ms = 0;
 }
 
-/* Returns whether there has been no fault, node start, node stop or election since the time `us` -
- * SETTLE_US. */
+/* Returns whether the last fault, node start, node stop or election, if any, was more than
+ * SETTLE_US before the time `us`. */
 static bool was_quiet_since(const struct sim_checks *checks, uint64_t us)
 {
     return !checks->is_disturbed || checks->disturbed_us + SETTLE_US < us;

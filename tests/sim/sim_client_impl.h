@@ -43,7 +43,7 @@ struct sim_client {
     struct lq_list links; /* the current connection and any that are still closing */
     struct sim_hold *holds;
     size_t n_holds, cap_holds;
-    uint64_t old_tokens[4]; /* tokens of locks that it held earlier */
+    uint64_t old_tokens[4]; /* tokens of locks that the client held earlier */
     uint32_t old_keys[4];
     unsigned n_old;
 };
@@ -87,8 +87,8 @@ bool sim_client_chance(struct sim_clients *clients, unsigned percent);
 void sim_client_act(struct sim_client *client);
 
 /* If a short-lease acquire has had no response for the length of its lease, sends another acquire
- * for the same key. This covers the case where the first acquire is in the log but uncommitted, and
- * its lease has already ended. */
+ * for the same key. This exercises the case where the first acquire is in the log but still
+ * uncommitted when its lease ends. */
 void sim_client_repeat_acquire(struct sim_client *client);
 
 /* Shuts the client down gradually in the fault-free phase. Each call may cancel some acquires, and
@@ -139,7 +139,8 @@ void sim_client_request_failed(struct sim_client *client, const struct sim_pendi
  * the time at which the next one is due. */
 uint64_t sim_client_service_holds(struct sim_client *client, bool is_last);
 
-/* ---- sim_client_probe.c */
+/* ---- sim_client_probe.c: liveness probes, which check that nodes serve clients after faults stop.
+ */
 void sim_clients_probe(struct sim *sim, void *of_clients);
 void sim_clients_end_probes(struct sim_clients *clients);
 

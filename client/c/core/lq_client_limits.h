@@ -2,26 +2,26 @@
 #ifndef LQ_CLIENT_LIMITS_H
 #define LQ_CLIENT_LIMITS_H
 
-#include "lq_heap.h" /* LQ_NEVER */
+#include "lq_heap.h" /* for LQ_NEVER */
 
 /* Timeout for releases, renewals, pings and acquires without a wait (the "one attempt without a
  * wait" rule in docs/protocol.md). */
 #define LQ_TRANSPORT_MS 5000
 
-/* How long to wait for a response after sending CANCEL at the deadline (the "cancel at the
- * deadline" rule). */
+/* When a waiting acquire reaches its deadline, the client sends CANCEL and waits this long for the
+ * response (the "cancel at the deadline" rule in docs/protocol.md). */
 #define LQ_RESPONSE_MARGIN_MS 1250
 
 /* How long to wait for a response after the caller cancels. It is short because a person may be
  * waiting, and a live server responds in milliseconds. */
 #define LQ_CANCEL_MARGIN_MS 500
 
-/* Total time allowed for remaining work, such as cleanup releases, when a client is closed. Calls
- * in progress finish within their own, shorter margins. */
+/* Total time allowed for remaining work, such as releasing unwanted grants, when a client is
+ * closed. Calls in progress have their own, shorter timeouts. */
 #define LQ_CLOSE_MS 2000
 
-/* Timeout for a cleanup release while the client is closing, since the caller of close
- * is waiting. */
+/* Timeout for releasing an unwanted grant while the client is closing. It is short because the
+ * application is waiting for the close to finish. */
 #define LQ_CLEANUP_RELEASE_MS 1250
 
 /* A channel that expects a response sends a PING after LQ_PING_AFTER_MS of silence, and is closed
@@ -30,16 +30,18 @@
 #define LQ_PING_AFTER_MS   2000
 #define LQ_PING_TIMEOUT_MS 5000
 
-/* When connections lead to two different cluster instances, each one is pinged and must respond
- * within this time. This allows for several lost packets, and is well within LQ_TRANSPORT_MS. */
+/* If two connections report different cluster instance IDs, the client pings both servers, and each
+ * must respond within this time. This allows for several lost packets, and is well within
+ * LQ_TRANSPORT_MS. */
 #define LQ_INSTANCE_CHECK_MS 2000
 
 /* The maximum number of waiting acquires per connection. If one of them has to be aborted by
  * closing the connection, the others fail too. 1,000 waiting acquires need 125 connections. */
 #define LQ_CHANNEL_WAITS 8
 
-/* How long idle connections for waiting acquires stay open, and how many. This suits a caller that
- * acquires in a loop, without burdening the server. */
+/* Connections used for waiting acquires are kept for reuse: how long an idle one stays open, and
+ * how many may be idle. This suits a caller that acquires in a loop, without burdening the server.
+ */
 #define LQ_CHANNEL_IDLE_MS  10000
 #define LQ_CHANNEL_IDLE_MAX 2
 
@@ -57,16 +59,17 @@
 #define LQ_DIAL_MS 2000
 
 /* Timeout for the handshake PING on a new connection, if there are other addresses to try. A live
- * server responds in milliseconds. This allows for two retransmissions, after 200 ms and a further
- * 400 ms. An acquire without a wait can still try four frozen servers within LQ_TRANSPORT_MS. */
+ * server responds in milliseconds, and the timeout allows for two TCP retransmissions, after 200 ms
+ * and a further 400 ms. A non-waiting acquire can still try four frozen servers within
+ * LQ_TRANSPORT_MS. */
 #define LQ_PROBE_TIMEOUT_MS 1000
 
-/* An unanswered release or renewal fails over to another connection after a third of its timeout.
- * It waits at least this long, because one lost packet costs at least 200 ms. */
+/* An unanswered release or renewal moves to another connection after a third of its timeout, but
+ * never sooner than this, because one lost packet costs at least 200 ms. */
 #define LQ_RESPONSE_MIN_MS 500
 
-/* Bounds of the exponential backoff between rounds of trying all addresses. The minimum suits a
- * one-second lease. */
+/* Bounds of the exponential backoff after all addresses have failed. The minimum is short enough to
+ * reconnect within a one-second lease. */
 #define LQ_BACKOFF_MIN_MS 20
 #define LQ_BACKOFF_MAX_MS 1000
 
@@ -106,15 +109,15 @@
  * servers allow. */
 #define LQ_HANDSHAKE_MS 10000
 
-/* How long a server may take to verify the client's certificate before another address is tried. A
- * server that got this far in the handshake is busy rather than frozen. This is half of
- * LQ_TRANSPORT_MS, so an acquire without a wait has the other half for the next server. */
+/* How long the client waits for a server to verify its certificate before it tries another address.
+ * A server that got this far in the handshake is busy rather than frozen. The value is half of
+ * LQ_TRANSPORT_MS, which leaves a non-waiting acquire the other half for the next server. */
 #define LQ_TLS_VERIFY_MS 2500
 
 /* Backoff before redialing an address after a certificate was rejected, with 25% jitter. */
 #define LQ_TLS_BACKOFF_MS 1000
 
-/* The maximum random delay before reconnecting for waiting acquires after a connection is lost. The
+/* After a connection is lost, waiting acquires reconnect after a random delay of at most this. The
  * delay lets a server first complete the handshakes of a few hundred clients that need to renew. */
 #define LQ_JITTER_MS 250
 
@@ -150,7 +153,8 @@
 #define LQ_KILL_MARGIN_MIN_MS 100
 #define LQ_KILL_MARGIN_MAX_MS 1000
 
-/* SIGTERM precedes SIGKILL by a fifth of the lease, within these bounds. */
+/* Bounds of the grace period between sending SIGTERM and SIGKILL to the work that a lock protects.
+ * Within the bounds, the period is a fifth of the lease. */
 #define LQ_GRACE_MIN_MS 200
 #define LQ_GRACE_MAX_MS 10000
 

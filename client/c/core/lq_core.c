@@ -160,7 +160,7 @@ void lq_core_shut(struct lq_core *core, uint64_t now_ms)
         lq_lease_end(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer));
     }
     at = core->all.next;
-    while (at != &core->all) { /* each iteration frees at most the current request */
+    while (at != &core->all) { /* the body may free the current request, but no other */
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
         bool is_cleanup = request->role == LQ_OPERATION_CLEANUP;
         at = at->next;
@@ -301,7 +301,7 @@ static void close_idle(struct lq_core *core)
 struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
 {
     close_idle(core);
-    lq_free(core->forgotten); /* the channel that the previous call returned */
+    lq_free(core->forgotten); /* the previous call returned this channel */
     core->forgotten = NULL;
     if (lq_list_is_empty(&core->closed)) {
         return NULL;

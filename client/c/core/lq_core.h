@@ -98,8 +98,8 @@ enum lq_why {
     LQ_WHY_NO_TLS,    /* the client uses TLS but the server does not */
     LQ_WHY_NEEDS_TLS, /* the server requires TLS but the client does not use it */
     LQ_WHY_CERT_WITHDRAWN, /* the server no longer accepts this connection's certificate */
-    LQ_WHY_QUARANTINE,     /* the servers are in quarantine and accept only releases */
-    LQ_WHY_TWO_INSTANCES,  /* live connections lead to two cluster instances; see `conflict` */
+    LQ_WHY_QUARANTINE,     /* after a restart or restore, servers accept only releases */
+    LQ_WHY_TWO_INSTANCES,  /* servers report different cluster instance IDs; see `conflict` */
     LQ_WHY_STRAY,          /* renewed, but an unanswered renewal may still shorten the lease */
 };
 
@@ -112,7 +112,7 @@ struct lq_holder {
     uint64_t held_ms;  /* how long this holder has held the lock, or LQ_HELD_UNKNOWN */
     uint32_t left_ms;  /* time left on this holder's lease */
     uint16_t name_len; /* 0 if there is no holder at the requested index */
-    char name[256];    /* NUL-terminated UTF-8: the holder's address, a space, and its own name */
+    char name[256];    /* "ADDRESS NAME" of the holder, as NUL-terminated UTF-8 */
 };
 
 /* The parameters of a request. The core copies the key. */
@@ -124,7 +124,7 @@ struct lq_request_params {
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */
     uint32_t lease_ms;
-    bool extends_only; /* RENEW: a lease that already ends later need not be shortened */
+    bool extends_only; /* RENEW: true if the renewal need not shorten a longer lease */
     uint32_t wait_ms;  /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
     uint16_t limit;    /* ACQUIRE: the maximum number of holders; 0 means 1 */
     uint16_t index;    /* WHO: which holder to return, from 0 for the oldest */
@@ -132,21 +132,23 @@ struct lq_request_params {
      * held, which may delay the outcome by LQ_WHO_MS. It must stay valid until the outcome is
      * taken or the core is freed. */
     struct lq_holder *holder;
-    uint64_t deadline_ms;     /* the request's deadline; unused for ACQUIRE */
-    uint64_t redial_until_ms; /* retry failed addresses until then; 0 tries each once */
-    void *user;               /* opaque pointer that is returned with the outcome */
+    uint64_t deadline_ms; /* the request's deadline; unused for ACQUIRE */
+    /* Failed addresses are dialed again until this time. With 0, each address is tried once. */
+    uint64_t redial_until_ms;
+    void *user; /* opaque pointer that is returned with the outcome */
 };
 
-/* The permission that the client lacks, and on which key. */
+/* Describes a denied request: the permission that the client lacks, and the key. */
 struct lq_denied {
     bool is_read;                  /* true for the read permission, false for the lock permission */
     uint16_t key_len;              /* length of the whole key */
     uint8_t key[LQ_KEY_SHOWN_MAX]; /* the first bytes of the key */
 };
 
-/* Two servers that belong to different cluster instances. */
+/* Two servers that report different cluster instance IDs, as when one belongs to a restored cluster
+ * and the other to the original. */
 struct lq_conflict {
-    size_t addresses[2]; /* SIZE_MAX if the address list has since been replaced */
+    size_t addresses[2]; /* their address indexes; SIZE_MAX if the list was since replaced */
     uint64_t instances[2];
 };
 
@@ -154,7 +156,7 @@ struct lq_operation_outcome {
     enum loquet_result result;
     void *user;
     uint64_t token;   /* the request's token or, for ACQUIRED, the granted token */
-    uint64_t owner;   /* ACQUIRE: the owner in the last frame; each attempt uses a new one */
+    uint64_t owner;   /* ACQUIRE: the owner ID last sent; each attempt uses a new ID */
     uint64_t sent_ms; /* when the frame that started the lease was sent */
     uint64_t ends_ms; /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
@@ -190,7 +192,8 @@ void lq_core_set_name(struct lq_core *core, const char *name);
 /* Replaces the address list after host names were resolved again. Open channels stay open. */
 void lq_core_set_addresses(struct lq_core *core, size_t n_addresses);
 
-/* Sets the endpoint that an address belongs to. By default each address is its own endpoint. */
+/* Records which configured endpoint (HOST:PORT) an address was resolved from. By default each
+ * address counts as a separate endpoint. */
 void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint);
 
 /* Returns true if the driver should resolve the host names again, because every address has failed.
@@ -222,9 +225,9 @@ void lq_core_last_error(const struct lq_operation *request,
  * a late grant" rule). */
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
-/* Releases, in the background, a grant that must not reach the caller. The release is retried for
- * LQ_TRANSPORT_MS, or LQ_LEASE_FIRST_MS for a long lease, or LQ_CLEANUP_RELEASE_MS while the client
- * is closing, but never for longer than the lease. */
+/* Releases, in the background, a grant that must not reach the caller. The release is normally
+ * retried for LQ_TRANSPORT_MS. That time is LQ_LEASE_FIRST_MS for a long lease, and
+ * LQ_CLEANUP_RELEASE_MS while the client is closing. It never exceeds the lease. */
 void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
                            uint64_t token, uint64_t now_ms);
 
@@ -297,7 +300,7 @@ struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io);
  * connections had been lost. */
 void lq_core_drop_all(struct lq_core *core, uint64_t now_ms);
 
-/* Set and return the driver's opaque pointer for a channel. It is initially NULL. */
+/* Setter and getter for the driver's opaque per-channel pointer, which is initially NULL. */
 void lq_core_set_io(struct lq_channel *channel, void *io);
 void *lq_core_io(const struct lq_channel *channel);
 
@@ -330,7 +333,8 @@ void lq_core_keep(struct lq_core *core, struct lq_lease *lease,
                   const struct lq_request_params *lock, const struct lq_lease_info *known);
 
 /* Pauses automatic renewal while the caller renews the lock manually, possibly for a shorter lease.
- * The lock counts as lost at `lost_ms` at the latest. Pass LQ_NEVER to resume. */
+ * The lock counts as lost at `lost_ms` at the latest. Pass LQ_NEVER as `lost_ms` to resume
+ * automatic renewal. */
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms);
 
 /* Stops automatic renewal. Does nothing if the lock is not being renewed. */

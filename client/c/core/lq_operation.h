@@ -25,9 +25,9 @@ struct lq_channel;
 /* Who receives the outcome of a request. */
 enum lq_operation_role {
     LQ_OPERATION_CALLER,
-    LQ_OPERATION_LEASE,       /* automatic renewal (lq_lease.h) */
-    LQ_OPERATION_CLEANUP,     /* no one: the request releases an unwanted grant */
-    LQ_OPERATION_PLACEHOLDER, /* no one: the request only absorbs a late response */
+    LQ_OPERATION_LEASE,       /* the outcome goes to automatic renewal (lq_lease.h) */
+    LQ_OPERATION_CLEANUP,     /* releases an unwanted grant; the outcome is discarded */
+    LQ_OPERATION_PLACEHOLDER, /* absorbs a late response; the outcome is discarded */
 };
 
 enum lq_phase {
@@ -40,7 +40,7 @@ enum lq_phase {
 
 struct lq_operation {
     struct lq_list link;        /* in a queue, a channel's `sent` list, or the `done` list */
-    struct lq_list all;         /* in the core's `all` list */
+    struct lq_list all;         /* in the core's list of all requests */
     struct lq_heap_node timer;  /* in the core's heap while the request has a deadline */
     struct lq_channel *channel; /* the channel it is queued or was sent on, or NULL */
     struct lq_lease *lease;     /* set for the role LQ_OPERATION_LEASE */
@@ -58,21 +58,23 @@ struct lq_operation {
     /* The lease must be shortened, which EXTEND_ONLY cannot do. The current frame is therefore a
      * RENEW or EXTEND, and is never resent. */
     bool is_shortening;
-    /* The lease exceeds the servers' max_lease. Below feature level 3, the renewal therefore asks
-     * to keep the current length. */
+    /* The lease is longer than the servers' max_lease allows. Below feature level 3, the renewal
+     * therefore asks to reuse the lease's current duration. */
     bool is_capped;
-    bool sent_before;     /* the value of `outcome.maybe_sent` before this attempt */
+    bool sent_before;     /* whether an earlier attempt may have reached a server */
     unsigned n_refused;   /* number of FAILED responses with a reason unknown to this client */
     uint64_t number;      /* sequence number in submission order */
     uint64_t deadline_ms; /* deadline of the whole request */
     uint64_t redial_until_ms;
-    uint64_t step_by_ms;    /* deadline for the response to the current frame, or to CANCEL */
-    uint64_t failover_ms;   /* when to resend an unanswered idempotent frame on another channel */
-    uint64_t encoded_ms;    /* when the current frame was last encoded */
-    uint64_t nonce;         /* for a ping: its nonce */
-    uint64_t failures_seen; /* `dial.failures` when the request started to need a connection */
-    size_t frame_end;       /* offset of the end of its frame in the channel's output */
-    bool is_plain;          /* ACQUIRE and RENEW suffice, so any server supports the request */
+    uint64_t step_by_ms;  /* deadline for the response to the current frame, or to CANCEL */
+    uint64_t failover_ms; /* when to resend an unanswered idempotent frame on another channel */
+    uint64_t encoded_ms;  /* when the current frame was last encoded */
+    uint64_t nonce;       /* for a ping: its nonce */
+    /* The core's count of failed dials (`dial.failures`) when the request started to wait for a
+     * connection. Shows whether every address has failed since then. */
+    uint64_t failures_seen;
+    size_t frame_end; /* offset of the end of its frame in the channel's output */
+    bool is_plain; /* needs only the basic ACQUIRE and RENEW frames, which every server supports */
     uint32_t wait_ms, lease_ms;
     uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
@@ -117,7 +119,8 @@ void lq_operation_free(struct lq_core *core, struct lq_operation *request);
 
 /* ---- Encoding (lq_operation_encode.c). */
 
-/* Returns the value that matches responses to the request: its owner, token, nonce or index. */
+/* Returns the value by which a response is matched to this request: the request's owner ID, token,
+ * nonce or holder index. */
 uint64_t lq_operation_match_id(const struct lq_operation *request);
 
 /* Returns whether the request's current frame needs a server that supports the protocol extensions,
@@ -127,8 +130,8 @@ bool lq_operation_needs_extensions(const struct lq_operation *request);
 /* Returns whether the request's most recently encoded frame could shorten a lease when executed. */
 bool lq_operation_can_shorten(const struct lq_operation *request);
 
-/* Returns the frame that a queued request should send at `now_ms`. `step_by_ms` must not have
- * passed. */
+/* Returns the frame that a queued request should send at `now_ms`. The deadline
+ * `request->step_by_ms` must not have passed. */
 struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_ms);
 
 /* ---- Submission (lq_operation_submit.c). */
@@ -166,8 +169,8 @@ void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *r
  * the grant is still usable, it is delivered with its original expiry. Otherwise it is released. */
 void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* Returns the outcome of a finished request and frees the request. A grant that has become late is
- * released instead of delivered. */
+/* Returns the outcome of a finished request and frees the request. If the outcome is a grant whose
+ * deadline or lease has expired by now, the lock is released instead of delivered. */
 void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        struct lq_operation_outcome *ret_outcome);
 
@@ -193,12 +196,12 @@ void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request
  * whether its frame was sent. */
 void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* Returns whether the request is an acquire without a wait that has no grant yet. A FAILED response
- * ends such a request. */
+/* Returns whether the request is a non-waiting acquire that has not been granted yet. Such a
+ * request is not retried after a FAILED response. */
 bool lq_operation_is_single_attempt(const struct lq_operation *request);
 
-/* Returns whether a request that failed for this reason tries each server once, instead of retrying
- * until its deadline. */
+/* Returns whether a request that failed with the error `why` tries each server only once, instead
+ * of retrying until its deadline. */
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why);
 
 /* Fails a queued request because no known server supports it. */
@@ -217,8 +220,8 @@ void lq_operation_refused(struct lq_core *core, struct lq_operation *request, ui
 void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        const struct lq_fault *fault);
 
-/* Reports to all queued requests that an address failed. Requests that have no address left to try
- * fail. */
+/* Reports to all queued requests that connecting to an address failed. A request fails if it has no
+ * address left to try. */
 void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault,
                                 uint64_t now_ms);
 

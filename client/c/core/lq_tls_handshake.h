@@ -17,17 +17,18 @@
  * handshake deadline has passed. */
 bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Gives a handshake more time, because its server has responded. If the client had moved on to
- * another address, the channel is either used again or closed. */
+/* Gives a TLS handshake more time, because its server has responded. If the client had moved on to
+ * another address, it returns to this channel, unless the other address has proved to work. In that
+ * case this channel is closed. */
 void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Closes the channels with slow handshakes at other addresses, because the current
- * address works. */
+/* Closes the channels whose slow handshakes were left running in the background. Called once the
+ * current address is known to work. */
 void lq_tls_handshake_close_parked(struct lq_core *core);
 
-/* Returns true if the driver need not dial the current address. Either a slow handshake with that
- * address is still in progress and is used instead, or the address rejected a handshake recently
- * and counts as failed again. */
+/* Returns true if the driver need not dial the current address, for one of two reasons. Either an
+ * earlier, slow handshake with that address is still in progress and is used instead. Or the
+ * address rejected a handshake recently, and is counted as failed without a new attempt. */
 bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms);
 
 #endif

@@ -10,7 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Only the end of a longer path is shown, to leave room for the reason. */
+/* Maximum length of a path in an error message. Only the end of a longer path is shown, to leave
+ * room for the reason. */
 #define PATH_SHOWN_MAX 140
 
 /* ---- Loading files. These functions return an error message, or NULL on success. */
@@ -120,7 +121,7 @@ static const char *load_file(SSL_CTX *context, enum lq_client_tls_file file, con
     return problem;
 }
 
-/* ---- Contexts. */
+/* ---- Creating the OpenSSL context. */
 
 static void set_problem(struct lq_client_tls_client *client, enum lq_client_tls_file file,
                         const char *problem)
@@ -194,7 +195,7 @@ fail:
     return NULL;
 }
 
-/* ---- Names. */
+/* ---- Reading the client's identity from its certificate. */
 
 static void write_name(const ASN1_STRING *name, char *ret_name, size_t cap)
 {

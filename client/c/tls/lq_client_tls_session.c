@@ -187,7 +187,7 @@ static bool write_record(struct lq_client_tls_session *session)
     return true;
 }
 
-/* ---- For the driver. */
+/* ---- Session setup, and the functions that the I/O driver calls. */
 
 /* Sets the name or address that the server's certificate must match. Strips the zone of
  * "fe80::1%eth0" and the trailing dot of "example.org.", since certificates contain neither. */
@@ -199,7 +199,9 @@ static bool expect_host(SSL *ssl, const char *host)
 
     len -= len > 0 && host[len - 1] == '.';
     if (len == 0 || len > LQ_HOST_MAX || host[0] == '.') {
-        return false; /* given such a name, OpenSSL would accept any host, or any subdomain */
+        /* OpenSSL would match an empty name with any host, and a name with a leading dot with any
+         * subdomain. */
+        return false;
     }
     memcpy(name, host, len);
     name[len] = '\0';

@@ -194,9 +194,9 @@ static bool has_answered(const struct lq_health_node *nodes, size_t n, uint32_t 
     return false;
 }
 
-/* Reports members that returned no status. If some query failed, this counts as a problem.
- * Otherwise the member was not queried, perhaps on purpose, and the message is only informational.
- */
+/* Reports each member for which there is no status. If any status query failed, such a member is
+ * reported as a problem. If all queries succeeded, the member was not queried, perhaps on purpose,
+ * so it gets only an informational note. */
 static void check_members(const struct lq_health *health, const struct lq_health_node *nodes,
                           size_t n)
 {
@@ -217,7 +217,8 @@ static void check_members(const struct lq_health *health, const struct lq_health
     }
 }
 
-/* Returns a field of the "level" object, or 0 for release 0.1.0, which has no feature levels. */
+/* Returns a field of the "level" object in the node's status. Returns 0 if the node runs release
+ * 0.1.0, which has no feature levels. */
 static json_int_t level_field(const struct lq_health_node *node, const char *name)
 {
     return json_integer_value(json_object_get(json_object_get(node->json, "level"), name));

@@ -23,12 +23,13 @@ struct lq_health {
     const char *cluster_id;  /* NULL if the nodes disagree or none has an ID */
     const char *instance_id; /* NULL if the nodes disagree or none has an ID */
     unsigned level;          /* active feature level, or 0 if unknown */
-    unsigned highest_level;  /* highest level any node supports; 0 if not above `level` */
-    bool has_older_leader;   /* the leader does not support `highest_level` */
+    /* highest feature level that any node supports; 0 if not above `level` */
+    unsigned highest_level;
+    bool has_older_leader; /* the leader does not support `highest_level` */
     /* An array of problem descriptions, starting with the nodes that returned no status. It is
      * empty if the cluster is healthy. The caller owns it. */
     json_t *problems;
-    json_t *notes; /* informational messages, in the same form */
+    json_t *notes; /* an array of informational messages, which the caller owns */
 };
 
 struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n);

@@ -14,7 +14,7 @@ json_t *lq_reply_parse(const char *text, size_t len)
     return json;
 }
 
-/* ---- Fields. */
+/* ---- Parsing single JSON fields. */
 
 static bool parse_number(const json_t *object, const char *name, uint64_t *ret_number)
 {
@@ -170,7 +170,7 @@ bool lq_reply_members(const json_t *json, struct lq_reply_members *ret_members)
     return true;
 }
 
-/* ---- Changes. */
+/* ---- Responses to requests that change the cluster. */
 
 static struct lq_reply_change of_kind(enum lq_reply_kind kind)
 {

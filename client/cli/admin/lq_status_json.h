@@ -20,7 +20,8 @@ json_t *lq_reply_parse(const char *text, size_t len);
 struct lq_reply_status {
     uint32_t node, leader; /* `leader` is 0 if unknown */
     const char *name, *cluster_id, *role, *not_ready;
-    const char *instance_id; /* "" if unknown, like cluster_id before `loquet cluster init` */
+    /* "" if unknown; `cluster_id` is also "" before `loquet cluster init` */
+    const char *instance_id;
     bool is_ready;
     bool is_standalone; /* a standalone server; the cluster fields are 0 or "" */
     uint64_t term, last_index, commit_index, applied_index;
@@ -54,7 +55,7 @@ struct lq_reply_members {
 bool lq_reply_members(const json_t *json, struct lq_reply_members *ret_members);
 
 enum lq_reply_kind {
-    LQ_REPLY_DONE,       /* the change is complete according to this node's log */
+    LQ_REPLY_DONE,       /* the responding node's log shows the change as complete */
     LQ_REPLY_STARTED,    /* in progress; poll again */
     LQ_REPLY_BUSY,       /* not started; retry */
     LQ_REPLY_NOT_LEADER, /* retry on the leader */
@@ -62,7 +63,7 @@ enum lq_reply_kind {
     LQ_REPLY_UNEXPECTED, /* not a valid admin API response */
 };
 
-/* The response to a change request. */
+/* The response to a request that changes the cluster, such as adding a member. */
 struct lq_reply_change {
     enum lq_reply_kind kind;
     uint32_t node;       /* for NOT_LEADER: the responding node, or 0 if unknown */
@@ -81,7 +82,8 @@ enum lq_reply_force {
     LQ_REPLY_FORCE_LEVEL,
     LQ_REPLY_FORCE_UNAVAILABLE, /* try another node */
     LQ_REPLY_FORCE_REFUSED,
-    /* includes unexpected responses, since a proxy may have forwarded the request */
+    /* The lock may or may not have been released. An unexpected response also has this result,
+     * because it may come from a proxy that did forward the request. */
     LQ_REPLY_FORCE_UNKNOWN,
 };
 

@@ -22,7 +22,8 @@ static struct sigaction before[N_SIGNALS];
 
 static void on_signal(int number)
 {
-    if (number != SIGXFSZ) { /* on SIGXFSZ the write fails, which gives a better error */
+    /* Ignore SIGXFSZ: the write then fails, which gives a better error message. */
+    if (number != SIGXFSZ) {
         (void)unlink(temp_path);
         _exit(LQ_EXIT_SIGNAL + number);
     }
@@ -104,8 +105,8 @@ int lq_temp_file_replace(const struct lq_temp_file *temp)
     return lq_temp_file_sync_name(temp->path);
 }
 
-/* Falls back to link(2), because some file systems lack RENAME_NOREPLACE and others lack hard
- * links. */
+/* Tries renameat2(2) first and falls back to link(2). Both are needed, because some file systems
+ * lack RENAME_NOREPLACE and others lack hard links. */
 int lq_temp_file_create(const struct lq_temp_file *temp)
 {
     if (fsync(temp->fd) != 0 ||

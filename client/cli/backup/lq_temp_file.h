@@ -1,6 +1,7 @@
-/* Atomic file creation. The data is written to a temporary file in the target directory, which is
- * synced and then renamed. TERM, INT, HUP and QUIT remove the temporary file, so a process can have
- * only one at a time. Functions return 0 or an errno value. */
+/* Atomic file creation. The data is written to a temporary file in the target directory, and the
+ * file is then synced and renamed. A handler for SIGTERM, SIGINT, SIGHUP and SIGQUIT removes the
+ * temporary file. The handler knows only one path, so a process can have only one such file at a
+ * time. Functions return 0 or an errno value. */
 #ifndef LQ_TEMP_FILE_H
 #define LQ_TEMP_FILE_H
 

@@ -49,8 +49,8 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
     return lq_out_end_json(object);
 }
 
-/* Returns why the change was refused. An older release responds that the URL path does not exist,
- * and that message is replaced with a clearer one. */
+/* Returns why the change was refused. A leader with an older release only responds that the URL
+ * path does not exist, so that message is replaced with a clearer one. */
 static const char *why_refused(const struct lq_member_outcome *outcome)
 {
     return strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0
@@ -88,8 +88,8 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action 
                        outcome->message[0] == '\0' ? "" : ". Last error: ", outcome->message);
 }
 
-/* Returns true if the leader runs an older release than some node. Such a leader would report
- * "done" for a lower feature level than the operator intends. */
+/* Returns true if the leader runs an older release than some other node. Asked to raise the feature
+ * level, such a leader would report "done" at a lower level than the operator intends. */
 static bool has_older_leader(const struct lq_endpoints *admins)
 {
     struct lq_status_poll statuses;

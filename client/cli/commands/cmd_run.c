@@ -77,10 +77,10 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     }
 }
 
-/* Returns true if the lock stays held for --keep-at-least, but one of our renewals went unanswered.
- * A server may still execute it, and so override a later `loquet renew` with the same token. The
- * --keep-at-least time itself is safe, because `run` never requests a lease that expires earlier.
- */
+/* Returns true if the lock stays held because of --keep-at-least, but one of our renewals went
+ * unanswered. A server may still execute that renewal, which would override a later `loquet renew`
+ * with the same token. The lock cannot expire before the --keep-at-least time, because `run` never
+ * requests a lease that ends earlier. */
 static bool is_kept_with_unknown_expiry(const struct lq_run_report *report)
 {
     return report->held_until_ms > 0 && report->release == LOQUET_RENEWED && report->has_stray;
@@ -215,7 +215,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     if (!lq_signals_init(&signals)) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
-    run.had_children = lq_descendants_exist(); /* slow, so do it before acquiring */
+    run.had_children = lq_descendants_exist(); /* this check is slow, so do it before acquiring */
     code = lq_blocking_acquire(cli, &driver, &signals, &run.held);
     if (code != LQ_EXIT_OK) {
         return code;

@@ -54,7 +54,7 @@ static json_t *object_of(const struct lq_cli *cli, const char *result, const cha
     return object;
 }
 
-/* ---- inspect */
+/* ---- `loquet snapshot inspect` */
 
 static enum lq_exit print_summary(const char *path, const struct lq_backup *backup)
 {
@@ -107,7 +107,7 @@ static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
                      : print_summary(path, &backup);
 }
 
-/* ---- save */
+/* ---- `loquet snapshot save` */
 
 static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoints *admins,
                                const char *path, struct lq_fetched *ret_fetched)

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- Text. */
+/* ---- Text output. */
 
 /* Appends formatted text, truncating it at `cap`. */
 __attribute__((format(printf, 3, 4))) static void append(char *text, size_t cap, const char *format,
@@ -42,7 +42,7 @@ void lq_holder_format_detail(char *ret_text, size_t cap, const struct lq_holder 
     append(ret_text, cap, "; lease expires in %s unless renewed", left);
 }
 
-/* ---- JSON. */
+/* ---- JSON output. */
 
 static void set(json_t *object, const char *name, json_t *value)
 {

@@ -1,4 +1,5 @@
-/* Formats lock holders for the command line, in addition to lq_holder.h. No I/O. */
+/* Formats lock holders as text and JSON for the command-line client. The formatting shared with the
+ * library is in lq_holder.h. No I/O. */
 #ifndef LQ_HOLDER_FORMAT_H
 #define LQ_HOLDER_FORMAT_H
 

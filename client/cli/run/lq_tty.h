@@ -14,7 +14,8 @@ struct lq_tty {
 /* Opens the controlling terminal, if there is one. */
 void lq_tty_init(struct lq_tty *tty);
 
-/* Returns true if our process group is in the foreground, so that we can lend the terminal. */
+/* Returns true if our process group is in the foreground, and so may hand the terminal to the
+ * command. */
 bool lq_tty_is_ours(const struct lq_tty *tty);
 
 /* Returns true if the command should get the terminal from the start: we are in the foreground, and

@@ -186,7 +186,8 @@ START_TEST(concurrent_renewals)
     channel = connect_now(2001);
     first = written(channel, 2001);
     second = written(channel, 2002);
-    answer(channel, second, 'K', 2100); /* the server may have executed them in either order */
+    /* the server may have run the two renewals in either order */
+    answer(channel, second, 'K', 2100);
     answer(channel, first, 'K', 2100);
     expect(LOQUET_RENEWED, 2100);
     lq_lock_state_end_renewal(&state, core, 5000, 2001, &outcome);
@@ -215,7 +216,8 @@ START_TEST(not_held_is_final)
     struct lq_operation_outcome renewed = outcome;
     expect(LOQUET_NOT_HELD, 2100);
     lq_lock_state_end_renewal(&state, core, 30000, 2000, &outcome);
-    /* The thread whose renewal succeeded records its outcome after the NOT_HELD. */
+    /* The successful renewal records its outcome last, after the other renewal's NOT_HELD. The lock
+     * must stay lost. */
     lq_lock_state_end_renewal(&state, core, 30000, 2000, &renewed);
     ck_assert(!lq_lock_state_is_certain(&state, 2100));
     ck_assert(!lq_lock_state_keep(&state, core, 2100));
@@ -233,7 +235,7 @@ START_TEST(manual_renewal_pauses_auto_renewal)
     begin(60, 10900);
     channel = connect_now(10900);
     frame = written(channel, 10900);
-    lq_core_tick(core, 11000); /* a third of the lease */
+    lq_core_tick(core, 11000); /* automatic renewal would be due now, after a third of the lease */
     ck_assert_ptr_null(lq_core_next_output(core));
     answer(channel, frame, 'K', 11100);
     end(LOQUET_RENEWED, 60, 10900, 11100);
@@ -294,7 +296,8 @@ START_TEST(lost_when_shorter_renewal_may_expire)
 }
 END_TEST
 
-/* An automatic renewal for a short lease is resent, and the caller then renews for a long lease. */
+/* An automatic renewal for a short lease is resent, and the caller then renews for a long lease.
+ * The unanswered first copy may still be executed, so only the short lease is guaranteed. */
 START_TEST(stray_auto_renewal_is_remembered)
 {
     struct lq_channel *channel;
@@ -310,7 +313,8 @@ START_TEST(stray_auto_renewal_is_remembered)
 }
 END_TEST
 
-/* The renewal that should confirm a grant is sent but not answered. */
+/* After a long wait, the client confirms its grant with a renewal. That renewal gets no response,
+ * so it may still be executed later. */
 START_TEST(confirmation_leaves_a_stray)
 {
     struct lq_frame frame;

@@ -143,7 +143,7 @@ START_TEST(the_on_disk_format_is_stable)
 }
 END_TEST
 
-/* ---- Sizes. */
+/* ---- Batch and entry sizes. */
 
 /* Checks that the last sector is padded with zeros, not with leftovers of an earlier batch. */
 static void check_padding(const struct lq_journal_write *write, size_t body)
@@ -235,7 +235,8 @@ START_TEST(a_batch_is_at_most_a_segment)
 }
 END_TEST
 
-/* A leader that is configured with larger segments can send such an entry. */
+/* An entry may be too large for this node's segments if the leader is configured with larger ones.
+ */
 START_TEST(an_oversized_entry_gets_a_larger_segment)
 {
     size_t most = lq_journal_entry_max(LQ_JOURNAL_SEGMENT_MIN);
@@ -292,7 +293,7 @@ START_TEST(batching_does_not_allocate_once_warm)
             rig_append(&rig, 300);
         }
         rig_flush(&rig);
-        if (round == 1) { /* both buffers have grown by now */
+        if (round == 1) { /* the journal's two batch buffers have reached full size by now */
             allocations = lq_mem_allocations();
         }
     }

@@ -40,8 +40,9 @@ static bool accepts_entry(struct model *model, uint64_t index, uint64_t term)
     return true;
 }
 
-/* Returns true if `mark`, a snapshot's last entry, has the same term as that entry in the model. If
- * the model does not know that term, the mark's term must not exceed the next known term. */
+/* Returns true if `mark`, the index and term of a snapshot's last entry, agrees with the model's
+ * log. If the model does not know the term at that index, `mark.term` must not exceed the next term
+ * that it knows. */
 static bool fits(const struct model *model, struct lq_journal_point mark)
 {
     for (uint64_t i = mark.index; i <= model->last; i++) {
@@ -155,7 +156,7 @@ START_TEST(matches_the_model_on_random_records)
 }
 END_TEST
 
-/* ---- Specific cases. */
+/* ---- Hand-written test cases. */
 
 static struct lq_journal_state state;
 
@@ -223,8 +224,8 @@ START_TEST(a_restart_can_be_ahead_of_the_log)
 }
 END_TEST
 
-/* The oldest remaining segment starts after index 8. The uncommitted entries 7 and 8 are replaced.
- */
+/* The oldest remaining segment starts after index 8. New entries can still replace the uncommitted
+ * entries 7 and 8, whose segment was deleted. */
 START_TEST(an_entry_can_replace_some_of_a_deleted_segment)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};
@@ -238,8 +239,8 @@ START_TEST(an_entry_can_replace_some_of_a_deleted_segment)
 }
 END_TEST
 
-/* Overwrites an entry of a deleted segment with an entry of the snapshot's last term. The state
- * then knows the term at that index. */
+/* Overwrites an entry whose segment was deleted. The new entry has the same term as the snapshot's
+ * last entry. Afterward, the journal state knows the term at the overwritten index. */
 START_TEST(an_entry_of_the_term_of_the_mark_is_known)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 2}, .last = {8, 2}};

@@ -109,8 +109,9 @@ START_TEST(healthy_peers_stay_pipelining)
         }
         ck_assert(n == 0 || engines.now_ms - times[0] <= 2 * engines.latency_ms + 1);
     }
-    /* For each of two peers: the entry, the commit notification and a response to each, plus 25
-     * heartbeats. */
+    /* Each submission costs four messages per peer: the entry, the commit notification and a
+     * response to each. Each of the two peers also gets about 25 heartbeats and responds to them.
+     */
     ck_assert_uint_le(engines.n_sent - before, 8 * submissions + 4 * 30);
 }
 END_TEST
@@ -159,7 +160,8 @@ START_TEST(a_frozen_peer_is_not_flooded)
         }
         since_frozen = bytes;
     }
-    /* Allow an initial pipeline of 512 entries, then 25 probes of at most that size. */
+    /* The frozen peer may be sent 512 pipelined entries at first, and then about 25 probes of at
+     * most 512 entries each. */
     ck_assert_uint_le(since_frozen, 512 * 200 + 26 * (512 * (size_t)(83 + 40) + 200));
     ck_assert_uint_gt(submitted, 300000);
     ck_assert_uint_eq(lq_engine_commit(one->engine), lq_raftlog_last(&one->log).index);

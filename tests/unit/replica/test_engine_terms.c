@@ -147,7 +147,7 @@ START_TEST(invalid_changes_are_refused)
     ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 4, NULL),
                      LQ_CHANGE_INVALID);
     ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 4, "node2:1"),
-                     LQ_CHANGE_INVALID); /* node 2 has that address */
+                     LQ_CHANGE_INVALID); /* node 2 already has the address "node2:1" */
     ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 2, "other:1"),
                      LQ_CHANGE_INVALID);
     ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 0, "other:1"),
@@ -211,8 +211,8 @@ START_TEST(the_origin_of_a_removed_node_is_closed)
 }
 END_TEST
 
-/* Of the last two voters, only the follower may be removed. If the follower became the sole voter,
- * it would be a second leader in the same term. */
+/* When only two voters remain, the follower may be removed but the leader may not. If the follower
+ * became the sole voter, it would be a second leader in the same term. */
 START_TEST(the_last_voters_are_not_removed)
 {
     nodes.nodes[3].may_stop = nodes.nodes[2].may_stop = true;
@@ -297,7 +297,7 @@ START_TEST(a_leader_with_a_full_disk_transfers_leadership)
 }
 END_TEST
 
-/* ---- The disk. */
+/* ---- Messages that must wait for a disk write. */
 
 static unsigned n_votes_of_two;
 

@@ -61,8 +61,8 @@ START_TEST(holders_of_all_nodes)
 }
 END_TEST
 
-/* The leader's outcome only says that a holder query was applied. The follower must read the result
- * from its own lock table. */
+/* For a holder query, the leader reports only that the query was applied. The follower must read
+ * the holders from its own lock table. */
 START_TEST(queries_are_served_from_the_local_table)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3),
@@ -135,7 +135,8 @@ START_TEST(refusals_keep_the_order_of_their_token)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    nodes.filter = no_entries_to_two; /* the leader reports the other outcomes first */
+    /* Node 2 gets no entries, so it learns outcomes from the leader's reports first. */
+    nodes.filter = no_entries_to_two;
     lq_rig_send_text(client, "L 5000 1 key; L 1 1 key; L 0 1 key; R 1 key; L 1 1 key; W 1000 key");
     lq_nodes_advance(&nodes, 20);
     nodes.filter = NULL;
@@ -170,7 +171,8 @@ START_TEST(the_leaders_lease_limit_applies)
 }
 END_TEST
 
-/* At feature level 1, only S, L and W are refused. Client names are not stored in the log. */
+/* At feature level 1, shared acquires (S), millisecond renewals (L) and holder queries (W) are
+ * refused, and all other requests work. Client names are not stored in the log. */
 START_TEST(a_cluster_of_level_1)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);

@@ -82,7 +82,7 @@ END_TEST
 START_TEST(init_is_refused_while_an_existing_cluster_is_heard)
 {
     struct lq_hello blank = survivor(CREATED, 1);
-    blank.is_blank = true; /* an initial member that was initialized earlier */
+    blank.is_blank = true; /* a still empty member that has already received `cluster init` */
     nodes.options.cluster = 0;
     nodes.options.create_delay_ms = DELAY_MS;
     lq_nodes_start(&nodes, 1);
@@ -98,7 +98,7 @@ START_TEST(init_is_refused_while_an_existing_cluster_is_heard)
 }
 END_TEST
 
-/* ---- bootstrap */
+/* ---- Creating a cluster with the `bootstrap` option. */
 
 START_TEST(each_creation_is_another_instance)
 {
@@ -141,7 +141,8 @@ START_TEST(nodes_listen_before_they_create)
     ck_assert(!observe_hello(1, survivor(nodes.options.cluster + 1, 1)));
     lq_nodes_advance(&nodes, 2000);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
-    lq_nodes_advance(&nodes, 3000); /* the other cluster is now assumed to have stopped */
+    /* no further HELLO arrives, so the other cluster counts as stopped */
+    lq_nodes_advance(&nodes, 3000);
     ck_assert_ptr_null(lq_replica_not_ready(replica_of(1)));
 }
 END_TEST
@@ -223,7 +224,8 @@ START_TEST(another_empty_disk_of_that_member_is_refused)
 }
 END_TEST
 
-/* Node 1 was started on an empty directory by mistake, and is now back on its real one. */
+/* Node 1 links with node 3 while it runs on an empty directory by mistake, and is then restarted on
+ * its real directory. Node 3 must treat node 1's data as a sign of an earlier cluster. */
 START_TEST(state_in_another_process_does_not_prove_creation)
 {
     struct lq_hello hello;
@@ -238,7 +240,9 @@ START_TEST(state_in_another_process_does_not_prove_creation)
 }
 END_TEST
 
-/* Node 1 may have linked with an earlier disk of node 3, which then voted for node 2. */
+/* Node 1 has created the cluster, but node 3 has never seen node 2 with an empty disk. If node 2
+ * has data, node 3 must not create the cluster. Node 3 might have linked with node 1, voted for
+ * node 2, and then lost its disk. */
 START_TEST(a_creator_does_not_vouch_for_members_that_never_linked)
 {
     struct lq_hello hello;

@@ -127,7 +127,8 @@ END_TEST
 START_TEST(the_defaults_are_valid)
 {
     struct lq_replica_options options = valid_options();
-    ck_assert_ptr_null(lq_replica_options_error(&options)); /* a node that is added later */
+    /* With no initial members, the options describe a node that joins later. */
+    ck_assert_ptr_null(lq_replica_options_error(&options));
     ck_assert(lq_members_add(&options.bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
     ck_assert(lq_members_add(&options.bootstrap, 2, "node2:1", LQ_ROLE_VOTER));
     ck_assert_ptr_null(lq_replica_options_error(&options));

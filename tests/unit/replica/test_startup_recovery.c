@@ -33,7 +33,7 @@ static void tear_down(void)
     }
 }
 
-/* ---- Writing. */
+/* ---- Helpers that write the test journal. */
 
 static void write_out(const struct lq_journal_write *write)
 {
@@ -143,7 +143,7 @@ static struct lq_buffer snapshot_at(uint64_t index, uint64_t term, uint64_t clus
     return file;
 }
 
-/* ---- Reading. */
+/* ---- Helpers that pass the files to recovery. */
 
 static bool offer_snapshot(uint64_t index, uint64_t term)
 {
@@ -168,7 +168,8 @@ static void refuses_with(const char *expected)
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_CORRUPT);
     ck_assert_msg(strstr(lq_recovery_text(recovery), expected) != NULL, "%s",
                   lq_recovery_text(recovery));
-    ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "new id")); /* the rejoin advice */
+    /* The message must advise rejoining the cluster with a new node id. */
+    ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "new id"));
 }
 
 START_TEST(an_empty_disk_is_blank)
@@ -234,7 +235,7 @@ START_TEST(a_corrupt_batch_is_refused)
     write_log(4);
     put_entry(5, 4);
     flush();
-    /* Corrupt, not torn: every sector was written. */
+    /* Flip one bit. Every sector was written, so this is corruption and not a torn write. */
     files[last_write.number][last_write.offset + 100] ^= 1;
     refuses_with("segment");
 }
@@ -424,7 +425,8 @@ START_TEST(old_segments_that_were_deleted_are_not_missed)
     ck_assert_uint_eq(lq_recovery_summary(recovery).term, 4);
     ck_assert_uint_eq(lq_recovery_summary(recovery).vote, 2);
     ck_assert_uint_eq(lq_recovery_summary(recovery).boot, 3);
-    ck_assert_uint_ne(recovery->log.base.term, 0); /* the cluster clock needs this term */
+    /* The cluster clock needs the term of the entry that precedes the log. */
+    ck_assert_uint_ne(recovery->log.base.term, 0);
 }
 END_TEST
 
@@ -435,7 +437,7 @@ START_TEST(a_snapshot_without_a_journal_is_refused)
 }
 END_TEST
 
-/* ---- Entries. */
+/* ---- Validation of log entries. */
 
 START_TEST(invalid_entries_are_refused)
 {
@@ -464,8 +466,8 @@ START_TEST(invalid_entries_are_refused)
 }
 END_TEST
 
-/* Cases: an unknown entry type, an unknown feature level, and the current level as read by an
- * earlier release and by this one. */
+/* The cases are an unknown entry type (0), an unknown feature level (1), and the current feature
+ * level read by an earlier release (2) and by this release (3). Only the last is accepted. */
 START_TEST(data_from_a_later_release_is_refused)
 {
     static const uint8_t something[] = "something";

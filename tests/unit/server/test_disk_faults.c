@@ -16,7 +16,7 @@ static atomic_ulong n_durable; /* number of successful durable journal writes */
 static bool fails(void)
 {
     if (fail_with == EINTR && n_left-- % 2 == 0) {
-        return false; /* every other call is interrupted */
+        return false; /* with EINTR, calls alternate between success and failure */
     }
     if (fail_with == 0 || (fail_with != EINTR && n_left-- > 0)) {
         return false;
@@ -161,7 +161,8 @@ START_TEST(failed_journal_write_is_fatal)
 }
 END_TEST
 
-/* Fails each step in turn: the header, the rename, the directory sync and the seal. */
+/* Fails each step of starting a new segment in turn: writing the header, the rename, the directory
+ * sync, and sealing the old segment. */
 START_TEST(failed_segment_switch_is_fatal)
 {
     static const struct {
@@ -286,7 +287,8 @@ START_TEST(an_io_error_ends_a_wait_for_space)
 }
 END_TEST
 
-/* Runs out of space at each step in turn: the header, the rename and the seal. */
+/* Runs out of space at each step of starting a new segment in turn: writing the header, the rename,
+ * and sealing the old segment. */
 START_TEST(a_new_segment_waits_for_space)
 {
     write_one_and_wait();
@@ -351,7 +353,7 @@ START_TEST(preallocation_tolerates_enospc)
     break_disk(&fail_reserving, 1, _i == 0 ? ENOSPC : EIO);
     submit_segment();
     await();
-    if (_i == 1) { /* either worker may report first */
+    if (_i == 1) { /* the new segment and the I/O error may be reported in either order */
         if (answer.kind == LQ_DISK_SEGMENT_READY) {
             await();
         }

@@ -131,7 +131,8 @@ START_TEST(any_pieces_give_the_same_answers)
     for (int round = 0; round < 60; round++) {
         uint64_t pieces = 1 + lq_rand_below(&rand, 40);
         char *answers;
-        for (size_t at = 0; at < bytes.len; at++) { /* round 0 sends one byte at a time */
+        /* the first repetition sends one byte at a time */
+        for (size_t at = 0; at < bytes.len; at++) {
             cut[at] = round == 0 || lq_rand_below(&rand, bytes.len) < pieces;
         }
         answers = sorted(answers_to(&bytes, cut, true));

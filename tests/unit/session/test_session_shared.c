@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-/* ---- Holders. */
+/* ---- Shared and exclusive holders. */
 
 START_TEST(readers_share_and_a_writer_does_not)
 {
@@ -115,7 +115,8 @@ static void setup_short_leases(void)
     lq_trio_begin(&options);
 }
 
-/* A client that understands FAILED gets the reason. An older client gets BUSY or ERROR. */
+/* When a lease exceeds the maximum, a client that understands FAILED responses gets the reason. An
+ * older client gets BUSY or ERROR. */
 START_TEST(leases_above_the_limit)
 {
     lq_rig_send_text(a, "A 0 10 1 k; A 0 11 2 j; A 9 11 3 k; K 11 1 k; P 1");
@@ -141,7 +142,7 @@ START_TEST(who_reports_holders_by_index)
 }
 END_TEST
 
-/* An expired key may stay in the table until the sweep, but WHO reports no holder. */
+/* An expired key may stay in the table until the periodic cleanup, but WHO reports no holder. */
 START_TEST(who_omits_expired_holders)
 {
     lq_rig_send_text(a, "A 0 1 1 k; S 0 1000 9 2 j; S 0 3000 9 3 j");
@@ -153,7 +154,7 @@ START_TEST(who_omits_expired_holders)
 }
 END_TEST
 
-/* ---- Names. */
+/* ---- Client names. */
 
 START_TEST(names_apply_to_later_requests)
 {
@@ -235,7 +236,7 @@ START_TEST(request_limit_applies_to_level_2_requests)
 {
     lq_script_begin("W 0 k; S 0 1000 1 1 k; S 0 0 1 2 k; W 1 k; A 0 5 3 k");
     LQ_RECEIVES(a, "B 1 k; F S 2 2 k");
-    ck_assert_uint_eq(lq_script.n_submitted, 1); /* the second WHO is held back */
+    ck_assert_uint_eq(lq_script.n_submitted, 1); /* the request limit of 1 delays the second WHO */
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
     lq_script_answer(1, LQ_ANSWER_REFUSED, 0);

@@ -14,7 +14,7 @@ static void user_wake(void *context)
     node->is_woken = true;
 }
 
-/* Asserts that `wake` preceded this callback, and returns the node. */
+/* Asserts that the `wake` callback ran before the current callback, and returns the node. */
 static struct node *announced(void *context)
 {
     struct node *node = context;
@@ -81,7 +81,8 @@ static void user_down(void *context, uint32_t peer, bool is_refused)
     struct node *node = announced(context);
     struct events *events = events_of(node, peer);
     if (is_refused) {
-        LQ_FAST_ASSERT(!events->is_linked); /* the broken link must have been reported first */
+        /* A refused connection may be reported only after the link was reported as down. */
+        LQ_FAST_ASSERT(!events->is_linked);
         events->refused_downs++;
         events->refused_down_ms = lq_clock_ms();
     } else {
@@ -137,7 +138,7 @@ static bool user_message(void *context, uint32_t peer, const uint8_t *body, size
     events->next++;
     events->messages++;
     if (node->unlink_at != 0 && parts[0] == node->unlink_at) {
-        /* Unlink from inside a callback, as a real node may do in `wake`. */
+        /* Close the link from inside a callback, as a real node may do in its `wake` callback. */
         lq_links_unlink(node->links, peer, "the test wants it");
         events->is_linked = false;
     }
@@ -226,7 +227,7 @@ void node_flush(struct node *node)
     node->rig->inside--;
 }
 
-/* ---- The loop. */
+/* ---- The fixture and its event loop. */
 
 static void on_tick(uv_timer_t *timer)
 {

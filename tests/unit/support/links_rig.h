@@ -44,16 +44,18 @@ struct node {
     struct lq_links *links;
     uint32_t id;
     uint64_t boot, cluster;
-    uint64_t since;    /* `since` in this node's HELLO; 0 means the same as `boot` */
+    uint64_t since;    /* the `since` field of this node's HELLO; if 0, `boot` is sent */
     uint8_t level;     /* feature level in the HELLO; 0 or 1 selects a version 1 HELLO */
     uint8_t log_level; /* feature level that peers must support */
     unsigned port;
-    uint32_t silence_ms; /* 0 means WAIT_LIMIT_MS, because test nodes send no heartbeats */
+    /* Timeout for a silent link. 0 selects the long WAIT_LIMIT_MS, because test nodes send no
+     * heartbeats. */
+    uint32_t silence_ms;
     bool withholds_hello;
-    enum lq_link_verdict verdicts[NODES + 1]; /* what `up` returns, by peer id */
+    enum lq_link_verdict verdicts[NODES + 1]; /* what the `up` callback returns, by peer id */
     struct events events[NODES + 1];          /* by peer id; the last entry is for all other ids */
     bool is_woken;
-    /* if not 0, the message with this number makes the node unlink its sender */
+    /* if not 0, the node closes its link to the peer that sends the message with this number */
     uint32_t unlink_at;
 };
 
@@ -65,7 +67,7 @@ struct rig {
     int log_fd;
     const char *host; /* the host on which all nodes listen */
     struct lq_rand rand;
-    int port_claims[RIG_PORTS]; /* UDP sockets that reserve the ports from free_port */
+    int port_claims[RIG_PORTS]; /* UDP sockets that reserve the ports that free_port returned */
     unsigned n_port_claims;
 };
 
@@ -93,7 +95,7 @@ void node_send(struct node *node, uint32_t to, size_t len, uint32_t number);
 
 void node_flush(struct node *node);
 
-/* ---- The loop. */
+/* ---- The fixture and its event loop. */
 
 /* Returns an unused port below the ephemeral range. A UDP socket bound to the same number reserves
  * the port against other test processes. */

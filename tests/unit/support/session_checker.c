@@ -16,8 +16,10 @@ struct watched {
     struct lq_pending pending;
     size_t n_checked;        /* bytes of the client's responses checked so far */
     bool has_received_error; /* an ERROR frame was received */
-    bool was_paused;         /* its input was once delayed, so timing and order are not checked */
-    bool is_loss_recorded;   /* record_lost has run for the closed connection */
+    /* The session has delayed this client's input at some point, so timing and order are not
+     * checked. */
+    bool was_paused;
+    bool is_loss_recorded; /* record_lost has run for the closed connection */
 };
 
 struct lq_watch {
@@ -75,8 +77,8 @@ static void record_grant(struct lq_watch *watch, const struct watched *watched,
                          const struct lq_pending_request *request)
 {
     bool is_departing = watched->client->is_eof_delivered || watched->client->session == NULL;
-    /* A departing client's requests may run out of order, so they are exempt from the FIFO
-         * check. */
+    /* The requests of a client that is disconnecting may run out of order, so they are exempt from
+     * the FIFO check. */
     if (watched->was_paused || request->has_duplicate || is_departing) {
         return;
     }
@@ -183,7 +185,7 @@ static const char *check_answers(struct lq_watch *watch, struct watched *watched
     return fault;
 }
 
-/* ---- Checks at the end of an iteration. */
+/* ---- Checks at the end of an event loop iteration. */
 
 /* Marks the tokens that the server may have released when a connection closed. These are the tokens
  * of grants that were never written, and tokens with an unanswered release or renewal. */
@@ -223,8 +225,8 @@ static bool has_strict_checks(const struct watched *watched)
            !watched->client->is_eof_delivered;
 }
 
-/* Checks that none of this client's waiting acquires was overtaken by a later one in this
- * iteration. */
+/* Checks that none of this client's waiting acquires was overtaken by a later one in this event
+ * loop iteration. */
 static const char *check_fifo(const struct lq_watch *watch, const struct watched *watched)
 {
     for (size_t i = 0; i < watched->pending.n; i++) {
@@ -286,7 +288,7 @@ static void find_clients(struct lq_watch *watch)
     }
 }
 
-/* Checks all requests and responses of the latest iteration. */
+/* Checks all requests and responses of the latest event loop iteration. */
 static const char *check_iteration(struct lq_watch *watch)
 {
     const char *fault = NULL;
@@ -319,7 +321,7 @@ const char *lq_watch_stop(struct lq_watch *watch)
     return check_iteration(watch);
 }
 
-/* ---- Checks across several iterations. */
+/* ---- Checks across several event loop iterations. */
 
 /* Checks that, once the hub is idle, the only pending requests are waits that have not expired. */
 static const char *check_quiet(const struct lq_watch *watch)
@@ -405,7 +407,7 @@ const char *lq_watch_finish(struct lq_watch *watch)
             lq_rig_set_window(rig->clients[i], LQ_RIG_OPEN_WINDOW);
         }
     }
-    do { /* repeat, because waiters may be queued one after another */
+    do { /* repeat, because an expiry may grant the lock to a waiter, whose lease must expire too */
         fault = lq_watch_advance(watch, 1000 * (LQ_SECONDS_MAX + UINT64_C(1)));
     } while (fault == NULL && lq_hub_deadline(rig->hub) != UINT64_MAX && ++rounds < ROUNDS_MAX);
     for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {

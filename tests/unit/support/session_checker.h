@@ -22,10 +22,10 @@ void lq_watch_free(struct lq_watch *watch);
 /* Runs one event loop iteration. */
 const char *lq_watch_iterate(struct lq_watch *watch);
 
-/* Runs iterations until the hub is idle, then checks that no response is overdue. */
+/* Runs event loop iterations until the server is idle, then checks that no response is overdue. */
 const char *lq_watch_go(struct lq_watch *watch);
 
-/* Advances time by `ms`, running iterations at the hub's deadlines. */
+/* Advances time by `ms`, and runs an event loop iteration at each of the server's deadlines. */
 const char *lq_watch_advance(struct lq_watch *watch, uint64_t ms);
 
 /* Half-closes and drains all clients, advances time until all locks have expired, and checks that

@@ -1,8 +1,8 @@
 /* Checks the lock invariants across the responses of all clients: no token is issued twice, a key's
- * tokens increase, and a key never has more holders than the smallest of their limits. A grant
- * stops counting once it is released, has expired, or could not be delivered. The responses of one
- * iteration may be recorded in any order and are checked at its end. Tokens are assumed to start at
- * 1. */
+ * tokens increase, and a key never has more holders than the smallest limit that they requested. A
+ * grant stops counting once it is released, has expired, or could not be delivered. The responses
+ * of one event loop iteration may be recorded in any order and are checked at its end. Tokens are
+ * assumed to start at 1. */
 #ifndef LQ_SESSION_GRANTS_H
 #define LQ_SESSION_GRANTS_H
 
@@ -17,7 +17,7 @@ struct lq_grant {
     bool is_known;    /* a grant response was seen */
     bool is_released; /* a release response was seen */
     bool is_lost;     /* undelivered, so the server may have released it */
-    bool is_renewed;  /* renewed in the current iteration */
+    bool is_renewed;  /* renewed in the current event loop iteration */
     uint16_t key_len;
     uint8_t *key; /* owned by this struct */
 };
@@ -29,7 +29,7 @@ struct lq_grant_terms {
     uint16_t limit;
 };
 
-/* A release or renewal seen in the current iteration. */
+/* A release or renewal seen in the current event loop iteration. */
 struct lq_grant_change {
     uint64_t token;
     uint64_t now_ms; /* time of the renewal; 0 marks a release */
@@ -39,11 +39,11 @@ struct lq_grant_change {
 struct lq_grants {
     struct lq_grant *by_token;
     size_t n;
-    uint64_t *fresh; /* tokens granted in the current iteration */
+    uint64_t *fresh; /* tokens granted in the current event loop iteration */
     size_t n_fresh;
     struct lq_grant_change *changes;
     size_t n_changes, cap_changes;
-    uint64_t last_token; /* highest token seen in earlier iterations */
+    uint64_t last_token; /* highest token seen in earlier event loop iterations */
 };
 
 void lq_grants_init(struct lq_grants *grants);
@@ -63,8 +63,8 @@ void lq_grants_released(struct lq_grants *grants, uint64_t token);
 /* Records that a grant never reached its client. */
 void lq_grants_lost(struct lq_grants *grants, uint64_t token);
 
-/* Checks the responses recorded for the iteration at `now_ms`. Returns a description of the
- * violated invariant, or NULL. */
+/* Checks the responses recorded for the event loop iteration at `now_ms`. Returns a description of
+ * the violated invariant, or NULL. */
 const char *lq_grants_check(struct lq_grants *grants, uint64_t now_ms);
 
 #endif

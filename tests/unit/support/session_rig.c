@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The hub is considered stuck after this many iterations without time advancing. */
+/* The server is considered stuck after this many event loop iterations without time advancing. */
 #define ITERATIONS_MAX 100000
 
-/* Initial number of output views to request. */
+/* Initial size of the array that lq_session_views fills with the pieces of a session's output. */
 #define N_VIEWS 16
 
 /* Avoids lq_malloc, so that lq_mem_allocations counts only the server's allocations. */
@@ -211,7 +211,7 @@ static void read_all(struct lq_rig *rig)
     }
 }
 
-/* ---- Iterations. */
+/* ---- Event loop iterations. */
 
 static void serve_touched(struct lq_rig *rig)
 {

@@ -45,7 +45,8 @@ START_TEST(waiters)
     rig.stamp.limits.waiters = 2;
     DO("A 1 0 5 1 a; A 1 0 5 2 b; A 1 9 5 3 a; A 1 9 5 4 b; A 1 9 5 5 a; A 1 9 5 6 b",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued; 1/4 queued; 1/5 busy; 1/6 busy");
-    DO("A 1 0 5 7 a; A 1 9 5 8 c", "1/7 timeout; 1/8 granted 3"); /* neither acquire is queued */
+    /* Neither acquire needs to queue, so the waiter limit does not apply. */
+    DO("A 1 0 5 7 a; A 1 9 5 8 c", "1/7 timeout; 1/8 granted 3");
     DO("R 1 1 a; A 1 9 5 9 b", "1/9 released; 1/3 granted 4; 1/10 queued");
 }
 END_TEST

@@ -7,7 +7,7 @@ HOLDER_QUERY = 0.25  # timeout for finding out who holds a key after a failed ac
 CLOSE = 2.0  # how long close() waits for pending requests
 
 DIAL = 2.0  # connect timeout; allows for one lost SYN
-NEXT_SERVER = 1.0  # If a server has not completed the handshake by then, the next server is dialed in parallel.
+NEXT_SERVER = 1.0  # If a handshake takes longer than this, the next server is dialed in parallel.
 HANDSHAKE = 10.0  # TLS handshake timeout; servers allow this long when thousands of clients connect at once
 DIALS = 16  # maximum number of concurrent dials to a healthy server
 BACKOFF_MIN, BACKOFF_MAX = 0.02, 1.0  # delay before a failed server is dialed again
@@ -15,16 +15,16 @@ RECONNECT_JITTER = 0.25  # After a server fails, waiting acquires spread their n
 
 # A silent server is pinged after PING_AFTER, and considered dead after a further PING_TIMEOUT.
 PING_AFTER, PING_TIMEOUT = 2.0, 5.0
-INSTANCE_CHECK = 2.0  # If connections report different instance IDs, each has this long to respond to a ping.
-SWEEP = 0.25  # interval between checks of the connections in use
+INSTANCE_CHECK = 2.0  # If servers report different cluster instance IDs, each has this long to answer a ping.
+SWEEP = 0.25  # interval between checks for silent servers and idle connections
 # Maximum waiting acquires per connection. Closing a connection to abort one wait aborts all waits on it.
 WAITS_PER_CONNECTION = 8
-IDLE, IDLE_MAX = 10.0, 2  # how long spare connections are kept, and how many
+IDLE, IDLE_MAX = 10.0, 2  # how long an idle connection stays open for reuse, and how many may be idle
 
 ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
 DAY = 86400  # maximum wait and lease
-# The longest time that the basic acquire (A) and renew (K) frames can encode. A longer lease is acquired short and then
-# extended.
+# The longest wait or lease that the basic acquire (A) and renew (K) frames can encode. A longer lease is first acquired
+# for FIRST_LEASE_MS and then extended.
 BASIC_MAX_MS = 255_000
 FIRST_LEASE_MS = 60_000  # a lease above BASIC_MAX_MS is first acquired for this time
 RENEW_MAX, RETRY_MAX = 60.0, 10.0  # maximum interval between renewals, and maximum delay after a failed renewal
