@@ -156,12 +156,15 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
 {
     enum lq_session_action action = lq_session_action(conn->session);
     bool has_more = false;
-    conn->server->n_calls++; /* every action costs at least one system call */
+    /* counts toward the work limit of this event loop iteration: every action costs at least one
+     * system call */
+    conn->server->n_calls++;
     if (action == LQ_SESSION_ACTION_ABORT || write_once(conn, &has_more) == LQ_STREAM_BROKEN) {
         lq_client_conn_close(conn);
         return;
     }
-    /* no lq_server_watch needed: write_once has started the liveness checks */
+    /* A blocked connection needs liveness checks (lq_server_watch), but write_once has already
+     * started them. */
     conn->is_blocked = has_more;
     if (action == LQ_SESSION_ACTION_CLOSE && !has_more) {
         linger(conn);
@@ -204,7 +207,8 @@ static bool read_once(struct lq_client_conn *conn)
 #define LAST_READS 1024
 
 /* Reads until no input is left, at most `n_reads` times. A closed or half-closed connection is
- * drained this way, so that its EOF is handled in the same iteration as its last requests. */
+ * drained this way, so that its EOF is handled in the same event loop iteration as its last
+ * requests. */
 static void read_up_to(struct lq_client_conn *conn, int n_reads)
 {
     for (int i = 0; i < n_reads && conn->session != NULL && lq_session_wants_input(conn->session);

@@ -27,7 +27,7 @@
 #define EXIT_FAILED 3
 
 /* Raises the file descriptor limit to the hard limit. Returns the number of client connections to
- * allow, which is at most `wanted` unless that is 0. */
+ * allow, capped at `wanted`. A `wanted` of 0 means no cap. */
 static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t reserved)
 {
     struct rlimit limit;
@@ -52,9 +52,9 @@ static void read_secret(uint8_t ret_secret[16])
     LQ_CHECK(getrandom(ret_secret, 16, 0) == 16);
 }
 
-/* Chooses the range of tokens to issue. Tokens start at the wall clock, which exceeds all earlier
- * tokens unless the clock was set back. Only a server with a data directory can detect that. Logs
- * an error and returns false on failure. */
+/* Chooses the range of tokens to issue. The first token is the wall-clock time in microseconds,
+ * which exceeds all earlier tokens unless the clock was set back. Only a server with a data
+ * directory can detect a clock that was set back. Logs an error and returns false on failure. */
 static bool init_token_range(struct lq_server *server, const struct lq_config *config,
                              struct lq_local_options *options)
 {

@@ -8,7 +8,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Releases the mutex before running a callback, and lets another thread poll in the meantime. */
+/* Call this before running a callback. It releases the mutex and lets another thread poll while the
+ * callback runs. */
 static void begin_work(struct loquet_client *client)
 {
     client->busy = true;

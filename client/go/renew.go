@@ -113,8 +113,8 @@ func (l *Lock) autoRenew() {
 	defer func() { <-l.renewalSlot }()
 	lease := l.validity.lease // Safe without l.mu: only the holder of renewalSlot changes l.validity.
 	err := l.renew(l.ctx, request{requestFrame: extension(l.key, l.token, lease)})
-	// The server's max_lease was lowered below this lease. Servers below feature level 3 still let a lock renew for the
-	// length that it already has.
+	// ErrInvalid means that the server's max_lease was lowered below this lease. Servers below feature level 3 still
+	// let a lock renew for the length that it already has, so retry with that kind of renewal.
 	if err != nil && err.Kind == ErrInvalid {
 		q := renewal(l.key, l.token, 0)
 		q.extend = lease

@@ -21,8 +21,9 @@
 /* The unit that a disk writes atomically. Everything in a segment file is aligned to it. */
 #define LQ_SECTOR 512
 
-/* Bounds on the size of a segment file, which must be a multiple of LQ_SECTOR. The minimum is meant
- * for tests. The maximum bounds the memory of a scan, which reads a whole segment at once. */
+/* Bounds on the size of a segment file; the size must be a multiple of LQ_SECTOR. The minimum is
+ * meant for tests. The maximum limits memory use at startup, when each segment is read as a whole.
+ */
 #define LQ_JOURNAL_SEGMENT_MIN (8 * LQ_SECTOR)
 #define LQ_JOURNAL_SEGMENT_MAX (UINT64_C(1) << 30)
 
@@ -45,10 +46,10 @@ struct lq_journal_record {
     uint8_t kind;         /* enum lq_journal_kind */
     uint8_t type;         /* ENTRY: the Raft entry type, which the journal does not interpret */
     uint32_t len;         /* ENTRY: length of `bytes`; may be 0 */
-    uint64_t index;       /* ENTRY, MARK, RESTART */
-    uint64_t term;        /* ENTRY, TERM, MARK, RESTART */
+    uint64_t index;       /* ENTRY, MARK, RESTART: a log index */
+    uint64_t term;        /* ENTRY, TERM, MARK, RESTART: a Raft term */
     uint64_t vote;        /* TERM: id of the node voted for, or 0 */
-    uint64_t boot;        /* BOOT */
+    uint64_t boot;        /* BOOT: the boot number */
     uint64_t check;       /* ENTRY: the leader's checksum (lq_journal_entry_check) */
     const uint8_t *bytes; /* ENTRY: the payload; not owned */
 };
@@ -145,7 +146,7 @@ struct lq_journal_header {
     uint64_t salt;   /* random and never 0; seeds every checksum and sector tag in the segment */
     /* The next three fields describe the end of the previous segment, and are 0 in segment 1. */
     uint64_t prev_salt;
-    uint64_t prev_end; /* file offset at which its last batch ends */
+    uint64_t prev_end; /* file offset at which the previous segment's last batch ends */
     uint64_t prev_seq; /* sequence number of the last batch before this segment */
     struct lq_journal_tail tail;
 };
@@ -190,11 +191,12 @@ struct lq_journal_scan {
     struct lq_journal_header header; /* header of the newest segment so far; number 0 if none */
     uint64_t end;                    /* file offset at which the last valid batch ends */
     uint64_t seq;                    /* sequence number of the last valid batch */
-    uint64_t successor_salt; /* next segment's salt, from this one's seal; 0 if not sealed */
-    bool is_torn;            /* a partially written batch follows `end` */
-    bool follows_sealed;     /* the previous segment has its seal (trailer) or was deleted */
+    /* the next segment's salt, from this segment's trailer; 0: no trailer */
+    uint64_t successor_salt;
+    bool is_torn;        /* a partially written batch follows `end` */
+    bool follows_sealed; /* the previous segment has its seal (trailer) or was deleted */
     struct lq_journal_finding finding; /* set when a torn batch or corruption is found */
-    uint8_t *body;                     /* scratch buffer: one batch without its per-sector stamps */
+    uint8_t *body; /* scratch buffer: one batch, without the 4 bytes that end each sector */
     size_t body_cap;
 };
 
@@ -220,8 +222,9 @@ enum lq_journal_verdict lq_journal_scan_end(struct lq_journal_scan *scan,
 /* A pending or in-flight batch, in its on-disk layout. */
 struct lq_journal_batch {
     uint8_t *sectors;
-    size_t cap;  /* capacity of `sectors` in bytes */
-    size_t used; /* bytes of batch header and records, excluding the per-sector stamps */
+    size_t cap; /* capacity of `sectors` in bytes */
+    /* size of the batch header and records, without the 4 bytes that end each sector */
+    size_t used;
 };
 
 struct lq_journal {

@@ -80,9 +80,9 @@ bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello 
          lq_creation_was_linked_empty(replica, hello->from, hello->boot))) {
         return !lq_creation_blocks_writes(replica);
     }
-    /* A probe means that this address belonged to a cluster that has been restored from a backup.
-     * Any other HELLO with a foreign cluster id may be due to a stale address in an unrelated
-     * cluster. */
+    /* A probe (a HELLO that only checks who is listening) comes from a cluster that was restored
+     * from a backup, and means that this address belonged to that cluster. Any other HELLO with a
+     * foreign cluster id may be due to a stale address in an unrelated cluster. */
     if (replica->options.cluster != 0 &&
         (hello->cluster == replica->options.cluster ||
          (lq_hello_is_probe(hello) && !creation->is_initialized))) {
@@ -109,13 +109,13 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
 }
 
 /* Returns whether the peer has confirmed to this process that it has no Raft history. If all
- * initial members have, no leader was elected before this process started, so an earlier disk of
- * this node cannot have acknowledged anything.
+ * initial members have confirmed this, no leader was elected before this process started, so this
+ * node cannot have acknowledged anything on a disk that it has since lost.
  *
  * A HELLO is not enough. A peer that knows of an existing cluster also reports an empty disk, and
- * refuses the link only after this node's reply. The peer's first message proves that it accepted
- * the link. So does the creation of the cluster by any peer, because that peer has waited for the
- * same messages. */
+ * does not refuse the link until this node has replied. The peer's first message after the HELLO
+ * proves that it accepted the link. It is also proof enough if any peer has created the cluster,
+ * because that peer has waited for the same messages. */
 static bool has_confirmed_new(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     return replica->creation.has_peer_created

@@ -48,7 +48,7 @@ enum lq_creation_state {
 struct lq_creation_status {
     enum lq_creation_state state;
     bool is_initialized;       /* by lq_replica_init, in this run or an earlier one */
-    uint64_t listen_left_ms;   /* time remaining of create_delay_ms */
+    uint64_t listen_left_ms;   /* time left to listen for an existing cluster (create_delay_ms) */
     uint64_t existing_cluster; /* cluster whose node recently sent a HELLO; 0: none */
     uint64_t quarantine_ms;    /* quarantine that this node would give the new cluster */
 };

@@ -1,4 +1,5 @@
-/* A FIFO queue of the effects that the I/O layer has yet to take. */
+/* A FIFO queue of effects: the actions, such as disk writes, messages and log lines, that the
+ * replica asks the I/O layer to perform. */
 #ifndef LQ_EFFECTS_H
 #define LQ_EFFECTS_H
 
@@ -9,7 +10,7 @@
 struct lq_effects {
     struct lq_list queue; /* list of struct lq_queued_effect */
     uint64_t bytes;       /* total payload size of the queued effects */
-    void *taken;          /* the last effect taken, whose bytes are still in use */
+    void *taken;          /* the effect dequeued last, whose bytes are still in use */
 };
 
 void lq_effects_init(struct lq_effects *effects);

@@ -16,7 +16,7 @@
 #include "lq_mem.h"
 
 /* Limit on the unacknowledged entry bytes per peer. A 400 Mbit/s link carries this much in a 300 ms
- * round trip, and it is half of a follower's disk backlog limit. */
+ * round trip. The value is also half of the limit on a follower's pending disk writes. */
 #define WINDOW_BYTES (UINT32_C(16) << 20)
 
 /* Limit on the bytes added to a peer's send queue at once, because the I/O layer reports a full
@@ -30,7 +30,8 @@ struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
             return &engine->peers[i];
         }
     }
-    if (engine->n_peers == LQ_MEMBERS_MAX) { /* some slots belong to former members; clear all */
+    /* Some slots must belong to former members, so clear all slots. */
+    if (engine->n_peers == LQ_MEMBERS_MAX) {
         engine->n_peers = 0;
     }
     engine->peers[engine->n_peers] =
@@ -47,7 +48,7 @@ void lq_engine_forget_sent(struct lq_engine *engine)
     }
 }
 
-/* ---- One message. */
+/* ---- Building and sending one AppendEntries message. */
 
 /* Returns how many of the `n` entries from `first` on fit into one message, but at least 1. Adds
  * their size to `bytes`. */
@@ -91,7 +92,7 @@ static void send_entries(struct lq_engine *engine, struct lq_engine_peer *peer,
     }
 }
 
-/* ---- Probing. */
+/* ---- Probing for the point where a peer's log matches ours. */
 
 /* Sends a probe. Entries are sent only in reply to the peer's response or once per heartbeat
  * interval, and never into a full queue. */
@@ -116,7 +117,7 @@ static void probe(struct lq_engine *engine, struct lq_engine_peer *peer,
     send_entries(engine, peer, &message);
 }
 
-/* ---- Streaming. */
+/* ---- Streaming entries to a peer without waiting for its responses. */
 
 static uint64_t in_flight_bytes(const struct lq_engine *engine, const struct lq_engine_peer *peer,
                                 uint64_t match)
@@ -231,9 +232,9 @@ static uint64_t smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* When libraft rejects entries because its term is higher, it leaves the last index uninitialized,
- * which would leak stack contents. This function recomputes the index, which gives libraft's value
- * in all other cases. */
+/* Builds an AppendEntries response. When libraft rejects entries because its own term is higher, it
+ * leaves the last index uninitialized, which would leak stack contents. The index is therefore
+ * recomputed here. In all other cases the result equals libraft's value. */
 static struct lq_message append_result(const struct lq_engine *engine,
                                        const struct raft_append_entries_result *result)
 {

@@ -9,8 +9,8 @@
  * hear from a leader refuse. */
 #include "lq_replica_impl.h"
 
-/* Timing of the attempts. Voters try in order of rank and retry periodically, which avoids split
- * votes. */
+/* Timing of the election attempts. Voters try in the order of their ids, which avoids split votes,
+ * and retry periodically. */
 #define RANK_DELAY_MS 20
 #define RETRY_MS      20
 #define JITTER_MS     6
@@ -63,8 +63,8 @@ void lq_fast_election_iterate(struct lq_replica *replica)
 {
     struct lq_fast_election *fast_election = &replica->fast_election;
     if (fast_election->is_starting && lq_peers_has_quorum(replica, lq_replica_members(replica))) {
-        /* Treat the node that this node last voted for as the dead leader. Otherwise that old vote
-         * would look like an election in progress. */
+        /* Treat the candidate that got this node's last vote as the dead leader. Otherwise that old
+         * vote would look like an election in progress. */
         begin(replica, fast_election->last_vote, 2 * (uint64_t)replica->options.heartbeat_ms);
     }
     if (!fast_election->is_active || replica->now_ms < fast_election->at_ms) {

@@ -7,7 +7,9 @@
 enum lq_proposer_state {
     LQ_PROPOSER_HELD,
     LQ_PROPOSER_SENT,
-    LQ_PROPOSER_CONFIRMING, /* the outcome arrived late; a renewal checks that the lock is held */
+    /* The outcome arrived too late to be trusted, so a renewal is checking that the lock is still
+     * held. */
+    LQ_PROPOSER_CONFIRMING,
 };
 
 /* Request timeout classes. Each has its own duration and its own list. */

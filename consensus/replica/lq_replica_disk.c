@@ -45,8 +45,8 @@ void lq_replica_deleted(struct lq_replica *replica)
     lq_store_deleted(&replica->store);
 }
 
-/* Assigns the first origin id of this boot once the boot counter is durable. The node may serve
- * from then on. */
+/* Once the boot number is durable, assigns the id under which this node submits commands (its
+ * origin id). The node may serve clients from then on. */
 static void assign_origin_id(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
@@ -124,7 +124,8 @@ void lq_replica_observe(struct lq_replica *replica, lq_replica_on_applied *on_ap
     replica->on_applied_context = context;
 }
 
-/* ---- Graceful shutdown: close the origin first, then transfer leadership. */
+/* ---- Graceful shutdown: first end this node's right to submit commands (close its origin), then
+ * transfer leadership. */
 
 void lq_replica_leave(struct lq_replica *replica)
 {

@@ -100,9 +100,9 @@ uint64_t lq_replica_last_stamp(const struct lq_replica *replica)
     return lq_table_counts(replica->table).time_ms;
 }
 
-/* Updates a follower's estimate of cluster time from the entries that it received. A leader's own
- * entries add no information, and libraft appends the first entry of a term before the clock knows
- * about that term. */
+/* Updates a follower's estimate of cluster time from the timestamps of the entries that it
+ * received. A leader skips this: its own entries add no information, and libraft appends the first
+ * entry of a term before the cluster clock knows about that term. */
 static void observe_stamps(struct lq_replica *replica)
 {
     if (lq_engine_role(replica->engine) == LQ_ENGINE_FOLLOWER) {
@@ -291,8 +291,8 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_summ
         return;
     }
     if (tail.term > 0 && is_sole_voter(replica, &summary->members)) {
-        /* Start a new term. libraft would let a sole voter lead in its old term, in which a standby
-         * may have an entry that is missing from this disk. */
+        /* Start a new term. Otherwise libraft would let this sole voter lead in its old term,
+         * although a standby may have an entry of that term that is missing from this disk. */
         tail.term++;
         tail.vote = replica->options.node;
         lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_TERM,
@@ -329,7 +329,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     adopt_snapshot(replica, recovery);
     adopt_journal(replica, recovery);
     replica->backend.level =
-        lq_table_level(replica->table); /* clients may query this before the first iteration */
+        lq_table_level(replica->table); /* clients may query it before the event loop first runs */
     replica->backend.instance = lq_levels_instance(replica);
     lq_cluster_clock_init(&replica->clock, lq_raftlog_last(&replica->log).term,
                           lq_replica_last_stamp(replica), now_ms);

@@ -31,22 +31,25 @@ struct lq_sending {
     uint64_t moved_ms; /* when the peer last requested a new chunk */
 };
 
-/* lq_rtt_usual_ms rises only after this many consecutive round trips were all slower. */
+/* Number of rounds in `lowest_ms`; a round lasts about one round trip. lq_rtt_usual_ms rises only
+ * after this many consecutive rounds were all slower. */
 #define LQ_RTT_ROUNDS 4
 
 /* A round-trip time estimate, and when it last increased (lq_peer_rtt.c). */
 struct lq_rtt {
     uint64_t ms, risen_ms;
-    uint64_t lowest_ms[LQ_RTT_ROUNDS]; /* the lowest sample of each recent round, newest first */
-    uint64_t round_ms;                 /* when the newest round began */
+    /* The lowest sample from each recent round (a period of about one round trip), newest first. */
+    uint64_t lowest_ms[LQ_RTT_ROUNDS];
+    uint64_t round_ms; /* when the period of `lowest_ms[0]` began */
 };
 
 /* A follower's replication progress, tracked while this node is the leader. */
 struct lq_peer_rtt {
-    bool is_keeping_up; /* the leader slows down for this follower if it starts to lag */
-    uint64_t match;     /* Raft's matchIndex */
-    uint64_t moved_ms;  /* when `match` last grew or equaled the last index */
-    uint64_t mark;      /* the leader's last index at `mark_ms`, used to measure lag */
+    /* The follower normally keeps up, so the leader slows down for it if it starts to lag. */
+    bool is_keeping_up;
+    uint64_t match;    /* Raft's matchIndex */
+    uint64_t moved_ms; /* when `match` last grew or was at the end of the leader's log */
+    uint64_t mark;     /* the leader's last log index at time `mark_ms`; measures lag */
     uint64_t mark_ms;
 };
 
@@ -54,11 +57,13 @@ struct lq_peer {
     uint32_t node;
     bool is_linked;
     bool is_full;
-    bool is_refused;           /* a connection was refused, so the peer's process is dead */
-    bool is_new;               /* its disk was empty, or had only the cluster's first entry */
-    bool was_blank;            /* its HELLO reported an empty disk */
-    bool has_received;         /* a message has arrived on the current link */
-    bool needs_boot_check;     /* an unchecked boot number of the peer has entered the log */
+    bool is_refused;   /* a connection was refused, so the peer's process is dead */
+    bool is_new;       /* its disk was empty, or had only the cluster's first entry */
+    bool was_blank;    /* its HELLO reported an empty disk */
+    bool has_received; /* a message has arrived on the current link */
+    /* A boot number of the peer has entered the Raft log, and the peer has not been checked for a
+     * disk rollback since. */
+    bool needs_boot_check;
     bool was_member;           /* the peer was in a configuration that this node applied */
     uint8_t level;             /* highest feature level, from its last HELLO; 0: unknown */
     uint64_t boot;             /* boot number in its latest accepted HELLO */
@@ -67,19 +72,20 @@ struct lq_peer {
     /* The boot number with which the peer connected on an empty disk while this node was waiting to
      * create the cluster; 0: none. */
     uint64_t empty_boot;
-    bool was_linked_new;      /* `is_new` was set while waiting to create the cluster */
-    uint64_t ping_ms;         /* the peer's latest ping, to be echoed */
-    uint64_t echoed_ms;       /* our latest ping that the peer echoed */
+    /* The peer connected with `is_new` set while this node was waiting to create the cluster. */
+    bool was_linked_new;
+    uint64_t ping_ms;         /* timestamp of the peer's latest ping, which this node echoes */
+    uint64_t echoed_ms;       /* send time of our latest ping that the peer has echoed */
     uint64_t sent_ms;         /* when a message was last queued for the peer */
-    uint64_t removed_sent_ms; /* when REMOVED was last sent to the peer */
-    uint64_t received_loop;   /* when its last message arrived, in lq_replica.loop_ms */
+    uint64_t removed_sent_ms; /* when the peer was last told that it is no longer a member */
+    uint64_t received_loop;   /* when the peer's last message arrived, in lq_replica.loop_ms */
     uint64_t refused_loop;
     struct lq_buffer ready; /* messages that can be sent */
     struct lq_buffer held;  /* messages that wait for the term and vote to be durable */
-    /* Outcomes that this leader has yet to send to the peer's origin. */
+    /* Outcomes of the peer's commands that this leader has yet to send to the peer. */
     struct lq_message_outcome *outcomes;
     size_t n_outcomes, outcomes_cap;
-    uint64_t outcomes_incarnation; /* identifies the origin that they belong to */
+    uint64_t outcomes_incarnation; /* the incarnation of the peer that `outcomes` is meant for */
     bool has_progress;
     struct lq_rtt rtt;
     struct lq_peer_rtt lag;
@@ -90,11 +96,13 @@ struct lq_peer {
 /* ---- Feature levels (lq_feature_levels.c). */
 
 struct lq_levels {
-    uint8_t logged;         /* level in a log entry that may not be applied yet; 0: none */
-    uint64_t logged_at;     /* index of the latest such entry */
-    uint64_t wall_us;       /* the wall clock, as last reported by the I/O layer */
-    uint64_t wait_since_ms; /* when the leader began waiting to raise the level; 0: not waiting */
-    bool is_settled;        /* the leader gave up and left the new cluster at level 1 */
+    uint8_t logged;     /* feature level set by a log entry, applied or not; 0: none */
+    uint64_t logged_at; /* index of the latest log entry that sets the feature level */
+    uint64_t wall_us;   /* the wall clock, as last reported by the I/O layer */
+    /* When the leader began waiting for all members of a new cluster to support a higher feature
+     * level; 0: not waiting. */
+    uint64_t wait_since_ms;
+    bool is_settled; /* the leader stopped waiting and left the cluster at feature level 1 */
 };
 
 /* ---- Creating a cluster (lq_cluster_creation.c). */
@@ -112,18 +120,21 @@ struct lq_creation {
 /* ---- Quarantine (lq_quarantine.c). */
 
 struct lq_quarantine {
-    uint64_t started_ms;    /* when this node started */
-    uint64_t repeat_ms;     /* earliest time to propose the end of the quarantine again */
-    uint64_t other_cluster; /* cluster id in the latest probe response from another instance */
+    uint64_t started_ms; /* when this node started */
+    /* Earliest time at which the leader may repeat its proposal to end the quarantine. */
+    uint64_t repeat_ms;
+    /* Id of the other cluster that most recently responded when this node probed the addresses of
+     * former and initial members. */
+    uint64_t other_cluster;
     uint64_t other_until_ms;
     char other_address[LQ_ADDRESS_MAX + 1];
-    bool is_restart_due; /* that response has not restarted the quarantine yet */
+    bool is_restart_due; /* another cluster responded, so the quarantine must start over */
     bool has_probed_all;
     bool was_active; /* whether the quarantine was active when last logged */
 };
 
-/* ---- Disk rollback detection (lq_rollback_detection.c). Tracks the latest boot of each node in
- * the log, whether applied or not. */
+/* ---- Disk rollback detection (lq_rollback_detection.c). Tracks each node's latest boot number
+ * that appears in the Raft log, even if its entry is not applied yet. */
 
 struct lq_logged_boot {
     uint32_t node;
@@ -133,8 +144,9 @@ struct lq_logged_boot {
 struct lq_rollback {
     struct lq_logged_boot *at;
     size_t n, cap;
-    uint64_t active_position; /* journal position of the record from lq_rollback_iterate */
-    bool is_rolled_back;      /* this node is stopping because its disk was rolled back */
+    /* Journal position of the record that marks this boot as active (lq_boot_history.h). */
+    uint64_t active_position;
+    bool is_rolled_back; /* this node is stopping because its disk was rolled back */
 };
 
 /* ---- Fast elections (lq_fast_election.c). */
@@ -142,21 +154,22 @@ struct lq_rollback {
 struct lq_fast_election {
     bool is_active;
     bool is_starting;     /* this node has not seen a leader since it started */
-    bool is_after_start;  /* the election follows a start rather than a leader's death */
+    bool is_after_start;  /* the election is due to this node's startup, not a leader's death */
     uint32_t dead_leader; /* the leader whose process died; 0: unknown */
-    uint32_t last_vote;   /* the vote that was on disk at startup */
-    uint64_t at_ms;       /* time of the next attempt */
+    uint32_t last_vote;   /* the node voted for, as read from disk at startup */
+    uint64_t at_ms;       /* when to try next to start an election */
 };
 
 /* ---- The proposer (lq_proposer.c), which forwards this node's commands to the leader. */
 
-/* The commands of one iteration, encoded as a segment. This is the unit that is sent, and resent,
- * to the leader. */
+/* The commands of one event loop iteration, encoded as one segment of a log entry (lq_entry.h). A
+ * submission is sent, and resent, to the leader as a unit. */
 struct lq_submission {
     struct lq_list in_outbox;
     uint64_t first_seq, last_seq;
     bool is_sent; /* sent to the current leader */
-    /* The term in which it was last sent, and lq_replica.loop_ms at the first send in that term. */
+    /* The term in which the submission was last sent, and lq_replica.loop_ms when it was first sent
+     * in that term. */
     uint64_t sent_term, sent_loop;
     struct lq_buffer segment;
     struct lq_segment_writer at;
@@ -165,9 +178,11 @@ struct lq_submission {
 enum { LQ_PROPOSER_TIMERS = 3 };
 
 struct lq_proposer {
-    struct lq_origin_id id; /* incarnation 0: the boot counter is not durable yet */
+    /* This node's id and incarnation, under which it submits commands. The incarnation is 0 until
+     * the boot number is durable. */
+    struct lq_origin_id id;
     bool is_open;
-    uint64_t requested_ms;   /* when OPEN or CLOSE was last sent */
+    uint64_t requested_ms;   /* when ORIGIN_OPEN or ORIGIN_CLOSE was last requested */
     uint64_t last_seq;       /* the last sequence number assigned */
     uint64_t through;        /* commands up to this sequence number were applied */
     uint64_t activity_ms;    /* when `through` last grew or a submission was sent */
@@ -175,23 +190,26 @@ struct lq_proposer {
     uint64_t progress_ms;    /* when `through` last grew or the outbox became non-empty */
     uint64_t retry_ms;       /* resend submissions this long after `activity_ms` */
     uint64_t resent_ms;      /* when the leader last requested a resend */
-    uint64_t resent_seq;     /* first sequence number of that request; 0: none yet */
+    uint64_t resent_seq;     /* where that requested resend started; 0: no request yet */
     struct lq_list outbox;   /* list of struct lq_submission */
     /* The last submission, while it is unsent and may still grow. */
     struct lq_submission *submission;
-    bool has_more;        /* more submissions must be sent in the next iteration */
+    bool has_more;        /* submissions remain for the next event loop iteration to send */
     bool has_unsent_gaps; /* some unsent submissions precede sent ones */
     uint64_t outbox_bytes;
-    struct lq_map by_seq;        /* submitted requests that await their final response */
-    struct lq_map by_token;      /* pending renewals; also releases while the node is not ready */
-    struct lq_list held;         /* requests that wait to be submitted, oldest first */
-    struct lq_list unrejectable; /* older waiting requests that must not be rejected */
-    struct lq_list changes;      /* submitted releases and renewals, in response order */
-    uint64_t n_held;             /* total length of `held` and `unrejectable` */
-    bool can_reach_leader;       /* updated in every iteration */
-    bool is_healthy;             /* result of the last readiness check */
-    uint64_t checked_ms;         /* time of that check */
-    uint64_t healthy_loop;       /* lq_replica.loop_ms at the last successful check */
+    struct lq_map by_seq; /* submitted requests that await their final response */
+    /* Pending renewals, by token. While the node is not ready, releases are included too. */
+    struct lq_map by_token;
+    struct lq_list held; /* requests that wait to be submitted, oldest first */
+    /* Requests moved out of `held` because they must not be rejected while the node is not ready.
+     * They are older than the requests still in `held`. */
+    struct lq_list unrejectable;
+    struct lq_list changes; /* submitted releases and renewals, in response order */
+    uint64_t n_held;        /* total length of `held` and `unrejectable` */
+    bool can_reach_leader;  /* updated in every event loop iteration */
+    bool is_healthy;        /* result of the last readiness check */
+    uint64_t checked_ms;    /* time of that check */
+    uint64_t healthy_loop;  /* lq_replica.loop_ms at the last successful check */
     /* Requests ordered by deadline, with one list per enum lq_proposer_timer. */
     struct lq_list timers[LQ_PROPOSER_TIMERS];
     struct lq_answer *answers;
@@ -204,8 +222,9 @@ struct lq_proposer {
 
 struct lq_cursor {
     struct lq_origin_id id;
-    uint64_t last_seq; /* the origin's last command that is queued or in an entry */
-    bool is_dropped;   /* later commands were dropped and must be requested again */
+    /* sequence number of the last command from `id` that is queued or in an entry */
+    uint64_t last_seq;
+    bool is_dropped; /* commands after `last_seq` were dropped; their sender must resend them */
 };
 
 struct lq_lead {
@@ -214,24 +233,30 @@ struct lq_lead {
     uint64_t first_index; /* index of this term's first entry; 0: not proposed yet */
     uint64_t proposed;    /* index of the latest entry that this leader proposed */
     uint64_t proposed_ms;
-    uint64_t pause_ms;      /* minimum pause between two entries */
-    uint64_t expires_index; /* latest entry that expires leases on the leader's timer */
-    uint64_t admits_index;  /* latest entry with ADMIT commands */
+    uint64_t pause_ms;      /* minimum pause between two proposed entries */
+    uint64_t expires_index; /* index of the latest entry that the lease expiry timer caused */
+    /* index of the latest entry with ADMIT commands, which grant shared locks to waiters */
+    uint64_t admits_index;
     uint64_t barrier_index; /* propose nothing until this entry is applied (lq_expiry.h) */
-    /* An EXPIRE or ADMIT did not fit, so the next entry takes no client commands. */
+    /* The leader's own EXPIRE or ADMIT command did not fit into the last entry, so the next entry
+     * is reserved for such commands and takes none from clients. */
     bool is_reserved;
     uint64_t expire_at_ms; /* expire leases that ended by this cluster time; 0: none due */
-    uint64_t expire_after; /* delay that expiry until `n_dequeued` reaches this value */
-    struct lq_list queue;  /* list of struct lq_queued_segment, in arrival order */
+    /* The expiry at `expire_at_ms` waits until `n_dequeued` reaches this value, so that client
+     * commands that arrived earlier go first. */
+    uint64_t expire_after;
+    struct lq_list queue; /* list of struct lq_queued_segment, in arrival order */
     uint64_t queue_bytes;
-    uint64_t n_queued, n_dequeued; /* segments queued and dequeued in this term */
+    /* number of items added to and removed from `queue` in this term */
+    uint64_t n_queued, n_dequeued;
     struct lq_cursor cursors[LQ_MEMBERS_MAX];
     size_t n_cursors;
-    /* Control commands to be proposed: origin opens and closes, and quarantine commands. */
+    /* Control commands that wait to be proposed: ORIGIN_OPEN and ORIGIN_CLOSE, which allow or
+     * forbid a node incarnation to submit commands, and QUARANTINE. */
     struct lq_command controls[2 * LQ_MEMBERS_MAX];
     size_t n_controls;
     struct lq_buffer entry;             /* the entry being built */
-    uint64_t expired[LQ_EXPIRED_SLOTS]; /* tokens that have an EXPIRE in that entry */
+    uint64_t expired[LQ_EXPIRED_SLOTS]; /* tokens for which `entry` already has an EXPIRE */
 };
 
 /* ---- Local and incoming snapshots (lq_snapshotter.c, lq_snapshot_transfer.c). */
@@ -248,7 +273,7 @@ struct lq_snapshot_job {
     bool is_dropped;   /* discard the snapshot once it is durable */
     uint64_t retry_ms; /* earliest retry after a full disk */
     uint64_t n_keys;   /* number of keys when the snapshot started */
-    uint64_t batch_ms; /* earliest time for the next batch */
+    uint64_t batch_ms; /* earliest time to serialize the next batch of locks */
     struct lq_buffer state, file;
 };
 
@@ -273,14 +298,15 @@ struct lq_durable_snapshot {
 struct lq_snapshotter {
     struct lq_snapshot_job taking;
     struct lq_receiving receiving;
-    struct lq_durable_snapshot newest;   /* index 0: none */
-    struct lq_snapshot_name before;      /* the previous snapshot, which is also kept */
-    struct lq_snapshot_name retired;     /* the third newest; deleted once `is_marking` clears */
+    struct lq_durable_snapshot newest; /* index 0: none */
+    struct lq_snapshot_name before;    /* the previous snapshot, which is also kept */
+    /* The third newest snapshot. It is deleted once the journal's record of `newest` is durable. */
+    struct lq_snapshot_name retired;
     struct lq_durable_snapshot incoming; /* received, verified and offered to Raft */
     struct lq_table *restored;           /* the table loaded from `incoming` */
     struct lq_table *old_table; /* replaced table that is being freed incrementally, or NULL */
     bool is_marking;            /* the journal record that refers to `newest` is not durable yet */
-    uint64_t mark_position;     /* journal position of that record */
+    uint64_t mark_position;     /* journal position of the record that refers to `newest` */
     bool is_installing;         /* `newest` came from the leader and is being installed */
     uint64_t bytes_at;          /* `applied_bytes` when the last snapshot started */
     uint64_t wanted;            /* index that a requested snapshot must cover; 0: no request */
@@ -302,7 +328,8 @@ struct lq_replica {
     struct lq_backend backend; /* the sessions' backend; must come first */
     struct lq_replica_options options;
     uint64_t now_ms;
-    /* Loop time: a clock that mostly excludes periods in which this process was paused. */
+    /* A clock in ms that advances by a limited amount per event loop iteration, so it mostly
+     * excludes periods in which this process was paused. */
     uint64_t loop_ms;
     uint64_t random;
     struct lq_effects effects;
@@ -318,18 +345,19 @@ struct lq_replica {
     char stop_text[384];
 
     bool is_formed;               /* this node has a term, so Raft is running */
-    struct lq_boot_history boots; /* the current boot and earlier ones */
+    struct lq_boot_history boots; /* this node's current and earlier boots (process runs) */
     uint64_t boot;                /* the current boot number */
-    uint64_t boot_position;       /* journal position of its BOOT record */
+    uint64_t boot_position;       /* journal position of the current boot's BOOT record */
     uint64_t hold_position;       /* Raft messages wait until the journal is durable up to here */
 
     uint64_t applied;
-    /* A commit index from the leader, and when it arrived. Not updated until this node has applied
-     * that index. */
+    /* A commit index reported by the leader, and when it arrived. Newer reports are ignored until
+     * this node has applied that index. */
     uint64_t leader_commit, leader_commit_ms;
     uint64_t applied_bytes; /* total size of all entries applied */
     uint64_t n_commands;    /* total number of commands applied */
-    /* This event loop iteration stops applying once `n_commands` or `applied` reaches its limit. */
+    /* Applying pauses until the next event loop iteration once `n_commands` or `applied` reaches
+     * its limit here. */
     uint64_t n_commands_limit, applied_limit;
     uint64_t removed_ms; /* when this node applied its own removal; 0: still a member */
 
@@ -344,7 +372,8 @@ struct lq_replica {
 
     struct lq_peer peers[LQ_MEMBERS_MAX + LQ_NON_MEMBERS_MAX];
     size_t n_peers;
-    uint64_t watched_loop; /* when the leader last checked for dead origins */
+    /* When the leader last looked for dead nodes whose waiters must be removed, in `loop_ms`. */
+    uint64_t watched_loop;
     struct lq_proposer proposer;
     struct lq_lead lead;
     struct lq_snapshotter snapshots;
@@ -352,12 +381,13 @@ struct lq_replica {
     size_t n_digests;
 
     uint32_t promoting;  /* the standby that is catching up to become a voter, or 0 */
-    bool is_catching_up; /* libraft has been asked to track its catch-up */
+    bool is_catching_up; /* libraft has been asked to track the progress of `promoting` */
     struct {
         uint32_t old_node, new_node; /* `new_node` 0: no replacement in progress */
         char address[LQ_ADDRESS_MAX + 1];
-        bool votes;                  /* the new node must become a voter */
-        uint32_t done_old, done_new; /* the last replacement that this leader completed */
+        bool votes; /* the new node must become a voter */
+        /* `old_node` and `new_node` of the last member replacement that this leader completed. */
+        uint32_t done_old, done_new;
     } replacing;
     uint32_t transfer_to; /* target of a pending leadership transfer, or 0 */
     uint64_t transfer_until_ms;

@@ -1,5 +1,5 @@
-/* Blocks are compressed independently, so the output depends only on the state, and not on where
- * its pieces were in memory. */
+/* LZ4 blocks are compressed independently of each other, so the file depends only on the bytes of
+ * the table state, and not on where in memory they were when they were compressed. */
 #include "lq_snapfile.h"
 
 #include "lq_check.h"

@@ -25,8 +25,8 @@
 #define KEEP_CHUNKS   512
 #define KEEP_CARRIES  512
 
-/* The longest key of each request size class. The sizes double, so a request allocates at most
- * twice the space that a long key needs. */
+/* The maximum key length for each size class of requests. The lengths double, so at most half of a
+ * long key's space is wasted. */
 static const size_t request_key_len[REQUEST_SIZES] = {64, 128, 256, 512, LQ_KEY_MAX};
 
 struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend)

@@ -1,6 +1,7 @@
-/* The hub manages all client sessions of a server and passes their requests to the backend.
- * Connection events are queued as they arrive and processed once per event loop iteration: first
- * the work that is due, then the requests in arrival order, then closing sessions and timeouts. */
+/* The hub manages all client sessions of a server and passes their requests to the backend (the
+ * local lock table, or the Raft replica). Connection events are queued as they arrive and processed
+ * once per event loop iteration: first scheduled work such as lease expiry, then the requests in
+ * arrival order, then closing sessions and timeouts. */
 #ifndef LQ_HUB_H
 #define LQ_HUB_H
 
@@ -19,7 +20,7 @@ struct lq_hub_options {
     /* Limit on the unsent response bytes of all connections together. At this limit, the server
      * stops reading from every connection that has unsent responses. */
     uint64_t unread_total_max;
-    uint64_t unread_timeout_ms; /* a connection that stays paused this long is aborted */
+    uint64_t unread_timeout_ms; /* a connection is aborted once reading has been paused this long */
     uint8_t secret[16];         /* hash key for the `by_owner` map */
     /* The server's display name, or NULL. At most LQ_KEY_MAX bytes; owned by the caller. */
     const char *name;
@@ -41,7 +42,7 @@ struct lq_hub_counters {
     uint64_t errors;     /* ERROR frames caused by a malformed frame */
     uint64_t taken_back; /* grants released because they could not be delivered */
     uint64_t overdue;    /* requests whose outcome was still unknown at the timeout */
-    uint64_t lost;       /* requests with a permanently unknown outcome, except the overdue */
+    uint64_t lost; /* requests whose outcome will never be known, unless counted in `overdue` */
     struct lq_histogram until_granted, until_not_granted; /* acquire latency, by outcome */
 };
 

@@ -12,9 +12,9 @@
 #include <sodium/crypto_shorthash.h>
 #include <string.h>
 
-/* ---- The index that CANCEL uses to find a waiting acquire. Duplicates (same connection, owner and
- * key) are listed behind the oldest one, so that a client cannot lengthen the hash chains by
- * sending many. */
+/* ---- The index that CANCEL uses to find a waiting acquire. Of several acquires with the same
+ * connection, owner and key, only the oldest is in the hash map, and the others are in a list
+ * attached to it. A client therefore cannot lengthen the hash chains by sending duplicates. */
 
 static uint64_t owner_hash(const struct lq_hub *hub, const struct lq_request *request)
 {
@@ -268,8 +268,9 @@ static void on_unknown(const struct lq_request *request)
 }
 
 /* Returns true for a grant that must be released instead of delivered: the session cannot respond,
- * or the client ended it while the request was queued. A closed connection is indistinguishable
- * from a half-closed one, so delivering the grant could leave the key locked for a dead client. */
+ * or the client ended the session while the acquire was waiting for the lock. A closed connection
+ * is indistinguishable from a half-closed one, so delivering the grant could leave the key locked
+ * for a dead client. */
 static bool is_undeliverable(const struct lq_request *request, const struct lq_answer *answer)
 {
     const struct lq_session *session = request->session;

@@ -237,9 +237,10 @@ static bool is_wanted(const struct lq_history_search *search, const struct recor
            !is_outdated(search, &record->facts);
 }
 
-/* Drops the second late renewal (one refused because the lock was lost) of `token` from the
- * results, to make room for an older one. The results thus keep only the latest and the earliest.
- * The earliest shows by how much the client missed its deadline. */
+/* A late renewal is one that was refused because the lock was lost. Of the late renewals of
+ * `token`, the results keep only the latest and the earliest, which shows by how much the client
+ * missed its deadline. This function drops the second one from the results, to make room for an
+ * older one. */
 static void drop_late_between(struct lq_history_search *search, uint64_t token)
 {
     struct lq_buffer *found = &search->found;

@@ -15,7 +15,9 @@ enum lq_event_kind {
     LQ_EVENT_RELEASED,
     LQ_EVENT_RENEWED,   /* renewed by a client other than the holder */
     LQ_EVENT_CANCELLED, /* a waiter canceled its acquire */
-    LQ_EVENT_DROPPED,   /* a waiter was dropped because its node's origin was closed */
+    /* A waiter was dropped because its node lost the right to submit commands, for example by
+     * dying. */
+    LQ_EVENT_DROPPED,
     /* The remaining events report lost locks. They are stored separately, so that the far more
      * frequent events above do not evict them. */
     LQ_EVENT_EXPIRED,
@@ -77,7 +79,7 @@ struct lq_history_search {
     bool only_losses;
     size_t limit;
 
-    /* Results. */
+    /* Results of the search. */
     size_t n;
     bool has_more;
     struct lq_buffer found;

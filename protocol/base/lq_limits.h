@@ -36,8 +36,8 @@
 /* Maximum number of keys held at the same time. */
 #define LQ_KEYS_DEFAULT 4000000
 
-/* Maximum number of waiters on one key. A longer queue almost certainly means waiting over 255 s.
- */
+/* Maximum number of waiters on one key. In a longer queue, a waiter would almost certainly need
+ * more than 255 s, the longest wait in an ACQUIRE frame. */
 #define LQ_WAITERS_PER_KEY_DEFAULT 10000
 
 /* Maximum number of waiters across all keys. */
@@ -83,11 +83,11 @@
 #define LQ_ITERATION_CALL_COST 8
 
 /* Maximum number of bytes per read from a connection. One read holds at most 819 requests, so an
- * iteration can exceed its budget by that many. */
+ * event loop iteration can exceed LQ_ITERATION_WORK by that many. */
 #define LQ_READ_BYTES 8192
 
-/* Maximum number of expired locks that one iteration removes or passes to a waiter. The next
- * iteration handles the remainder before any new requests. */
+/* Maximum number of expired locks that one event loop iteration removes or passes to a waiter. The
+ * next iteration handles the remainder before any new requests. */
 #define LQ_ITERATION_EXPIRES 512
 
 /* Maximum number of waiters that one event loop iteration turns into additional holders of shared
@@ -96,8 +96,8 @@
  */
 #define LQ_ITERATION_ADMITS 512
 
-/* Maximum number of waits that time out in one iteration. The next iteration handles the remainder.
- */
+/* Maximum number of waiting acquires that time out in one event loop iteration. The next iteration
+ * handles the remainder. */
 #define LQ_ITERATION_TIMEOUTS 512
 
 /* Work that one event loop iteration spends on closing sessions. Canceling a request and inspecting
@@ -105,12 +105,12 @@
 #define LQ_ITERATION_CLOSE_WORK 512
 
 /* Number of hash buckets that each insertion or removal migrates while a map is being resized. At
- * this rate, the migration finishes after half of the insertions that trigger the next doubling. A
- * bucket costs two cache misses, about 0.3 us. */
+ * this rate, the migration is complete when the map is halfway to its next doubling. A bucket costs
+ * two cache misses, about 0.3 us. */
 #define LQ_MAP_STEP 2
 
-/* Maximum number of locks or history events that a search examines in one iteration. Each costs up
- * to two cache misses. */
+/* Maximum number of locks or history events that a search examines in one event loop iteration.
+ * Each costs up to two cache misses. */
 #define LQ_ITERATION_SEARCHED 4096
 
 /* ---- Lock inspection API (docs/locks-api.md). */
@@ -121,8 +121,8 @@
 #define LQ_PAGE_MAX       250
 #define LQ_PAGE_KEY_BYTES 32768
 
-/* Maximum offset into the holders and waiters of a key. Skipping to the offset walks the list in a
- * single iteration. */
+/* Maximum pagination offset into the holders and waiters of a key. It is limited because the list
+ * is walked up to the offset within a single event loop iteration. */
 #define LQ_PAGE_OFFSET_MAX 20000
 
 /* Number of prefix searches that are cached to make polling cheap: enough for a few web UI users.

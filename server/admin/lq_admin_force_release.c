@@ -26,7 +26,7 @@ struct lq_admin_response lq_admin_ping(const struct lq_admin_request *request)
     return response;
 }
 
-/* ---- Outcomes. */
+/* ---- HTTP responses for the outcomes of a forced release. */
 
 struct lq_admin_response lq_admin_force_unknown(void)
 {
@@ -69,7 +69,7 @@ static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_
     return (struct lq_admin_response){0};
 }
 
-/* ---- The request. */
+/* ---- Parsing and starting a forced release. */
 
 /* Parses one body field. The strings in `params` point into the body. The token must be a string,
  * because a JSON number may have been rounded to a neighboring token. */

@@ -1,5 +1,6 @@
-/* The journal worker. The current segment stays open between batches, until the next segment has
- * been started and the current one sealed. */
+/* The worker thread that writes the journal. The current segment file stays open between batches.
+ * It is closed after the next segment has been started and the current one has been sealed (marked
+ * complete). */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_datadir_impl.h"
@@ -50,7 +51,7 @@ static int write_durable(struct lq_disk *disk, int fd, const struct lq_journal_w
     return error;
 }
 
-/* ---- WRITE. */
+/* ---- Writing a batch (LQ_EFFECT_WRITE). */
 
 static int open_segment(struct lq_disk *disk, uint64_t number, const char *name)
 {
@@ -96,7 +97,7 @@ static void write_batch(struct lq_disk *disk, struct lq_disk_op *op)
     lq_disk_journal_written(disk, op, start_us);
 }
 
-/* ---- SEGMENT. */
+/* ---- Starting a new segment (LQ_EFFECT_SEGMENT). */
 
 /* Turns the preallocated spare file into the next segment: durably writes the header, renames the
  * file and syncs the directory. */

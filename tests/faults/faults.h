@@ -83,13 +83,13 @@ void lq_faults_untrack(uint64_t ino);
 
 enum lq_faults_kind {
     LQ_FAULTS_DATA = 1,   /* sectors starting at `at`; their old contents follow the record */
-    LQ_FAULTS_SIZE = 2,   /* `at` is the old size */
+    LQ_FAULTS_SIZE = 2,   /* a size change; the record's `at` field is the old size */
     LQ_FAULTS_CREATE = 3, /* the new file's path follows the record */
     LQ_FAULTS_UNLINK = 4, /* the path follows the record; `backup` preserves the removed file */
     /* The old and new paths follow the record. `backup` preserves the replaced file, or is 0. */
     LQ_FAULTS_RENAME = 5,
-    LQ_FAULTS_MKDIR = 6, /* the path follows the record */
-    LQ_FAULTS_LINK = 7,  /* the new path follows the record */
+    LQ_FAULTS_MKDIR = 6, /* the new directory's path follows the record */
+    LQ_FAULTS_LINK = 7,  /* the new hard link's path follows the record */
 };
 
 /* An undo record as stored in the log file, in native byte order. powerloss.py reads it. */

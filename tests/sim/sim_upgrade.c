@@ -102,7 +102,8 @@ static void on_step(struct sim *sim, void *argument)
 {
     (void)argument;
     if (sim->is_calm && is_raised(sim)) {
-        /* upgrade it, because it cannot take part at the raised feature level */
+        /* Upgrade any node that still has the old release, because it cannot take part at the
+         * raised feature level. */
         struct sim_node *old = find_old(sim);
         if (old != NULL) {
             switch_release(sim, old, LQ_LEVEL_MAX);

@@ -28,8 +28,9 @@ struct listing {
 
 /* ---- Fetching pages. */
 
-/* Fetches the next page. A search may scan the whole table, so the node is selected with a cheaper
- * query. If that node fails, a node is selected once more. */
+/* Fetches the next page. That query may scan the whole table, so a cheaper query is used first to
+ * select the node to ask. If the selected node fails, the selection and the fetch are retried once.
+ */
 static bool fetch(struct listing *listing)
 {
     const struct lq_cli *cli = listing->cli;
@@ -76,8 +77,9 @@ static uint64_t last_age_ms(const struct lq_locks_json_page *page)
 }
 
 /* Returns true if --all should stop. A key moves to the end of the listing when it gets a new
- * holder, so under load the pages may never run out. The listing stops at grants newer than the
- * first page or, if ages are unavailable, after twice the table size. */
+ * holder, so under load the pages may never run out. The listing therefore stops at locks that were
+ * granted after the first page was fetched. Because ages may be unavailable, it also stops after
+ * twice as many locks as the table had then. */
 static bool has_caught_up(const struct listing *listing)
 {
     const struct lq_locks_json_page *page = &listing->page;

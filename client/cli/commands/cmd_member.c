@@ -115,7 +115,7 @@ static uint32_t joining(const struct job *job)
 }
 
 /* Prints the configuration for the new node. This happens as soon as the leader accepts the change,
- * because replace cannot finish until that node has been started. */
+ * because `loquet member replace` cannot finish until the operator has started that node. */
 static void print_configuration(void *context, const char *cluster_id)
 {
     const struct job *job = context;

@@ -30,7 +30,8 @@
 /* The parameters of a run. The frontend prepares them, and the supervisor inherits them by fork. */
 struct lq_run {
     const struct lq_cli *cli;
-    struct lq_driver *driver; /* idle; the supervisor owns its connections after the fork */
+    /* has no pending request; after the fork, the supervisor owns its connections */
+    struct lq_driver *driver;
     struct lq_signals *signals;
     struct lq_held_lock held;    /* `lease_ms` is the value of --lease */
     struct lq_min_hold min_hold; /* --keep-at-least */
@@ -45,8 +46,8 @@ struct lq_run {
 enum lq_run_end {
     LQ_RUN_EXITED,      /* `number` is the exit status */
     LQ_RUN_KILLED,      /* `number` is the signal */
-    LQ_RUN_NOT_FOUND,   /* `number` is the errno of exec */
-    LQ_RUN_NO_EXEC,     /* `number` is the errno of exec */
+    LQ_RUN_NOT_FOUND,   /* the command does not exist; `number` is the errno of exec */
+    LQ_RUN_NO_EXEC,     /* exec failed for another reason; `number` is its errno */
     LQ_RUN_NO_PROCESS,  /* `number` is the errno of fork */
     LQ_RUN_INTERRUPTED, /* signal `number` arrived before the command started */
     LQ_RUN_NOT_STARTED, /* the lock was lost before the command started */

@@ -101,7 +101,8 @@ async function sendIdempotent(pool, frame, {
 /**
  * Renews a lease. Uses extend-only (X) if the server supports it, so that a delayed duplicate cannot shorten the lease.
  * If `shorten` is set and the lease is then still longer than requested, sends one plain renewal (K or L), without
- * retries. With `capped`, servers below feature level 3 are asked for the lease that the lock already has.
+ * retries. If `capped` is set, a server below feature level 3 is asked to keep the current lease length instead of
+ * using `lease`.
  * @param {Pool} pool
  * @param {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} renewal
  * @param {{deadline?: number, signals?: AbortSignal[]}} options

@@ -34,24 +34,27 @@ module.exports = {
   PING_TIMEOUT_MS: 5000,
   /** If connections report different instance IDs, each has this long to respond to a ping. */
   INSTANCE_CHECK_MS: 2000,
-  /** A spare connection is closed after this time. */
+  /** A connection that is idle for this long is closed, except the one for requests that do not wait. */
   IDLE_MS: 10_000,
   /**
    * If nothing was received for this long, poll the sockets before sending, to detect any that the server has closed.
    */
   STALE_MS: 50,
-  /** Bounds of the exponential backoff after a round in which all servers failed. */
+  /** Bounds of the exponential backoff that applies once every server has been tried and has failed. */
   BACKOFF_MIN_MS: 20,
   BACKOFF_MAX_MS: 1000,
   /** Average backoff before redialing a server after a TLS failure. */
   REFUSED_MS: 1000,
   /**
-   * After a server fails, waiting acquires spread their TLS handshakes over this time, so that renewals reconnect
-   * first.
+   * After a server fails, connections for waiting acquires delay their TLS handshakes by a random time up to this long,
+   * so that the connection for renewals is restored first.
    */
   JITTER_MS: 250,
 
-  /** Maximum waiting acquires per connection. Closing the connection to abort one makes all their outcomes unknown. */
+  /**
+   * Maximum waiting acquires per connection. If the connection is closed to abort one of them, the outcomes of all of
+   * them become unknown.
+   */
   WAITS_MAX: 8,
   /** Maximum concurrent dials; far below a server's listen backlog. */
   DIALS_MAX: 16,

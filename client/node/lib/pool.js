@@ -67,7 +67,7 @@ class Pool {
   }
 
   /**
-   * Retires a connection, so that later requests use a new one, to another server if there is one.
+   * Stops using the connection `from` for new requests. They use a new connection, to another server if there is one.
    * @param {Connection} from
    */
   failOver(from) {
@@ -126,7 +126,8 @@ class Pool {
   }
 
   /**
-   * Sends the queued releases to a server that is not ready but may accept them, as it does in quarantine.
+   * Sends the queued releases to a server that is not ready. A server in quarantine grants no locks but accepts
+   * releases.
    * @param {Connection} connection
    */
   onQuarantine(connection) {
@@ -163,7 +164,7 @@ class Pool {
   onFailure(connection, failure) {
     const { servers } = this;
     const { server, group } = connection;
-    // A broken established connection does not count against the server, because a new connection may succeed.
+    // If an established connection breaks, the server is not marked as failed, because a new connection may succeed.
     if (!connection.established || connection.state === 'open') servers.recordFailure(server, failure);
     if (server === servers.current) {
       if (servers.confirmed && this.credentials) this.#waits.notBefore = now() + Math.random() * limits.JITTER_MS;
@@ -171,7 +172,7 @@ class Pool {
       else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();
     }
     connection.hasResponded = false;
-    // Retire other connections to this server. One is enough to learn when it is ready again.
+    // The server is not ready. One connection is enough to learn when that changes, so stop using the others.
     if (connection.state === 'open') {
       for (const other of group.connections) {
         if (other !== connection && other.server === server && other.established && !other.ready) other.retire();
@@ -187,8 +188,8 @@ class Pool {
       this.#scheduled = false;
       this.#dispatch();
     };
-    // Wait for two immediates, so that the event loop polls the sockets in between. An acquire sent on a connection
-    // that is already closed would have an unknown outcome.
+    // Call setImmediate twice, so that the event loop polls the sockets in between and notices closed connections. An
+    // acquire sent on a closed connection would have an unknown outcome.
     if (now() - this.#receivedAt > limits.STALE_MS) setImmediate(() => setImmediate(run));
     else process.nextTick(run);
   }

@@ -251,7 +251,7 @@ START_TEST(dropped)
     lq_driver_drop(&driver);
     ck_assert_int_eq(await_outcome().result, LOQUET_INDETERMINATE);
     while (recv(peer, &byte, 1, 0) > 0) {
-        /* Skip the bytes that were sent, up to EOF. */
+        /* Discard what the client sent, up to EOF. */
     }
     ck_assert_ptr_nonnull(submit(LQ_GOAL_RELEASE, "k"));
     accept_peer();
@@ -277,8 +277,8 @@ START_TEST(missing_address)
 }
 END_TEST
 
-/* Names are resolved again while no server is reachable. If that returns the same addresses in a
- * different order, the request must still report which address failed. */
+/* Host names are resolved again while no server is reachable. If the lookup returns the same
+ * addresses in a different order, the request must still report which address failed. */
 START_TEST(same_addresses)
 {
     static struct lq_endpoints first, again, other;
@@ -326,7 +326,8 @@ START_TEST(full_socket)
         struct lq_frame request = receive_request();
         answer('R', &request);
         if (i % 16 == 0) {
-            lq_driver_step(&driver); /* let the client read, so that the responses fit */
+            /* let the client read, so that the socket buffer does not fill up */
+            lq_driver_step(&driver);
         }
     }
     for (int i = 0; i < N; i++) {

@@ -76,7 +76,8 @@ START_TEST(silent_server_is_abandoned)
 }
 END_TEST
 
-/* No request was sent, so the outcome is definite. */
+/* No server answers the handshake. The acquire was therefore never sent, and it fails definitely
+ * rather than with an unknown outcome. */
 START_TEST(all_are_silent)
 {
     uint64_t now_ms = 1000;
@@ -242,7 +243,8 @@ START_TEST(the_only_address_has_more_time)
 }
 END_TEST
 
-/* No request was sent, so the outcome is definite. */
+/* The server never answers the handshake. The request was therefore never sent, and it fails
+ * definitely rather than with an unknown outcome. */
 START_TEST(the_only_server_is_frozen)
 {
     use_addresses(1);

@@ -149,8 +149,8 @@ START_TEST(recovers_from_a_pause_between_reads)
 }
 END_TEST
 
-/* A measurement of the suspended time is never trusted if a pause interrupted it, however often
- * this happens. */
+/* The clock measures how long the machine was suspended. It must discard every measurement during
+ * which the process was paused, however often that happens. */
 START_TEST(an_interrupted_sample_is_retaken)
 {
     struct machine machine = machine_new(100000);
@@ -169,8 +169,8 @@ START_TEST(an_interrupted_sample_is_retaken)
 }
 END_TEST
 
-/* Reads the time in a tight loop. Every measurement of the suspended time is paused, but just too
- * briefly to be rejected. */
+/* Reads the time in a tight loop. The process is paused during every measurement of the suspended
+ * time, but the pause is slightly too short for the clock to discard the measurement. */
 START_TEST(never_goes_back)
 {
     struct machine machine = machine_new(_i == 0 ? 100000 : -100000);

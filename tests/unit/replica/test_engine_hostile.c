@@ -175,7 +175,8 @@ START_TEST(impossible_log_positions)
         message.commit = UINT64_MAX;
         check_ignored(2, &message, NULL);
     }
-    message = append(4, 0, 4, 1); /* index 0 with a term, then an index with term 0 */
+    /* First prevLogIndex is 0 but prevLogTerm is not, then the other way round. */
+    message = append(4, 0, 4, 1);
     check_ignored(2, &message, &entry);
     message = append(4, 3, 0, 1);
     check_ignored(2, &message, &entry);
@@ -294,7 +295,7 @@ START_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
     for (uint64_t rejected = 0; rejected <= last + 2; rejected++) {
         for (uint64_t index = 0; index <= last + 2; index++) {
             if (rejected == 0 && index > match) {
-                continue; /* beyond the end of the log, which libraft clamps */
+                continue; /* a success past the end of the log is not ignored: libraft clamps it */
             }
             message.rejected = rejected;
             message.last_index = index;

@@ -127,7 +127,7 @@ START_TEST(a_demoted_leader_steps_down)
 }
 END_TEST
 
-/* ---- A change that is not the first new entry in its message. */
+/* ---- A membership change that is not the first new entry in its AppendEntries message. */
 
 /* Sends node 1 commands at indexes 2 and 3, a configuration at 4 and a command at 5, all in term 2.
  */
@@ -172,7 +172,8 @@ static void replace_from(uint64_t index)
     ck_assert_uint_eq(lq_raftlog_last(&one->log).term, 3);
 }
 
-/* libraft would record the change at index 2, the first new entry, and wrongly roll it back. */
+/* The membership change is at index 4. libraft on its own would record it at index 2, the first new
+ * entry, and would then wrongly roll it back when entry 5 is replaced. */
 START_TEST(a_change_after_other_new_entries_has_its_own_index)
 {
     feed_change_in_the_middle(1);
@@ -238,10 +239,10 @@ START_TEST(a_roll_back_finds_the_members_of_the_change_before)
 }
 END_TEST
 
-/* A restarted leader does not know its commit index, so a lagging voter gets three changes in one
- * message with an older commit index. When the third change is replaced, the second configuration
- * must apply to elections. Otherwise a single vote from the original three members could elect a
- * leader in a cluster of five. */
+/* A restarted leader does not know its commit index, so a lagging voter gets three membership
+ * changes in one message with an older commit index. When the third change is overwritten, the
+ * voter must use the second configuration in elections. Otherwise a single vote from the original
+ * three members could elect a leader in a cluster of five. */
 START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_VOTER);
@@ -305,8 +306,8 @@ static void stir_memory(void)
     }
 }
 
-/* The new configuration has the same index and size, and may even reuse the same memory, but has
- * different members. */
+/* One configuration entry overwrites another. It has the same index and size, and may even reuse
+ * the same memory, but has different members. */
 START_TEST(a_change_that_replaces_a_change_is_noticed)
 {
     for (int i = 0; i < 50; i++) {

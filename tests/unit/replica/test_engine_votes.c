@@ -85,8 +85,8 @@ END_TEST
 
 /* ---- RequestVote responses. */
 
-/* Without the engine's check, libraft would read its candidate state even as a follower or leader.
- */
+/* The engine must drop vote responses unless it is a candidate. libraft would read its candidate
+ * state even as a follower or leader. */
 START_TEST(a_non_candidate_ignores_vote_results)
 {
     lq_engines_start_all(&engines, 1);
@@ -125,7 +125,7 @@ START_TEST(pre_votes_do_not_elect_a_leader)
     ck_assert_uint_eq(lq_engine_term(one->engine), 1);
     give_vote(2, 2, false); /* a real vote, requested before a restart */
     give_vote(4, 2, true);  /* from a non-member */
-    give_vote(3, 3, true);  /* for a term other than the next one */
+    give_vote(3, 3, true);  /* a pre-vote for a term other than the next one */
     ck_assert_uint_eq(lq_engine_term(one->engine), 1);
     give_vote(3, 2, true);
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
@@ -349,7 +349,8 @@ START_TEST(no_fast_election_before_the_log_is_durable)
                     &entry);
     ck_assert(!lq_engine_skip_timeout(one->engine));
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
-    lq_engines_advance(&engines, 4 * LQ_ENGINES_ELECTION_MS); /* nor after a normal timeout */
+    /* A normal election timeout does not start an election either. */
+    lq_engines_advance(&engines, 4 * LQ_ENGINES_ELECTION_MS);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
     lq_engine_stored(one->engine, 2);
     ck_assert(lq_engine_skip_timeout(one->engine));
@@ -357,8 +358,8 @@ START_TEST(no_fast_election_before_the_log_is_durable)
 }
 END_TEST
 
-/* Skipping a timeout advances only libraft's clock, permanently, and does not affect later
- * timeouts. */
+/* To skip an election timeout, the engine permanently moves libraft's clock ahead. This must not
+ * affect later timeouts. */
 START_TEST(skipped_time_changes_no_timing_later)
 {
     uint32_t leader, next;

@@ -76,12 +76,13 @@ static void run_after_copy(unsigned starts)
 }
 
 static const struct {
-    /* How often the real disk starts after it was copied, and how often the copy then starts while
-     * no peer is up. */
+    /* How often the node starts from its real disk after the disk was copied, and how often it then
+     * starts from the copy while no peer is up. */
     unsigned starts, lone_starts;
 } copies[] = {{1, 0}, {2, 0}, {5, 0}, {1, 1}, {2, 12}, {1, 700}};
 
-/* Node 1 has restarted, so it knows about the later boot only from its log. */
+/* Node 2's disk is rolled back to a copy. Node 1 has restarted, so only its Raft log tells it that
+ * node 2 ran after the copy was made. */
 START_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum)
 {
     struct copy copy;
@@ -200,8 +201,9 @@ START_TEST(last_boot_is_the_first_message_of_a_link)
 }
 END_TEST
 
-/* A HELLO cannot reveal a rollback if the copy happens to pick the same boot number as the lost
- * boot. The node must detect the rollback itself, and stop. */
+/* A node on a rolled-back disk may happen to pick the same boot number as a run that the rollback
+ * erased. Its HELLO then cannot reveal the rollback, so the node must detect it itself, and stop.
+ */
 START_TEST(a_copy_with_the_logged_boot_number_stops)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT};
@@ -209,7 +211,8 @@ START_TEST(a_copy_with_the_logged_boot_number_stops)
     struct lq_buffer bytes;
     stop(2);
     lq_nodes_start(&nodes, 2);
-    lq_nodes_advance(&nodes, 0); /* linked, but not active yet */
+    /* connected to its peers, but this boot is not marked active yet */
+    lq_nodes_advance(&nodes, 0);
     message.boot = lq_nodes_status(&nodes, 2).boot;
     lq_buffer_init(&bytes);
     lq_message_put(&bytes, &message, NULL, NULL);
@@ -279,14 +282,16 @@ START_TEST(a_fallback_to_the_first_form_is_accepted)
     ck_assert_uint_lt(hello.since, hello.boot);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
-    /* Another disk with the same boot number is still detected after a fallback. */
+    /* After a HELLO in the older format, a different disk with the same boot number is still
+     * detected. */
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
     hello.since = hello.boot;
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OLD_DISK);
 }
 END_TEST
 
-/* Every member may have been replaced while this node was down. Any of the new ones may lead. */
+/* Every other member may have been replaced while this node was down. It must accept links from all
+ * the new members, because any of them may be the leader. */
 START_TEST(an_outdated_node_links_with_a_whole_new_membership)
 {
     struct lq_hello hello = lq_replica_hello(nodes.nodes[2].replica, 1);

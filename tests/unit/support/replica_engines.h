@@ -29,8 +29,9 @@ struct lq_engines_node {
     struct lq_raftlog log;
     struct lq_engine_start start; /* the persistent state for the next start */
     struct lq_members members;    /* configuration of the snapshot in `start` */
-    bool holds_writes;            /* the test calls lq_engine_stored itself */
-    bool holds_changes;           /* do not call lq_engine_configured */
+    bool holds_writes; /* Writes do not become durable until the test calls lq_engine_stored. */
+    /* Applied membership changes are not reported to the engine (lq_engine_configured). */
+    bool holds_changes;
     uint64_t applied, commit_seen;
     struct lq_members applied_members;
     uint64_t applied_members_index;
