@@ -282,7 +282,7 @@ signal_nodes() {
     done
 }
 
-# ---- Inspecting.
+# ---- Showing the leader, web UI addresses and logs.
 
 leader() {
     local node address response

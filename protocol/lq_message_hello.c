@@ -148,7 +148,8 @@ static bool decode_v1(struct lq_reader *reader, struct lq_hello *ret_hello)
     return true;
 }
 
-/* Decodes a version 2 HELLO. Its boot numbers must satisfy before < since <= boot. */
+/* Decodes a version 2 HELLO. Its three boot numbers (see struct lq_hello) must satisfy `before` <
+ * `since` <= `boot`. */
 static bool decode_v2(struct lq_reader *reader, struct lq_hello *ret_hello)
 {
     uint8_t flags = lq_read_u8(reader), level = lq_read_u8(reader);

@@ -213,7 +213,7 @@ void lq_client_poll(struct loquet_client *client)
     lq_client_iterate(client);
 }
 
-/* ---- Calls. */
+/* ---- API calls: submitting a request and waiting for its outcome. */
 
 static void wait_for(struct loquet_client *client, struct lq_caller *caller)
 {

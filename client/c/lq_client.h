@@ -41,9 +41,10 @@ struct loquet_client {
     int alarm_fd, wake_fd, worker_fd;
     uint64_t alarm_ms; /* when the timerfd `alarm_fd` is due */
 
-    bool polling;            /* a thread is polling the sockets */
-    bool woken;              /* `wake_fd` has been signaled to wake the polling thread */
-    uint64_t polled_changes; /* `driver.changes` when the poller built its descriptor set */
+    bool polling; /* a thread is polling the sockets */
+    bool woken;   /* `wake_fd` has been signaled to wake the polling thread */
+    /* value of `driver.changes` when the polling thread built its set of descriptors */
+    uint64_t polled_changes;
 
     struct lq_list callers; /* threads that are waiting for their outcome */
     size_t n_inside;        /* number of threads inside an API call */
@@ -61,7 +62,8 @@ struct loquet_client {
     uint64_t close_by_ms;   /* deadline for closing; LQ_NEVER unless the client is closing */
     pthread_cond_t changed; /* signaled when a call or callback returns, or the worker exits */
 
-    /* links the inherited clients that a forked child has closed */
+    /* In a forked child, the next entry in the list of clients that were inherited from the parent
+     * and then closed. */
     struct loquet_client *abandoned;
 };
 
@@ -77,7 +79,7 @@ struct lq_call_context {
     struct loquet_cancel *cancel;
     /* The lock being released or renewed. It is updated as soon as the outcome arrives. */
     struct lq_lock_state *lock_state;
-    bool is_legacy; /* an API function from 0.1.0, which never returns LOQUET_DENIED */
+    bool is_legacy; /* called through the API of release 0.1.0, which never returns LOQUET_DENIED */
 };
 
 /* Implements loquet_open_with for options in this version's layout. Takes ownership of `tls`, which

@@ -88,7 +88,7 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
     return kept;
 }
 
-/* ---- Requests. */
+/* ---- Releasing and renewing a lock. */
 
 enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why)
 {
@@ -165,8 +165,7 @@ struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const cha
         return NULL;
     }
     if (lq_client_is_inherited(client)) {
-        return make(client, key, len,
-                    token); /* every request on this ticket reports the fork error */
+        return make(client, key, len, token); /* unusable after fork: all its requests will fail */
     }
     lq_client_lock(client);
     ticket = lq_ticket_new(client, key, len, token);
@@ -222,7 +221,7 @@ uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket)
     uint32_t lease_ms;
 
     if (lq_client_is_inherited(client)) {
-        /* No mutex is needed, because nothing changes an inherited ticket. */
+        /* No mutex is needed, because nothing changes a ticket that was inherited through fork. */
         return ticket->lock_state.lease_ms;
     }
     lq_client_lock(client);

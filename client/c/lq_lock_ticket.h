@@ -1,4 +1,5 @@
-/* Tickets of the blocking client. The client's mutex guards every mutable field. */
+/* Tickets (handles for acquired locks) of the blocking client. The client's mutex guards every
+ * mutable field. */
 #ifndef LQ_LOCK_TICKET_H
 #define LQ_LOCK_TICKET_H
 
@@ -15,8 +16,8 @@ struct loquet_ticket {
     enum loquet_loss loss;
 };
 
-/* Creates a ticket with an unknown lease. This function and those below require the
- * client's mutex. */
+/* Creates a ticket whose lease length is not known yet. The caller of this function and of those
+ * below must hold the client's mutex. */
 struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *key, size_t key_len,
                                     uint64_t token);
 

@@ -1,5 +1,5 @@
-/* The client's view of a cluster: the endpoints, the TLS configuration and the core. This is the
- * part of a driver that does not involve sockets. */
+/* The client's view of a cluster: the endpoints, the TLS configuration and the core (the protocol
+ * state machine). This is the part of an I/O driver that does not involve sockets. */
 #ifndef LQ_SERVER_SET_H
 #define LQ_SERVER_SET_H
 

@@ -19,7 +19,7 @@
 
 /* Defaults and limits for `bench`. A benchmark key is the prefix followed by two numbers. */
 #define LQ_CLI_BENCH_S      5
-#define LQ_CLI_BENCH_MAX    1000 /* limit on connections and seconds; more is likely a typo */
+#define LQ_CLI_BENCH_MAX    1000 /* maximum --connections and --seconds; more is likely a typo */
 #define LQ_CLI_PREFIX       "loquet-bench"
 #define LQ_CLI_PREFIX_BYTES 900
 
@@ -109,7 +109,7 @@ struct lq_cli_command {
     int n_arguments;     /* number of required arguments */
     int n_optional;      /* number of optional arguments */
     bool has_key;        /* the first argument is a key */
-    bool has_file;       /* the argument after the action is a path */
+    bool has_file;       /* the argument after the action (subcommand) is a file path */
     bool is_hidden;      /* omitted from the help and from shell completion */
     bool runs_command;   /* the second and later arguments are a child command and its options */
     /* Returns the name of action number `i`, or NULL past the last action. Set only for commands

@@ -96,8 +96,8 @@ static int lock(int fd, int how, uint64_t until_ms)
     return 0;
 }
 
-/* Returns true if the file was removed or replaced while we waited. Its lock then excludes no other
- * process. */
+/* Returns true if the file was removed or replaced while we waited for flock(2). A lock on the old
+ * file would exclude no other process. */
 static bool was_replaced(int fd, const char *path)
 {
     struct stat ours, named;

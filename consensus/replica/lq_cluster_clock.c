@@ -59,9 +59,9 @@ void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uin
     }
 }
 
-/* The millisecond in which the estimate arrived is not counted, because it may have arrived at the
- * very end of it. This keeps rounding from advancing cluster time when leadership rotates between
- * nodes. */
+/* The leader's clock does not count the millisecond in which the estimate was last updated, because
+ * the update may have come at the very end of that millisecond. Otherwise rounding could push
+ * cluster time forward at every change of leader. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms)
 {
     lq_cluster_clock_follow(clock, own_ms); /* in case this node still leads an earlier term */

@@ -1,13 +1,14 @@
-/* Builds the leader's log entries. An entry holds control commands (such as origin opens and
- * closes), then the queued segments of client commands in arrival order, then lease expiries. A
- * client that canceled or disconnected therefore leaves the wait queue before the key is granted
- * to the next waiter. The exception is a command, such as an acquire or release, that touches an
- * expired lease: the EXPIRE for that lease goes directly before the command (lq_expiry.h).
+/* Builds the leader's log entries. An entry holds control commands (such as allowing a node to
+ * submit commands), then the queued batches of client commands (segments) in arrival order, then
+ * lease expiries. A client that canceled or disconnected therefore leaves the wait queue before the
+ * key is granted to the next waiter. The exception is a command, such as an acquire or release,
+ * that touches an expired lease: the EXPIRE for that lease goes directly before the command
+ * (lq_expiry.h).
  *
- * An entry has two size limits. Client commands, expiries and admissions each stop once they have
- * used entry_bytes. In addition, no command may exceed the hard limit, which is what fits into a
- * journal segment and into a message. Commands that do not fit go into the next entry, so an
- * origin's segment may be split between any two commands. */
+ * An entry has two size limits. Client commands, expiries and admissions (grants to waiters) may
+ * each use about `options.entry_bytes`. In addition, the whole entry must stay within the hard
+ * limit, which is what fits into a journal file and into a message. Commands that do not fit go
+ * into the next entry, so a node's batch may be split between any two commands. */
 #include "lq_leader_impl.h"
 
 #include "lq_check.h"
@@ -20,7 +21,8 @@
 
 _Static_assert(LQ_ENTRY_MAX <= LQ_MESSAGE_MAX / 2, "an entry fits into a message");
 
-/* Returns the hard limit. A larger entry would stop followers that run release 0.1.0 or 0.2.0. */
+/* Returns the hard limit on an entry's size. A follower that runs release 0.1.0 or 0.2.0 would stop
+ * if it received a larger entry. */
 static size_t entry_max(const struct lq_replica *replica)
 {
     size_t len = lq_journal_entry_max(replica->options.segment_bytes);
@@ -40,7 +42,7 @@ static size_t command_bytes(size_t key_len, size_t n_expires)
 struct draft {
     struct lq_replica *replica;
     struct lq_expiry expiry;
-    size_t len_max;   /* the hard limit */
+    size_t len_max;   /* hard limit on the entry's size (see entry_max) */
     size_t empty_len; /* size of the entry's header */
     bool has_expired, has_admitted;
     bool needs_barrier; /* a command must wait until the entries in flight are applied */
@@ -53,8 +55,8 @@ static bool fits(const struct draft *draft, size_t len)
 
 /* ---- Commands that the leader generates. */
 
-/* A segment of leader commands at the end of the entry. `at.position` is 0 until the first command
- * is added. */
+/* A batch (segment) of leader-generated commands at the end of the entry. `at.position` is 0 until
+ * the first command is added. */
 struct leader_segment {
     struct lq_lead *lead;
     struct lq_segment_writer at;
@@ -92,8 +94,8 @@ static void add_leader_command(struct leader_segment *segment, const struct lq_c
     lq_segment_add(entry, &segment->at, command);
 }
 
-/* Control commands come first and always fit: there are at most 2 * LQ_MEMBERS_MAX of 13 bytes
- * each. */
+/* Adds the queued control commands. They come first in the entry and always fit, because there are
+ * at most 2 * LQ_MEMBERS_MAX of them, of 13 bytes each. */
 static void add_controls(struct lq_lead *lead)
 {
     struct leader_segment segment = {.lead = lead};
@@ -103,8 +105,9 @@ static void add_controls(struct lq_lead *lead)
     lead->n_controls = 0;
 }
 
-/* Adds an EXPIRE unless the entry already has one for the same token. A slot collision can cause a
- * duplicate, which is harmless because a second EXPIRE does nothing. */
+/* Adds an EXPIRE unless the entry already has one for the same token. Tokens are remembered in a
+ * small hash table, so a collision can let a duplicate through. That is harmless, because a second
+ * EXPIRE does nothing. */
 static void add_expire(struct leader_segment *segment, const struct lq_command *expire)
 {
     uint64_t *slot = &segment->lead->expired[expire->token % LQ_EXPIRED_SLOTS];
@@ -125,9 +128,9 @@ static void visit_expired(void *context, const struct lq_command *expire)
 /* ---- Lease expiry. */
 
 /* Schedules the expiry of leases that have ended. They are expired in the next event loop
- * iteration, after all commands that have arrived by then. After a pause, input that is still in
- * the sockets is therefore processed before keys are granted again. Schedules nothing while earlier
- * expiries are in flight, because those would be proposed twice. */
+ * iteration, after all commands that have arrived by then. If the process was paused, input that is
+ * still in the sockets is therefore processed before keys are granted again. Schedules nothing
+ * while earlier expiries are in flight, because those would be proposed twice. */
 static void record_expired(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
@@ -139,8 +142,8 @@ static void record_expired(struct lq_replica *replica)
     }
 }
 
-/* Adds EXPIREs for the scheduled leases, but only after all client commands that arrived before the
- * scheduling are in an entry. */
+/* Adds EXPIREs for the leases that record_expired found. Does nothing until all client commands
+ * that had arrived by then are in an entry. */
 static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
@@ -185,8 +188,9 @@ static void add_admits(struct draft *draft)
 
 /* ---- Client commands. */
 
-/* Adds a command, preceded by any EXPIREs that it needs. `at` is the origin's open segment at the
- * end of the entry, if any. Returns false, and adds nothing, if the command must wait. */
+/* Adds a command, preceded by any EXPIREs that it needs. `at` is the submitting node's unfinished
+ * batch (segment) at the end of the entry, if any. Returns false, and adds nothing, if the command
+ * must wait for a later entry. */
 static bool add_command(struct draft *draft, const struct lq_command *command,
                         struct lq_segment_writer *at)
 {
@@ -216,7 +220,8 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
     return true;
 }
 
-/* Adds as much of a queued segment as possible. Returns whether all of it is now in an entry. */
+/* Adds as much of a queued batch of commands as possible. Returns whether all of it is now in an
+ * entry. */
 static bool add_segment(struct draft *draft, struct lq_queued_segment *queued)
 {
     struct lq_buffer *entry = &draft->replica->lead.entry;

@@ -2,25 +2,26 @@
  * level. An operator or the first leader of a new cluster can raise it. protocol/lq_feature_level.h
  * defines the levels.
  *
- * A new cluster starts at level 1. Its first leader raises the level before it opens any origin, so
- * nothing is granted before the level entry, which advances the last token to the wall clock. A
- * re-created cluster therefore issues higher tokens than its predecessor.
+ * A new cluster starts at level 1. Its first leader raises the level before it lets any node submit
+ * commands, so nothing is granted before the level entry. That entry advances the last fencing
+ * token to the wall clock time. A re-created cluster therefore issues higher tokens than its
+ * predecessor.
  *
- * That requires every initial member to be known to support a higher level, and a plausible wall
- * clock. The leader waits briefly for both, because a peer's first HELLO may use the format of an
- * earlier release, and a clock may be set shortly after the machine boots. After the wait, the
- * leader proceeds without them. */
+ * For this first raise, the leader must know that every initial member supports a higher level, and
+ * it needs a plausible wall clock. It waits briefly for both, because a peer's first HELLO may use
+ * the format of an earlier release, and a clock may be set shortly after the machine boots. After
+ * the wait, the leader proceeds without them. */
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_replica_impl.h"
 
-/* How long the first leader waits for all members to support a higher feature level. UNKNOWN_MS is
- * for a member that has not connected, and allows it to restart. RELEASE_MS is for a member that
- * appears to run an earlier release, and allows its version to be checked once more. */
+/* How long the first leader waits for all members to support a higher feature level. UNKNOWN_MS
+ * applies if a member has not connected, and gives that member time to restart. RELEASE_MS applies
+ * if a member appears to run an earlier release, and leaves time to check its version once more. */
 #define UNKNOWN_MS 3000
 #define RELEASE_MS 1000
 
-/* ---- The log. */
+/* ---- The feature level of the log, including entries that are not applied yet. */
 
 uint8_t lq_levels_in_log(const struct lq_replica *replica)
 {
@@ -199,8 +200,8 @@ static uint8_t highest_supported(struct lq_replica *replica)
     return level;
 }
 
-/* Needs no deadline of its own, because the proposer's retries to open its origin keep the event
- * loop running. */
+/* Raises the level of a new cluster when it is time. This function needs no timer, because the node
+ * keeps asking for permission to submit commands, and those retries wake the event loop. */
 void lq_levels_iterate(struct lq_replica *replica)
 {
     struct lq_levels *levels = &replica->levels;

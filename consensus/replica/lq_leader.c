@@ -1,6 +1,7 @@
-/* The leader accepts command segments from all origins in sequence order, puts them into log
- * entries together with lease expiries, and sends each origin its outcomes. It proposes no commands
- * until all entries of earlier terms are applied, because only then does the lock table show which
+/* Each node submits its clients' commands to the leader in numbered batches (segments), under its
+ * current incarnation (its origin). The leader accepts them in sequence order, puts them into log
+ * entries together with lease expiries, and sends the outcomes back. It proposes no commands until
+ * all entries of earlier terms are applied, because only then does the lock table show which
  * sequence number to expect from each origin. */
 #include "lq_leader_impl.h"
 
@@ -34,7 +35,7 @@ void lq_lead_done(struct lq_replica *replica)
     lq_buffer_done(&lead->entry);
 }
 
-/* ---- Terms. */
+/* ---- The start and end of leadership. */
 
 void lq_lead_begin(struct lq_replica *replica)
 {
@@ -74,10 +75,10 @@ void lq_lead_end(struct lq_replica *replica)
     replica->replacing.new_node = replica->replacing.done_new = 0;
 }
 
-/* ---- Segments from origins. */
+/* ---- Receiving the batches of commands (segments) that nodes submit. */
 
-/* Returns the cursor (the last accepted sequence number) of origin `id`, or NULL if that origin is
- * not open in the table. */
+/* Returns the cursor (the last accepted sequence number) of the node incarnation `id`, or NULL if
+ * the table does not allow that incarnation to submit commands. */
 static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_lead *lead = &replica->lead;
@@ -94,7 +95,9 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
     }
     if (cursor == NULL) {
         if (lead->n_cursors == LQ_MEMBERS_MAX) {
-            lead->n_cursors = 0; /* some belong to former members; rebuild all from the table */
+            /* The array is full, so some cursors belong to former members. Discard them all, and
+             * rebuild each from the table when it is needed. */
+            lead->n_cursors = 0;
         }
         cursor = &lead->cursors[lead->n_cursors++];
         *cursor = (struct lq_cursor){0};
@@ -105,8 +108,8 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
     return cursor;
 }
 
-/* Returns whether `bytes` starts with a valid header for a segment from the origin of `node`. If
- * so, `ret_commands` is ready to read the commands. */
+/* Returns whether `bytes` starts with a valid header for a segment (a batch of commands) submitted
+ * by `node`. If so, `ret_commands` is ready to read the commands. */
 static bool open_segment(uint32_t node, const uint8_t *bytes, size_t len,
                          struct lq_commands *ret_commands)
 {
@@ -141,8 +144,8 @@ static void request_resend(struct lq_replica *replica, const struct lq_cursor *c
     }
 }
 
-/* Requests a resend from every open origin. The leader dropped the commands that arrived before it
- * was ready. */
+/* Asks every node that may submit commands (every open origin) to resend them, because this leader
+ * dropped the commands that arrived before it was ready. */
 static void request_resend_from_all(struct lq_replica *replica)
 {
     struct lq_origin_state origin = {0};
@@ -196,13 +199,15 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     }
     cursor = lead->is_ready ? cursor_of(replica, commands.segment.origin) : NULL;
     if (cursor == NULL) {
-        /* Either this leader is not ready and will request a resend, or the origin is closed
-         * and its node will see that in the log. */
+        /* Ignore the commands. Either this leader is not ready and will request a resend, or the
+         * sender may no longer submit (its origin is closed) and will see that in the log. */
         return true;
     }
     last_seq = commands.segment.first_seq + commands.segment.n_commands - 1;
     if (commands.segment.first_seq > cursor->last_seq + 1) {
-        if (!cursor->is_dropped) { /* otherwise the resend is requested once there is space */
+        /* Some commands are missing. If this leader dropped them, it requests the resend later,
+         * once its queue has space. */
+        if (!cursor->is_dropped) {
             request_resend(replica, cursor);
         }
     } else if (last_seq <= cursor->last_seq && !LQ_PLANTED(LQ_PLANT_NO_DEDUPLICATION)) {
@@ -214,7 +219,7 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     } else if (commands.level > lq_levels_in_log(replica)) {
         return false;
     } else if (commands.level > lq_table_level(replica->table)) {
-        cursor->is_dropped = true; /* the origin has applied a newer level than this node */
+        cursor->is_dropped = true; /* the sender is at a newer feature level than this node */
     } else {
         cursor->last_seq = last_seq;
         enqueue(lead, bytes, len);
@@ -234,7 +239,8 @@ void lq_lead_request_dropped(struct lq_replica *replica)
     }
 }
 
-/* ---- Control commands: opening and closing origins, and the quarantine. */
+/* ---- Control commands, which allow or forbid a node incarnation (origin) to submit commands, or
+ * change the quarantine. */
 
 /* Queues a control command. Returns false if it is already queued or cannot be queued now. */
 static bool queue_control(struct lq_replica *replica, struct lq_command command)
@@ -284,7 +290,7 @@ void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id)
     }
 }
 
-/* ---- Outcomes for the origins of other nodes. */
+/* ---- Sending outcomes to the nodes that submitted the commands. */
 
 void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
@@ -296,7 +302,7 @@ void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *
         return;
     }
     if (peer->outcomes_incarnation != outcome->origin.incarnation) {
-        peer->n_outcomes = 0; /* drop the outcomes for an earlier incarnation */
+        peer->n_outcomes = 0; /* the queued outcomes were for an earlier incarnation of the peer */
     }
     if (peer->n_outcomes == peer->outcomes_cap) {
         peer->outcomes_cap = peer->outcomes_cap == 0 ? 64 : 2 * peer->outcomes_cap;
@@ -336,7 +342,7 @@ void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer)
     peer->has_progress = false;
 }
 
-/* ---- Time. */
+/* ---- Periodic work and deadlines. */
 
 static bool must_persist_time(const struct lq_replica *replica)
 {

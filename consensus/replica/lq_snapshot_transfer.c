@@ -37,9 +37,9 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
 {
     const struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     struct lq_peer *peer = lq_peer_find(replica, node);
-    /* A new transfer may start even though the follower has just installed a snapshot. If this
-     * leader also received that snapshot from a peer, it has no log entry at the snapshot's index,
-     * so libraft cannot continue from there. */
+    /* A follower that has just installed a snapshot may need a second one. This happens if this
+     * leader itself received the first snapshot from a peer. The leader then has no log entry at
+     * that snapshot's index, so libraft cannot continue from there. */
     if (peer == NULL || !peer->is_linked ||
         (peer->sending.is_active && !peer->sending.is_installed) ||
         replica->now_ms < peer->refused_until_ms || newest->name.index < point.index) {
@@ -240,7 +240,8 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
         return;
     }
     if (chunk->index <= replica->applied) {
-        /* This node is already past the snapshot. */
+        /* This node has already applied everything in the snapshot, so report it as fully received.
+         */
         answer_chunk(replica, node, chunk, chunk->total);
         return;
     }

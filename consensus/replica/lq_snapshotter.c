@@ -5,21 +5,23 @@
 #include "lq_mem.h"
 #include "lq_replica_impl.h"
 
-/* Maximum number of locks written per iteration, which takes about a millisecond. */
+/* Maximum number of locks written per event loop iteration. Writing this many takes about a
+ * millisecond. */
 #define BATCH_LOCKS 1000
 
 /* Locks written per millisecond when the snapshot is not urgent. All nodes take their snapshots at
  * the same time, so at full speed every commit would wait for a batch on each node. */
 #define PACED_LOCKS 128
 
-/* A snapshot that a backup is waiting for is spread over at most this long. A backup may have to
- * wait for two snapshots. */
+/* If a backup is waiting for a snapshot, the writing is paced to finish within this time. A backup
+ * may have to wait for two snapshots. */
 #define BACKUP_MS 3000
 
 /* Delay before retrying a snapshot that failed because the disk was full. */
 #define RETRY_MS 5000
 
-/* The next batch waits while the queued effects exceed this size. */
+/* The next batch of locks is not written while the queued I/O requests (effects) exceed this size.
+ */
 #define EFFECT_BYTES_MAX (UINT64_C(8) << 20)
 
 static void end_taking(struct lq_replica *replica)
@@ -49,7 +51,7 @@ void lq_snapshotter_abort(struct lq_replica *replica)
 {
     struct lq_snapshot_job *taking = &replica->snapshots.taking;
     if (taking->is_finishing) {
-        taking->is_dropped = true; /* discard it when its completion is reported */
+        taking->is_dropped = true; /* discard the snapshot once the disk has finished it */
         return;
     }
     if (taking->snapshot == NULL) {
@@ -110,9 +112,9 @@ bool lq_snapshotter_is_overdue(const struct lq_replica *replica)
 static bool may_begin(const struct lq_replica *replica)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
-    /* If the newest snapshot was corrupt and the node started from an older one, the snapshot index
-     * in the journal (its mark) is ahead of the applied index. That index must never decrease, so
-     * wait until the table has caught up. */
+    /* The journal records the index of the newest snapshot (`mark.index`), which must never
+     * decrease. If that snapshot was corrupt and the node started from an older one, the applied
+     * index is lower, so wait until the table has caught up. */
     if (replica->applied < replica->store.journal.state.tail.mark.index) {
         return false;
     }
@@ -222,7 +224,7 @@ void lq_snapshotter_iterate(struct lq_replica *replica)
     lq_store_trim(&replica->store, replica->log.base.index + 1);
 }
 
-/* ---- Durable snapshots. */
+/* ---- Finished snapshots: compacting the log and removing old files. */
 
 /* Returns the index after which log entries are kept. Some trailing entries are kept for slow
  * followers, within a memory limit. While a follower is being sent a snapshot, the log is kept from

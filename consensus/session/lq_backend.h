@@ -21,7 +21,7 @@ enum lq_answer_kind {
     LQ_ANSWER_RENEWED,
     LQ_ANSWER_UNCHANGED, /* EXTEND_ONLY: the lease already expires later than requested */
     LQ_ANSWER_NOT_HELD,
-    LQ_ANSWER_FOUND,       /* WHO: the result is in the request's `found` */
+    LQ_ANSWER_FOUND,       /* holder query (WHO): the result is in `request->found` */
     LQ_ANSWER_REFUSED,     /* not executed and never will be: this node is not ready */
     LQ_ANSWER_TOO_LONG,    /* like REFUSED, because the lease is out of range */
     LQ_ANSWER_QUARANTINED, /* like REFUSED, because earlier locks may still be held */

@@ -1,4 +1,5 @@
-/* Internals of the hub and its sessions, private to consensus/session. */
+/* Internals of the hub, which manages all client sessions of a server. Private to
+ * consensus/session. */
 #ifndef LQ_HUB_IMPL_H
 #define LQ_HUB_IMPL_H
 
@@ -26,25 +27,28 @@ struct lq_session {
     void *link;
     uint64_t id;
     enum lq_session_state state;
-    uint8_t error;         /* in ENDING: code of the final ERROR frame, or 0 for none */
+    uint8_t error;         /* in LQ_SESSION_ENDING: code of the final ERROR frame, or 0 for none */
     bool has_probed;       /* the client sent a PING that opts in to INFO frames */
-    bool supports_level_3; /* that PING also opted in to INSTANCE frames */
+    bool supports_level_3; /* the client also opted in to INSTANCE frames */
     /* The client understands FAILED frames. It has shown this with an opt-in PING or with a request
      * of feature level 2. */
     bool supports_failed;
-    /* Decoding is paused. The next frame stays in `carry` until the session is below its request
-     * limit, or until earlier requests complete. */
+    /* Decoding is paused. The next frame stays in the input buffer (`carry`) until the session is
+     * below its request limit, or until earlier requests complete. */
     bool is_held_back;
     struct lq_list in_hub;
     struct lq_list in_touched;
-    struct lq_list in_progress; /* in hub->progress if ENDING, GONE, or OPEN with deferred work */
-    struct lq_list requests;    /* pending requests, in arrival order */
-    struct lq_list cancelling;  /* pending requests that are being canceled or are not cancelable */
-    uint64_t n_pending;         /* length of `requests` plus `cancelling`; excludes CANCEL frames */
-    uint64_t n_changes;         /* how many of `n_pending` are releases and renewals */
-    uint64_t n_unchecked;       /* upper bound on requests still to be checked against a new ACL */
-    uint64_t n_unsubmitted;     /* requests not yet submitted to the backend */
-    struct lq_list in_stalled;  /* in hub->stalled if the client just stopped reading */
+    /* Links the session into `hub->progress` while it has deferred work, or its state is ENDING or
+     * GONE. */
+    struct lq_list in_progress;
+    struct lq_list requests;   /* pending requests, in arrival order */
+    struct lq_list cancelling; /* pending requests that are being canceled or are not cancelable */
+    uint64_t n_pending;        /* length of `requests` plus `cancelling`; excludes CANCEL frames */
+    uint64_t n_changes;        /* how many of `n_pending` are releases and renewals */
+    /* upper bound on the pending requests that have yet to be checked against a reloaded ACL */
+    uint64_t n_unchecked;
+    uint64_t n_unsubmitted;       /* requests not yet submitted to the backend */
+    struct lq_list in_stalled;    /* in hub->stalled if the client just stopped reading */
     struct lq_heap_node by_stall; /* deadline by which a stalled client must read its responses */
     uint8_t *carry; /* undecoded input: a partial frame, or frames that are held back */
     size_t carry_len;
@@ -67,7 +71,9 @@ struct lq_hub {
     bool is_shutting_down; /* set by lq_hub_announce_shutdown */
     uint64_t instance;     /* instance ID last reported to clients */
     uint64_t unread_total;
-    bool is_over_total; /* `unread_total` was at its limit in the latest iteration */
+    /* In the latest event loop iteration, the responses that clients have not read yet
+     * (`unread_total`) had reached their size limit. */
+    bool is_over_total;
     struct lq_hub_counters counters;
     struct lq_list sessions; /* all sessions, including those whose connection is closed */
     struct lq_list touched;
@@ -77,7 +83,8 @@ struct lq_hub {
      * grant could not be delivered. */
     struct lq_list orphans;
     uint64_t n_unsubmitted;
-    uint64_t input_work; /* input since the last iteration, measured in frames */
+    /* amount of input since the last event loop iteration, measured in frames */
+    uint64_t input_work;
     struct lq_map by_owner;
     struct lq_deadlines waits;
     /* newly stalled sessions, whose abort timeout is not running yet */
@@ -110,7 +117,8 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request);
 
 /* ---- lq_request_lifecycle.c: from a decoded frame to its response. */
 
-/* Hash function of the `by_owner` map of waiting acquires. */
+/* Hash function of `hub->by_owner`, which finds a waiting acquire by the owner id that its client
+ * chose. */
 uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
 
 /* Creates a request from a decoded frame and queues it for the next event loop iteration. */
@@ -197,7 +205,7 @@ void lq_session_update_stall_timer(struct lq_session *session);
 /* Frees the session, in any state. */
 void lq_session_free(struct lq_session *session);
 
-/* ---- lq_session_acl.c */
+/* ---- lq_session_acl.c: checking requests against the ACL. */
 
 bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);
 

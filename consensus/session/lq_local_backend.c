@@ -38,7 +38,7 @@ struct lq_local {
     uint64_t start_ms;
     uint64_t sweep_ms;
     uint64_t next_sweep_ms;
-    bool is_sweeping; /* the removal of expired locks continues in the next iteration */
+    bool is_sweeping; /* the sweep for expired locks continues in the next event loop iteration */
 
     /* no lock is granted before this time; 0 if no quarantine is active */
     uint64_t quarantine_end_ms;
@@ -290,8 +290,8 @@ static bool expire_due(struct lq_local *local, enum lq_which which)
     return true;
 }
 
-/* Grants locks to one batch of the waiters that have room but were not granted yet. Batching
- * matters because 10,000 readers may be waiting for one writer. */
+/* Grants locks to one batch of the waiters whose lock now has room for them. Batching matters
+ * because 10,000 readers may be waiting for one writer. */
 static void admit(struct lq_local *local)
 {
     struct lq_command admit;
@@ -331,8 +331,8 @@ static void local_begin(struct lq_backend *backend, uint64_t now_ms)
 {
     struct lq_local *local = local_of(backend);
     backend->now_ms = now_ms;
-    /* The result is ignored: if more leases have expired, the `deadline` operation requests another
-     * event loop iteration. */
+    /* The result can be ignored. If more leases have expired, the backend's `deadline` function
+     * requests another event loop iteration. */
     (void)expire_due(local, LQ_WHICH_CONTENDED);
     admit(local);
     end_quarantine(local);

@@ -452,8 +452,9 @@ void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *e
 {
     LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
     if (table->level < 3 && entry->level >= 3) {
-        /* A quarantined table must have no waiters, so the quarantine starts only if there are
-         * none. Only the level entry of a new cluster requests a quarantine. */
+        /* Only the entry that raises a new cluster's feature level requests a quarantine (a period
+         * without grants). A quarantined table must have no waiters, so the request is ignored if
+         * there are any. */
         table->instance = (struct lq_instance){.id = entry->instance,
                                                .max_lease_ms = entry->max_lease_ms,
                                                .quarantine_ms = entry->quarantine_ms,

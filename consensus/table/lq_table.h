@@ -23,10 +23,10 @@
  * bound that includes the object's share of maps and heaps. For a waiter, the value also covers the
  * pending request on the client's node, which holds a copy of the key. These values are part of the
  * state machine, so all replicas must agree on them. */
-#define LQ_LOCK_BYTES   160 /* plus the key length */
-#define LQ_SHARER_BYTES 480 /* per shared holder (limit above 1), in addition to the lock */
-#define LQ_WAITER_BYTES 480 /* plus twice the key length */
-#define LQ_NAME_BYTES   96  /* plus the name length; counted once per distinct name */
+#define LQ_LOCK_BYTES   160 /* per lock, plus the key length */
+#define LQ_SHARER_BYTES 480 /* per holder of a shared lock, in addition to the lock */
+#define LQ_WAITER_BYTES 480 /* per waiter, plus twice the key length */
+#define LQ_NAME_BYTES   96  /* per distinct client name, plus the name length */
 
 static inline uint64_t lq_waiter_bytes(size_t key_len)
 {
@@ -41,31 +41,34 @@ static inline uint64_t lq_waiter_bytes(size_t key_len)
 
 enum lq_outcome_kind {
     LQ_OUTCOME_GRANTED = 1, /* ACQUIRE: granted with `token`, at once or after waiting */
-    /* ACQUIRE: waiting. GRANTED or CANCELLED follows, unless the waiter is dropped because the
-     * origin that submitted it is closed. */
+    /* ACQUIRE: waiting. GRANTED or CANCELLED follows, unless the waiter is dropped because its
+     * origin (the node incarnation that submitted it) is closed. */
     LQ_OUTCOME_QUEUED = 2,
     LQ_OUTCOME_TIMEOUT = 3,    /* ACQUIRE with a wait of 0: the key is already held */
     LQ_OUTCOME_BUSY = 4,       /* ACQUIRE: a limit of the table was reached */
-    LQ_OUTCOME_RELEASED = 5,   /* RELEASE, FORCE_RELEASE */
-    LQ_OUTCOME_NOT_HELD = 6,   /* RELEASE, RENEW, FORCE_RELEASE */
-    LQ_OUTCOME_RENEWED = 7,    /* RENEW, EXTEND_ONLY */
+    LQ_OUTCOME_RELEASED = 5,   /* RELEASE, FORCE_RELEASE: the grant has ended */
+    LQ_OUTCOME_NOT_HELD = 6,   /* RELEASE, RENEW, FORCE_RELEASE: no such grant exists */
+    LQ_OUTCOME_RENEWED = 7,    /* RENEW, EXTEND_ONLY: the lease was restarted */
     LQ_OUTCOME_CANCELLED = 8,  /* addressed to an ACQUIRE that a CANCEL removed from the queue */
     LQ_OUTCOME_NOT_QUEUED = 9, /* CANCEL: the acquire is no longer queued */
     LQ_OUTCOME_SKIPPED = 10,   /* no effect: `seq` is out of order, or the node may not submit */
-    LQ_OUTCOME_OPENED = 11,    /* ORIGIN_OPEN: the origin is now open */
+    LQ_OUTCOME_OPENED = 11,    /* ORIGIN_OPEN: the node incarnation may now submit commands */
     LQ_OUTCOME_REFUSED = 12,   /* ORIGIN_OPEN: the incarnation is closed or superseded */
-    LQ_OUTCOME_CLOSED = 13,    /* ORIGIN_CLOSE: the origin is now closed, or was not open */
-    LQ_OUTCOME_EXPIRED = 14,   /* EXPIRE: all expired grants of the key were ended */
-    /* EXPIRE had no effect, because the lease with its token has not expired. From feature
-     * level 3, this means that no lease of the key has expired. */
+    /* ORIGIN_CLOSE: the node incarnation may no longer submit commands. This is also the outcome if
+     * it already could not. */
+    LQ_OUTCOME_CLOSED = 13,
+    LQ_OUTCOME_EXPIRED = 14, /* EXPIRE: all expired grants of the key were ended */
+    /* EXPIRE had no effect, because the lease that its token names has not expired. From feature
+     * level 3, this outcome means that no lease of the key has expired. */
     LQ_OUTCOME_STALE = 15,
-    LQ_OUTCOME_LOOKED = 16,   /* LOOK: call lq_table_holder before applying the next command */
+    /* LOOK (a holder query): read the result with lq_table_holder before the next command. */
+    LQ_OUTCOME_LOOKED = 16,
     LQ_OUTCOME_TOO_LONG = 17, /* ACQUIRE, RENEW: no effect, the lease exceeds max_lease */
     LQ_OUTCOME_ADMITTED = 18, /* ADMIT: a GRANTED follows for each admitted waiter */
     /* EXTEND_ONLY: the lease already ends later. The fields are set as for RENEWED. */
     LQ_OUTCOME_UNCHANGED = 19,
-    /* The command was refused because the table is quarantined. This applies to ACQUIRE (even
-     * if already queued), RENEW, EXTEND_ONLY and LOOK. */
+    /* The command was refused because the table is quarantined. This applies to ACQUIRE (even if
+     * already queued), RENEW, EXTEND_ONLY and LOOK (a holder query). */
     LQ_OUTCOME_QUARANTINED = 20,
 };
 
@@ -76,7 +79,7 @@ struct lq_outcome {
     uint32_t lease_ms; /* GRANTED, RENEWED: the effective lease duration */
     struct lq_origin_id origin;
     uint64_t seq;
-    uint64_t token;    /* GRANTED, RENEWED */
+    uint64_t token;    /* GRANTED, RENEWED: the fencing token */
     uint64_t stamp_ms; /* GRANTED, RENEWED: cluster time at which the lease starts */
 };
 
@@ -182,8 +185,8 @@ size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t m
                         void (*visit)(void *context, const struct lq_command *expire),
                         void *context);
 
-/* Describes one holder of a key. To respond to a LOOK, read it immediately after applying the LOOK.
- */
+/* Describes one holder of a key. To respond to a holder query (the LOOK command), fetch this struct
+ * immediately after applying the command. */
 struct lq_holder {
     uint16_t n_holders; /* if 0, the key is free and only `n_waiters` is meaningful */
     uint16_t limit;     /* maximum number of holders: the lowest limit that any holder requested */
@@ -257,8 +260,9 @@ struct lq_table_counts {
 };
 struct lq_table_counts lq_table_counts(const struct lq_table *table);
 
-/* A node's current origin (the identity under which it submits commands). This is the highest
- * incarnation that the node has ever opened. */
+/* A node's current origin, that is, the incarnation of the node under which it submits commands. An
+ * origin may submit only while it is open. The current one is the highest that the node ever
+ * opened. */
 struct lq_origin_state {
     struct lq_origin_id id;
     bool is_open;
@@ -266,14 +270,17 @@ struct lq_origin_state {
     uint64_t n_waiters;
 };
 
-/* Fills `ret` with the origin of `node`. Returns false if the node has never opened an origin. */
+/* Fills `ret` with the origin of `node` (its latest incarnation that was allowed to submit
+ * commands). Returns false if the node has never had one. */
 bool lq_table_origin(const struct lq_table *table, uint32_t node, struct lq_origin_state *ret);
 
-/* Iterates over the origins: fills `ret` for the lowest node id above `after`, or returns false. */
+/* Iterates over the origins (each node's latest incarnation). Fills `ret` for the lowest node id
+ * above `after`, or returns false if there is none. */
 bool lq_table_next_origin(const struct lq_table *table, uint32_t after,
                           struct lq_origin_state *ret);
 
-/* Copies up to `max` origins in ascending order of node id, and returns their number. */
+/* Copies up to `max` origins (each node's latest incarnation) in ascending order of node id, and
+ * returns their number. */
 size_t lq_table_origins(const struct lq_table *table, struct lq_origin_state *ret, size_t max);
 
 /* The status of an ACQUIRE. A node needs it after installing a snapshot, because it has then missed
@@ -300,11 +307,13 @@ uint8_t lq_table_level(const struct lq_table *table);
  * if that is higher. The first entry of level 3 also initializes the cluster instance state. */
 void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *entry);
 
-/* ---- Cluster instance state, added by feature level 3. All fields are 0 at lower levels. */
+/* ---- The cluster instance: a cluster from its creation, restore or forced recovery until the next
+ * one. Feature level 3 added this state, and all fields are 0 at lower levels. */
 
-/* When another instance of the cluster responds to a probe, the quarantine restarts after this
- * delay, because that instance may keep granting locks until the next probe. This value is part of
- * the state machine. */
+/* A restored cluster probes for other instances of itself, such as the cluster that it replaces. If
+ * one responds, the quarantine (the period without grants) restarts after this delay, because that
+ * instance may keep granting locks until the next probe. This value is part of the state machine.
+ */
 #define LQ_QUARANTINE_RESTART_MS 5000
 
 struct lq_instance {
@@ -313,8 +322,11 @@ struct lq_instance {
     uint64_t quarantine_ms;       /* quarantine duration; kept after it ends, in case it restarts */
     uint64_t quarantine_since_ms; /* cluster time at which the quarantine starts */
     bool is_quarantined;          /* only releases succeed, and all wait queues are empty */
-    bool is_restored;             /* restored from a backup or a survivor; FORCE_END clears this */
-    bool is_drill;                /* a practice restore; does not probe for other instances */
+    /* The table was restored from a backup or from a surviving node. Forcing the quarantine to end
+     * (FORCE_END) clears this flag. */
+    bool is_restored;
+    /* a practice restore, which does not check whether the original cluster still runs */
+    bool is_drill;
     uint16_t former_len;
     /* Encoded members (lq_members.h) of the cluster that this one was restored from, or NULL. */
     const uint8_t *former_members;
@@ -347,10 +359,11 @@ uint32_t lq_table_longest_lease_ms(const struct lq_table *table);
 
 /* ---- Disaster recovery: forced recovery and restoring from a backup. */
 
-/* Closes all origins, which drops their waiters. Raises the last token by `token_raise`, or to
- * `token_floor` if that is higher, so that tokens that the old cluster issued after this state are
- * not reused. Locks stay held and their leases keep running. This bypasses the log, so it must be
- * applied to the same state on all replicas, or on the one replica that the others copy. */
+/* Closes all origins (the node incarnations that may submit commands), which drops their waiters.
+ * Raises the last fencing token by `token_raise`, or to `token_floor` if that is higher, because
+ * the old cluster may have issued more tokens after this state. Locks stay held and their leases
+ * keep running. This change bypasses the log, so it must be applied to the same state on all
+ * replicas, or on the one replica that the others copy. */
 void lq_table_disaster_recovery(struct lq_table *table, uint64_t token_raise, uint64_t token_floor);
 
 /* Frees all node ids for reuse in a new cluster by deleting the origins (the per-node records of

@@ -132,8 +132,8 @@ bool lq_duration_parse(const char *text, uint64_t max_ms, uint64_t *ret_ms)
 
 /* ---- Formatting. */
 
-/* Durations up to this length are printed in seconds. Release 0.1.0 printed all leases in seconds,
- * and this was its longest lease. */
+/* Durations up to this length are printed in seconds, to match release 0.1.0. That release printed
+ * all leases in seconds, and its longest lease was 255 s. */
 #define SECONDS_MS (255 * SECOND_MS)
 
 /* Appends formatted text, preceded by a space if `text` is not empty. */

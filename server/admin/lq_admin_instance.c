@@ -9,7 +9,7 @@
 
 #define ID_DIGITS 16
 
-/* ---- Status. */
+/* ---- Fields of the status response. */
 
 static const char *state_of(enum lq_creation_state state)
 {

@@ -8,8 +8,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Number of newest segments that are read bypassing the page cache. Older segments were durable
- * before their successors were started. */
+/* Recovery reads this many of the newest journal segments directly from the disk, bypassing the
+ * page cache. Older segments need no such care, because each was durable before the next was
+ * started. */
 #define N_UNCACHED 2
 
 struct reading {

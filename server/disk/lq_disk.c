@@ -17,7 +17,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-/* ---- Operations. */
+/* ---- Allocating and freeing disk operations. */
 
 static void free_results(struct lq_disk_op *op)
 {
@@ -134,8 +134,8 @@ static void follow_incoming(struct lq_disk *disk, const struct lq_effect *effect
 static void add_to_journal(struct lq_disk *disk, struct lq_disk_op *op)
 {
     bool is_only_op = disk->n_journal_ops++ == 0;
-    /* Preserve the order that lq_disk.h guarantees, although the replica never overlaps journal
-     * operations. */
+    /* Wait for any io_uring write, to preserve the submission order that lq_disk.h guarantees. This
+     * is a precaution, because the replica never overlaps journal operations. */
     if (!is_only_op) {
         lq_disk_uring_wait(disk);
     }

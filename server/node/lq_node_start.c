@@ -21,7 +21,7 @@ static bool refuse(const char *msg, const struct lq_config *config)
     return false;
 }
 
-/* ---- Recovery and replica. */
+/* ---- Recovering the data directory and creating the replica. */
 
 static struct lq_replica_options replica_options(const struct lq_node *node,
                                                  const struct lq_config *config)

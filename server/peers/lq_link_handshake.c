@@ -123,7 +123,7 @@ static void refuse_verdict(struct lq_conn *conn, enum lq_link_verdict verdict)
     struct lq_link_refusal_text text;
     lq_link_refusal_of_other(verdict, &mine, &conn->hello, &text);
     if (verdict == LQ_LINK_OLD_LEVEL && peer != NULL) {
-        /* for the link status, where no other code would record this reason */
+        /* Record the reason for the link's status, because no other code would. */
         lq_links_set_reason(peer, text.why);
     }
     refuse(conn, lq_link_refusal_reason(verdict), &text);
@@ -146,7 +146,7 @@ void lq_link_handshake_log_up(struct lq_conn *conn, const char *replaces)
            LQ_TEXT("replaces", replaces));
 }
 
-/* Returns whether `node` has recently refused this node. */
+/* Returns whether the peer `node` has recently refused a link with this node. */
 static bool has_refused(const struct lq_links *links, uint32_t node)
 {
     char key[LQ_LIMITER_KEY];
@@ -221,7 +221,8 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
     struct lq_link_refusal_text text;
     char key[LQ_LIMITER_KEY], cluster[20];
     if (refusal->cluster != links->options.cluster && verdict != LQ_LINK_WRONG_CLUSTER) {
-        /* ignore the refusal: a node of another cluster may only refuse with WRONG_CLUSTER */
+        /* Ignore the refusal. From a node of another cluster, only WRONG_CLUSTER is a valid reason.
+         */
         verdict = LQ_LINK_OK;
     }
     if (verdict != LQ_LINK_OK) {

@@ -1,10 +1,11 @@
 /* TLS for peer links: the dialer's handshake, and the check that a peer's certificate matches the
- * host in its member address. Incoming connections have already passed the handshaker
+ * host in its member address. Incoming connections have already completed their TLS handshake
  * (lq_peer_listener.c).
  *
  * A node that accepts plain connections also dials without TLS, because other nodes may not have a
- * certificate yet. All other nodes dial with TLS. Both nodes of a pair dial, so two nodes that are
- * one step apart in a TLS rollout can always connect. */
+ * certificate yet. All other nodes dial with TLS. Both nodes of a pair dial, so two nodes can
+ * always connect while TLS is being rolled out, as long as their configurations are at most one
+ * stage apart. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 

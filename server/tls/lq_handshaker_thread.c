@@ -19,7 +19,7 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
-/* Maximum number of handshakes in progress that are advanced for each new one that is started. */
+/* The thread advances at most this many handshakes in progress before it starts a new one. */
 #define ACTIVE_PER_NEW 8
 
 static void move(struct lq_handshaker *handshaker, struct lq_pending_conn *conn,
@@ -70,7 +70,7 @@ static void watch(struct lq_handshaker *handshaker, struct lq_pending_conn *conn
     }
 }
 
-/* ---- Events. */
+/* ---- Advancing handshakes when their sockets are ready. */
 
 static void refuse(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {

@@ -23,7 +23,7 @@ int64_t lq_security_days(int64_t ends_s)
     return left_s / DAY_S - (left_s % DAY_S < 0);
 }
 
-/* ---- Refusals. */
+/* ---- Logging and counting refused connections and denied requests. */
 
 void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,
                          const char *names, const char *why)

@@ -50,9 +50,10 @@ static inline bool lq_security_allows_plain(const struct lq_security *security)
     return security == NULL || security->config->plain;
 }
 
-/* Rechecks a stream's certificate against the current trust store. Returns NULL if the stream has
- * no certificate or it is still accepted. In the latter case, `on_change` will be called when it
- * expires. Otherwise logs and returns the reason for rejecting it. */
+/* Rechecks a stream's certificate against the current trust store. If the certificate is now
+ * rejected, logs and returns the reason. Returns NULL if the stream has no certificate or the
+ * certificate is still accepted. `on_change` will be called when an accepted certificate expires.
+ */
 const char *lq_security_recheck(struct lq_security *security, enum lq_port_kind port,
                                 const struct lq_stream *stream);
 

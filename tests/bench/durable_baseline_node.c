@@ -48,7 +48,7 @@ static void die(const char *what)
     _exit(1);
 }
 
-/* ---- The queue. */
+/* ---- The queue of operations that await their response. */
 
 static void push(struct node *node, struct lq_bench_floor_peer *from, const uint8_t *op)
 {

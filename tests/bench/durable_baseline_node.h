@@ -10,7 +10,8 @@
 struct lq_bench_floor_fds {
     int listener;
     int journal;
-    /* Sockets that carry operations to a follower, and its count of durable operations back. */
+    /* Sockets on which the leader sends operations to a follower, and the follower reports how many
+     * are durable. */
     int logs[LQ_BENCH_FLOOR_FOLLOWERS];
     /* Sockets that carry the operations of a follower's clients to the leader, and the responses
      * back. */

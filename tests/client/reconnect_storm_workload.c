@@ -83,7 +83,8 @@ static void join(uv_loop_t *loop, const char *endpoints, size_t i)
     (void)snprintf(key, sizeof key, "crowd/%d/%zu", getpid(), i);
     clients[i] = loquet_uv_open_with(loop, OPTIONS(endpoints), &why);
     need(clients[i] != NULL, &why);
-    lq_dial_try(&clients[i]->driver.cluster.core->dial, 0); /* instead of a random first address */
+    /* Start with the first address instead of a random one. */
+    lq_dial_try(&clients[i]->driver.cluster.core->dial, 0);
     (void)loquet_uv_acquire(clients[i], &request, on_acquired, &tickets[i]);
     (void)uv_run(loop, UV_RUN_DEFAULT);
 }

@@ -61,7 +61,7 @@ class StallMonitor:
         tick(time.monotonic())
 
     def complete_until(self):
-        """Returns a time such that every stall that began before it is already in `stalls`."""
+        """Returns the time up to which `stalls` is complete: every stall that began earlier is already listed."""
         return min(self._last_sample.copy().values(), default=0)
 
     def longest_since(self, moment):

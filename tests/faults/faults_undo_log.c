@@ -39,7 +39,7 @@ struct head {
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct head *head; /* NULL until the log is mapped */
-static bool has_lost;     /* a sync has failed, so some record may have bits set in `lost` */
+static bool has_lost;     /* a sync has failed, so `record->lost` may be nonzero in some record */
 
 static void *arena(uint64_t which)
 {
@@ -202,7 +202,8 @@ static uint64_t names_within(const struct lq_faults_record *record, const char *
     return bits;
 }
 
-/* Returns the bits of record->live that a sync of `scope` applies to. */
+/* Returns the parts of the recorded change that a sync of `scope` applies to, as a mask for
+ * `record->live`. */
 static uint64_t covers(const struct lq_faults_scope *scope, const struct lq_faults_record *record)
 {
     if (record->seq >= scope->mark) {

@@ -22,7 +22,7 @@ class Job:
         self.part = part
         self.log = logs / f"{part.name}.log"
         self.limit_s = limit_s
-        self.charged_s = 0.0  # time counted toward the limit
+        self.charged_s = 0.0  # time counted toward the time limit, `limit_s`
         self.cpu_s = 0.0
         self.started = time.monotonic()
         self.mark = f"{os.getpid()}-{part.name}"

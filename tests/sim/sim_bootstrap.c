@@ -9,7 +9,7 @@
 
 #define STEP_US (50 * SIM_MS)
 
-/* ---- The network. */
+/* ---- Which nodes may connect to each other. */
 
 static bool must_wait(const struct sim_node *node)
 {

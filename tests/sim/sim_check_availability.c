@@ -62,9 +62,9 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
     outage->longest_us = us > outage->longest_us ? us : outage->longest_us;
 }
 
-/* Returns the length of the longest outage (period with almost no commits) since `us`. A request is
- * outstanding, so the cluster always has something to commit. The result is an upper bound on how
- * long the cluster was unavailable. */
+/* Returns the length of the longest outage (period with almost no commits) since `us`. This is
+ * called only while a request is outstanding, so the cluster always had something to commit. The
+ * result is an upper bound on how long the cluster was unavailable. */
 static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 {
     struct outage outage = {0};
@@ -113,8 +113,9 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
         uint64_t us = tolerated_outage_us(checks, request);
         tolerated_us = us < tolerated_us ? us : tolerated_us;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
-        /* The close is legitimate if the client reads slowly, or if a new leader with a lower
-         * max_lease could reject the renewal that confirms a delayed response. */
+        /* The node may close the session if the client reads slowly. It may also do so if a new
+         * leader has a lower max_lease, because that leader could reject the renewal with which the
+         * node confirms a delayed response. */
         if (request->is_slow_reader || request->may_exceed_max_lease) {
             return;
         }
@@ -129,8 +130,9 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
              (now_us - since_us) / SIM_MS);
 }
 
-/* A node reports "not ready" after 1.5 s on its own clock without being able to commit. During that
- * time, a short-lived leader may still have committed something. */
+/* A node reports "not ready" after it has been unable to commit for 1.5 s on its own clock. A
+ * short-lived leader may still have committed something during that time, so the check requires
+ * only ELECTION_US without commits within the last NOT_READY_US. */
 #define NOT_READY_US (UINT64_C(1600) * SIM_MS)
 #define ELECTION_US  (UINT64_C(1100) * SIM_MS)
 

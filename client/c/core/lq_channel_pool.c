@@ -66,9 +66,9 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
     channel->is_idle = idle;
 }
 
-/* Updates whether the channel is idle, that is, kept open without requests. A few channels for
- * waiting acquires stay open for a while. Suspended channels also stay open, because their server
- * uses them to announce that it is ready again. */
+/* Updates whether the channel is idle, that is, kept open without requests. A few of the channels
+ * that carry waiting acquires may stay idle for a while. So may channels that are suspended because
+ * their server is not ready, since the server uses them to announce that it is ready again. */
 static void update_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_suspended;
@@ -80,7 +80,8 @@ static void update_idleness(struct lq_core *core, struct lq_channel *channel, ui
     lq_channel_pool_set_idle(core, channel, idle);
     if (idle) {
         channel->due_ms = now_ms + LQ_CHANNEL_IDLE_MS;
-        lq_list_remove(&channel->with_room); /* lq_channel_pool_refresh reinserts it at the end */
+        /* lq_channel_pool_refresh reinserts the channel at the end of the list */
+        lq_list_remove(&channel->with_room);
     }
 }
 
@@ -150,7 +151,9 @@ static struct lq_operation *first_for(struct lq_core *core, const struct lq_chan
     for (struct lq_list *at = queue->next; at != queue; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
-            continue; /* send no acquire while channels may lead to two cluster instances */
+            /* Hold acquires back while the servers may belong to two different clusters (cluster
+             * instances). */
+            continue;
         }
         if (channel->has_extensions || !lq_operation_needs_extensions(request) ||
             LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL)) {
@@ -267,7 +270,7 @@ void lq_channel_pool_withdraw(struct lq_core *core, struct lq_operation *request
     }
 }
 
-/* ---- Events. */
+/* ---- Changes in a channel's state, such as a full socket or a response. */
 
 void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel)
 {

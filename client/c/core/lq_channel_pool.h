@@ -1,10 +1,10 @@
-/* The connection pool. It assigns requests to channels, decides when to dial, and handles the loss
- * of a channel. It does no I/O.
+/* The connection pool. It assigns requests to channels (connections to servers), decides when to
+ * dial, and handles the loss of a channel. It does no I/O.
  *
  * A request enters the queue for its kind of channel, and is assigned to an open channel that has
- * room. That is either the common channel, or a channel to the current address that carries fewer
- * than LQ_CHANNEL_WAITS waiting acquires. If there is no such channel, the core asks the driver for
- * a new connection (lq_core_next_dial).
+ * room. A waiting acquire goes to a channel to the current address that carries fewer than
+ * LQ_CHANNEL_WAITS of them. All other requests share the common channel. If there is no suitable
+ * channel, the core asks the driver for a new connection (lq_core_next_dial).
  *
  * A channel that should get no more requests is drained. Its unsent requests return to the queue,
  * and it closes once its sent requests have been answered. */
@@ -66,8 +66,8 @@ void lq_channel_pool_stop_dialing(struct lq_core *core);
 /* Returns the earliest time to dial a connection, or LQ_NEVER if none is needed. */
 uint64_t lq_channel_pool_dial_ms(const struct lq_core *core);
 
-/* Marks the channel as dialing the current address, and sets its kind (enum lq_channel_kind) to the
- * one that queued requests need most. */
+/* Marks the channel as dialing the current address, and decides from the queued requests whether it
+ * will carry waiting acquires or all other requests (enum lq_channel_kind). */
 void lq_channel_pool_count_dial(struct lq_core *core, struct lq_channel *channel);
 
 /* Creates a channel to the current address, for the driver to dial. */
@@ -77,7 +77,8 @@ struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms);
  * must deal with any requests on the channel. */
 void lq_channel_pool_mark_closed(struct lq_core *core, struct lq_channel *channel);
 
-/* Closes a channel that carries no requests, and frees its placeholders. */
+/* Closes a channel that carries no requests, and frees its placeholders (abandoned requests that
+ * await a late response). */
 void lq_channel_pool_close_unused(struct lq_core *core, struct lq_channel *channel);
 
 /* ---- Failures (lq_channel_failure.c). These functions may retry or complete requests. */
@@ -95,8 +96,8 @@ void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint
 void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
                              uint64_t now_ms);
 
-/* Resumes a channel whose server has become ready. If no other server is known to work, the
- * channel's address becomes the current one. */
+/* Resumes a suspended channel whose server has become ready. If no other server is known to work,
+ * new requests go to this channel's address. */
 void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* Handles queued requests that the current server is too old to support. Switches to an address

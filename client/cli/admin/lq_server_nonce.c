@@ -101,8 +101,8 @@ static ssize_t as_socket(struct lq_server_nonce_link *link, int result)
 }
 
 /* Sends the ping, which always fits in the buffer of a new connection. A failed connect is detected
- * here. If the server closed the connection after the handshake, it may have sent the reason, so
- * the connection proceeds to reading. */
+ * here. If sending fails after a completed TLS handshake, the connection is still read, because the
+ * server may have sent a reason before it closed. */
 static void send_ping(struct lq_server_nonce *probe, struct lq_server_nonce_link *link)
 {
     ssize_t len = link->ssl == NULL

@@ -15,9 +15,9 @@
 struct lq_server_nonce {
     uint64_t nonce;
     size_t n_confirmed, n_pending;
-    const char *reason; /* static text: why the most recent failed connection failed */
+    const char *reason; /* reason for the most recent connection failure; a static string */
     const struct lq_handshake *denial; /* a rejected TLS handshake, or NULL */
-    /* Private. */
+    /* The remaining fields are private to this module. */
     uint8_t ping[LQ_SERVER_NONCE_BYTES];
     size_t n;
     struct lq_server_nonce_link {

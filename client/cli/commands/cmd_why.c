@@ -17,8 +17,10 @@
 
 struct inquiry {
     struct lq_node_selector selector;
-    struct lq_source best; /* copy of the node that supplied `lock`, as of that query */
-    json_t *responses;     /* keeps alive the JSON that the other fields point into */
+    /* The node whose response supplied `lock`. This is a copy, so later queries do not change it.
+     */
+    struct lq_source best;
+    json_t *responses; /* keeps alive the JSON that the other fields point into */
     struct lq_locks_json_lock lock;
     struct lq_locks_json_history histories[HISTORIES_MAX];
     struct lq_loss_reason_facts facts;

@@ -104,7 +104,8 @@ json_t *lq_report_object(const struct lq_cli *cli, const char *result,
     return object;
 }
 
-/* Converts the tokens in holders and events, including those nested in arrays and locks. */
+/* Converts the fencing tokens in `value` to the command line's format. Recurses into arrays and
+ * into the "holder" field. */
 static void convert_tokens(json_t *value)
 {
     const char *text = json_string_value(json_object_get(value, "token"));

@@ -16,8 +16,8 @@ struct lq_report_failure lq_report_explain(const struct lq_node_selector *select
 /* Prints the failure from lq_report_explain and returns its exit code. */
 enum lq_exit lq_report_fail(const struct lq_node_selector *selector);
 
-/* Warns if the response from `source` may be stale, or if unrelated servers also responded. Prints
- * nothing in JSON mode. */
+/* Warns if the response from `source` may be stale, or if servers of another cluster also
+ * responded. Prints nothing in JSON mode. */
 void lq_report_warnings(const struct lq_node_selector *selector, const struct lq_source *source);
 
 /* Creates a result object (lq_out_object) with the fields "admin", "as_of" and "outdated" for the

@@ -29,15 +29,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* How long leftover processes may run before TERM, and then before KILL. They may still be
- * finishing, like the last process of a pipeline. */
+/* Processes may be left over when the command exits. They get LEFTOVER_WAIT_MS before TERM, because
+ * they may still be finishing, like the last process of a pipeline. KILL follows after
+ * LEFTOVER_GRACE_MS. */
 #define LEFTOVER_WAIT_MS  1000
 #define LEFTOVER_GRACE_MS 5000
 
 /* KILL is repeated at this interval, because a process may fork just as it is killed. */
 #define GONE_POLL_MS 20
 
-/* ---- The frontend. */
+/* ---- Communicating with the frontend, the `loquet run` process that forked this supervisor. */
 
 void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number)
 {
@@ -99,7 +100,7 @@ static void read_frontend_messages(struct lq_supervisor *supervisor)
     }
 }
 
-/* ---- The command. */
+/* ---- Starting, watching and terminating the user's command. */
 
 static void start(struct lq_supervisor *supervisor)
 {

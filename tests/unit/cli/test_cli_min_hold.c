@@ -30,8 +30,8 @@ START_TEST(renewals_cover_the_minimum)
 }
 END_TEST
 
-/* After a short command, the lease is left to expire, unless --lease is longer than the minimum
- * hold. */
+/* If the command exits before the minimum hold time, the lease can simply expire. It must be
+ * shortened only if --lease is longer than the minimum hold time. */
 START_TEST(remaining_time_is_rounded_up)
 {
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);

@@ -117,7 +117,7 @@ START_TEST(unsent_goes_to_another_connection)
     write_some(channel, 1000, 3); /* part of the first frame */
     lq_core_full(core, channel);
     ck_assert(lq_core_is_full(channel));
-    other = connect_now(1001); /* the second request moves here */
+    other = connect_now(1001); /* the second request moves to this new channel */
     ck_assert_uint_eq(write_acquires(other, 1001, frames), 1);
     ck_assert_ptr_null(lq_core_next_output(core));
     lq_core_writable(core, channel);
@@ -142,7 +142,7 @@ START_TEST(idle_connections_end)
         answer(channels[i / 8], frames[i / 8][i % 8], 'T', 1100 + (uint64_t)i);
         expect(LOQUET_TIMEOUT, 1200);
     }
-    ck_assert_uint_eq(closed(), 1); /* two idle channels stay open */
+    ck_assert_uint_eq(closed(), 1); /* one channel closes, and the other two stay open while idle */
     ck_assert_uint_eq(lq_core_due_ms(core), 1107 + LQ_CHANNEL_IDLE_MS);
     lq_core_tick(core, 1107 + LQ_CHANNEL_IDLE_MS);
     ck_assert_uint_eq(closed(), 1);

@@ -2,7 +2,7 @@
  * test_client_ready.c covers the "prefer a ready server" rule. */
 #include "support/client_rig.h"
 
-/* ---- The "one deadline" rule: retries keep the deadline and the owner. */
+/* ---- The "one deadline" rule: a retried acquire keeps its deadline and its owner id. */
 
 START_TEST(retries_keep_deadline_and_owner)
 {
@@ -234,7 +234,8 @@ START_TEST(answer_in_the_instant_of_the_deadline)
     static const enum loquet_result results[] = {LOQUET_INDETERMINATE, LOQUET_TIMEOUT, LOQUET_BUSY};
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
-    answer(channel, frame, answers[_i], 3000); /* the response is read before the tick */
+    /* The response is read before the core notices the deadline. */
+    answer(channel, frame, answers[_i], 3000);
     lq_core_tick(core, 3000);
     if (answers[_i] == 'A') {
         expect_late(3000);
@@ -284,7 +285,7 @@ START_TEST(timeout_and_busy_are_definitive)
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
     answer(channel, frame, answers[_i], 1500);
     lq_core_lost(core, channel, 1500, LQ_WHY_EOF, 0);
-    expect(results[_i], 9000); /* however late the outcome is taken */
+    expect(results[_i], 9000); /* the result stands even if it is collected after the deadline */
     ck_assert_int_eq(outcome.why, whys[_i]);
 }
 END_TEST

@@ -254,7 +254,7 @@ START_TEST(close_after_refusal_is_not_an_attempt)
 }
 END_TEST
 
-/* ---- Jitter. */
+/* ---- The random delay (jitter) before reconnecting. */
 
 START_TEST(only_long_waits_get_jitter)
 {

@@ -98,7 +98,8 @@ START_TEST(an_older_copy_of_a_sealed_segment_is_found)
     grow(&rig, 3);
     memcpy(rig.files.bytes[1], old.bytes[1], SEGMENT);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BATCH_LOST);
-    files_remove(&rig.files, 2); /* without the successor, this is a valid earlier journal */
+    /* without the last segment, the files are a valid earlier state of the journal */
+    files_remove(&rig.files, 2);
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     files_done(&old);
     rig_done(&rig);
@@ -190,7 +191,8 @@ START_TEST(a_header_that_does_not_continue_the_previous_segment_is_found)
 }
 END_TEST
 
-/* Changes one field of the first segment's seal, and expects the scan to report `fault`. */
+/* Changes one field of the first segment's trailer (its seal), and expects the scan to report
+ * `fault`. */
 #define EXPECT_SEAL_WITH(fault, change)                                                            \
     do {                                                                                           \
         struct lq_journal_seal seal = good;                                                        \
@@ -290,7 +292,8 @@ START_TEST(starting_a_segment_during_a_write_aborts)
     build(&rig, 1);
     rig_append(&rig, 1);
     (void)rig_finish(&rig);
-    lq_journal_begin_segment(&rig.journal, 1, &header, &seal); /* aborts */
+    /* this call must abort the process */
+    lq_journal_begin_segment(&rig.journal, 1, &header, &seal);
     rig_done(&rig);
 }
 END_TEST

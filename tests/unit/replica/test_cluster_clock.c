@@ -14,7 +14,7 @@
 
 struct entry {
     uint64_t term, stamp_ms, at_us;
-    int64_t least_lead; /* minimum of lead_of over all entries up to this one */
+    int64_t least_lead; /* smallest result of lead_of() for this entry and all earlier ones */
 };
 
 struct log {
@@ -28,8 +28,12 @@ struct node {
     uint64_t term; /* the highest term seen */
     uint64_t rate_ppm, offset_us;
     bool is_leading;
-    uint64_t heard_term, ping_us;  /* the sampled leader's term, and the last ping it echoed */
-    uint64_t good_ms, good_own_ms; /* last cluster time from the log's last term, and when */
+    /* The term of the leader whose time was sampled, and the send time of the last ping that it
+     * echoed. */
+    uint64_t heard_term, ping_us;
+    /* The latest cluster time received from the leader that created the log's last entry, and the
+     * local time of its arrival. */
+    uint64_t good_ms, good_own_ms;
 };
 
 struct message {
@@ -129,7 +133,7 @@ static void check_ages(struct world *world, struct node *node)
     }
 }
 
-/* ---- Events. */
+/* ---- Random events: messages, elections and restarts. */
 
 static uint64_t draw_delay(struct world *world)
 {
@@ -177,7 +181,8 @@ static void raise_term(struct world *world, struct node *node, uint64_t term)
         return;
     }
     node->term = term;
-    if (node->is_leading && below(world, 4) != 0) { /* sometimes the clock is not told */
+    /* Sometimes the clock does not learn that its node has stepped down. */
+    if (node->is_leading && below(world, 4) != 0) {
         lq_cluster_clock_follow(&node->clock, own(world, node));
     }
     node->is_leading = false;
@@ -359,7 +364,7 @@ START_TEST(an_age_needs_an_echoed_ping)
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
     lq_cluster_clock_sample_leader(&clock, 500, 9000); /* echoes a ping time in the future */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
-    lq_cluster_clock_sample_leader(&clock, 500, 1000); /* a valid echo replaces it */
+    lq_cluster_clock_sample_leader(&clock, 500, 1000); /* a valid sample replaces the bogus one */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1000), 100);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 203);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 4000, 1100), 0);

@@ -1,4 +1,5 @@
-/* Tests the queue that keeps effects in order until the I/O layer takes them. */
+/* Tests the queue that keeps a replica's I/O requests (effects) in order until the I/O layer takes
+ * them. */
 #include "lq_effects.h"
 #include "lq_mem.h"
 #include "lq_test.h"
@@ -30,7 +31,7 @@ START_TEST(effects_are_taken_in_order)
     }
     effect.number = 7;
     ck_assert(!lq_effects_take(&effects, &effect));
-    ck_assert_uint_eq(effect.number, 7); /* the output is unchanged */
+    ck_assert_uint_eq(effect.number, 7); /* an empty queue leaves `effect` unchanged */
 }
 END_TEST
 

@@ -1,5 +1,5 @@
-/* Tests how the proposer submits, holds back and responds to requests, with and without a leader.
- */
+/* Tests how the proposer, which forwards a node's requests to the leader, submits them, holds them
+ * back and responds to them, with and without a leader. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -242,7 +242,8 @@ START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
     {
         const char *heard = lq_rig_recv_text(client);
-        /* The try-acquire succeeds or times out, depending on how long the election takes. */
+        /* The acquire without a wait (owner 8) gets a timeout (T) or busy (B), depending on how
+         * long the election takes. */
         ck_assert_msg(strcmp(heard, "A 1 7 key; T 8 key; R 1 key; A 2 9 key") == 0 ||
                           strcmp(heard, "B 8 key; A 1 7 key; R 1 key; A 2 9 key") == 0,
                       "%s", heard);

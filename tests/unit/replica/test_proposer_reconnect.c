@@ -1,5 +1,6 @@
-/* Tests a proposer that was out of contact: grants arrive late, the leader has closed its origin,
- * or an installed snapshot skips the outcomes of its commands. */
+/* Tests the proposer (which forwards a node's commands to the leader) after its node was out of
+ * contact. Grants arrive late, the leader no longer accepts the node's commands, or an installed
+ * snapshot skips their outcomes. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -54,7 +55,7 @@ static void cut_inbound(bool is_cut)
     nodes.is_cut[1][2] = nodes.is_cut[3][2] = is_cut;
 }
 
-/* ---- Stale grants. */
+/* ---- Stale grants, which reach the client's node late and must be confirmed by a renewal. */
 
 START_TEST(a_fresh_grant_is_delivered_as_it_is)
 {
@@ -161,7 +162,7 @@ START_TEST(a_grant_delayed_by_a_partition_is_stale)
 }
 END_TEST
 
-/* ---- Stale renewals. */
+/* ---- Stale renewals, whose outcome reaches the client's node late. */
 
 /* Makes node 2 learn the outcome of a renewal only after slightly more than half of the lease has
  * passed. */
@@ -204,8 +205,9 @@ START_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
 }
 END_TEST
 
-/* Repeating the renewal would put it after the release, and would send "not held" (N) before the
- * release's response. */
+/* The node cannot confirm a late renewal by repeating it if the client has since sent a release.
+ * The repeat would run after the release, and its "not held" (N) would be sent before the release's
+ * response. */
 START_TEST(a_stale_renewal_with_a_successor_closes_the_session)
 {
     struct lq_rig_client *client = renews_late("R 1 key");
@@ -228,7 +230,7 @@ START_TEST(a_stale_renewal_holds_up_no_other_token)
 }
 END_TEST
 
-/* ---- A closed origin. */
+/* ---- The leader no longer accepts a node's commands (it has closed the node's origin). */
 
 START_TEST(a_closed_origin_loses_only_numbered_requests)
 {
@@ -244,7 +246,7 @@ START_TEST(a_closed_origin_loses_only_numbered_requests)
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 4500);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
-    lq_nodes_advance(&nodes, 1000); /* the origin times out, so its waiters are dequeued */
+    lq_nodes_advance(&nodes, 1000); /* the leader gives up on node 2 and drops its waiters */
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_ORIGIN_DEAD], 1);
     lq_rig_send_text(held, "A 60 60 9 other");
@@ -293,7 +295,7 @@ START_TEST(a_node_that_leaves_closes_its_own_origin)
     lq_nodes_advance(&nodes, 100);
     ck_assert(lq_replica_has_left(nodes.nodes[2].replica));
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
-    lq_nodes_advance(&nodes, 1000); /* the node must not open a new origin */
+    lq_nodes_advance(&nodes, 1000); /* the node must not register with the leader again */
     ck_assert(!lq_nodes_status(&nodes, 2).is_serving);
 }
 END_TEST
@@ -311,7 +313,7 @@ START_TEST(a_leader_that_shuts_down_transfers_leadership)
 }
 END_TEST
 
-/* ---- Installing a snapshot while the origin is open. */
+/* ---- Installing a snapshot while the leader still accepts the node's commands. */
 
 /* Logs so many entries that the leader compacts the ones that node 2 needs next. */
 static void log_much(struct lq_rig_client *client)

@@ -52,7 +52,7 @@ START_TEST(a_disconnected_waiter_gets_no_grant)
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
     lq_rig_send_text(next, "A 0 5 9 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_RECEIVES(next, "A 2 9 key"); /* no token was issued in between */
+    LQ_RECEIVES(next, "A 2 9 key"); /* token 2, so the disconnected waiter got no grant */
 }
 END_TEST
 
@@ -92,8 +92,8 @@ START_TEST(a_release_after_the_end_is_too_late)
 }
 END_TEST
 
-/* One command grants the lock to (admits) only a few hundred waiters. The leader continues on its
- * own until all are admitted, without further client requests. */
+/* One command can grant a lock to only a few hundred waiters. The leader continues on its own until
+ * all have the lock, without further client requests. */
 START_TEST(a_release_admits_many_waiters)
 {
     enum { READERS = 3000 };

@@ -1,5 +1,5 @@
-/* Tests the replicated quarantine in a three-node cluster, and its restart when another instance
- * responds to a probe. */
+/* Tests the quarantine (a period without grants) in a three-node cluster. In a restored cluster, it
+ * restarts whenever a probe finds another instance, such as the original cluster, still running. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -42,8 +42,8 @@ static struct lq_quarantine_status status(void)
     return lq_replica_quarantine(leader());
 }
 
-/* Forms a serving cluster that looks like a restore whose quarantine has ended. The former members
- * include node 2's address. */
+/* Forms a serving cluster that looks as if it was restored from a backup and its quarantine has
+ * ended. The members of the original cluster include node 2's address. */
 static void form_as_restored(void)
 {
     struct lq_members former = {0};
@@ -74,9 +74,10 @@ static void other_answers(uint64_t for_ms)
     }
 }
 
-/* ---- New clusters. */
+/* ---- The quarantine of a newly created cluster. */
 
-/* The quarantine option is unset after the restart, as it is after `loquet cluster init`. */
+/* The nodes restart without the quarantine option, as they would after `loquet cluster init`, so
+ * the quarantine must come from the replicated state. */
 START_TEST(quarantine_survives_restarts_and_leader_changes)
 {
     uint64_t left_ms;
@@ -124,7 +125,7 @@ START_TEST(an_operator_ends_the_quarantine)
 }
 END_TEST
 
-/* ---- Another instance. */
+/* ---- A restored cluster finds that the original cluster (another instance) is still running. */
 
 START_TEST(only_releases_succeed_while_another_instance_answers)
 {
@@ -149,8 +150,8 @@ START_TEST(only_releases_succeed_while_another_instance_answers)
 }
 END_TEST
 
-/* Until it stopped, the other instance may have granted leases that last as long as the quarantine.
- */
+/* The original cluster may have granted leases until it stopped, and they may last as long as the
+ * whole quarantine. */
 START_TEST(quarantine_counts_from_the_last_probe_response)
 {
     form_as_restored();

@@ -219,7 +219,8 @@ START_TEST(the_two_newest_files_stay)
         take_locks(1);
     }
     ck_assert_uint_ge(before, 3 * SNAPSHOT_ENTRIES);
-    /* A restarted node tracks only its newest file. The older one stays until the next start. */
+    /* A restarted node tracks only its newest snapshot file, so the older file stays on disk until
+     * the next start. */
     start_again(3);
     take_locks(3 * SNAPSHOT_ENTRIES);
     lq_nodes_advance(&nodes, 1000);
@@ -230,8 +231,8 @@ START_TEST(the_two_newest_files_stay)
 }
 END_TEST
 
-/* The journal still has the index of the lost snapshot. A new snapshot must not have a lower index.
- */
+/* The newest snapshot file is lost, but the journal still records its index. A new snapshot must
+ * not have a lower index. */
 START_TEST(no_snapshot_is_taken_below_a_lost_one)
 {
     struct lq_nodes_node *node = &nodes.nodes[3];
@@ -295,7 +296,8 @@ static void wait_for_node_3(void)
     }
     ck_assert(lq_nodes_status(&nodes, 3).is_serving);
     lq_nodes_advance(&nodes, 200);
-    ck_assert_uint_eq(n_locks_at(3), n_locks_at(1)); /* some leases may have ended */
+    /* Compare with node 1 and not with a fixed count, because some leases may have ended. */
+    ck_assert_uint_eq(n_locks_at(3), n_locks_at(1));
     ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
 }
 
@@ -478,8 +480,9 @@ START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
 }
 END_TEST
 
-/* A leader that itself caught up from a snapshot has none of the log before it. Once it has taken
- * its next snapshot, libraft cannot continue from the first, so the follower receives both. */
+/* A leader that itself caught up from a snapshot has no log entries up to that snapshot. If it
+ * sends that snapshot to a follower and takes a newer one meanwhile, libraft cannot continue from
+ * the first, so the follower receives both. */
 START_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
 {
     lq_nodes_done(&nodes);

@@ -1,7 +1,7 @@
 /* Tests the admin API's read-only responses and its routing. */
 #include "support/admin_rig.h"
 
-/* ---- Probes. */
+/* ---- Liveness and readiness probes. */
 
 START_TEST(livez_is_always_ok)
 {

@@ -1,5 +1,5 @@
-/* Tests the INFO and FAILED frames, which go to clients that have opted in with a probe PING, and
- * the fallbacks for older clients. */
+/* Tests the INFO and FAILED frames, which go to clients that have opted in with a special PING (the
+ * probe), and the fallbacks for older clients. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_script.h"
@@ -12,7 +12,7 @@ static void become_ready(bool is_ready)
     lq_rig_go(rig);
 }
 
-/* ---- The probe. */
+/* ---- The probe: a PING with which a client opts in to notifications. */
 
 START_TEST(probe_gets_info_then_pong)
 {

@@ -7,10 +7,10 @@ struct lq_channel *channel_of(int i)
     return model.conns[i].channel;
 }
 
-/* ---- Bytes to the servers. */
+/* ---- Data that the client sends to the servers. */
 
-/* Records that the client asked whether this lease length is allowed, in every acquire with that
- * length. */
+/* Handles the client's query whether a lease length is allowed: marks every acquire with that
+ * length as checked. */
 static void note_check(const struct lq_frame *frame)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
@@ -74,7 +74,7 @@ void write_out(int index)
     }
 }
 
-/* ---- Bytes to the client. */
+/* ---- Data that the servers send to the client. */
 
 /* Records that an acquire was definitely not executed, and may be resent. */
 static void record_not_executed(const struct conn *conn, struct call *call)
@@ -197,7 +197,8 @@ static void send_garbage(struct conn *conn, int index)
         {.op = LQ_OP_ERROR, .code = LQ_WIRE_UNKNOWN_OP, .key = (const uint8_t *)"x"},
         {.op = LQ_OP_PING, .owner = 3, .key = (const uint8_t *)""},
     };
-    /* a server that supports FAILED shuts down only through stop_server */
+    /* Skip the "shutting down" error for a server that supports FAILED frames, because such a
+     * server shuts down only through stop_server. */
     size_t least = conn->probed ? 1 : 0;
     fault(6000);
     conn->in_len = lq_response_encode(&frames[least + below(3 - least)], conn->in, sizeof conn->in);

@@ -1,5 +1,5 @@
-/* Plays the driver and the network between the client core and the server model, and injects faults
- * in the rounds that allow them. */
+/* Simulates the I/O driver and the network between the client core and the server model. Injects
+ * faults, except in fault-free test runs. */
 #ifndef CLIENT_NETWORK_H
 #define CLIENT_NETWORK_H
 
@@ -9,11 +9,11 @@ extern struct lq_core *core;
 
 struct lq_channel *channel_of(int i);
 
-/* ---- Bytes to the servers. */
+/* ---- Data that the client sends to the servers. */
 
 void write_out(int index);
 
-/* ---- Bytes to the client. */
+/* ---- Data that the servers send to the client. */
 
 /* Encodes the responses that are due into the client's input, in order of their due times. */
 void arrive(struct conn *conn);

@@ -1,5 +1,5 @@
-/* Models renewals, including copies that arrive seconds late, and checks what the caller may rely
- * on despite them. */
+/* Models how servers execute renewals, including duplicates that arrive seconds late. Checks that
+ * the lease end reported to the caller holds in spite of such duplicates. */
 #include "client_model.h"
 
 uint8_t execute_renewal(const struct lq_frame *frame)

@@ -2,8 +2,8 @@
 
 bool shut;
 
-/* Returns the acquire that is being sent with this owner, which is either its initial owner or a
- * new one after FAILED. */
+/* Returns the acquire that is being sent with the owner id `owner`. An acquire keeps its initial
+ * owner id unless it is resent after a FAILED frame. */
 static struct call *take_owner(uint64_t owner)
 {
     uint64_t index = owner - MODEL_OWNERS;
@@ -102,7 +102,8 @@ static void check_indeterminate(struct call *call, const struct lq_operation_out
     }
 }
 
-/* Checks that an acquire was sent if some server had a leader for long enough. */
+/* Checks an acquire that the client never sent. That is an error if some server had a leader for
+ * long enough. */
 static void check_unasked(const struct call *call)
 {
     uint64_t pause_ms = call->params.wait_ms == 0 ? 0 : LQ_BACKOFF_MAX_MS + LATE_MS;
@@ -124,7 +125,8 @@ static void check_unasked(const struct call *call)
 /* Checks that a permanent rejection had a valid cause. */
 static void check_refusal(enum lq_why why)
 {
-    /* After a fault, a server may look old because its INFO frame was lost. */
+    /* After a fault, the client may take a server for an old release because the server's INFO
+     * frame was lost. */
     bool has_old = model.n_faults > 0;
 
     for (size_t i = 0; i < model.n_addresses; i++) {
@@ -137,7 +139,7 @@ static void check_refusal(enum lq_why why)
 
 void check_acquire_outcome(struct call *call, const struct lq_operation_outcome *outcome)
 {
-    /* a holder query may follow TIMEOUT */
+    /* After a timeout, the client may ask who holds the key, which delays the outcome. */
     uint64_t late_ms = LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
 
     LQ_FAST_ASSERT(call->may_resend || outcome->owner == call->owner);

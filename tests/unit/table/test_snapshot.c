@@ -11,7 +11,8 @@
 #define NODES 3
 #define KEYS  40
 
-/* Approximate number of commands per snapshot, which converts LQ_OPS (in commands) to rounds. */
+/* Approximate number of commands per snapshot. The tests divide LQ_OPS, the total number of
+ * commands, by this to get the number of snapshots to take. */
 #define STEPS_USUAL 200
 
 static uint64_t seed;

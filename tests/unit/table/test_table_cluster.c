@@ -1,5 +1,6 @@
-/* Tests of the table functions that only a cluster uses: listing all expired leases, querying
- * origins, the status of an acquire, closing an origin with many waiters, and forced recovery. */
+/* Tests the table functions that only a cluster uses: listing all expired leases, querying origins
+ * (the node incarnations that submit commands), the status of an acquire, closing an origin with
+ * many waiters, and forced recovery. */
 #include "lq_snapshot.h"
 #include "lq_test.h"
 #include "support/fast_assert.h"
@@ -72,7 +73,8 @@ START_TEST(nothing_is_due)
 }
 END_TEST
 
-/* Lease durations are visited round-robin, and leases of one duration in order of expiry. */
+/* Expired leases are grouped by duration. The groups are visited round-robin, and each group in
+ * order of expiry. */
 START_TEST(every_length_has_its_share)
 {
     run_script("A 1 0 2 7 a; A 1 0 255 7 b; A 1 0 1 7 c; A 1 0 2 7 d; A 1 9 2 8 a");
@@ -103,7 +105,8 @@ static void check_expiry(void *context, const struct lq_command *expire)
     expiries->n++;
 }
 
-/* With random leases, lq_table_due_all reports as many as lq_table_due yields one by one. */
+/* With random leases, lq_table_due_all finds as many expired leases as repeated calls to
+ * lq_table_due. */
 START_TEST(random_leases)
 {
     struct lq_rand rand = lq_rand_of(seed, 1);
@@ -130,7 +133,7 @@ START_TEST(random_leases)
 }
 END_TEST
 
-/* ---- Origins. */
+/* ---- Querying origins (the node incarnations that submit commands). */
 
 static void check_origin(uint32_t node, uint64_t incarnation, bool is_open, uint64_t last_seq,
                          uint64_t n_waiters)
@@ -304,7 +307,7 @@ static void check_queue(const char *script)
 
 struct closing {
     const char *queue; /* node id of each waiter, in queue order */
-    const char *left;  /* the waiters that remain after origin 1 is closed */
+    const char *left;  /* the waiters that remain after those of node 1 are dropped */
 };
 
 static const struct closing closings[] = {
@@ -341,8 +344,8 @@ START_TEST(closing_removes_runs_of_waiters)
 }
 END_TEST
 
-/* Closing an origin drops its waiters from the table, but not from a snapshot that is already in
- * progress. */
+/* Closing a node's origin (its right to submit commands) drops its waiters from the table, but not
+ * from a snapshot that is already in progress. */
 START_TEST(closing_during_a_snapshot)
 {
     struct lq_buffer bytes = {0};

@@ -55,8 +55,8 @@ class Engine:
         policy = RetryPolicy.UNLESS_DENIED if params.wait_ms else RetryPolicy.ONE_ROUND
         op = "A" if fits_basic_frame(params.lease_ms) and params.wait_ms <= limits.BASIC_MAX_MS and params.limit == 1 else "S"
         lease_ms = params.lease_ms
-        # A long lease is acquired short and extended afterward (the "start with a short lease" rule). Before waiting,
-        # check that the server allows the full lease by renewing token 0, which holds no lock.
+        # For a long lease, acquire with a short one and extend it afterward (the "start with a short lease" rule).
+        # First check that the server allows the full length. Renewing token 0 does that, as it holds no lock.
         if lease_ms > limits.BASIC_MAX_MS:
             await IdempotentRequest("L", 0, params.key, lease_ms, policy).run(self.pool, deadline - now())
             lease_ms = limits.FIRST_LEASE_MS
@@ -174,8 +174,8 @@ class Engine:
         await lease.renew(lease_ms)
         if self.closed:
             raise Closed()
-        # Fail if an unanswered renewal may still shorten the lease: other processes with this token would not know
-        # that.
+        # Fail if an unanswered renewal may still shorten the lease, because other processes that use this token
+        # would be unaware of that risk.
         lease.check_no_unanswered_renewal(math.inf)
         return lease
 

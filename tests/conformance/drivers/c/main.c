@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMES_MAX 1000000 /* enough for hours of fault injection */
+#define NAMES_MAX 1000000 /* size of the name table; enough for hours of fault injection */
 
 static char *full_name(const char *kind, const char *name)
 {
