@@ -17,7 +17,8 @@
  * below the documented LQ_DEAD_CLIENT_MS because both use coarse timers. */
 #define SILENCE_MS (LQ_DEAD_CLIENT_MS - 2000)
 
-/* Keepalive fires after 4, 7, 10 and 13 s of idle time; the last of these reaches SILENCE_MS. */
+/* The keepalive timer fires after 4, 7, 10 and 13 s of idle time. The last of these equals
+ * SILENCE_MS. */
 #define KEEPALIVE_IDLE_S  4
 #define KEEPALIVE_AGAIN_S 3
 #define KEEPALIVE_PROBES  3

@@ -20,7 +20,7 @@ struct lq_token_reserve {
     struct lq_backend *backend;
     uint64_t step, first;
     struct lq_tokens durable;
-    struct lq_tokens next; /* the state being written */
+    struct lq_tokens next; /* the token file contents that are being written */
     bool is_writing;       /* the worker thread owns `dir` and `next` */
     /* the current write was already in progress at the last lq_token_reserve_is_stalled call */
     bool is_write_seen;
@@ -170,7 +170,7 @@ void lq_token_reserve_free(struct lq_token_reserve *reserve, uint64_t last)
     if (now_us > tokens.clock_us) {
         tokens.clock_us = now_us;
     }
-    /* On failure, the reserved limit stays on disk, which is safe. */
+    /* If this write fails, the file still records all reserved tokens as used, which is safe. */
     (void)lq_tokenfile_write(&reserve->dir, &tokens);
     lq_datadir_close(&reserve->dir);
     lq_free(reserve);

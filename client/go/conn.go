@@ -26,13 +26,14 @@ type conn struct {
 	hasInfo   bool          // the server supports INFO and FAILED frames (it is newer than 0.1.0)
 	wake      chan struct{} // wakes the writer goroutine
 
-	// The fields below are guarded by pool.mu. Callers of all methods except read, write and watch must hold it.
+	// The fields below are guarded by pool.mu. All methods except read, write and watch must be called with pool.mu
+	// held.
 	ready, draining, closed bool
 
 	writing     bool               // a goroutine is in flush
 	batch       []byte             // write buffer, owned by the goroutine in flush
 	level       byte               // the cluster's feature level
-	instance    uint64             // the cluster's instance ID; 0 if absent or not yet known
+	instance    uint64             // ID of the cluster instance, which a restore changes; 0 if not reported (yet)
 	received    time.Time          // when the last frame arrived
 	answered    bool               // at least one request has received a response other than FAILED
 	queue       []*request         // requests not yet sent
@@ -139,7 +140,7 @@ func (c *conn) render(batch []byte) []byte {
 			r.op, r.lease = opExtendOnly, r.extend
 		}
 		q := r.requestFrame
-		// Send only the part of the wait that is left now (the "recompute the wait" rule).
+		// Send only the time left until the deadline as the wait (the "recompute the wait" rule in docs/protocol.md).
 		q.wait = min(q.wait, r.deadline.Sub(now))
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt = true, sentAt
@@ -159,7 +160,8 @@ func (c *conn) abandon(r *request) {
 	r.finish(c.timeoutError())
 }
 
-// requeue returns unsent requests to the pool, to be tried on another connection (the "one deadline" rule).
+// requeue returns unsent requests to the pool, to be tried on another connection. They keep their original deadlines
+// (the "one deadline" rule in docs/protocol.md).
 func (c *conn) requeue() {
 	for _, r := range c.queue {
 		r.conn = nil

@@ -16,7 +16,7 @@ type Holder struct {
 	Left    time.Duration // time left on its lease
 
 	Holders int // number of holders of the key
-	Limit   int // smallest limit among the holders
+	Limit   int // maximum number of holders: the smallest limit that any current holder requested
 	Waiters int // number of waiters for the key
 }
 

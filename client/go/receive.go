@@ -61,7 +61,8 @@ func (c *conn) handle(a *response) {
 	}
 }
 
-// match removes and returns the pending request that a responds to, or returns nil if there is none.
+// match finds the pending request to which the response belongs, removes it from c.open and returns it. It returns nil
+// if there is no such request.
 func (c *conn) match(a *response) *request {
 	t := tag{a.number, a.key}
 	requests := c.open[t]
@@ -110,7 +111,7 @@ func (c *conn) handleFailed(r *request, a *response) {
 		if c.ready {
 			c.suspend(why)
 		}
-	case r.tries+1 < len(c.pool.servers): // Other reasons may persist, so try each server only once.
+	case r.tries+1 < len(c.pool.servers): // Any other failure may be permanent, so try each server only once.
 		r.retry = true
 		c.pool.drainServer(c.server)
 	}

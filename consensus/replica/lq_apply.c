@@ -1,6 +1,6 @@
 /* Applies committed entries to the lock table in log order, identically on every node. Each node
- * delivers outcomes to its own origin. The leader also sends outcomes to the origins of other
- * nodes. */
+ * passes the outcomes of the commands that it submitted to its own proposer. The leader also sends
+ * each other node the outcomes of that node's commands. */
 #include "lq_check.h"
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
@@ -17,7 +17,7 @@ static struct lq_node_digests *digests_of(struct lq_replica *replica, uint32_t n
         }
     }
     if (replica->n_digests == LQ_MEMBERS_MAX) {
-        replica->n_digests = 0; /* some slots belong to former members; clear all slots */
+        replica->n_digests = 0; /* the array is full, so it must include former members; clear it */
     }
     replica->digests[replica->n_digests] = (struct lq_node_digests){.node = node};
     return &replica->digests[replica->n_digests++];
@@ -77,13 +77,13 @@ static void broadcast_digest(struct lq_replica *replica)
     }
 }
 
-/* ---- Commands. */
+/* ---- Delivering the outcomes of applied commands. */
 
 static void route(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
     const struct lq_proposer *proposer = &replica->proposer;
     if (outcome->seq == 0) {
-        return; /* the outcome of a control command has no recipient */
+        return; /* a control command comes from the leader, so no client awaits its outcome */
     }
     if (outcome->origin.node == proposer->id.node &&
         outcome->origin.incarnation == proposer->id.incarnation) {
@@ -149,7 +149,7 @@ void lq_replica_monitor(struct lq_replica *replica, struct lq_monitor *monitor)
                                             .time_ms = lq_replica_cluster_ms(replica)});
 }
 
-/* ---- Members. */
+/* ---- Applying membership changes. */
 
 static void remember_members(struct lq_replica *replica)
 {
@@ -182,7 +182,7 @@ void lq_apply_install(struct lq_replica *replica)
     report_members(replica, was_member);
 }
 
-/* ---- The log. */
+/* ---- Applying log entries. */
 
 static void apply_entry(struct lq_replica *replica)
 {
@@ -224,8 +224,8 @@ static void apply_entry(struct lq_replica *replica)
     }
 }
 
-/* While a snapshot is overdue, applying waits until the entries that the snapshot would cover are
- * durable on this node. */
+/* Returns whether applying must pause. While a snapshot is overdue, entries are applied only once
+ * they are durable on this node, because the snapshot would cover them. */
 static bool must_wait_for_disk(const struct lq_replica *replica)
 {
     return lq_snapshotter_is_overdue(replica) &&
@@ -243,9 +243,9 @@ bool lq_apply_is_ready(const struct lq_replica *replica)
     return lq_apply_has_more(replica) && replica->stop == NULL && !must_wait_for_disk(replica);
 }
 
-/* Applying a membership change may end this node's leadership, but the role is checked only after
- * the loop. The remaining entries were committed while this node was the leader, and the leader's
- * clock is needed to compute how old their outcomes are. */
+/* Applying a membership change may end this node's leadership. The role change is deliberately
+ * handled only after the loop: the remaining entries were committed while this node was the leader,
+ * and computing the age of their outcomes needs the leader's clock. */
 void lq_apply(struct lq_replica *replica)
 {
     while (lq_apply_is_ready(replica) && replica->n_commands < replica->n_commands_limit &&

@@ -77,7 +77,8 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
     do {
         next = read_ahead(replay->table, &commands, &prefetch);
         if (commands.level > lq_table_level(replay->table)) {
-            return LQ_REPLAY_LEVEL; /* older members could not have applied this command */
+            /* a member that supports only the table's feature level could not apply this command */
+            return LQ_REPLAY_LEVEL;
         }
         for (size_t i = 0; i < prefetch.n; i++) {
             lq_table_apply_prefetched(replay->table, &prefetch, i, &commands.stamp,
@@ -88,8 +89,8 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
     return next == LQ_COMMANDS_END ? LQ_REPLAY_OK : LQ_REPLAY_COMMANDS;
 }
 
-/* Applies a configuration entry. Closes the origins of removed nodes, using the table's current
- * time. */
+/* Applies a Raft configuration entry. Each removed node loses its waiters and its right to submit
+ * commands (its origin is closed), as of the table's current time. */
 static enum lq_replay_fault apply_members(struct lq_replay *replay, uint64_t index,
                                           const struct lq_raftlog_entry *entry)
 {

@@ -9,7 +9,7 @@
 
 struct lq_raftlog_entry {
     uint64_t term;
-    uint64_t check; /* lq_journal_entry_check, as computed by the leader */
+    uint64_t check; /* checksum (lq_journal_entry_check), as computed by the leader */
     uint8_t *bytes; /* owned by the log */
     uint64_t end;   /* running total of payload bytes, including this entry */
     uint32_t len;

@@ -18,8 +18,8 @@ __attribute__((format(printf, 2, 3))) void lq_replica_stop(struct lq_replica *re
 
 /* Returns a pseudorandom number from `low` to `high`, inclusive. */
 uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t high);
-/* Detects and handles a change of role, term or leader. Call this after every call into the engine.
- */
+/* Detects and handles a change of role, term or leader. Call this after every call into the Raft
+ * engine. */
 void lq_replica_watch_role(struct lq_replica *replica);
 
 /* Starts writing the queued journal records, unless this node is empty and must not write yet
@@ -36,7 +36,8 @@ void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t
  * entry has one. */
 uint64_t lq_replica_last_stamp(const struct lq_replica *replica);
 
-/* Returns this node's current value of cluster time. */
+/* Returns the cluster time (the replicated clock on which leases expire) as this node currently
+ * sees it. */
 uint64_t lq_replica_cluster_ms(const struct lq_replica *replica);
 
 /* ---- lq_peers.c */
@@ -45,18 +46,19 @@ uint64_t lq_replica_cluster_ms(const struct lq_replica *replica);
 struct lq_peer *lq_peer_find(struct lq_replica *replica, uint32_t node);
 struct lq_peer *lq_peer_get(struct lq_replica *replica, uint32_t node);
 
-/* Queues a message for `peer`, adding the cluster time, a ping and the echo of the peer's ping.
- * Drops the message if the peer is not linked. With `is_held`, the message waits until the term and
- * vote are durable. */
+/* Queues a message for `peer`, or drops it if the peer is not linked. Adds three timestamps: the
+ * cluster time, this node's clock (a ping), and the echo of the peer's last ping. With `is_held`,
+ * the message is not sent until this node's term and vote are durable. */
 void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
                   const struct lq_message *message, const struct lq_message_entry *entries,
                   const struct lq_message_outcome *outcomes, bool is_held);
 
-/* Makes the messages that waited for the term and vote sendable, if those are now durable. */
+/* If this node's term and vote are now durable, releases the messages that were held back until
+ * then. */
 void lq_peers_release(struct lq_replica *replica);
 
-/* Sends pings, rechecks linked peers, and closes the origins of dead nodes. Runs in every
- * iteration. */
+/* Sends pings and rechecks linked peers. Also revokes a dead node's right to submit commands
+ * (closes its origin), which removes its waiters. Runs in every event loop iteration. */
 void lq_peers_iterate(struct lq_replica *replica);
 uint64_t lq_peers_deadline(const struct lq_replica *replica);
 
@@ -82,12 +84,12 @@ void lq_rollback_check_own(struct lq_replica *replica);
 /* Stops this node because `node` reported that this node's disk was rolled back. */
 void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node);
 
-/* Once a leader is known, writes a journal record that marks this boot as active, which means that
- * its boot number may enter the Raft log (lq_boot_number.h). */
+/* Once a leader is known, writes a journal record that marks this boot (this run of the process) as
+ * active. Only the number of an active boot may enter the Raft log (lq_boot_number.h). */
 void lq_rollback_iterate(struct lq_replica *replica);
 
 /* Returns whether the journal record written by lq_rollback_iterate is durable. Only then may this
- * node ask the leader to open its origin. */
+ * node ask the leader for the right to submit commands (to open its origin). */
 bool lq_rollback_is_active(const struct lq_replica *replica);
 
 /* Saves the boot history from a peer's accepted HELLO, and sends the peer its latest boot number in
@@ -100,15 +102,17 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
  * this node. Stops this node if that boot is missing from its disk's boot history. */
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
 
-/* Returns whether this node has too little of the log to distinguish a new peer from a peer that
- * lost its disk. */
+/* Returns whether this node is new itself. Its log is then too short to tell whether a peer with an
+ * empty disk is also new or has lost its disk. */
 bool lq_rollback_is_new_node(const struct lq_replica *replica);
 
-/* Returns whether the peer is known to have been a member with a different disk. */
+/* Returns whether the peer lost its disk: it reported an empty disk, but is known to have been a
+ * member before. */
 bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer);
 
-/* Returns whether the peer is an outdated process or has a rolled-back disk. That is so if its
- * latest boot number in our log or lock table is missing from the history in its HELLO. */
+/* Returns whether the peer is an outdated process or has a rolled-back disk. This node takes the
+ * peer's latest boot number from its own log or lock table, and returns true if the boot history in
+ * the peer's HELLO lacks that number. */
 bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer *peer);
 
 /* ---- lq_peer_rtt.c */
@@ -127,8 +131,9 @@ uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica);
 /* Like lq_peer_rtt_commit_ms, but based on lq_rtt_usual_ms. */
 uint64_t lq_peer_rtt_usual_commit_ms(struct lq_replica *replica);
 
-/* Track how far each follower lags, and set the leader's pause between entries accordingly. The
- * first function resets this state after an election; the second updates it. */
+/* These functions track how far each follower lags, and set how long the leader pauses between
+ * entries so that followers can keep up. lq_peer_rtt_begin resets the tracking after an election,
+ * and lq_peer_rtt_iterate updates it. */
 void lq_peer_rtt_begin(struct lq_replica *replica);
 void lq_peer_rtt_iterate(struct lq_replica *replica);
 
@@ -144,18 +149,19 @@ void lq_levels_logged(struct lq_replica *replica, uint64_t first);
 /* Handles an applied entry that raised the feature level. */
 void lq_levels_applied(struct lq_replica *replica);
 
-/* Returns the instance id, or 0 if it is not known yet. Below feature level 3 it is the cluster id.
- */
+/* Returns the id of the cluster instance, which changes with each restore or forced recovery, or 0
+ * if it is not known yet. Below feature level 3, the cluster id is used instead. */
 uint64_t lq_levels_instance(const struct lq_replica *replica);
 
-/* Returns whether the cluster has never served a client, because no origin was ever opened. */
+/* Returns whether the cluster has never served a client, meaning that no node was ever allowed to
+ * submit commands (no origin was opened). */
 bool lq_levels_is_unused(const struct lq_replica *replica);
 
-/* Returns whether the first leader of a new cluster has yet to raise the feature level or give up
- * on raising it. */
+/* The first leader of a new cluster tries to raise the feature level. Returns true until it has
+ * either done so or given up. */
 bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica);
 
-/* Raises the feature level of a new cluster, on its leader. */
+/* If this node leads a new cluster, raises the cluster's feature level. */
 void lq_levels_iterate(struct lq_replica *replica);
 
 /* ---- lq_cluster_creation.c */
@@ -163,14 +169,17 @@ void lq_levels_iterate(struct lq_replica *replica);
 /* Starts cluster creation on an empty node that is an initial member. */
 void lq_creation_start(struct lq_replica *replica);
 
-/* Returns whether this node must not write to its disk yet. */
+/* Returns whether this node must not write to its disk yet, because it is still waiting to start
+ * creating the cluster. */
 bool lq_creation_blocks_writes(const struct lq_replica *replica);
 
-/* Forbids creating the cluster, because `node` revealed that it already exists. */
+/* Forbids this node to create the cluster, because the peer `node` has revealed that the cluster
+ * already exists. */
 void lq_creation_forbid(struct lq_replica *replica, uint32_t node);
 
-/* Returns whether to refuse a link because the peer would use this node to create the cluster
- * again. */
+/* Returns whether to refuse a link to a peer. A node that is forbidden to create the cluster
+ * refuses new peers, because they would count it as an initial member and create the cluster a
+ * second time. */
 bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new);
 
 /* Creates the cluster if that is allowed and all initial members are connected. */
@@ -190,7 +199,8 @@ uint64_t lq_creation_deadline(const struct lq_replica *replica);
 
 bool lq_quarantine_is_active(const struct lq_replica *replica);
 
-/* Returns whether the leader may open origins. */
+/* Returns whether the quarantine rules allow the leader to let nodes start submitting commands (to
+ * open their origins). */
 bool lq_quarantine_may_open(const struct lq_replica *replica);
 
 void lq_quarantine_iterate(struct lq_replica *replica);
@@ -238,7 +248,8 @@ void lq_proposer_init(struct lq_replica *replica);
 void lq_proposer_done(struct lq_replica *replica);
 extern const struct lq_backend_ops lq_proposer_ops;
 
-/* Handles an outcome for this node's origin, from the local table or from the leader. */
+/* Handles the outcome of a command that this node submitted. The outcome comes from the local lock
+ * table or from the leader. */
 void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
 
 /* Records that the commands up to `seq` were applied, here or on the leader. */
@@ -247,15 +258,16 @@ void lq_proposer_applied(struct lq_replica *replica, uint64_t seq);
 /* Handles the leader's request to resend the commands from `next_seq` on. */
 void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq);
 
-/* Checks the lock table for whether this node's origin was opened or closed, and which of its
- * commands were applied. Call this after applying an entry. */
+/* Reads from the lock table whether this node has gained or lost the right to submit commands (its
+ * origin was opened or closed), and which of its commands were applied. Call this after applying an
+ * entry. */
 void lq_proposer_check_origin(struct lq_replica *replica);
 
 /* Resolves the pending requests against the table of a newly installed snapshot. */
 void lq_proposer_snapshot_installed(struct lq_replica *replica);
 
-/* Runs the proposer's timers: checks readiness, opens or closes the origin, and schedules resends.
- */
+/* Runs the proposer's timers: checks readiness, requests or gives up the right to submit commands
+ * (opens or closes this node's origin), and schedules resends. */
 void lq_proposer_iterate(struct lq_replica *replica);
 void lq_proposer_flush(struct lq_replica *replica);
 uint64_t lq_proposer_deadline(const struct lq_replica *replica);
@@ -282,11 +294,11 @@ uint64_t lq_proposer_number(struct lq_replica *replica, struct lq_command *comma
 
 void lq_lead_init(struct lq_replica *replica);
 void lq_lead_done(struct lq_replica *replica);
-void lq_lead_begin(struct lq_replica *replica); /* this node was elected */
-void lq_lead_end(struct lq_replica *replica);   /* this node stepped down */
+void lq_lead_begin(struct lq_replica *replica); /* called when this node is elected */
+void lq_lead_end(struct lq_replica *replica);   /* called when this node steps down */
 
-/* Accepts a segment (an encoded batch) of commands from the origin of `node`. Returns false if the
- * segment is invalid. */
+/* Accepts an encoded batch of commands (a segment) that `node` submitted. Returns false if the
+ * batch is invalid. */
 bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *bytes, size_t len);
 void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id);
 void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id);
@@ -299,7 +311,7 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica);
 /* Proposes an entry now, even if it has no commands. */
 void lq_lead_propose_empty(struct lq_replica *replica);
 
-/* Queues an outcome to be sent to the origin on another node. */
+/* Queues an outcome to be sent to the node that submitted the command. */
 void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
 
 /* ---- lq_snapshotter.c */
@@ -318,8 +330,8 @@ void lq_snapshotter_abort(struct lq_replica *replica);
  * earlier one. `table` may be NULL. */
 void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *table);
 
-/* Makes `finished` the newest snapshot, and queues a journal record of type `mark` that refers to
- * it. */
+/* Records `finished` as the newest snapshot, and queues a journal record that refers to it. `mark`
+ * is the kind of that record, such as LQ_JOURNAL_MARK. */
 void lq_snapshotter_use(struct lq_replica *replica, const struct lq_durable_snapshot *finished,
                         enum lq_journal_kind mark);
 

@@ -9,10 +9,10 @@
 /* Commands applied per event loop iteration. The rest wait for the next iteration. */
 #define LQ_ITERATION_COMMANDS 1024
 
-/* Limit on entries that are proposed but not yet applied. At the limit, commands are batched. When
- * commits are slow, the leader may exceed it by one entry per LQ_INFLIGHT_PAUSE_MS, up to
- * LQ_INFLIGHT_SLOW_MAX. Otherwise a command that just missed an entry would wait for two commits.
- */
+/* Limit on entries that are proposed but not yet applied. At the limit, new commands are batched
+ * for a later entry. When commits are slow, the leader may exceed the limit by one entry per
+ * LQ_INFLIGHT_PAUSE_MS, up to LQ_INFLIGHT_SLOW_MAX. Without this exception, a command that arrived
+ * just too late for one entry would wait for two commits. */
 #define LQ_INFLIGHT_MAX      4
 #define LQ_INFLIGHT_PAUSE_MS 20
 #define LQ_INFLIGHT_SLOW_MAX 64
@@ -21,7 +21,8 @@
  * size of a peer message. */
 #define LQ_ENTRY_MAX (UINT32_C(2) << 20)
 
-/* Slots in which the leader remembers the tokens that it has expired in the entry being built. */
+/* While building an entry, the leader remembers the tokens for which it has already added an
+ * expiry. This is the number of slots for those tokens. */
 #define LQ_EXPIRED_SLOTS 256
 
 /* Size of one chunk of a snapshot transfer. */
@@ -32,8 +33,8 @@
 #define LQ_SUBMISSION_BYTES (UINT32_C(16) << 10)
 #define LQ_SUBMISSION_MAX   (LQ_SUBMISSION_BYTES + LQ_SEGMENT_HEADER + LQ_COMMAND_MAX)
 
-/* A peer is pinged after this long without a message, so that every potential leader keeps track of
- * cluster time. */
+/* A node pings a peer to which it has sent nothing for this long. Pings carry the cluster time,
+ * which every potential leader must keep track of. */
 #define LQ_PING_MS 100
 
 /* Limit on linked peers that are not members according to this node's log. That log may be so old
@@ -41,8 +42,8 @@
  * be added. */
 #define LQ_NON_MEMBERS_MAX (LQ_MEMBERS_MAX + 3)
 
-/* Limit on the submissions that a leader queues for future entries. The leader drops any more, and
- * their origins resend them. */
+/* Limit on the submitted commands that a leader queues for future entries. The leader drops
+ * submissions beyond the limit, and the submitting nodes resend them. */
 #define LQ_LEADER_QUEUE_BYTES_MAX (UINT64_C(8) << 20)
 
 /* A follower ignores new entries while its disk backlog exceeds this size. */

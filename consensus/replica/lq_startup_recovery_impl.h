@@ -1,4 +1,5 @@
-/* Internal state of a recovery. lq_replica_new and disaster recovery take it over. */
+/* Internal state of the recovery from disk at startup. lq_replica_new and disaster recovery take
+ * ownership of the recovered state. */
 #ifndef LQ_STARTUP_RECOVERY_IMPL_H
 #define LQ_STARTUP_RECOVERY_IMPL_H
 
@@ -14,9 +15,10 @@ struct lq_recovery {
     uint8_t level_max;
     struct lq_journal_scan scan;
     size_t n_segments;
-    bool is_refused; /* a segment was refused, so later segments are skipped */
+    bool is_refused; /* a journal segment was rejected, so later segments are skipped */
     enum lq_recovery_verdict verdict;
-    uint64_t fault_segment; /* the segment that `text` refers to; 0: none */
+    /* number of the journal segment that the error message is about; 0 if none */
+    uint64_t fault_segment;
     char text[512];
     bool is_too_new; /* a snapshot has a feature level above `level_max` */
     bool has_snapshot;
@@ -27,7 +29,7 @@ struct lq_recovery {
     struct lq_raftlog log;
     struct lq_boot_history boots;
     uint64_t lease_ms;  /* the highest max_lease in the log; set by the replay */
-    bool needs_restart; /* the snapshot replaces the log in the journal */
+    bool needs_restart; /* the journal's log is discarded and must restart after the snapshot */
 };
 
 #endif

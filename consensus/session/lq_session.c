@@ -76,8 +76,9 @@ static void stop_stall_timer(struct lq_session *session)
     }
 }
 
-/* I/O events carry no timestamp, so the timeout cannot start here. The session is added to
- * hub->stalled, and the next event loop iteration starts its timer. */
+/* Stops or requests the timeout for a client that is not reading its responses. The timer cannot
+ * start here, because I/O events carry no timestamp. The session is added to hub->stalled instead,
+ * and the next event loop iteration starts the timer. */
 void lq_session_update_stall_timer(struct lq_session *session)
 {
     if (!is_stalled(session)) {
@@ -237,8 +238,8 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
     return at;
 }
 
-/* Saves unconsumed input. This is usually a partial frame, which fits a pooled buffer. It is longer
- * only in the rare case that frames were held back. */
+/* Saves unconsumed input. This is usually a partial frame, which fits a pooled buffer. The input is
+ * longer only in the rare case that complete frames had to be postponed. */
 static void save_carry(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
     LQ_CHECK(session->carry == NULL);
@@ -358,8 +359,8 @@ void lq_session_abort(struct lq_session *session)
     lq_session_touch(session);
 }
 
-/* Discards the rest of a partially written frame. The other unsent bytes count toward
- * `unread_total` until they are freed, because a dead client's output still uses memory. */
+/* Discards the rest of a partially written frame. The other unsent bytes still count toward
+ * `hub->unread_total` until they are freed, because a dead client's output still uses memory. */
 static void drop_partial_frame(struct lq_session *session)
 {
     size_t before = session->out.unread;
@@ -407,8 +408,9 @@ static void advance_ending(struct lq_session *session)
     if (session->n_pending == 0) {
         finish(session);
     } else if (!lq_list_is_empty(&session->requests)) {
-        /* Some requests are not canceled yet because the budget ran out, so continue later. Once
-         * all are canceled, the backend's last answer reschedules the session instead. */
+        /* The work budget of this event loop iteration ran out before all requests were canceled,
+         * so continue later. Once all are canceled, the session is instead rescheduled when the
+         * backend answers the last request. */
         lq_session_schedule_progress(session);
     }
 }

@@ -44,8 +44,8 @@ enum lq_session_action {
  * returns. The session is valid until lq_session_closed. */
 struct lq_session *lq_session_new(struct lq_hub *hub, void *link);
 
-/* Sets the client's display identity to `known`, its address. Call at most once, before any input.
- */
+/* Sets the address by which the client is identified in output for operators. `known` is the
+ * address as text. Call at most once, before any input. */
 void lq_session_set_client(struct lq_session *session, const char *known);
 
 /* Like lq_session_set_client, for a client with a certificate. The caller owns `names` (see

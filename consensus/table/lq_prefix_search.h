@@ -16,8 +16,9 @@ struct lq_prefix_search {
     uint8_t prefix[LQ_KEY_MAX];
 };
 
-/* Advances the search for `query` by up to `budget` locks. Returns the search once it has found
- * more locks than the query's limit or has reached the end of the table, and NULL until then. */
+/* Advances the search for `query`, examining at most `budget` locks. Returns NULL while the search
+ * is incomplete. Returns the search once it has found more locks than the query asks for, or has
+ * reached the end of the table. */
 const struct lq_prefix_search *lq_prefix_search_step(struct lq_table *table,
                                                      const struct lq_query *query, uint64_t budget);
 

@@ -1,7 +1,7 @@
-/* The holders of a shared lock (a semaphore or a read lock). Each holder has requested a limit
- * above 1 on the number of holders, and the lowest of these limits applies. A lock can have up to
- * 65,535 holders, so a hash map finds them by token, and heaps track the earliest expiry and the
- * lowest limit. */
+/* The holders of a shared lock (a semaphore or a read lock). Each holder has requested a maximum
+ * number of holders (its limit), which is at least 2. The lowest of these limits applies. A lock
+ * can have up to 65,535 holders, so a hash map finds them by token, and heaps track the earliest
+ * expiry and the lowest limit. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"

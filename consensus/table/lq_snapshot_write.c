@@ -21,7 +21,8 @@ struct lq_snapshot {
     struct lq_list *next; /* the cursor: the next lock to write, or the list head at the end */
     uint64_t last_token;  /* grants with a higher token are not part of the snapshot */
     uint64_t digest;
-    uint8_t level;            /* feature level when the snapshot started; the table's may rise */
+    /* feature level when the snapshot started; the table's level may rise meanwhile */
+    uint8_t level;
     struct lq_heap preserved; /* struct preserved, keyed by token */
     bool is_complete;
 };
@@ -80,7 +81,7 @@ static uint64_t count_waiters(const struct lq_lock *lock)
     return n_waiters > 0 && LQ_PLANTED(LQ_PLANT_SNAPSHOT_FORGETS) ? n_waiters - 1 : n_waiters;
 }
 
-/* ---- Version 1. */
+/* ---- Snapshot format version 1. */
 
 static void write_waiter_1(const struct lq_waiter *waiter, struct lq_buffer *out)
 {
@@ -111,7 +112,7 @@ static void write_lock_1(const struct lq_lock *lock, struct lq_buffer *out)
     LQ_CHECK(!writer.failed && writer.left == 0);
 }
 
-/* ---- Version 2. */
+/* ---- Snapshot format version 2. */
 
 static void write_name(const struct lq_name *name, struct lq_buffer *out)
 {
@@ -174,7 +175,7 @@ static void write_lock_2(const struct lq_table *table, const struct lq_lock *loc
     }
 }
 
-/* ---- Code common to both versions. */
+/* ---- Code common to both format versions. */
 
 static void write_lock(const struct lq_snapshot *snapshot, const struct lq_lock *lock,
                        struct lq_buffer *out)

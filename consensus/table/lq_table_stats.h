@@ -24,8 +24,8 @@ struct lq_monitor_counts {
 };
 
 enum lq_gap_kind {
-    LQ_GAP_START,    /* process start: entries up to `index` were already in the log */
-    LQ_GAP_SNAPSHOT, /* snapshot install: entries up to `index` were skipped */
+    LQ_GAP_START, /* the process started; the gap covers the entries that were already in its log */
+    LQ_GAP_SNAPSHOT, /* a snapshot was installed; the gap covers the entries that it skipped */
 };
 
 struct lq_gap {
@@ -39,7 +39,8 @@ struct lq_monitor {
     struct lq_history *history; /* NULL if the history is disabled */
     struct lq_hot *hot;
     struct lq_monitor_counts counts;
-    uint64_t from_ms; /* cluster time of lq_monitor_attach; no later event was missed */
+    /* cluster time at the last lq_monitor_attach; no event was missed since then */
+    uint64_t from_ms;
     struct lq_gap gaps[LQ_MONITOR_GAPS]; /* gaps in the history, newest first */
     size_t n_gaps;
     /* Optional callback for a grant that expires or is force-released. It must not access the

@@ -166,7 +166,7 @@ static struct lq_admin_response handle_request(struct lq_admin *admin,
     return lq_admin_response(request);
 }
 
-/* ---- Jobs. */
+/* ---- Jobs: requests whose response is deferred. */
 
 void lq_admin_http_suspend(struct MHD_Connection *connection)
 {
@@ -233,8 +233,8 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     const struct lq_admin_conn *conn = conn_of(connection);
     (void)version;
     if (conn == NULL || (conn->is_encrypted && conn->tunnel == NULL)) {
-        /* the connection was closed, so ignore buffered input: the client may no longer be
-         * authorized */
+        /* The connection was closed. Ignore its buffered input, because the client may no longer be
+         * authorized. */
         return MHD_NO;
     }
     if (input == NULL) {

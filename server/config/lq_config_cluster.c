@@ -7,7 +7,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* Rejects options that belong to the other mode, because they would be silently ignored. */
+/* Rejects cluster options in standalone mode and standalone options in cluster mode, because they
+ * would be silently ignored. */
 static bool check_mode(const struct lq_config *config, struct lq_config_error *ret_error)
 {
     size_t n;

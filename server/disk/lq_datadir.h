@@ -3,14 +3,14 @@
  *
  *   lock                  locked by the process that uses the directory
  *   identity              text: layout version, cluster id, node id; written once
- *   creation              text: present while a cluster is being created, or if that is forbidden
+ *   creation              text: present while cluster creation is in progress or forbidden
  *   segment-NUMBER        segments of the journal (the write-ahead log, lq_journal.h)
  *   snapshot-INDEX-TERM   snapshots (lq_snapfile.h)
  *   old-copy              present once a disk rollback has been detected
  *   *.tmp                 unfinished files, removed at startup
  *
  * Numbers in file names have 20 digits. The directory is opened and read before the node starts
- * serving. Every failure is described in `text` for the operator, with the path and what to do. */
+ * serving. On every failure, dir->text tells the operator what failed, the path and what to do. */
 #ifndef LQ_DATADIR_H
 #define LQ_DATADIR_H
 
@@ -24,7 +24,7 @@
 #define LQ_DATADIR_TEXT 1024 /* buffer size for an error message */
 #define LQ_DATADIR_NAME 64   /* buffer size for a file name */
 
-/* Version of the layout above. A directory with another version is refused. */
+/* Version of the directory layout. A directory with another version is refused. */
 #define LQ_DATADIR_VERSION 1
 
 struct lq_datadir {
@@ -41,7 +41,7 @@ struct lq_datadir {
 
 /* Opens a node's data directory, locks it and reads the identity. Creates the directory with mode
  * 0700 if needed; its parent must exist. A directory with unknown files and no identity is refused,
- * because the path is probably wrong. On failure, sets `text`, leaves nothing open and returns
+ * because the path is probably wrong. On failure, sets dir->text, leaves nothing open and returns
  * false. */
 bool lq_datadir_open(struct lq_datadir *dir, const char *path);
 
@@ -52,10 +52,10 @@ bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path);
 bool lq_datadir_write_identity(struct lq_datadir *dir, uint64_t cluster, uint32_t node);
 
 /* Durably marks the directory as rolled back (restored from an old copy). `reason` is for the
- * operator. On failure, sets `text` and returns false. */
+ * operator. On failure, sets dir->text and returns false. */
 bool lq_datadir_mark_rolled_back(struct lq_datadir *dir, const char *reason);
 
-/* Returns whether the directory is marked as rolled back. If so, `text` explains what to do. */
+/* Returns whether the directory is marked as rolled back. If so, dir->text explains what to do. */
 bool lq_datadir_is_rolled_back(struct lq_datadir *dir);
 
 struct lq_datadir_creation {
@@ -63,12 +63,12 @@ struct lq_datadir_creation {
     /* lq_config_members_hash at the time of `loquet cluster init`; only for
      * LQ_CREATION_WAS_INITIALIZED */
     uint64_t members_hash;
-    /* quarantine of the new cluster; only for LQ_CREATION_WAS_INITIALIZED */
+    /* how long the new cluster grants no locks; only for LQ_CREATION_WAS_INITIALIZED */
     uint64_t quarantine_ms;
 };
 
 /* These functions read and write the `creation` file, which tracks cluster creation. Writes are
- * durable, and writing LQ_CREATION_UNRECORDED removes the file. On failure, both set `text` and
+ * durable, and writing LQ_CREATION_UNRECORDED removes the file. On failure, both set dir->text and
  * return false. */
 bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation *ret_creation);
 bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_creation *creation);
@@ -83,7 +83,7 @@ void lq_datadir_close(struct lq_datadir *dir);
  * the newest is kept and the rest are obsolete.
  *
  * Returns the finished recovery, which the caller frees with lq_recovery_free. If a file cannot be
- * read, sets `text` and returns NULL. `secret` is the key for the lock table's hashes. */
+ * read, sets dir->text and returns NULL. `secret` is the key for the lock table's hashes. */
 struct lq_recovery *lq_datadir_recover(struct lq_datadir *dir, const uint8_t secret[16],
                                        enum lq_recovery_verdict *ret_verdict);
 

@@ -1,14 +1,14 @@
-/* The files worker, which preallocates the next journal segment (the spare file) and removes old
+/* The worker thread that preallocates the next journal segment (the spare file) and removes old
  * segments.
  *
- * The spare file is filled with real zeros, because with space that is only reserved, every journal
- * write would also update file system metadata. Filling takes a while and is done in chunks, so
- * that it does not delay journal writes. It starts in the background as soon as the previous spare
- * file is used, and pauses after each chunk for as long as the chunk took. ALLOCATE then finds the
- * file ready, or finishes it at full speed.
+ * The spare file is filled with real zeros. If its space were only reserved, every journal write
+ * would also update file system metadata. Filling takes a while and is done in chunks, so that it
+ * does not delay journal writes. It starts in the background as soon as the previous spare file is
+ * used, and pauses after each chunk for as long as the chunk took. When the replica requests a new
+ * segment (LQ_EFFECT_ALLOCATE), the file is either ready or is finished at full speed.
  *
- * If background filling runs out of space, the file is silently discarded. The next ALLOCATE tries
- * again and reports a full disk. */
+ * If background filling runs out of space, the file is silently discarded. The next request for a
+ * segment tries again and reports a full disk. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_datadir_impl.h"
@@ -102,7 +102,7 @@ uint64_t lq_disk_spare_idle(struct lq_disk *disk)
     return error != 0 ? UINT64_MAX : lq_clock_us() - start_us;
 }
 
-/* ---- ALLOCATE and DELETE. */
+/* ---- The replica's requests to allocate and delete segments. */
 
 static void allocate(struct lq_disk *disk, struct lq_disk_op *op)
 {

@@ -155,8 +155,8 @@ static bool is_unsupported(int result)
     return result == -EINVAL || result == -EOPNOTSUPP || result == -EAGAIN || result == -ECANCELED;
 }
 
-/* Returns whether a write failed because the disk is full. A short write counts, because a direct
- * write is cut short when space runs out, whereas an I/O error fails the whole write. */
+/* Returns whether a write failed because the disk is full. A short write also means a full disk: a
+ * direct write is cut short when space runs out, whereas an I/O error fails the whole write. */
 static bool is_out_of_space(const struct lq_disk_uring *ring, int result)
 {
     return lq_file_is_no_space(-result) || (result > 0 && result < (int)ring->len);

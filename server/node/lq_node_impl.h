@@ -39,12 +39,13 @@ struct lq_node {
      */
     struct lq_links *probes;
     uint64_t probes_ms; /* when to refresh the list of addresses to probe */
-    /* The ID of a restored cluster that recently contacted this node as one of its former members,
-     * and the time until which the status shows that ID. */
+    /* After a restore, the new cluster probes the members of the old one. These fields hold the ID
+     * of a restored cluster that recently probed this node, and the time until which the node's
+     * status shows that ID. */
     uint64_t probed_by, probed_until_ms;
     struct lq_limiter other_cluster_limiter; /* rate-limits log lines about other clusters */
     uint64_t now_ms;                         /* time of the current event loop iteration */
-    /* rate-limits log lines about elections that start before the timeout */
+    /* rate-limits log lines about elections that start before the election timeout */
     struct lq_limiter fast_election_limiter;
     struct lq_effect write; /* a journal write, deferred until peer messages are sent */
     bool has_write;
@@ -60,7 +61,7 @@ struct lq_node {
     struct lq_node_stats record;
     struct lq_pending_commits pending_commits;
     uint64_t last_leader_term; /* the latest term with a known leader */
-    struct lq_members members; /* the membership as last logged */
+    struct lq_members members; /* the membership as last reported in a log message */
     char not_ready[512];
 };
 
@@ -74,8 +75,8 @@ bool lq_node_identify(struct lq_node *node, const struct lq_config *config);
 void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
                               struct lq_replica_options *options);
 
-/* Logs an error and returns false if the initial members changed after `loquet cluster init` but
- * before the first log entry. */
+/* Checks that the configured initial members did not change between `loquet cluster init` and the
+ * first Raft log entry. If they did, logs an error and returns false. */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery);
 
 /* Handles a peer's HELLO; see lq_links_user.hello_received. */

@@ -1,12 +1,12 @@
 /* The set of peer links: which nodes to connect to, event delivery to the node, and the single
  * timer.
  *
- * Events are recorded on their peer and delivered by lq_links_run_pending. That function runs at
- * the end of the libuv callback in which the event occurred. If the event occurred inside a call
- * from the node, it runs from the timer instead. It handles broken links first, then incoming
- * connections, then new connection attempts, and then their outcomes. As a result, a peer whose new
- * connection has already arrived is never dialed, and a refused attempt is reported after the
- * broken link. */
+ * Each event is recorded in the struct of its peer, and lq_links_run_pending delivers it. That
+ * function runs at the end of the libuv callback in which the event occurred, or from the timer if
+ * the event occurred inside a call from the node. The function handles broken links first, then
+ * incoming connections, then new connection attempts, and then their outcomes. As a result, a peer
+ * is never dialed if its new connection has already arrived, and a broken link is reported before a
+ * refused attempt to reconnect. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"

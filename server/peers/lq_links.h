@@ -49,9 +49,9 @@ struct lq_links_user {
      * existing link. Any verdict but LQ_LINK_OK refuses the connection and keeps the existing link.
      */
     enum lq_link_verdict (*up)(void *context, const struct lq_hello *hello);
-    /* Called when a link breaks. Called again with `is_refused` for each later attempt whose TCP
-     * connection is refused, which means that the peer's process has exited. Never called for a
-     * link that was replaced through `up` or closed by lq_links_unlink. */
+    /* Called when a link breaks. Called again, with `is_refused` set, each time that a later TCP
+     * connect to the peer is refused, which means that the peer's process has exited. Never called
+     * for a link that was replaced by a new connection or closed by lq_links_unlink. */
     void (*down)(void *context, uint32_t node, bool is_refused);
     /* Called when the send queue to `node` becomes full or has room again. */
     void (*full)(void *context, uint32_t node, bool is_full);
@@ -62,10 +62,10 @@ struct lq_links_user {
     /* Called when a HELLO arrives on an incoming connection, before any decision about it. Returns
      * false to make the sender retry later. May be NULL. */
     bool (*hello_received)(void *context, const struct lq_hello *hello);
-    /* Called when a probe finds a node with a non-empty data directory at `address`. `cluster` is 0
-     * if that node did not name its cluster. Setting this callback makes the links only probe their
-     * members (lq_instance_probe.c), and the callbacks from `up` to `hello_received` are then
-     * unused. */
+    /* If this callback is set, no links are established. The members are only probed to learn their
+     * cluster (lq_instance_probe.c), and the callbacks from `up` to `hello_received` are unused.
+     * Called when a probe finds a node with a non-empty data directory at `address`. `cluster` is 0
+     * if that node did not name its cluster. */
     void (*probed)(void *context, const char *address, uint64_t cluster);
 };
 

@@ -1,8 +1,8 @@
 /* Internal declarations for peer links, private to server/peers.
  *
  *   lq_links.c            the set of peers, sending, event delivery, the timer
- *   lq_peer_conn.c             one connection: states, writing, closing
- *   lq_peer_conn_read.c        reading and framing
+ *   lq_peer_conn.c        one connection: states, writing, closing
+ *   lq_peer_conn_read.c   reading and framing
  *   lq_link_handshake.c   HELLO and REFUSAL, and choosing between two connections
  *   lq_dialer.c           outgoing connection attempts
  *   lq_version_probe.c    checking whether a peer supports version 2 of the HELLO
@@ -14,8 +14,9 @@
  *
  * The node's callbacks (struct lq_links_user) run only from the event loop. Code that can run
  * inside an lq_links_* call therefore only records an event, and the timer delivers it later. A
- * callback can run a whole iteration of the node, so its caller must assume that anything may have
- * changed. Closed connections and peers stay allocated until the current callback has returned. */
+ * callback can run a whole event loop iteration of the node, so its caller must assume that
+ * anything may have changed. Closed connections and peers stay allocated until the current callback
+ * has returned. */
 #ifndef LQ_LINKS_IMPL_H
 #define LQ_LINKS_IMPL_H
 
@@ -39,10 +40,10 @@
 /* Maximum number of accepted connections that are not links. The oldest is closed to make room. */
 #define LQ_UNIDENTIFIED_MAX 64
 
-/* Retry interval for a peer whose release is too old to read the Raft log. A shorter one would
- * flood the peer's log, which records every attempt. A much longer one would delay an upgraded
- * replacement with an empty disk, which does not know whom to dial and has to wait for this node.
- */
+/* Interval between attempts to dial a peer whose release is too old to read the Raft log. A shorter
+ * interval would flood the peer with log messages, one per attempt. A much longer one would delay
+ * an upgraded node that replaces the peer: with its empty disk, that node does not know whom to
+ * dial and has to wait to be dialed. */
 #define LQ_OLD_RETRY_MS 5000
 
 /* How often a connection whose HELLO is still unanswered (state HELD) is reconsidered in the
@@ -139,10 +140,11 @@ void lq_conn_linger(struct lq_conn *conn);
  * useful, and closes the connection. */
 void lq_conn_end(struct lq_conn *conn, enum lq_end end, const char *why);
 
-/* Returns the remote address without the port, which differs for every connection. */
+/* Returns the remote address without the port. The port is omitted because it differs for every
+ * connection. */
 void lq_conn_host(const struct lq_conn *conn, char ret_host[LQ_ADDRESS_TEXT]);
 
-/* Handles a passed deadline. Called from the event loop. */
+/* Handles a connection whose deadline has passed. Called from the event loop. */
 void lq_conn_expire(struct lq_conn *conn);
 
 /* Closes the connection immediately, without logging or notifications. */
@@ -157,7 +159,7 @@ void lq_conn_read(struct lq_conn *conn);
  */
 void lq_conn_read_rest(struct lq_conn *conn);
 
-/* ---- One peer: a member, or a non-member for as long as it has a link. */
+/* ---- One peer. A peer is a cluster member, or any other node for as long as it has a link. */
 
 struct lq_resolver;
 
@@ -171,11 +173,11 @@ struct lq_dialer {
     uint64_t at_ms;    /* time of the next attempt; LQ_NEVER if one is running or none is needed */
     uint64_t delay_ms; /* the latest backoff delay */
     uint64_t immediate_reconnect_ms; /* time of the latest immediate reconnect, or 0 */
-    /* whether an address of this attempt refused the connection, and whether one failed in another
-     * way */
+    /* whether any address tried in this attempt refused the connection, and whether any failed for
+     * another reason */
     bool saw_refused, saw_other;
-    /* time of the next version probe; until then, assume that the peer supports only the version 1
-     * HELLO */
+    /* When to check again whether the peer supports version 2 of the HELLO. Until then, it is
+     * assumed to support only version 1. */
     uint64_t probe_ms;
     uint64_t probe_delay_ms; /* the latest interval between version probes, or 0 */
 };
@@ -249,7 +251,7 @@ uint64_t lq_links_random(struct lq_links *links);
 /* Sends this node's HELLO, in the version that the peer is believed to support. */
 void lq_link_handshake_send_hello(struct lq_conn *conn, uint32_t to);
 
-/* Logs "link up". */
+/* Logs "link up". `replaces` tells what the link replaces: "nothing" or "an older link". */
 void lq_link_handshake_log_up(struct lq_conn *conn, const char *replaces);
 
 /* Handles the first message on a connection in state WAITING or HELLO_SENT. May call back into the
@@ -264,9 +266,9 @@ void lq_link_handshake_decide_held(struct lq_links *links);
  * the link and returns true. */
 bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, size_t len);
 
-/* Closes a connection that is not a link, without validating its HELLO. A peer that sent a version
- * 2 HELLO gets a REFUSAL, because it would take a silent close to mean that this node supports only
- * version 1. */
+/* Closes a connection that has not become a link, without validating its HELLO. If the peer sent a
+ * version 2 HELLO, first sends a REFUSAL. Otherwise the peer would conclude from the silent close
+ * that this node supports only version 1. */
 void lq_link_handshake_dismiss(struct lq_conn *conn);
 
 /* Logs that the peer's release is too old. Called if the peer closed the connection in response to
@@ -352,8 +354,8 @@ bool lq_links_tls_end(struct lq_conn *conn);
 /* Returns the explanation of a TLS-related refusal reason, or NULL for any other reason. */
 const char *lq_links_tls_refusal(uint8_t reason);
 
-/* Returns false only if the connection's certificate does not match the known address of `peer`,
- * which may be NULL. */
+/* Returns whether the connection's certificate matches the address of `peer`. Also returns true if
+ * the connection has no TLS, `peer` is NULL, or its address is unknown. */
 bool lq_links_tls_matches_peer(const struct lq_conn *conn, const struct lq_links_peer *peer);
 
 /* Returns 0 if the incoming connection may identify itself as `node`. Otherwise logs and returns

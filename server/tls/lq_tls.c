@@ -1,9 +1,10 @@
-/* The operations of an encrypted stream. GnuTLS reads from memory and never sees a full socket, so
- * a request and its response each take one system call, as they do without TLS.
+/* The operations of an encrypted stream. GnuTLS reads from a memory buffer, and its writes never
+ * block on a full socket. Reading a request and writing its response therefore take one system call
+ * each, as they do without TLS.
  *
  * Bytes count as written only when the kernel has accepted their whole record, because the peer
- * cannot decrypt a partial record. The server therefore knows whether a grant was sent as precisely
- * as on a plain stream. */
+ * cannot decrypt a partial record. So just as on a plain stream, the server knows exactly whether a
+ * grant was sent. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_tls_impl.h"

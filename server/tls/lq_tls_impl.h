@@ -11,7 +11,8 @@ struct lq_tls {
     bool is_established;
     /* the alert code if the latest handshake record was an unencrypted alert, or 0 */
     uint8_t plaintext_alert;
-    /* how the input ends once `in` is consumed; OK if it has not ended */
+    /* EOF or failure to report once the buffered plaintext has been read; LQ_STREAM_OK if the input
+     * has not ended */
     enum lq_stream_result end;
     int read_error, write_error;
     struct lq_view ciphertext;    /* during a read: received bytes not decrypted yet */

@@ -47,7 +47,7 @@ def ticks_around(values: list[float]) -> list[int]:
 
 
 def draw(runs: dict[str, list[dict]], seconds: float) -> str:
-    """Returns the SVG for the round in which Loquet's p95 latency was the median of all rounds."""
+    """Returns the SVG for one repetition of the benchmark: the one in which Loquet had its median p95 latency."""
     order = sorted(range(len(runs["loquet"])), key=lambda i: p95(runs["loquet"][i]))
     reports = [runs[system][order[len(order) // 2]] for system in SYSTEMS]
     ticks = ticks_around([piece[which] for r in reports for piece in r["slices_us"] if piece for which in LINES])

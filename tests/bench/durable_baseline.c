@@ -157,7 +157,7 @@ int lq_bench_floor_run(const char *folder, const char *listen_address)
     (void)sigaddset(&ends, SIGCHLD);
     (void)sigaddset(&ends, SIGINT);
     (void)sigaddset(&ends, SIGTERM);
-    /* The nodes inherit this mask and are stopped with SIGKILL. */
+    /* The forked nodes inherit this signal mask, so they have to be stopped with SIGKILL. */
     (void)sigprocmask(SIG_BLOCK, &ends, NULL);
     rv = open_all_fds(&floor, folder, listen_address);
     if (rv == 0)

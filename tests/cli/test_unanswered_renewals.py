@@ -86,7 +86,8 @@ class TwoInstances(CliCase):
     serverless = True
 
     def test_acquire_is_unavailable(self):
-        """The CLI checks a long lease on one connection and waits on another, so it sees two instance IDs."""
+        """The CLI uses one connection to check that a long lease is allowed, and another to wait for the lock. The fake
+        server reports a different cluster instance on each."""
         instances = itertools.count(0xA1)
 
         def script(peer):

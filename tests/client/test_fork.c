@@ -93,7 +93,7 @@ static void must_refuse(enum loquet_result result, struct loquet_why *why)
     why->text[0] = '\0';
 }
 
-/* ---- Every function that takes a client, a ticket or a cancel handle. */
+/* ---- Calling every function on an inherited client, ticket or cancel handle. */
 
 static void use_ticket(struct loquet_ticket *ticket)
 {
@@ -154,8 +154,9 @@ static void use_both(void *context)
     loquet_close(client);
 }
 
-/* Waits until all other threads are asleep. Unlike the C library's allocator, ASan's stays locked
- * in the child if a thread was inside it at the fork, as a starting thread often is. */
+/* Waits until all other threads are asleep. If a thread is inside ASan's allocator at the fork, the
+ * allocator stays locked in the child, unlike the C library's. A thread that is starting up is
+ * often inside it. */
 static void await_idle_threads(void)
 {
     for (int n_awake = 2; n_awake > 1; pause_ms(1)) {

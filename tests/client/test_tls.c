@@ -223,7 +223,8 @@ static bool visit(void)
 static int pipe_fds[2];
 static atomic_bool is_let_go;
 
-/* Blocks inside the library's OpenSSL section until the pipe is closed. */
+/* Makes the library read its CA file from a pipe. The thread then blocks in the middle of an
+ * OpenSSL call until the pipe is closed. */
 static void *read_pipe(void *unused)
 {
     char path[32];

@@ -269,8 +269,8 @@ START_TEST(full_socket_loses_nothing)
 }
 END_TEST
 
-/* The outcome is unknown only for requests that the server can read, and for those in a partially
- * written record. */
+/* When the connection is dropped, the outcome is unknown only for requests that reached the server
+ * or are in a partially written TLS record. All other requests definitely were not executed. */
 START_TEST(unsent_is_certain)
 {
     size_t n_unknown = 0, batch = _i == 0 ? 1 : 15;

@@ -162,7 +162,7 @@ static void settle(void)
     } while (lq_core_due_ms(core) == 0);
 }
 
-/* ---- The servers. */
+/* ---- Simulated server responses. */
 
 static void receive(struct wire *wire, const uint8_t *bytes, size_t len)
 {
@@ -178,8 +178,8 @@ static void receive(struct wire *wire, const uint8_t *bytes, size_t len)
     }
 }
 
-/* Counts every byte as a possible response opcode for every call, because the client could parse
- * arbitrary bytes as any response. */
+/* Records, for every call, that each of these bytes may have been the opcode of its response. The
+ * client could parse arbitrary bytes as any response. */
 static void count_possible_responses(const uint8_t *bytes, size_t len)
 {
     for (size_t i = 0; i < n_calls; i++) {
@@ -210,8 +210,9 @@ static void fill_failed_frame(struct input *input, const struct call *call, stru
     }
 }
 
-/* Returns the token for a response to `call`. The token can be 0 for a pending acquire, because the
- * client uses token 0 to ask whether its lease duration is allowed. */
+/* Returns the token to put in a response to `call`. The token can be 0 for a pending acquire,
+ * because the client first renews token 0 to find out whether the server allows the requested lease
+ * duration. */
 static uint64_t token_of(const struct call *call, uint8_t op)
 {
     if (op == LQ_OP_ACQUIRE) {
@@ -257,8 +258,8 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
         count_possible_responses(bytes, len);
     } else if (call->responses[op] < UINT8_MAX) {
         call->responses[op]++;
-        /* The client matches released, renewed and not-held responses by key and token, so count
-         * this response for other calls that it could match. */
+        /* The client matches the responses to releases and renewals by key and token, so also count
+         * this response for any other call that it could match. */
         for (size_t i = 0; i < n_calls; i++) {
             if (calls[i].responses[op] < UINT8_MAX && op != LQ_OP_ACQUIRE && op != LQ_OP_TIMEOUT &&
                 op != LQ_OP_BUSY &&
@@ -271,7 +272,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
     receive(wire, bytes, len);
 }
 
-/* ---- Callers. */
+/* ---- Simulated application calls into the client. */
 
 static void submit(struct input *input)
 {
@@ -317,7 +318,7 @@ static void enable_auto_renewal(struct call *call)
     call->is_auto_renewed = true;
 }
 
-/* ---- Events. */
+/* ---- Running the events that the fuzzer's input encodes. */
 
 static void advance_clock(uint64_t ms)
 {

@@ -35,7 +35,7 @@ class CrossedGrantTest(StoryCase):
         self.good(WAITING + "2.0 b shut\n" + released(2.0) + refused(2.05) + answered(2.1))
 
     def test_the_key_is_free_once_the_waiter_is_answered(self):
-        """It is a violation if the server responds with a timeout (T) before it has committed the release."""
+        """The server must commit its release of the waiter's grant before it sends the waiter a timeout (T)."""
         self.bad("T", self.PARTITION + answered(2.05) + refused(2.1))
 
     def test_only_a_half_close_takes_a_grant_back(self):

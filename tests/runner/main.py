@@ -1,4 +1,5 @@
-"""Runs the test parts listed in parts.txt. Started by tests/run.sh, which documents the options."""
+"""Runs the build steps and test suites (parts) listed in parts.txt.
+Started by tests/run.sh, which documents the options."""
 
 import argparse
 import os

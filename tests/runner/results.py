@@ -1,4 +1,5 @@
-"""Derives a part's result from its log and exit status, and totals the results. Does no I/O."""
+"""Derives the result of each part (a build step or test suite) from its log and exit status, and totals the results.
+Does no I/O."""
 
 import collections
 import dataclasses
@@ -75,7 +76,7 @@ def require(results: dict[Part, Result], names: set[str]) -> None:
 
 
 def summary(results: dict[Part, Result]) -> list[str]:
-    """Returns the summary lines. Only test cases count as passed, but every kind of failure counts as failed."""
+    """Returns the summary lines. Only test cases add to the passed total. Any kind of failure adds to the failed one."""
     passed: collections.Counter[str] = collections.Counter()
     for part, result in results.items():
         passed[part.counts] += result.passed

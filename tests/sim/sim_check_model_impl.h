@@ -5,8 +5,8 @@
 
 #include "sim_check_model.h"
 
-/* These two functions add an outcome, or a fact for the checks, to the current command's results.
- */
+/* These two functions add to the results of the current command. The first adds an outcome, and the
+ * second adds a fact (a state change that the simulator's checks examine). */
 struct lq_outcome *sim_model_outcome(struct sim_model *model, uint8_t kind,
                                      struct lq_origin_id origin, uint64_t seq);
 void sim_model_fact(struct sim_model *model, struct sim_fact fact);
@@ -28,7 +28,8 @@ bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit);
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *to);
 
-/* Removes the holder from the lock, and reports this to the checks as a fact of type `kind`. */
+/* Removes `holder` from the lock, and reports the removal to the simulator's checks. `kind` tells
+ * why the grant ended. */
 void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
                    const struct sim_model_holder *holder, enum sim_fact_kind kind);
 

@@ -231,7 +231,7 @@ static void send_hello(struct sim *sim, uint32_t from, uint32_t to, uint64_t con
     struct sim_input *input = new_input(SIM_INPUT_LINK_UP, from, to, connection);
     struct sim_path *path = path_of(sim, from, to);
     input->hello = lq_replica_hello(sim->nodes[from].replica, to);
-    if (sim->nodes[to].level == 1 || /* a level 1 node would reject version 2 */
+    if (sim->nodes[to].level == 1 || /* a release with feature level 1 rejects HELLO version 2 */
         falls_back(&sim->nodes[from], &sim->nodes[to])) {
         input->hello = lq_hello_to_v1(&input->hello);
     }

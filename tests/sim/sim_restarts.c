@@ -41,7 +41,8 @@ void sim_restarts_begin(struct sim_node *node, unsigned count, uint64_t boot_max
     }
 }
 
-/* Picks a random node. Returns NULL if it is down, corrupted, or busy with another scenario. */
+/* Picks a random node. Returns NULL if that node is down, corrupted, or already involved in another
+ * fault scenario. */
 static struct sim_node *draw_free(struct sim *sim)
 {
     struct sim_node *node = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];

@@ -45,7 +45,8 @@ static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64
         core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
     }
     if (channel->phase == LQ_CHANNEL_PROBING) {
-        open_channel(core, channel); /* a server is listening, but may still fail requests */
+        /* the server is alive, but may not be ready to execute requests */
+        open_channel(core, channel);
         if (core->dial.is_proven) {
             lq_tls_handshake_close_parked(core);
         }
@@ -69,8 +70,8 @@ static enum lq_why why_of(uint8_t error_code)
 }
 
 /* Handles an ERROR frame, after which the server closes the connection. If a release or renewal
- * caused the error, that request was definitely not executed. The cause is known only if exactly
- * one frame was unanswered. */
+ * caused the error, that request was definitely not executed. The client can tell which request
+ * caused the error only if exactly one frame was awaiting a response. */
 static void handle_error(struct lq_core *core, struct lq_channel *channel,
                          const struct lq_frame *frame, uint64_t now_ms)
 {
@@ -111,11 +112,13 @@ static enum lq_why why_not_done(uint8_t reason)
     }
 }
 
-/* Handles a FAILED frame, which means that the request was definitely not executed. An acquire
- * without a wait fails and leaves the channel alone, because an election may be about to finish. A
- * request that every server would reject also fails. Any other request moves to another server. If
- * the server is not ready, the channel is suspended. If the reason is unknown to this client, the
- * channel is drained, since the next server may accept the request. */
+/* Handles a FAILED frame, which means that the request was definitely not executed.
+ * - An acquire that does not wait fails. The channel stays in use, because an election may be about
+ *   to finish.
+ * - A request that every server would reject also fails.
+ * - Any other request moves to another server. If this server is not ready, the channel is
+ *   suspended. If the client does not know the frame's reason code, the channel is drained, since
+ *   the next server may accept the request. */
 static void handle_failed(struct lq_core *core, struct lq_channel *channel,
                           struct lq_operation *request, uint8_t reason, uint64_t now_ms)
 {
@@ -206,8 +209,8 @@ static void handle_probe_response(struct lq_core *core, struct lq_channel *chann
     }
 }
 
-/* Handles the response that tells why the server is not ready (lq_channel_inquire). Releases may
- * still succeed there, unless the server has no leader or is shutting down. */
+/* Handles the response that tells why the server is not ready (lq_channel_inquire). Such a server
+ * may still execute releases, unless it has no leader or is shutting down. */
 static void handle_inquiry_response(struct lq_core *core, struct lq_channel *channel,
                                     const struct lq_frame *frame, uint64_t now_ms)
 {

@@ -1,10 +1,10 @@
-/* The kernel of a frozen node still accepts connections, so only a timeout distinguishes it from a
- * slow node. All nodes are therefore queried concurrently, and the better the response already
- * received, the shorter the wait for the rest.
+/* The kernel of a frozen node still accepts connections, so only a timeout distinguishes a frozen
+ * node from a slow one. All nodes are therefore queried concurrently. Once a node has responded,
+ * the others get a limited time, which is shorter if that response is likely to be up to date.
  *
- * If the admin addresses must belong to the endpoints, that is verified before the first query
- * (lq_server_nonce.h). Nodes that failed are verified again periodically, because a node may have
- * restarted or a different server may have taken its port. */
+ * The caller may require that each admin address belongs to a server in --endpoints. That is
+ * verified before the first query (lq_server_nonce.h). Nodes that failed are verified again
+ * periodically, because a node may have restarted or a different server may have taken its port. */
 #include "lq_node_selector.h"
 
 #include "lq_safe_text.h"
@@ -16,8 +16,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define GRACE_MS         300  /* how long to wait for other nodes after a ready node responds */
-#define GRACE_UNREADY_MS 1000 /* how long to wait for them after a possibly stale response */
+#define GRACE_MS 300 /* how long to wait for other nodes after a ready node responds */
+/* how long to wait for other nodes after a response that may be stale */
+#define GRACE_UNREADY_MS 1000
 #define CHECK_AGAIN_MS   3000
 
 bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cli *cli)
@@ -44,7 +45,7 @@ void lq_node_selector_done(struct lq_node_selector *selector)
     }
 }
 
-/* ---- A single call. */
+/* ---- One HTTP request to one node. */
 
 static void set_state(struct lq_source *source, enum lq_source_state state, const char *reason)
 {
@@ -92,8 +93,8 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
     return true;
 }
 
-/* Shortens the deadline `until_ms` to `grace_ms` from now, unless the selector waits for
- * all nodes. */
+/* Returns the earlier of `until_ms` and `grace_ms` from now. If the selector waits for all nodes,
+ * always returns `until_ms`. */
 static uint64_t sooner(const struct lq_node_selector *selector, uint64_t until_ms,
                        uint64_t grace_ms)
 {
@@ -161,8 +162,8 @@ static void check(struct lq_node_selector *selector)
     }
     until_ms = lq_time_now_ms() + LQ_HTTP_MS;
     lq_server_nonce_init(&probe, &selector->endpoints);
-    /* The admin address that belongs to the endpoints may be the slowest one, so keep waiting until
-     * one is found. */
+    /* Keep waiting until some admin address is confirmed to belong to a server in --endpoints,
+     * because that server may be the slowest to respond. */
     while (lq_server_nonce_next(&probe, until_ms, selector->interrupt)) {
         uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
         while (lq_server_nonce_next(&probe, grace_ms, selector->interrupt)) {

@@ -51,7 +51,8 @@ static bool is_true(const json_t *security, const char *name)
     return json_is_true(json_object_get(security, name));
 }
 
-/* Returns the smaller of the field `name` and `most`, or `most` if the field is missing. */
+/* Returns the number of days in the JSON field `name`, capped at `most`. Returns `most` if the
+ * field is missing. */
 static json_int_t days_of(const json_t *security, const char *name, json_int_t most)
 {
     const json_t *days = json_object_get(security, name);

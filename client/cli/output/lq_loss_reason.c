@@ -63,9 +63,9 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
     return found;
 }
 
-/* Returns the key's first grant after the grant with `token` ended, or NULL if unknown. Servers
- * retain loss events longer than grant events, so the result is reliable only if the history is
- * complete from that point on. */
+/* Returns the grant of the key that followed the end of the grant with `token`, or NULL if unknown.
+ * Servers retain loss events longer than grant events, so the result is reliable only if the
+ * history has every event since the grant with `token` ended. */
 static const struct lq_locks_json_event *next_in(const struct lq_locks_json_history *history,
                                                  uint64_t token)
 {

@@ -9,8 +9,10 @@
 
 struct lq_loss_reason_facts {
     const char *key;
-    uint64_t token;                        /* 0 if the user gave no token */
-    const struct lq_locks_json_lock *lock; /* must be fetched before the histories */
+    uint64_t token; /* 0 if the user gave no token */
+    /* The lock's state. Fetch it before the histories, so that a grant that ends in between appears
+     * in both instead of neither. */
+    const struct lq_locks_json_lock *lock;
     /* Histories from any nodes, with any filters. The same event may appear in several. */
     const struct lq_locks_json_history *histories;
     size_t n_histories;

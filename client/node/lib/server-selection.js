@@ -56,8 +56,8 @@ class Servers {
   }
 
   /**
-   * Selects a server that has reported that the server to use from now on.
-   * @param {Server} server it is ready
+   * Makes a server that has reported being ready the current server.
+   * @param {Server} server
    */
   use(server) {
     if (server !== this.current) this.generation++;

@@ -105,8 +105,8 @@ START_TEST(data_after_a_torn_batch_is_corruption)
     writer = lq_writer_of(newest(&rig) + end + LQ_SECTOR_BODY, LQ_SECTOR_STAMP);
     lq_write_u32(&writer, lq_batch_stamp(rig.journal.segment.salt, rig.journal.segment.seq, 3));
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_STRAY);
-    /* Without the batch header the length is unknown, so the same sector can be part of the torn
-     * batch. */
+    /* Erase the batch header too. The batch's length is then unknown, so the stray sector could be
+     * part of the torn batch and no longer counts as corruption. */
     memset(newest(&rig) + end - (size_t)3 * LQ_SECTOR, 0, LQ_SECTOR);
     expect(&rig.files, LQ_JOURNAL_TORN, LQ_JOURNAL_OK);
     rig_done(&rig);
@@ -136,8 +136,8 @@ END_TEST
 
 /* ---- Corruption. */
 
-/* Flips one random bit in every byte, including the unused space. With LQ_OPS of 100000 or more,
- * flips every bit. */
+/* Flips one random bit in every byte, including the unused space. If the environment variable
+ * LQ_OPS is 100000 or more, flips every bit. */
 START_TEST(every_flipped_bit_is_found)
 {
     uint64_t tries = lq_test_number("LQ_OPS", 1) < 100000 ? 1 : 8;
@@ -285,7 +285,8 @@ START_TEST(a_lost_batch_before_a_seal_is_found)
 }
 END_TEST
 
-/* Even without a seal, the successor's header records where the segment ended. */
+/* Even if a segment has no seal (trailer), the header of the next segment records where its data
+ * ended. */
 START_TEST(a_lost_batch_before_an_empty_successor_is_found)
 {
     struct rig rig;

@@ -6,7 +6,8 @@
 #define ROUNDS 1000
 #define ALL    ROUNDS
 
-/* Enough restarts for their small boot number increases to exceed any single large increase. */
+/* Each restart raises the boot number a little. This many restarts raise it by more than any single
+ * large increase does. */
 #define MANY_STARTS 700
 
 static uint64_t seed;
@@ -15,12 +16,14 @@ static uint64_t seed;
  *   s  the node starts                c  its disk is copied
  *   S  it starts many times           b  its disk is rolled back to the copy
  *   p  release 0.2.0 starts           v  it votes in a new term
- *   r  release 0.1.0 starts           o  it requests to open its origin, but no log records that
- *   ?  HELLO to a current peer        m  it opens its origin, and the peers log its boot
+ *   r  release 0.1.0 starts           o  it asks to submit commands, but no log records its boot
+ *   ?  HELLO to a current peer        m  it asks to submit commands, and the peers log its boot
  *   !  HELLO to a 0.2.0 peer          l  the peers link with it and remember its boot */
 static const struct {
     const char *script;
-    unsigned refused; /* minimum number of HELLOs refused in 1000 rounds; 0: none at all */
+    /* minimum number of HELLOs refused in 1000 runs of the script; 0 means that no
+     * HELLO may be refused */
+    unsigned refused;
 } scenarios[] = {
     /* Intact disks. */
     {"s?!", 0},
@@ -40,25 +43,29 @@ static const struct {
     {"rmvrmvs?vsmv?!", 0},
     {"rrrrms?!", 0},
     {"smsmrsrsrs?!", 0},
-    {"pmS?!", 0}, /* release 0.2.0 can open its origin without marking its boot as active */
+    /* release 0.2.0 can get its boot number logged without marking that boot as active */
+    {"pmS?!", 0},
     {"pvppmppS?!", 0},
     {"smp?!Slp?!mppp?!r?!s?!", 0},
     /* Rolled-back disks. */
     {"smcsmbs?", ALL},
     {"smcsmsmbs?", ALL},
-    {"smcsmbss?", ALL}, /* the copy was started before, but reached no peer */
+    /* the node restarts twice from the copy, and the first run reaches no peer */
+    {"smcsmbss?", ALL},
     {"smcsmbS?", ALL},
-    {"smcsmbsvsvSvS?", ALL}, /* the copy only reached candidates that requested its vote */
-    {"smcsmbsososos?", 990}, /* the copy reached a leader that lacks the later boot */
-    {"smscsmbs?", ALL},      /* copied after a boot that reached no peer */
+    /* after the rollback, the node only reached candidates that requested its vote */
+    {"smcsmbsvsvSvS?", ALL},
+    /* after the rollback, the node reached a leader that does not know the boot that was lost */
+    {"smcsmbsososos?", 990},
+    {"smscsmbs?", ALL}, /* copied after a boot that reached no peer */
     {"smscsmbS?", ALL},
     {"pmvcpmvbS?", ALL},
     {"pmvcpmvbpvpvpvs?", 990},
     {"smcrmrmbS?", ALL},
     {"rmcrmrmbS?", ALL},
     {"rmcsmbs?", ALL},
-    {"smcslbs?", 990}, /* the later boot is only in the peers' memory */
-    /* Earlier releases detect fewer rollbacks. */
+    {"smcslbs?", 990}, /* the peers have the lost boot only in memory, not in their logs */
+    /* Fewer rollbacks are detected if the node or its peer runs an earlier release. */
     {"smcsmbs!", 990},
     {"smcsmbssssssssssssssssssss!", 920},
     {"smscsmbs!", 900},
@@ -68,14 +75,16 @@ static const struct {
 
 struct disk {
     struct lq_boot_history boots; /* the journal as this release reads it */
-    struct lq_boot released;      /* as 0.2.0 reads it: any record but BOOT marks a boot active */
-    struct lq_journal_scan scan;  /* counts the batches */
+    /* the journal as release 0.2.0 reads it: any record but BOOT marks a boot as active */
+    struct lq_boot released;
+    struct lq_journal_scan scan; /* counts the batches */
     uint64_t term;
     uint8_t level; /* feature level of the running release */
 };
 
 struct peers {
-    uint64_t logged, linked; /* boot numbers */
+    /* the node's boot number in the peers' logs, and in its last accepted HELLO */
+    uint64_t logged, linked;
 };
 
 static void put(struct disk *disk, struct lq_journal_record record)
@@ -203,8 +212,8 @@ START_TEST(numbers_do_not_run_out)
 }
 END_TEST
 
-/* A restored journal has other records before its first BOOT record, so any lower number may have
- * been a boot. */
+/* A restored journal has other records before its first BOOT record. The earlier boots are unknown,
+ * so every lower boot number must be accepted. */
 START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 {
     struct disk disk = {0};
@@ -218,8 +227,9 @@ START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 }
 END_TEST
 
-/* The header of the oldest segment supplies the boot number and term of the deleted records. A TERM
- * record that repeats the header's term must therefore mark the boot as active. */
+/* After segments are deleted, the boot number and term of their records come from the header of the
+ * oldest remaining segment. A TERM record that repeats that term must still mark the current boot
+ * as active. */
 START_TEST(boots_in_deleted_segments_are_accepted)
 {
     struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};

@@ -1,7 +1,7 @@
-/* Tests that a holder whose lease has ended by an entry's timestamp cannot block an acquire, appear
- * in a holder query (W) or release its lock. This must be true regardless of which entries are
- * uncommitted when the leader builds that entry. Each test runs at every feature level that has
- * shared locks. */
+/* Tests expired holders. If a holder's lease ended before the timestamp of a log entry, then in
+ * that entry the holder cannot block an acquire, appear in a holder query (W) or release its lock.
+ * This must be true regardless of which entries are uncommitted when the leader builds that entry.
+ * Each test runs at every feature level that has shared locks. */
 #include "lq_feature_level.h"
 #include "lq_force_release.h"
 #include "lq_test.h"
@@ -116,8 +116,8 @@ START_TEST(the_first_holder_is_being_expired)
 }
 END_TEST
 
-/* More leases look expired than the leader can list individually, but only the last one has really
- * ended. */
+/* Uncommitted renewals make more leases look expired than the leader can list individually in an
+ * entry. Only the last holder's lease has really ended. */
 START_TEST(all_but_one_of_many_holders_are_being_renewed)
 {
     enum { N = 100 };

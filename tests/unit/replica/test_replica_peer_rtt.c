@@ -135,8 +135,9 @@ END_TEST
 
 /* ---- Leases. */
 
-/* With 150 ms of one-way latency, a commit takes 300 ms. The grant must be delivered anyway,
- * because a renewal to confirm it would take just as long. */
+/* With 150 ms of one-way latency, a commit takes 300 ms. A grant that is this late would normally
+ * be confirmed by a renewal first. Here it must be delivered at once, because the renewal would
+ * take just as long. */
 START_TEST(short_leases_work_with_high_latency)
 {
     struct lq_rig_client *clients[4];
@@ -161,8 +162,9 @@ START_TEST(short_leases_work_with_high_latency)
 }
 END_TEST
 
-/* Consecutive faults inflate the estimates of the RTT and the commit time, although the nodes are
- * close together. A late grant must still be confirmed by a renewal. */
+/* Consecutive faults inflate the estimates of the RTT and the commit time, although the real
+ * latency is low. Despite the high estimates, the node must confirm a late grant with a renewal
+ * before delivering it. */
 START_TEST(delays_do_not_make_a_stale_grant_fresh)
 {
     struct lq_rig_client *client;

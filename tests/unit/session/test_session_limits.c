@@ -242,8 +242,8 @@ START_TEST(stall_timer_runs_while_over_the_limit)
 }
 END_TEST
 
-/* After a long idle period, the abort timeout must start at the current time, not at the time of
- * the previous event loop iteration. */
+/* A client that stops reading is aborted after a timeout. After a long idle period, that timeout
+ * must start at the current time, not at the time of the previous event loop iteration. */
 START_TEST(the_stall_time_counts_from_now)
 {
     begin_with_unread_max(30, 1000000);
@@ -290,8 +290,9 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
 }
 END_TEST
 
-/* Clients that are each below their own limit can exceed the total limit together. Those with
- * unread responses are then paused, while a client that reads is still served. */
+/* Several clients can together exceed the server-wide limit on unread responses, although each is
+ * below the per-client limit. Clients with unread responses are then paused, while a client that
+ * reads is still served. */
 START_TEST(total_unread_limit_pauses_slow_clients)
 {
     begin_with_unread_max(1000, 50);
@@ -318,8 +319,8 @@ START_TEST(total_unread_limit_pauses_slow_clients)
 }
 END_TEST
 
-/* A client that does not read while the total limit is exceeded is aborted, so that it cannot block
- * the others forever. */
+/* While the server-wide limit on unread responses is exceeded, the server aborts a client that does
+ * not read, so that this client cannot block the others forever. */
 START_TEST(total_unread_limit_aborts_slow_clients)
 {
     begin_with_unread_max(1000, 30);

@@ -30,16 +30,16 @@ static const char *const others[] = {
     "A 1 0 4 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* holder's lease */
     "A 1 0 5 7 key; A 1 9 6 1 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* owner of a waiter */
     "A 1 0 5 7 key; A 1 9 5 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* waiter's lease */
-    "A 1 0 5 7 key; A 2 9 7 9 key; A 1 9 6 8 key; A 1 9 8 10 key",  /* order at the head */
-    "A 1 0 5 7 key; A 1 9 6 8 key; A 1 9 8 10 key; A 2 9 7 9 key",  /* order at the tail */
-    "A 2 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* holder's origin */
+    "A 1 0 5 7 key; A 2 9 7 9 key; A 1 9 6 8 key; A 1 9 8 10 key",  /* order of first waiters */
+    "A 1 0 5 7 key; A 1 9 6 8 key; A 1 9 8 10 key; A 2 9 7 9 key",  /* order of last waiters */
+    "A 2 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* the holder's node */
     "A 1 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key",                  /* number of waiters */
     BASE "; A 1 0 5 9 key",                                         /* one more command */
     BASE "; A 1 0 5 9 j; R 1 2 j",                                  /* last token */
-    BASE "; O 3",                                                   /* an extra origin */
-    BASE "; Q 3; O 3; Q 3",                                         /* a closed origin */
-    BASE "; O 3.2",                                                 /* incarnation */
-    BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 3 0 5 9 key", /* per-node seqs */
+    BASE "; O 3",                                                   /* one more node may submit */
+    BASE "; Q 3; O 3; Q 3",                                         /* a node stops submitting */
+    BASE "; O 3.2",                                                 /* a node's incarnation */
+    BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 3 0 5 9 key", /* per-node sequence numbers */
     BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 4 0 5 9 key",
     BASE "; K 1 6 1 key", /* a renewed lease */
 };
@@ -83,11 +83,11 @@ static const char *const others_2[] = {
     "I a; S 1 0 5000 1 7 key; I b; S 1 9 5000 1 8 key", /* name of a waiter */
     "I a; S 1 0 5001 1 7 key; S 1 9 5000 1 8 key",      /* lease of the holder */
     "I a; S 1 0 5000 1 7 key; S 1 9 5001 1 8 key",      /* lease of a waiter */
-    "I a; S 1 0 5000 1 7 key; S 1 9 5000 2 8 key",      /* limit of a waiter */
-    "I a; S 1 0 5000 2 7 key; S 1 9 5000 1 8 key",      /* limit of the holder */
+    "I a; S 1 0 5000 1 7 key; S 1 9 5000 2 8 key",      /* a waiter's semaphore limit */
+    "I a; S 1 0 5000 2 7 key; S 1 9 5000 1 8 key",      /* the holder's semaphore limit */
     "I a; S 1 0 5000 3 7 key; S 1 9 5000 1 8 key",
     "I a; S 1 0 5000 3 7 key; S 1 0 5000 3 8 key",            /* one more holder */
-    "S 1 0 5000 3 6 key; I a; S 1 0 5000 3 7 key; R 1 1 key", /* the lock's first token */
+    "S 1 0 5000 3 6 key; I a; S 1 0 5000 3 7 key; R 1 1 key", /* token of the first holder */
     "S 1 0 5000 3 6 j; I a; S 1 0 5000 3 7 key; R 1 1 j",
 };
 
@@ -100,7 +100,8 @@ START_TEST(distinguishes_level_2_states)
                           "states %zu and %zu have the same digest", i, j);
         }
     }
-    ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE)); /* level and grant times differ */
+    /* The feature level differs, and so do the recorded grant times. */
+    ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE));
 }
 END_TEST
 
@@ -116,8 +117,9 @@ START_TEST(does_not_depend_on_command_history)
 }
 END_TEST
 
-/* A refused command changes only the submitting node's sequence number. A skipped command or a
- * stale EXPIRE changes nothing. */
+/* A refused command changes only the submitting node's sequence number. A command that is skipped
+ * as a duplicate or out of sequence changes nothing, and neither does an EXPIRE for a grant that
+ * has not expired or does not exist. */
 START_TEST(what_has_no_effect_shows_only_in_seqs)
 {
     ck_assert_uint_eq(digest_at(1000, BASE), digest_at(1000, BASE "; X 1 key; X 9 key; X 1 j"));

@@ -1,4 +1,6 @@
-/* Tests of origins: which node incarnations may submit commands, and exactly-once application. */
+/* Tests of origins. An origin is one incarnation of a node, and may submit commands while it is
+ * open. The tests cover opening and closing origins, and that each command is applied exactly once.
+ */
 #include "lq_test.h"
 #include "support/table_rig.h"
 
@@ -66,14 +68,17 @@ START_TEST(a_closed_origin_cannot_reopen)
     DO("Q 1; O 1; A 1/1 0 5 1 a", "1/0 closed; 1/0 refused; 1/1 skipped");
     DO("O 1.2; O 1.1; O 1.2; A 1.2/1 0 5 1 a; A 1.1/2 0 5 1 b",
        "1.2/0 opened; 1/0 refused; 1.2/0 opened; 1.2/1 granted 1; 1/2 skipped");
-    DO("Q 1.1; A 1.2/2 0 5 2 b", "1/0 closed; 1.2/2 granted 2");   /* old incarnation: no-op */
-    DO("Q 1.3; A 1.2/3 0 5 2 c", "1.3/0 closed; 1.2/3 granted 3"); /* future incarnation: no-op */
+    /* Closing an older incarnation of the node has no effect. */
+    DO("Q 1.1; A 1.2/2 0 5 2 b", "1/0 closed; 1.2/2 granted 2");
+    /* Neither does closing an incarnation that has not been opened yet. */
+    DO("Q 1.3; A 1.2/3 0 5 2 c", "1.3/0 closed; 1.2/3 granted 3");
     DO("O 1.3; O 1.2; A 1.3/1 0 5 2 d", "1.3/0 opened; 1.2/0 refused; 1.3/1 granted 4");
     DO("Q 5; O 5.0; A 5.0/1 0 5 1 e", "5/0 closed; 5.0/0 opened; 5.0/1 granted 5");
 }
 END_TEST
 
-/* Opening a higher incarnation closes the previous one, and sequence numbers restart at 1. */
+/* When a higher incarnation of a node starts submitting commands (is opened), the previous
+ * incarnation is closed, and sequence numbers restart at 1. */
 START_TEST(a_new_incarnation_replaces_the_old)
 {
     DO("A 1/1 0 5 1 a; A 1/2 9 5 2 a; A 2/1 9 5 3 a; A 1/3 9 5 4 a",
@@ -108,7 +113,7 @@ START_TEST(closing_twice_is_closed)
 }
 END_TEST
 
-/* The grants of a superseded incarnation expire and can be released like any others. */
+/* Grants made to an earlier incarnation of a node expire and can be released like any others. */
 START_TEST(grants_outlive_their_origin)
 {
     DO("A 1/1 0 1 1 a; A 1/2 0 1 2 b; O 1.2; R 1.2/1 1 a",

@@ -31,7 +31,8 @@ class Pool:
         self.settings, self.loop, self.release_in_background = settings, loop, release_in_background
         self.servers = Servers(settings.endpoints, loop)
         self.connections: list[Connection] = []
-        self.may_conflict = False  # Whether the connections' instance IDs differed when they were last compared.
+        # Whether the connections led to different cluster instances (as after a restore) when they were last compared.
+        self.may_conflict = False
         self._shared: Connection | None = None
         # Both queues are dicts, which keep order and allow removal from the middle.
         self._immediate: dict[Request, None] = {}
@@ -96,8 +97,8 @@ class Pool:
                          if each.load < limits.WAITS_PER_CONNECTION and each.is_usable() and each is not self._shared), None)
         if not (self._shared and self._shared.is_usable()):
             if self._shared and self._shared.load:
-                # Retire the connection. Otherwise waiting acquires could be put on it while its requests are still
-                # pending.
+                # Retire the old shared connection so that it gets no new requests. Otherwise waiting acquires could be
+                # put on it while its earlier requests are still pending.
                 self._shared.retire()
             self._shared = next((each for each in self.connections if not each.load and each.is_usable()), None)
         return self._shared
