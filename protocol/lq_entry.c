@@ -153,8 +153,8 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
     }
 }
 
-/* Writes the client name, or SAME_NAME if it repeats the previous name. `end` is the offset that
- * the field will have in `out`. */
+/* Writes the client name, or SAME_NAME if it repeats the previous name. `end` is the offset in
+ * `out` at which the name field will start. */
 static void write_name(struct lq_writer *writer, const struct lq_buffer *out,
                        struct lq_segment_writer *at, size_t end, const struct lq_command *command)
 {

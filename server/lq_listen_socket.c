@@ -131,7 +131,8 @@ static int open_first(const struct addrinfo *infos, int backlog, const struct ad
         fd = bind_to(info);
         fd = backlog == 0 ? fd : listen_on(fd, backlog);
         *ret_chosen = info;
-        /* Stop at an address in use: clients would reach the other process there, not us. */
+        /* If the address is in use, fail instead of trying the next one. Clients would otherwise
+         * connect to the process that owns this address. */
         if (fd >= 0 || errno == EADDRINUSE) {
             break;
         }

@@ -152,8 +152,8 @@ static void wait_for_callers(struct loquet_client *client)
     }
 }
 
-/* Waits for calls in progress, then finishes releasing unwanted grants, until `close_by_ms` at
- * most. */
+/* Waits for calls in progress, then waits until the grants that no caller received have been
+ * released. The second wait ends at `client->close_by_ms` at the latest. */
 static void finish(struct loquet_client *client)
 {
     wait_for_callers(client);
@@ -216,7 +216,8 @@ void loquet_close(struct loquet_client *client)
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
     (void)pthread_join(client->worker, NULL); /* also waits for a running callback */
     lq_client_lock(client);
-    wait_for_callers(client); /* a loquet_ticket_free may have been waiting for that callback */
+    /* A call of loquet_ticket_free may have been waiting for a running callback to return. */
+    wait_for_callers(client);
     lq_dns_refresh_forget(client);
     detach_tickets(client);
     lq_driver_done(&client->driver);

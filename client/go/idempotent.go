@@ -77,8 +77,8 @@ func (p *pool) attempt(ctx context.Context, r *request) {
 	}
 }
 
-// releaseInBackground releases a grant that is not returned to any caller (the "release a late grant" rule). The caller
-// must hold p.mu, and p.busy must be positive.
+// releaseInBackground releases a grant that will not be returned to the application, as the protocol's "release a late
+// grant" rule requires. The caller must hold p.mu, and p.busy must be positive.
 func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration) {
 	deadline := time.Now().Add(min(lease, firstLease))
 	p.busy++

@@ -1,4 +1,4 @@
-// An acquired lock: its state, its adoption and its release.
+// The Lock type: the state of a held lock, taking over a lock by its token (Adopt), and releasing a lock.
 
 package loquet
 
@@ -29,7 +29,8 @@ type Lock struct {
 	release   outcome // combined outcome of all Release calls
 }
 
-// hold creates a Lock for a grant. The lock is lost immediately if t has expired or the client is closed.
+// hold creates a Lock for a grant. The lock is lost immediately if its validity period t has already ended or the
+// client is closed.
 func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t validity) *Lock {
 	l := &Lock{client: c, key: o.key, token: token, manual: o.manual, renewalSlot: make(chan struct{}, 1), validity: t}
 	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -57,7 +58,8 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 	if got.op == opNotHeld {
 		return nil, fail(ErrLost, "token %d does not hold %s", token, quote(key)).because(ErrNotHeld)
 	}
-	// An unanswered renewal may still shorten the lease, and other processes with this token would not know that.
+	// An earlier attempt at this renewal got no response, so it may still arrive and shorten the lease. Fail, because
+	// other processes that use this token would not know about that risk.
 	if got.mayShorten {
 		return nil, unansweredRenewalError(key)
 	}

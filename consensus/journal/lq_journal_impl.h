@@ -90,7 +90,7 @@ enum lq_journal_fault lq_journal_header_read(const uint8_t *sector,
 /* The seal, which is written to a segment's last sector once the next segment exists. */
 struct lq_journal_seal {
     uint64_t number, salt; /* number and salt of the sealed segment */
-    uint64_t end, seq;     /* end offset and sequence number of its last batch */
+    uint64_t end, seq;     /* end offset and sequence number of the segment's last batch */
     uint64_t successor_salt;
 };
 
@@ -115,8 +115,8 @@ enum lq_journal_fault lq_journal_record_read(struct lq_reader *reader,
 void lq_journal_state_init(struct lq_journal_state *state);
 void lq_journal_state_done(struct lq_journal_state *state);
 
-/* Sets up a newly initialized `state` from the `tail` in a segment header. The log is empty and
- * continues after `tail->last`. */
+/* Sets up a newly initialized `state` from `tail`, a segment header's summary of the earlier
+ * segments. The log starts out empty and continues after `tail->last`. */
 void lq_journal_state_begin(struct lq_journal_state *state, const struct lq_journal_tail *tail);
 
 /* Returns true if the state from a segment header is internally consistent. */

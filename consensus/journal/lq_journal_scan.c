@@ -103,7 +103,8 @@ static enum step scan_records(struct lq_journal_scan *scan, const uint8_t *secto
 /* Classification of a range of sectors that could belong to the next batch. */
 struct survey {
     bool has_written, has_zero;
-    uint64_t bad_stamp_at; /* offset of the first nonzero sector not stamped for this batch, or 0 */
+    /* Offset of the first nonzero sector whose trailing stamp does not match this batch, or 0. */
+    uint64_t bad_stamp_at;
 };
 
 static struct survey survey(const struct lq_journal_scan *scan, const uint8_t *segment,

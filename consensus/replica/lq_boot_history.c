@@ -22,8 +22,9 @@ void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot)
     lq_boot_begin(&boots->latest, boot);
 }
 
-/* The segments before this header were deleted, so the earlier boots are unknown. Assume that any
- * of them may appear in a Raft log (was active). */
+/* Starts the history from `tail`, the state stored in a segment header. The earlier segments were
+ * deleted, so the boots that they recorded are unknown. Each of those boots is assumed to be
+ * active, that is, it may appear in a Raft log. */
 static void begin_at_header(struct lq_boot_history *boots, const struct lq_journal_tail *tail)
 {
     lq_boot_begin(&boots->latest, tail->boot);
@@ -55,7 +56,8 @@ void lq_boot_history_read(struct lq_boot_history *boots, const struct lq_journal
     if (record->kind == LQ_JOURNAL_BOOT) {
         read_boot(boots, record->boot, scan->seq + 1);
     } else if (boots->latest.boot == 0) {
-        boots->latest.is_active = true; /* disaster recovery wrote this journal */
+        /* Only disaster recovery writes a journal that does not start with a BOOT record. */
+        boots->latest.is_active = true;
     }
     if (record->kind == LQ_JOURNAL_TERM) {
         boots->latest.is_active |= record->term == boots->term && record->vote == boots->vote;

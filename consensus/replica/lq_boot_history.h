@@ -21,13 +21,16 @@
 
 struct lq_boot_history {
     struct lq_boot latest;
-    uint64_t active[LQ_BOOT_HISTORY_KEPT]; /* numbers of earlier active boots, oldest first */
+    /* Numbers of the earlier boots that may appear in a Raft log (active boots), oldest first. */
+    uint64_t active[LQ_BOOT_HISTORY_KEPT];
     size_t n_active;
-    uint64_t unknown_to; /* any number up to this one may have been an active boot */
-    uint64_t term, vote; /* from the latest TERM record that was read or written */
-    /* Used only while the journal is being read: */
+    /* The history up to this boot number is unknown, so any of those boots may appear in a Raft
+     * log. */
+    uint64_t unknown_to;
+    uint64_t term, vote; /* the values in the latest TERM record that was read or written */
+    /* The remaining fields are used only while the journal is being read. */
     struct lq_boot previous; /* `latest` before the last BOOT record */
-    uint64_t boot_batch;     /* the batch of that record, counted from 1 */
+    uint64_t boot_batch;     /* sequence number of the last BOOT record's batch, from 1 */
 };
 
 /* Consumes the next record that `scan` reports. `boots` must start out zeroed. */
@@ -37,7 +40,8 @@ void lq_boot_history_read(struct lq_boot_history *boots, const struct lq_journal
 /* Completes the history after the last record. */
 void lq_boot_history_end(struct lq_boot_history *boots, const struct lq_journal_scan *scan);
 
-/* Adds a new boot. It is not active yet: its number may not enter the Raft log. */
+/* Adds a new boot (run of the process). The boot starts out inactive, which means that its number
+ * must not be written to the Raft log yet. */
 void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot);
 
 /* Returns whether `boot` may be an active boot of this disk, that is, one whose number may appear

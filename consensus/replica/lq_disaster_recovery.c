@@ -15,8 +15,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* No real cluster reaches these indexes and terms, so a file that exceeds them is invalid. Tokens
- * and boot counters must leave headroom for the new cluster. */
+/* Upper bounds on the input. No real cluster reaches a log index or term of POINT_MAX, so a file
+ * that exceeds it is invalid. The bounds on tokens and boot counters leave headroom for the new
+ * cluster. */
 #define POINT_MAX (UINT64_C(1) << 61)
 #define TOKEN_MAX (UINT64_MAX / 4)
 #define BOOT_MAX  (UINT32_MAX / 2)
@@ -28,7 +29,7 @@ struct old_state {
     uint64_t cluster;
     struct lq_raftlog_point last;
     uint64_t term;         /* the highest term seen */
-    uint64_t boot;         /* this node's last boot in the journal; 0: none */
+    uint64_t boot;         /* this node's boot counter in the old journal; 0 if none */
     uint64_t max_lease_ms; /* the highest max_lease in the log; 0: none */
     struct lq_members members;
     bool was_standby; /* this node was a standby or not a member */
@@ -171,7 +172,8 @@ static bool advance_tokens(struct lq_table *table,
 
 /* ---- Quarantine. */
 
-/* Feature level 1 has no max_lease. Its leases last up to 255 s regardless of the option. */
+/* Determines the longest lease that the old cluster may have granted. At feature level 1 the
+ * max_lease option has no effect, so leases of up to 255 s are always possible. */
 static void find_longest_lease(struct lq_disaster_recovery *result, const struct old_state *old,
                                const struct lq_disaster_recovery_options *options)
 {
@@ -185,8 +187,9 @@ static void find_longest_lease(struct lq_disaster_recovery *result, const struct
     result->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));
 }
 
-/* The old cluster may itself have been restored. The new cluster inherits its former members and
- * any unfinished quarantine. */
+/* Sets up the new cluster's quarantine, in which it grants no locks. The old cluster may itself
+ * have been restored. If so, the new cluster inherits any unfinished quarantine and the list of
+ * former members to probe. */
 static void quarantine(struct lq_disaster_recovery *result, const struct old_state *old,
                        const struct lq_disaster_recovery_options *options)
 {

@@ -40,7 +40,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* More tokens than a cluster issues in 10 days at a million grants per second. */
+/* How far the token counter advances if the wall clock is behind it. This is more tokens than a
+ * cluster issues in 10 days at a million grants per second. */
 #define LQ_DISASTER_RECOVERY_TOKENS (UINT64_C(1) << 40)
 
 struct lq_disaster_recovery_options {
@@ -50,9 +51,9 @@ struct lq_disaster_recovery_options {
     uint32_t node;
     const char *address;    /* this node's "HOST:PORT" */
     uint64_t segment_bytes; /* size of a journal file, as in lq_replica_options */
-    uint64_t salt;          /* random, not 0 */
+    uint64_t salt;          /* seed of the new journal's checksums; random, not 0 */
     uint64_t wall_us;       /* the wall clock, in microseconds since 1970 */
-    uint64_t max_lease_ms;  /* the old cluster's max_lease, from the operator; 0: not given */
+    uint64_t max_lease_ms;  /* the old cluster's max_lease option; 0 if the operator gave none */
     uint64_t quarantine_ms; /* minimum quarantine requested by the operator */
     bool is_drill;          /* do not probe the addresses of the old members */
     uint8_t secret[16];     /* restore only: random key for the hash maps */
@@ -68,13 +69,16 @@ struct lq_disaster_recovery {
     uint64_t keys;                  /* number of locks that stay held */
     uint64_t dropped;               /* number of waiters that were dropped */
     uint64_t last_token;            /* all new tokens are greater */
-    uint8_t old_level;              /* see lq_feature_level.h */
+    uint8_t old_level;              /* the old cluster's feature level (lq_feature_level.h) */
     uint64_t lease_ms; /* the longest lease that a client of the old cluster may hold */
-    /* Neither the state nor the operator gave max_lease, so the default was used. */
+    /* The old cluster's max_lease option was neither stored nor given by the operator, so its
+     * default was assumed. */
     bool is_lease_assumed;
     uint64_t quarantine_ms;
-    struct lq_members former; /* the addresses that the new cluster probes */
-    char text[512];           /* summary or error message for the operator */
+    /* The old members. The new cluster probes their addresses to detect whether the old cluster is
+     * still running. */
+    struct lq_members former;
+    char text[512]; /* summary or error message for the operator */
 };
 
 /* Builds the files of a new cluster from `recovery`, after lq_recovery_end. This consumes the

@@ -44,8 +44,9 @@ static void record_replaced(struct lq_store *store, uint64_t index)
         (struct lq_replaced){.position = store->n_put, .index = index};
 }
 
-/* Updates the last log index for `record`. Remembers truncations, so that the write of a replaced
- * entry is not reported as making its replacement durable. */
+/* Updates the last log index for `record`, and remembers whether the record truncates the log.
+ * Otherwise, when the write of a replaced entry completes, the new entry at the same index would be
+ * reported as durable. */
 static void track_log(struct lq_store *store, const struct lq_journal_record *record)
 {
     if (record->kind == LQ_JOURNAL_ENTRY) {
@@ -195,7 +196,8 @@ void lq_store_trim(struct lq_store *store, uint64_t first_index)
 {
     uint64_t number;
     if (store->is_deleting || store->state == LQ_STORE_BEGINNING) {
-        return; /* the previous segment must stay until it has been sealed */
+        /* one deletion at a time, and none while the previous segment awaits its seal (trailer) */
+        return;
     }
     number = lq_journal_deletable(&store->journal, first_index);
     if (number > 0) {

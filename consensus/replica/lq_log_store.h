@@ -22,7 +22,8 @@ enum lq_store_state {
     LQ_STORE_WRITING,    /* a batch is in flight */
 };
 
-/* The record at `position` truncated the log from `index` on. Kept until that record is durable. */
+/* A log truncation: the journal record numbered `position` replaced the log entries from `index`
+ * on. The store remembers the truncation until that record is durable. */
 struct lq_replaced {
     uint64_t position, index;
 };
@@ -33,13 +34,13 @@ struct lq_store {
     enum lq_store_state state;
     uint64_t since_ms; /* when the current disk operation started */
     uint64_t retry_ms;
-    uint64_t n_put;           /* position of the last record queued; positions count from 1 */
-    uint64_t n_journal;       /* position of the last record added to a batch */
-    uint64_t n_in_flight;     /* position of the last record in flight or durable */
-    uint64_t n_durable;       /* position of the last durable record */
-    uint64_t in_flight_index; /* last log index as of the batch in flight */
-    uint64_t last_index;      /* last log index as of the last record queued */
-    struct lq_list waiting;   /* records that did not fit into the open batch */
+    uint64_t n_put;           /* number of records queued so far; the nth record has position n */
+    uint64_t n_journal;       /* number of records added to batches */
+    uint64_t n_in_flight;     /* number of records that are durable or being written */
+    uint64_t n_durable;       /* number of records that are durable */
+    uint64_t in_flight_index; /* last log index, including the batch being written */
+    uint64_t last_index;      /* last log index, including all queued records */
+    struct lq_list waiting;   /* records that did not fit into the batch being built */
     uint64_t waiting_bytes;
     struct lq_replaced *replaced;
     size_t n_replaced, replaced_cap;
@@ -68,13 +69,14 @@ uint64_t lq_store_backlog(const struct lq_store *store);
  * `retry_ms`. */
 void lq_store_run(struct lq_store *store, uint64_t now_ms);
 
-/* Completions from the I/O layer. */
+/* The I/O layer calls these functions to report that a disk operation has finished. */
 void lq_store_allocated(struct lq_store *store, uint64_t salt);
 void lq_store_no_space(struct lq_store *store, uint64_t now_ms);
 void lq_store_segment_ready(struct lq_store *store);
 
-/* Reports that the batch in flight is durable. Returns the index up to which this write makes the
- * current log durable, or 0 if there is none. */
+/* Reports that the batch in flight is now durable. Returns the log index up to which entries are
+ * durable as a result, or 0 if there is none. Entries that were replaced during the write do not
+ * count. */
 uint64_t lq_store_written(struct lq_store *store);
 
 /* Deletes the oldest segment if it is not needed for the log from `first_index` on. */

@@ -60,8 +60,9 @@ static bool verify_entries(struct lq_message message)
     return true;
 }
 
-/* Stops this node if the message has an entry from a later release, because the log cannot continue
- * without that entry. Release 0.1.0 only ignores such an entry. */
+/* Stops this node if the message has an entry in the format of a later release, because the log
+ * cannot continue without that entry. A node that emulates release 0.1.0 ignores such an entry
+ * instead of stopping. */
 static void stop_if_too_new(struct lq_replica *replica, struct lq_message message)
 {
     uint8_t level_max = replica->options.level_max;
@@ -83,7 +84,7 @@ static bool receive_raft(struct lq_replica *replica, uint32_t node,
                          const struct lq_message *message)
 {
     if (message->term > replica->term + TERM_STEP_MAX) {
-        return false; /* implausible, and such jumps could exhaust the term numbers */
+        return false; /* such a large jump is implausible, and could exhaust the term numbers */
     }
     if (message->kind == LQ_MESSAGE_APPEND && message->count > 0) {
         if (!verify_entries(*message)) {
@@ -110,7 +111,8 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
     }
     while (lq_message_next_outcome(message, &item)) {
         if (item.kind == LQ_OUTCOME_LOOKED) {
-            continue; /* a query's result must be read from the local table */
+            /* a holder query takes its result from the local table, not from the leader */
+            continue;
         }
         lq_proposer_outcome(replica, &(struct lq_outcome){.kind = item.kind,
                                                           .lease_ms = item.lease_ms,
@@ -241,7 +243,9 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     }
     if (lq_rollback_lost_disk(replica, peer) ||
         (peer->needs_boot_check && lq_rollback_is_stale(replica, peer))) {
-        return true; /* ignore the message; lq_peers_iterate closes the link */
+        /* The peer's disk was lost or rolled back. Ignore the message; lq_peers_iterate closes the
+         * link. */
+        return true;
     }
     if (!peer->has_received) {
         peer->has_received = true;

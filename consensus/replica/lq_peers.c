@@ -116,7 +116,8 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
     full.time_ms = lq_replica_cluster_ms(replica);
     full.ping_ms = replica->now_ms;
     full.echo_ms = peer->ping_ms;
-    if (!waits) { /* a message that waits for a stalled disk must not suppress pings */
+    /* a message delayed by a stalled disk does not count as sent, so pings continue */
+    if (!waits) {
         peer->sent_ms = replica->now_ms;
     }
     lq_message_put(waits ? &peer->held : &peer->ready, &full, entries, outcomes);
@@ -157,8 +158,8 @@ uint8_t lq_replica_peer_level(const struct lq_replica *replica)
     return lq_levels_in_log(replica);
 }
 
-/* The feature level is checked last, because earlier releases understand every refusal except
- * LQ_LINK_OLD_LEVEL. */
+/* Decides whether to accept a peer's HELLO. The feature level is checked last, because
+ * LQ_LINK_OLD_LEVEL is the only reason for refusal that earlier releases do not understand. */
 static enum lq_link_verdict check_hello(struct lq_replica *replica, const struct lq_hello *hello)
 {
     enum lq_link_verdict verdict;
@@ -250,12 +251,13 @@ bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_membe
 
 void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_link_verdict reason)
 {
-    if (reason == LQ_LINK_NOT_MEMBER) { /* permanent, because ids are never reused */
+    if (reason == LQ_LINK_NOT_MEMBER) { /* removal is permanent: node ids are never reused */
         lq_replica_stop(replica,
                         "this node was removed from the cluster, says node %u" LQ_REJOIN_ADVICE,
                         (unsigned)node);
     } else if (reason == LQ_LINK_OLD_DISK) {
-        /* Stop, because other peers may not know and would count this node's votes. */
+        /* This node's disk was rolled back. Stop, because other peers may be unaware of the
+         * rollback and would count this node's votes. */
         lq_rollback_stop_reported(replica, node);
     } else if (reason == LQ_LINK_LOST_DISK) {
         lq_creation_forbid(replica, node);
@@ -275,8 +277,8 @@ void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_ful
 
 /* ---- Timers. */
 
-/* Closes the origins of nodes that are dead or have been silent for too long. Runs on the leader.
- */
+/* Revokes the right to submit commands from each node that is dead or has been silent for too long
+ * (closes the node's origin). This removes its clients from the wait queues. Runs on the leader. */
 static void watch_origins(struct lq_replica *replica)
 {
     struct lq_origin_state origin = {0};

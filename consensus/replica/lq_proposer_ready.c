@@ -16,8 +16,9 @@
 /* Interval between checks while the node is ready. */
 #define CHECK_MS 20
 
-/* Indexes the pending releases and renewals by token. A node that is not ready rejects a request
- * unless an earlier one for the same token is pending, so it must be able to find those. */
+/* Indexes the pending releases and renewals by token. While the node is not ready, it rejects a new
+ * request unless an earlier request for the same token is pending. This index finds the earlier
+ * request. */
 static void index_changes(struct lq_proposer *proposer)
 {
     for (struct lq_list *at = proposer->changes.next; at != &proposer->changes; at = at->next) {

@@ -6,8 +6,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* One event loop iteration advances `loop_ms` by at most this much, so that a pause of this process
- * is not mistaken for silence of its peers. */
+/* The most that one event loop iteration adds to `replica->loop_ms`, the clock for peer timeouts.
+ * The cap keeps a pause of this process from being mistaken for silent peers. */
 #define LOOP_STEP_MS 200
 
 /* A message buffer larger than this is freed instead of reused. */
@@ -78,7 +78,7 @@ void lq_replica_watch_role(struct lq_replica *replica)
     replica->term = term;
     replica->leader = leader;
     if (leader != 0) {
-        lq_fast_election_end(replica); /* a new leader, or the old one after a restart */
+        lq_fast_election_end(replica); /* there is a leader again, possibly the restarted old one */
     }
     log_role(replica);
     if (role == LQ_ENGINE_LEADER && !replica->lead.is_leading) {
@@ -92,7 +92,9 @@ void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms)
 {
     uint64_t elapsed_ms = now_ms - replica->now_ms;
     LQ_CHECK(now_ms >= replica->now_ms);
-    replica->now_ms = now_ms; /* updated even after a stop, because lq_hub_iterate still runs */
+    /* Update the time even if the replica has stopped, because the client sessions (lq_hub_iterate)
+     * still run. */
+    replica->now_ms = now_ms;
     if (replica->stop != NULL) {
         return;
     }
@@ -131,7 +133,9 @@ void lq_replica_flush(struct lq_replica *replica)
     if (replica->stop != NULL) {
         return;
     }
-    lq_apply_reset_budget(replica); /* the next iteration's events also apply entries */
+    /* Reset the per-iteration limit on applied commands now, because the next iteration already
+     * applies entries while it handles its events. */
+    lq_apply_reset_budget(replica);
     lq_proposer_flush(replica);
     lq_lead_flush(replica);
     lq_replica_write(replica);

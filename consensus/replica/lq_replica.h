@@ -51,7 +51,8 @@ struct lq_replica_options {
     /* The initial members of a new cluster, identical on all of them. Used only at the first start,
      * and ignored once the disk has any state. Empty for a node that is added later. */
     struct lq_members bootstrap;
-    /* The initial members in the node's settings. A restored cluster probes their addresses. */
+    /* The initial members listed in the node's configuration. After a restore from a backup, the
+     * new cluster probes their addresses to detect whether the old cluster is still running. */
     struct lq_members configured;
     enum lq_creation_record creation_record;
     /* How long to listen for an existing cluster before creating one (lq_cluster_creation.h). */
@@ -65,19 +66,22 @@ struct lq_replica_options {
     uint32_t origin_timeout_ms;
     uint64_t segment_bytes;    /* size of a journal file */
     uint32_t entry_bytes;      /* target size of the client commands in one entry */
-    uint64_t snapshot_entries; /* take a snapshot after this many entries */
-    uint64_t snapshot_bytes;   /* or after this many bytes of entries */
+    uint64_t snapshot_entries; /* number of log entries that triggers a snapshot */
+    uint64_t snapshot_bytes;   /* total size of log entries that triggers a snapshot */
     uint64_t trailing_entries; /* entries kept after a snapshot, for slow followers */
     /* Limit on the total size of the commands that were submitted but are not applied yet. Above
      * it, new client requests wait on this node. */
     uint64_t outbox_bytes;
-    /* How long a cluster that this node creates refuses to grant locks (its quarantine). As leader,
-     * this node also keeps any quarantine active for at least this long. */
+    /* The quarantine is a period in which a cluster grants no locks. If this node creates the
+     * cluster, the quarantine lasts this long. While this node is the leader, it does not end any
+     * quarantine sooner than this. */
     uint64_t quarantine_ms;
-    /* Random instance id for a cluster that this node creates; 0: derive it from `seed`. */
+    /* The random id of this cluster instance (a cluster from its creation until a restore), used if
+     * this node creates the cluster. 0 means that the id is derived from `seed`. */
     uint64_t instance;
     /* For tests: the highest feature level that this node supports. A value below LQ_LEVEL_MAX
-     * emulates an earlier release. lq_recovery_limit does the same for reading the disk. */
+     * emulates an earlier release. To emulate that release while reading the disk, call
+     * lq_recovery_limit. */
     uint8_t level_max;
 };
 
@@ -136,8 +140,8 @@ void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_ref
 void lq_replica_link_refused(struct lq_replica *replica, uint32_t node,
                              enum lq_link_verdict reason);
 
-/* Reports whether the send queue to `node` is full. While it is, no log entries, client commands or
- * snapshot chunks are sent to that node. */
+/* Reports whether the send queue to `node` is full. While the queue is full, the replica sends that
+ * node no log entries, client commands or snapshot chunks. */
 void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_full);
 
 /* Handles a message from `node`. The body is untrusted. Returns false if the message is invalid, in
@@ -150,7 +154,7 @@ void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_ful
 bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t *body, size_t len,
                         uint64_t now_ms);
 
-/* Completions of disk effects; see enum lq_effect_kind. */
+/* The I/O layer calls these functions when it has finished a disk effect (enum lq_effect_kind). */
 void lq_replica_allocated(struct lq_replica *replica, uint64_t salt); /* `salt`: random, not 0 */
 void lq_replica_no_space(struct lq_replica *replica);
 void lq_replica_segment_ready(struct lq_replica *replica);
@@ -181,8 +185,9 @@ enum lq_effect_kind {
     /* Allocate a file of `len` zero bytes under a temporary name. Complete with
      * lq_replica_allocated, or with lq_replica_no_space, after which the effect is retried later. */
     LQ_EFFECT_ALLOCATE,
-    /* Turn the allocated file into a segment: perform steps 2 to 4 of lq_journal_begin_segment,
-     * with `write` as the header and `seal` as the seal. Complete with lq_replica_segment_ready. */
+    /* Turn the allocated file into a journal segment. Write the header `write`, rename the file,
+     * then write the previous segment's trailer `seal`, syncing after each step (see
+     * lq_journal_begin_segment). Complete with lq_replica_segment_ready. */
     LQ_EFFECT_SEGMENT,
     /* Perform `write` and make it durable. Complete with lq_replica_written. At most one write is
      * in flight. */
@@ -214,7 +219,8 @@ enum lq_effect_kind {
     /* Read `len` bytes at `offset` from the finished file of `snapshot`. Complete with
      * lq_replica_snapshot_read. */
     LQ_EFFECT_SNAPSHOT_READ,
-    /* Log the event `note`, with its arguments `a` and `b`. */
+    /* Write a log line for the event in the effect's `note` field. The fields `a` and `b` are the
+     * event's arguments (see enum lq_note). */
     LQ_EFFECT_NOTE,
     /* Stop the process. `text` gives the reason, and no other effect follows. If the disk was
      * rolled back, the I/O layer durably records that no node may start on this disk again. */
@@ -229,35 +235,42 @@ struct lq_snapshot_name {
 };
 
 enum lq_note {
-    LQ_NOTE_FOLLOWER = 1,        /* a: term, b: the leader, 0 if unknown */
-    LQ_NOTE_CANDIDATE = 2,       /* a: term */
-    LQ_NOTE_LEADER = 3,          /* a: term */
-    LQ_NOTE_SERVING = 4,         /* this node now serves clients; a: its origin's incarnation */
-    LQ_NOTE_CLOSED = 5,          /* this node's origin was closed; a: its incarnation */
-    LQ_NOTE_MEMBERS = 6,         /* the membership changed; a: log index */
-    LQ_NOTE_SNAPSHOT = 7,        /* a snapshot was taken; a: its index */
-    LQ_NOTE_INSTALLED = 8,       /* a snapshot was installed; a: its index */
-    LQ_NOTE_ORIGIN_DEAD = 9,     /* this leader is closing the origin of node a */
+    /* This node became a follower in term `a`. `b` is the leader, or 0 if unknown. */
+    LQ_NOTE_FOLLOWER = 1,
+    LQ_NOTE_CANDIDATE = 2, /* this node became a candidate in term `a` */
+    LQ_NOTE_LEADER = 3,    /* this node became the leader in term `a` */
+    /* This node now serves clients, and submits their commands under incarnation number `a`. */
+    LQ_NOTE_SERVING = 4,
+    /* This node may no longer submit commands as incarnation `a` (its origin was closed). */
+    LQ_NOTE_CLOSED = 5,
+    LQ_NOTE_MEMBERS = 6,   /* the membership changed at log index `a` */
+    LQ_NOTE_SNAPSHOT = 7,  /* a snapshot was taken at log index `a` */
+    LQ_NOTE_INSTALLED = 8, /* a snapshot was installed at log index `a` */
+    /* This leader is revoking the right of node `a` to submit commands (closing its origin). */
+    LQ_NOTE_ORIGIN_DEAD = 9,
     LQ_NOTE_DISK_FULL = 10,      /* the disk is full */
     LQ_NOTE_DISK_HAS_SPACE = 11, /* the disk has space again */
-    /* An election starts without waiting for the timeout. a: the leader whose process died, or 0 if
-     * there was no leader when this node started. */
+    /* An election starts without waiting for the timeout. `a` is the leader whose process died, or
+     * 0 if there was no leader when this node started. */
     LQ_NOTE_FAST_ELECTION = 12,
-    /* A promotion, replacement or leadership transfer did not complete in time. a: the target node,
-     * b: enum lq_change_kind. */
+    /* A promotion, replacement or leadership transfer did not complete in time. `a` is the target
+     * node, and `b` is an enum lq_change_kind. */
     LQ_NOTE_CHANGE_FAILED = 13,
-    LQ_NOTE_LEVEL = 14, /* a: the new feature level, b: the last token */
-    /* The new cluster stays at feature level 1 because of node `a`. b: enum lq_level_blocker. */
+    LQ_NOTE_LEVEL = 14, /* the feature level is now `a`; `b` is the last lock token */
+    /* The new cluster stays at feature level 1 because of node `a`. `b` is the reason, an enum
+     * lq_level_blocker. */
     LQ_NOTE_LEVEL_KEPT = 15,
-    /* The feature level was raised, but lock tokens did not jump ahead to the wall clock time,
-     * because that time is implausible. a: the wall clock. */
+    /* Raising the feature level normally advances the lock token counter to the wall clock time.
+     * That step was skipped, because the clock's reading, `a`, is implausible. */
     LQ_NOTE_CLOCK = 16,
-    /* Node a revealed that the cluster already exists. The I/O layer records this and stops
-     * dialing peers. */
+    /* Node `a` revealed that the cluster already exists, so this node must not create it. The I/O
+     * layer records this fact and stops dialing peers. */
     LQ_NOTE_CREATION_FORBIDDEN = 17,
-    LQ_NOTE_QUARANTINE = 18, /* a: 1 if the quarantine started, 0 if it ended; b: ms left */
-    /* The new cluster's quarantine is shorter than this node's `quarantine_ms` option. a: its
-     * length in ms. */
+    /* The quarantine, in which no locks are granted, started (`a` is 1) or ended (`a` is 0). `b` is
+     * the time left in ms. */
+    LQ_NOTE_QUARANTINE = 18,
+    /* The new cluster's quarantine, in which no locks are granted, lasts only `a` ms. That is
+     * shorter than this node's `quarantine_ms` option. */
     LQ_NOTE_QUARANTINE_SHORT = 19,
 };
 
@@ -268,7 +281,8 @@ struct lq_effect {
     uint64_t offset;
     const uint8_t *bytes; /* valid until the next call of lq_replica_next_effect */
     size_t len;
-    struct lq_journal_write write, seal; /* their bytes stay valid until the completion */
+    /* The bytes of both writes stay valid until the I/O layer reports completion. */
+    struct lq_journal_write write, seal;
     struct lq_snapshot_name snapshot;
     uint64_t state_max;
     uint8_t secret[16];
@@ -327,7 +341,7 @@ enum lq_level_blocker {
     LQ_BLOCKER_NONE,
     LQ_BLOCKER_OLD_RELEASE, /* the member runs an earlier release */
     LQ_BLOCKER_NO_CONTACT,  /* the member has not connected since this node started */
-    LQ_BLOCKER_LINK_DOWN,   /* the member supported the level, but is down now */
+    LQ_BLOCKER_LINK_DOWN,   /* the member supported the feature level, but is disconnected now */
 };
 enum lq_level_blocker lq_replica_level_blocker(struct lq_replica *replica, uint32_t node,
                                                uint8_t level);
@@ -347,7 +361,7 @@ bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
 /* ---- Status. */
 
 enum lq_replica_role {
-    LQ_REPLICA_WAITING, /* empty, and not yet part of a cluster */
+    LQ_REPLICA_WAITING, /* has an empty log and is not yet part of a cluster */
     LQ_REPLICA_FOLLOWER,
     LQ_REPLICA_CANDIDATE,
     LQ_REPLICA_LEADER,
@@ -355,19 +369,21 @@ enum lq_replica_role {
 
 struct lq_replica_status {
     enum lq_replica_role role;
-    bool is_serving;   /* this node may submit its clients' requests to the log */
-    bool is_full;      /* the disk is full */
-    uint8_t level;     /* the active feature level */
-    uint32_t leader;   /* 0: unknown */
-    uint64_t instance; /* the instance id; 0: not known yet */
+    bool is_serving; /* this node may submit its clients' requests to the log */
+    bool is_full;    /* the disk is full */
+    uint8_t level;   /* the active feature level */
+    uint32_t leader; /* 0: unknown */
+    /* Identifies the cluster from its creation or restore until the next restore. 0 if not known
+     * yet. */
+    uint64_t instance;
     uint64_t term;
-    uint64_t boot;        /* this run's boot number; 0: not durable yet */
-    uint64_t incarnation; /* of this node's origin */
+    uint64_t boot;        /* identifies this run of the process; 0 until it is durable */
+    uint64_t incarnation; /* the incarnation number under which this node submits commands */
     uint64_t first_index, last_index, durable_index, commit_index, applied_index;
     uint64_t snapshot_index;
     uint64_t cluster_ms;
-    /* Bytes of commands that were submitted but are not applied yet, and the number of client
-     * requests that still wait to be submitted. */
+    /* `outbox_bytes` is the size of the commands that were submitted but are not applied yet.
+     * `held_requests` is the number of client requests that still wait to be submitted. */
     uint64_t outbox_bytes, held_requests;
     uint64_t log_bytes;
     uint64_t queued_bytes; /* size of the pending effects and journal writes */
@@ -386,9 +402,9 @@ const char *lq_replica_not_ready(struct lq_replica *replica);
 /* This node's view of a peer. */
 struct lq_replica_peer {
     bool is_linked;
-    bool is_new;          /* the peer has no history, so it may help create a cluster */
-    uint8_t level;        /* highest feature level that it supports; 0: never linked */
-    uint64_t boot;        /* boot number in the peer's latest accepted HELLO */
+    bool is_new;   /* the peer's HELLO showed no earlier state, so it may help create a cluster */
+    uint8_t level; /* highest feature level that it supports; 0: never linked */
+    uint64_t boot; /* boot number in the peer's latest accepted HELLO */
     uint64_t echo_age_ms; /* age of the latest ping that it echoed; LQ_NEVER: none */
     uint64_t match_index; /* Raft's matchIndex on the leader, otherwise 0 */
 };

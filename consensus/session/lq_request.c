@@ -139,7 +139,9 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
     struct lq_holder holder = {0};
     struct lq_found *found;
     bool exists = lq_table_holder(table, request->key, request->key_len, request->index, &holder);
-    if (!exists && request->index > 0) { /* no such holder: read the counts from holder 0 */
+    /* No holder has this index. Query the first holder, only to get the numbers of holders and
+     * waiters. */
+    if (!exists && request->index > 0) {
         (void)lq_table_holder(table, request->key, request->key_len, 0, &holder);
     }
     found = lq_malloc(sizeof *found + holder.name_len);

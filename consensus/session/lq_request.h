@@ -18,7 +18,7 @@
 struct lq_session;
 struct lq_table;
 
-/* The result of a WHO query. */
+/* The result of a WHO query, which asks who holds a key. */
 struct lq_found {
     uint16_t n_holders, limit;
     uint32_t n_waiters;
@@ -29,8 +29,8 @@ struct lq_found {
 };
 
 struct lq_request {
-    /* ---- Copied from the frame. These fields change only if a grant cannot be delivered: the
-     * acquire is then turned into a release. */
+    /* ---- Copied from the request frame. These fields never change, with one exception: an acquire
+     * whose grant cannot be delivered is turned into a release. */
     /* An enum lq_op. SHARE is stored as ACQUIRE, and EXTEND and EXTEND_ONLY as RENEW. */
     uint8_t op;
     uint8_t frame_op; /* the frame's original opcode */
@@ -45,18 +45,21 @@ struct lq_request {
     uint64_t owner;
     uint64_t token;
 
-    /* ---- Owned by the hub. */
+    /* ---- Owned by the hub, which manages all client sessions. */
     bool is_open;      /* a waiting acquire that can be canceled; listed in `by_owner` */
     bool is_cancelled; /* a cancel is in progress */
-    bool is_silent;    /* if the cancel succeeds, send no TIMEOUT; an ERROR follows */
-    /* If the cancel succeeds: the reason to send in FAILED, or LQ_REASON_NONE to send TIMEOUT. */
+    bool is_silent;    /* after a successful cancel, skip TIMEOUT because an ERROR follows */
+    /* Selects the response after a successful cancel: FAILED with this reason, or TIMEOUT if the
+     * value is LQ_REASON_NONE. */
     uint8_t cancel_reason;
     struct lq_session *session;     /* NULL if no response is to be sent */
     struct lq_caller *caller;       /* the client's name; NULL if unknown or at feature level 1 */
     struct lq_force_release *force; /* NULL unless this is a forced release */
     struct lq_request *undoes;      /* the acquire whose grant this release takes back, or NULL */
     uint64_t submitted_ms;          /* when the request was submitted to the backend */
-    struct lq_list in_session; /* in the session's `requests` or `cancelling`, or in `orphans` */
+    /* Node in session->requests or session->cancelling, or in hub->orphans if the request has no
+     * session. */
+    struct lq_list in_session;
     struct lq_list in_unsubmitted; /* linked while decoded but not yet submitted */
     union {
         /* Node in hub->by_owner, where CANCEL looks up a waiting acquire. Of several acquires with
@@ -70,13 +73,13 @@ struct lq_request {
     /* ---- Owned by the backend. */
     /* indexes the request by sequence number until its outcome arrives */
     struct lq_map_node by_seq;
-    struct lq_list in_held;  /* linked while the backend delays assigning a sequence number */
+    struct lq_list in_held;  /* list node, used while the backend delays assigning `seq` */
     struct lq_list in_timer; /* in the list of requests ordered by timeout */
     uint64_t timeout_at_ms;  /* when the backend stops waiting for the outcome */
     uint64_t seq;
     uint8_t backend_state; /* a backend-specific enum */
     bool was_queued;       /* an acquire that had to wait in a queue */
-    bool is_overdue;       /* the backend has reported LQ_ANSWER_OVERDUE */
+    bool is_overdue; /* the backend has reported a timeout, but the outcome may still arrive */
     /* Set on a renewal once the same session has sent a later request for the same token. */
     bool is_followed;
     struct lq_found *found; /* the result of a WHO query; freed with the request */

@@ -40,7 +40,8 @@ const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock)
     return lock->is_shared ? lq_shared_holders_ends_first(lock->shared) : &lock->grant;
 }
 
-/* Returns true if `grant` resulted from the acquire (`origin`, `seq`). */
+/* Returns true if `grant` resulted from the acquire that `origin` (a node incarnation) submitted
+ * with sequence number `seq`. */
 static bool is_of_command(const struct lq_grant *grant, struct lq_origin_id origin, uint64_t seq)
 {
     return grant->node == origin.node && grant->incarnation == origin.incarnation &&

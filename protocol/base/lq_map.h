@@ -32,7 +32,8 @@ struct lq_map {
  * with lq_map_done. */
 void lq_map_init(struct lq_map *map, lq_map_hash_fn *hash, const void *context);
 
-/* Sizes an empty map for `count` nodes. The map does not shrink until half of them are inserted. */
+/* Sizes an empty map for `count` nodes. The map does not shrink until half that many nodes have
+ * been inserted. */
 void lq_map_reserve(struct lq_map *map, size_t count);
 
 /* Frees the buckets. The caller owns the nodes, so any remaining nodes are left untouched. */

@@ -118,7 +118,8 @@ static void on_event(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     if (!relay(&tunnel->client, &tunnel->daemon)) {
-        /* libmicrohttpd accepts no more input, but keep the tunnel open for a pending response */
+        /* libmicrohttpd accepts no more input. The tunnel stays open, because a response may be
+         * pending. */
         tunnel->client.has_ended = true;
     }
     if (!relay(&tunnel->daemon, &tunnel->client) || tunnel->daemon.has_ended) {

@@ -111,8 +111,8 @@ static void end_reading(struct lq_conn *conn, enum lq_stream_result result)
     }
 }
 
-/* Reads at most `max` bytes once. Returns the number read, which is also 0 if the connection ended.
- * Sets `ret_is_drained` if no more data is available now. */
+/* Performs one read of at most `max` bytes. Returns the number of bytes read, or 0 if none are
+ * available or the connection has ended. Sets `ret_is_drained` if no more data is available now. */
 static size_t read_once(struct lq_conn *conn, size_t max, bool *ret_is_drained)
 {
     size_t room = make_room(conn, max), len = 0, kept = conn->in.len;
@@ -143,8 +143,9 @@ void lq_conn_read(struct lq_conn *conn)
     while (conn->state != LQ_CONN_CLOSED && !is_drained && sum < LQ_ITERATION_BYTES) {
         sum += read_once(conn, LQ_ITERATION_BYTES - sum, &is_drained);
     }
-    /* While this process was paused, many dialers may have sent a HELLO and then given up. One more
-     * read detects the close before the connection can become a link. */
+    /* While this process was paused, peers may have connected, sent a HELLO and disconnected again.
+     * One more read detects such a closed connection before it is accepted as the link to that
+     * peer. */
     if (conn->state == LQ_CONN_HELD) {
         (void)read_once(conn, 1, &is_drained);
     }

@@ -53,7 +53,7 @@ struct attempt {
     enum step step;
     int64_t revision; /* creation revision of the waiter's key */
     uint8_t name[NAME_MAX_BYTES];
-    size_t name_len, prefix_len; /* prefix_len is 0 with --keys own */
+    size_t name_len, prefix_len; /* `prefix_len` is 0 unless clients contend (--keys shared) */
 };
 
 /* Per-connection state. With shared keys a connection has only one request in flight, so one watch
@@ -172,8 +172,8 @@ static uint8_t *put_release(struct lq_bench_slot *slot, uint8_t *out)
     return send_step(slot, DELETING, path_delete, len, out);
 }
 
-/* Extends the connection's output to `end`. This is needed for requests that the driver sends
- * without the load generator's involvement, such as the later steps of an acquire. */
+/* Marks the connection's output buffer as filled up to `end`. The driver must do this itself for
+ * requests that the load generator did not start, such as the later steps of an acquire. */
 static void advance_output(struct lq_bench_conn *conn, const uint8_t *end)
 {
     conn->out_len = (size_t)(end - conn->out);
@@ -201,7 +201,8 @@ static int fail_unexpected(struct lq_bench_conn *conn)
     return lq_bench_conn_fail(conn, "response matches no request");
 }
 
-/* Reports a grant: the waiter's key is the oldest, or the key is not shared. */
+/* Reports to the load generator that the lock was acquired: either no waiter has an older etcd key,
+ * or clients do not contend for the lock. */
 static void grant(struct lq_bench_slot *slot, uint64_t now_ns)
 {
     lq_bench_load_on_response(slot->conn->load, slot, LQ_BENCH_RESPONSE_GRANTED,

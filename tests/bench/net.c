@@ -137,7 +137,8 @@ void lq_bench_net_raise_limit(void)
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {
         limit.rlim_cur = limit.rlim_max;
-        /* If this fails, the connections that exceed the limit report the error. */
+        /* A failure is ignored here. It shows up later, when a connection cannot get a descriptor.
+         */
         (void)setrlimit(RLIMIT_NOFILE, &limit);
     }
 }

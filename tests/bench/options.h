@@ -46,8 +46,8 @@ struct lq_bench_options {
     uint32_t keys;      /* enum lq_bench_sharing */
     uint32_t connections;
     uint32_t depth; /* requests in flight per connection */
-    /* Number of distinct keys. 0 means one per request in flight (--keys own) or one in total
-     * (--keys shared). */
+    /* Number of distinct keys. 0 selects the default: with `--keys own`, one key per request in
+     * flight, and with `--keys shared`, a single key. */
     uint32_t key_set;
     uint32_t key_bytes;
     uint32_t wait_s;

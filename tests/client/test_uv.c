@@ -156,7 +156,7 @@ START_TEST(renewal)
     run(1);
     ck_assert_int_eq(seen.result, LOQUET_INVALID);
     loquet_uv_release(ticket, NULL, NULL);
-    loquet_uv_ticket_free(ticket); /* freed before the callback runs */
+    loquet_uv_ticket_free(ticket); /* free the ticket while its release is still in progress */
     run(0);
     loquet_uv_ticket_free(take("k", 1));
 }

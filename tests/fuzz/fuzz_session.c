@@ -18,7 +18,8 @@
 
 enum event {
     EVENT_BYTES, /* a length byte, then that many bytes to send unchanged */
-    /* three bytes select a valid request; half of the pings probe for protocol features */
+    /* Sends a valid request, selected by the next three bytes. Half of the pings are probes for
+     * protocol features. */
     EVENT_REQUEST,
     EVENT_WINDOW, /* argument n: the client accepts n bytes of responses; 255 means unlimited */
     EVENT_EOF,
@@ -193,8 +194,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     while (play.input.left > 0) {
         play_event(&play);
     }
-    /* Usually finish all work first. The other inputs test freeing the sessions with work still
-     * pending. */
+    /* For seven in eight inputs, finish all pending work first. The remaining inputs test freeing
+     * the sessions while work is still pending. */
     if (len % 8 != 0) {
         check(lq_watch_finish(play.watch));
     }

@@ -16,8 +16,8 @@
 #include <xxhash.h>
 
 #define STATE_MAX ((uint64_t)1 << 20)
-/* The reader's memory limit. Its buffer grows by doubling, and can exceed STATE_MAX by 256 KiB
- * before its length is checked. */
+/* The most memory that the reader may use. Its buffer grows by doubling, and the data in it can
+ * exceed STATE_MAX by 256 KiB before the reader checks the length. */
 #define MEMORY_MAX (2 * (STATE_MAX + 256 * 1024))
 
 enum mode { RAW = 0, SEALED = 1, FRAME = 2, WRITTEN = 3, MODES = 4 };

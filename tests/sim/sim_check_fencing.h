@@ -24,8 +24,9 @@ struct sim_claim {
 struct sim_claims {
     struct sim_claim *items; /* current claims, and expired ones not yet removed */
     size_t n, cap;
-    uint64_t last_token, last_by; /* highest token ever claimed, and its acquire id */
-    uint64_t last_writer;         /* highest token ever claimed by an exclusive holder */
+    /* highest token ever claimed, and the id of the acquire that got it */
+    uint64_t last_token, last_by;
+    uint64_t last_writer; /* highest token ever claimed by an exclusive holder */
     /* highest token of a write by an exclusive holder, and that holder's acquire id */
     uint64_t written, written_by;
 };

@@ -292,7 +292,8 @@ static void end_entry(struct sim_observed_node *node, struct sim_entry *entry)
     entry->is_complete = true;
     entry->first_us = sim_now(checks->sim);
     if (node->index < checks->last_index) {
-        /* This is the initial configuration entry, which the other nodes did not need to apply. */
+        /* This is the initial configuration entry. Other nodes skipped it and have already applied
+         * later entries. */
         return;
     }
     sim_nodes_committed(node, node->index);

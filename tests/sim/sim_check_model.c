@@ -182,8 +182,9 @@ static void refuse(struct sim_model *model, struct sim_model_lock *lock,
                                             .token = command->token});
 }
 
-/* Returns whether the holder's current lease length is too long to be renewed. Lengths are stored
- * rounded up, so this is true only if no allowed length rounds up to the holder's. */
+/* Returns whether the holder's lease length exceeds the configured maximum, so that a renewal
+ * cannot reuse that length. The table stores lengths rounded up, so the comparison uses the rounded
+ * maximum. */
 static bool is_current_lease_too_long(const struct sim_model *model,
                                       const struct sim_model_holder *holder,
                                       const struct lq_table_limits *limits)

@@ -15,7 +15,7 @@ enum sim_fact_kind {
     SIM_FACT_QUEUED = 1, /* QUEUED, GRANTED, TIMEOUT and BUSY are results of an acquire */
     SIM_FACT_GRANTED,
     SIM_FACT_TIMEOUT,
-    SIM_FACT_BUSY,      /* a limit was exceeded (including the maximum lease) */
+    SIM_FACT_BUSY,      /* a table limit, such as the maximum lease, was exceeded */
     SIM_FACT_CANCELLED, /* a waiter was canceled */
     /* a waiter was removed because the node incarnation that submitted it ended */
     SIM_FACT_DROPPED,
@@ -33,8 +33,8 @@ enum sim_fact_kind {
 /* The effect of a command on an acquire or a grant. */
 struct sim_fact {
     enum sim_fact_kind kind;
-    uint16_t limit;    /* the most simultaneous holders that the acquire allows */
-    uint32_t lease_ms; /* GRANTED, RENEWED: the resulting lease */
+    uint16_t limit;    /* the acquire's limit on the number of simultaneous holders */
+    uint32_t lease_ms; /* for GRANTED and RENEWED, the length of the new lease */
     uint32_t key;
     uint64_t owner; /* owner id of the acquire */
     uint64_t token; /* token of the grant, or the token that was rejected */

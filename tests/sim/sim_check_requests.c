@@ -87,8 +87,8 @@ void sim_requests_command(struct sim_checks *checks, const struct lq_command *co
     }
     grant = sim_requests_grant(checks, command->token);
     if (grant->is_delivered) {
-        /* The client received the grant, so a client sent this command. The time of the first such
-         * request is a lower bound on when it was sent. */
+        /* The grant reached its client, so this release or renewal came from a client request. That
+         * request was sent no earlier than the first release or renewal for the token. */
         sim_leases_request_logged(checks, command->type == LQ_COMMAND_RELEASE ? grant->release_us
                                                                               : grant->renew_us);
     }
@@ -126,9 +126,9 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
     }
 }
 
-/* Returns whether the node had time to release a grant whose client had disconnected. It may not
- * have if an election intervened: with the timeouts for high-latency links, an election can take as
- * long as a short lease. */
+/* Returns whether the node had time to release a grant whose client had disconnected. An election
+ * can use up that time: with the timeouts for high-latency links, an election can last as long as a
+ * short lease. */
 static bool had_time(const struct sim_checks *checks, const struct sim_grant *grant)
 {
     return sim_far_us(checks->sim) == 0 || checks->disturbed_us < grant->upper_us;

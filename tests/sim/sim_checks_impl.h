@@ -13,11 +13,11 @@
 struct sim_entry {
     /* offset and length of the entry's commands and outcomes in sim_checks.applied */
     size_t at, len;
-    bool is_known;    /* some node has started to apply it */
-    bool is_complete; /* some node has applied all of it */
+    bool is_known;    /* some node has started to apply the entry */
+    bool is_complete; /* some node has applied the whole entry */
     bool has_digest;
     uint64_t digest;   /* table digest after this entry */
-    uint64_t first_us; /* when a node first finished applying it */
+    uint64_t first_us; /* when the first node finished applying the entry */
     uint64_t stamp_ms;
 };
 
@@ -46,16 +46,18 @@ struct sim_handovers {
     uint64_t index;
     struct sim_handover items[SIM_HANDOVERS];
     size_t n;
-    /* how many of the last `items` were added by the latest run of commands on one key */
+    /* Number of trailing `items` added by the latest consecutive commands for one key. */
     size_t n_new;
 };
 
 /* A WHO query (for a key's holders), and the key's state when the query was applied. */
 struct sim_who_query {
-    uint64_t us, now_ms; /* when it was applied, in real time and in cluster time */
+    uint64_t us, now_ms; /* when the query was applied, in real time and in cluster time */
     uint32_t key, n_holders, n_waiters;
-    uint16_t index, limit;          /* `limit` is 0 if there is no holder at `index` */
-    struct sim_model_holder holder; /* the holder at `index` */
+    /* The position of the queried holder, and that holder's limit on simultaneous holders. `limit`
+     * is 0 if there is no such holder. */
+    uint16_t index, limit;
+    struct sim_model_holder holder; /* the queried holder */
 };
 
 /* The holders (by token) or waiters (by owner id) of one key, in order of arrival. */
@@ -69,7 +71,7 @@ struct sim_id_list {
 
 /* What the committed log says about an acquire request. */
 struct sim_acquire {
-    enum sim_fact_kind fact; /* its latest result; 0 if nothing was committed */
+    enum sim_fact_kind fact; /* the acquire's latest result; 0 if nothing was committed */
     uint64_t token;
 };
 
@@ -79,10 +81,10 @@ struct sim_grant {
     uint64_t acquire; /* id of the acquire request; 0 if never granted */
     uint32_t key;
     uint16_t limit;
-    uint32_t lease_ms; /* as of the latest grant or renewal */
+    uint32_t lease_ms; /* lease length of the latest grant or renewal */
     /* The earliest and latest real time at which the current lease can have started. */
     uint64_t lower_us, upper_us;
-    uint64_t due_ms;   /* cluster time when the lease was seen to be over; 0 if not yet */
+    uint64_t due_ms;   /* cluster time when the checker first saw the lease expired, or 0 */
     bool is_delivered; /* the client received the grant */
     bool is_unwanted; /* granted, but the client got TIMEOUT instead because it was disconnecting */
     bool is_release_acked;         /* a client received a successful release response */
@@ -90,7 +92,8 @@ struct sim_grant {
     uint64_t release_us, renew_us; /* when the first release and first renewal were sent, or 0 */
     enum sim_fact_kind end;        /* how the grant ended; 0 while it is held */
     uint64_t end_us;
-    /* When a renewal last succeeded, or 0. The next three fields time the other results. */
+    /* When a renewal last succeeded, or 0. The next three fields hold when a release last failed,
+     * when a renewal last failed, and when an extend-only renewal last had no effect. */
     uint64_t renewed_us;
     uint64_t not_released_us, not_renewed_us, unchanged_us;
 };
@@ -101,15 +104,15 @@ struct sim_observed_node {
     uint32_t node;
     struct lq_replica *replica; /* NULL while the node is down */
     uint64_t started_us;
-    uint64_t serving_us; /* when it began serving clients since its last start; 0 if not yet */
-    uint64_t level_us;   /* when it learned that feature level 2 is active, or 0 */
+    uint64_t serving_us; /* when the node began serving clients after its last start, or 0 */
+    uint64_t level_us;   /* when the node learned that feature level 2 is active, or 0 */
     uint64_t fault_us;   /* time of the latest fault on this node */
     bool had_fault;
     bool is_tainted;    /* its state may have come from a deliberately corrupted node */
     uint64_t index;     /* the entry last applied, or being applied */
-    size_t at;          /* bytes of that entry applied so far */
-    bool is_entry_done; /* that entry has been applied completely */
-    uint64_t commit_index, durable_index; /* as of its latest event loop iteration */
+    size_t at;          /* bytes of entry `index` applied so far */
+    bool is_entry_done; /* entry `index` has been applied completely */
+    uint64_t commit_index, durable_index; /* as of the node's latest event loop iteration */
     unsigned n_iterations;
     /* While the node is the leader: its term, and the real and cluster time when it took over. */
     bool is_leading;
@@ -150,21 +153,21 @@ struct sim_checks {
     struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* used by sim_check_holders.c */
 
     /* ---- sim_check_leases.c */
-    /* lower bound, in real time, on when entries applied from now on were timestamped */
+    /* Every entry applied from now on got its timestamp at or after this real time. */
     uint64_t lower_us;
     uint64_t disturbed_us; /* time of the latest fault, start, stop or election on any node */
     /* when the newest leader last ran its event loop, in real time and in cluster time */
     uint64_t led_us, led_cluster_ms;
     bool is_disturbed; /* `disturbed_us` is set */
     struct sim_batch batch;
-    /* cluster time when an entry last had as many EXPIRE commands as fit */
+    /* The cluster time at which an entry last contained the maximum number of EXPIRE commands. */
     uint64_t batch_cluster_ms;
 
     /* ---- sim_check_nodes.c */
     struct sim_index leaders; /* maps each term to its leader */
     uint64_t term;            /* highest term that had a leader */
-    /* The cluster time from which the leader of `term` can expire leases. This is its election time
-     * until its first entry is applied, and then that entry's timestamp. */
+    /* The cluster time from which the leader of `term` can expire leases: the timestamp of the
+     * leader's first entry or, until that entry is applied, the time of its election. */
     uint64_t term_cluster_ms;
     bool has_term_entry;
 
@@ -237,10 +240,12 @@ void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_leases_command(struct sim_checks *checks, const struct lq_command *command,
                         const struct lq_stamp *stamp);
 
-/* Adds a newly applied command to the size of the current entry and of its EXPIRE batch. */
+/* Adds a newly applied command's size to the size of the current entry. An EXPIRE command also
+ * counts toward the batch of EXPIRE commands that ends the entry. */
 void sim_leases_measure(struct sim_checks *checks, const struct lq_command *command);
 
-/* Checks the timestamp and looks for overdue leases when an entry is first applied completely. */
+/* Checks the entry's timestamp, and checks that no lease is overdue for expiry. Called when the
+ * first node has applied the whole entry. */
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry);
 void sim_leases_end(struct sim_checks *checks);
 
@@ -256,8 +261,8 @@ void sim_nodes_check_durability(const struct sim_observed_node *node);
 /* Checks that an entry, which `node` is the first to apply, is on the disks of a quorum. */
 void sim_nodes_committed(struct sim_observed_node *node, uint64_t index);
 
-/* Returns whether the node must give good service to a client that connected at `us`. That is so if
- * the node was already serving then and has had no recent fault. */
+/* Returns whether the availability checks apply to a client that connected to `node` at time `us`.
+ * They apply if the node was already serving at that time and has had no recent fault. */
 bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us);
 
 #endif

@@ -10,10 +10,11 @@
 #include "sim.h"
 
 enum sim_file_kind {
-    SIM_FILE_SPARE,    /* preallocated file that is not yet a segment */
-    SIM_FILE_SEGMENT,  /* journal (write-ahead log) segment, identified by `number` */
-    SIM_FILE_PART,     /* unfinished snapshot: `number` (its index), `term`, `is_incoming` */
-    SIM_FILE_SNAPSHOT, /* complete snapshot: `number` (its index), `term` */
+    SIM_FILE_SPARE,   /* preallocated file that is not yet a segment */
+    SIM_FILE_SEGMENT, /* journal (write-ahead log) segment, identified by `number` */
+    /* unfinished snapshot, identified by `number` (its log index), `term` and `is_incoming` */
+    SIM_FILE_PART,
+    SIM_FILE_SNAPSHOT, /* complete snapshot, identified by `number` (its log index) and `term` */
 };
 
 struct sim_file {
@@ -37,7 +38,7 @@ struct sim_node;
 struct sim_io_worker {
     struct sim_disk *disk;
     struct lq_list ops;
-    uint64_t event; /* completion event of the first request; 0 if idle */
+    uint64_t event; /* the simulator event that will complete the first of `ops`; 0 if idle */
 };
 
 struct sim_disk {
@@ -50,7 +51,9 @@ struct sim_disk {
     uint32_t latency_us; /* typical latency of a write */
     uint64_t stalled_until_us;
     bool is_full;
-    bool has_failed[2]; /* the local [0] or incoming [1] snapshot ran out of space */
+    /* Whether writing a snapshot ran out of space: [0] for this node's own snapshot, [1] for one
+     * that it is receiving. */
+    bool has_failed[2];
 };
 
 void sim_disk_init(struct sim_disk *disk, struct sim_node *node);

@@ -66,8 +66,9 @@ static void finish(struct sim *sim)
     }
 }
 
-/* Partitions a random peer, so that it does not see the node restart after its disk is copied. This
- * needs at least five voters, so that the peer and the rolled-back node do not form a quorum. */
+/* Partitions a random peer from the cluster, so that the peer never learns of the restart of `node`
+ * that the rollback will erase. This needs at least five voters, so that the peer and the
+ * rolled-back node do not form a quorum. */
 static void set_one_apart(struct sim *sim, const struct sim_node *node, size_t n_voters)
 {
     struct sim_node *other = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
@@ -135,7 +136,8 @@ static void roll_back(struct sim *sim, struct sim_node *node)
         node->detected_by[id] = has_index(&sim->nodes[id], rollback->open_index, 0);
     }
     sim_network_set_zone(sim, node->id, SIM_ZONE_APART);
-    /* restart until the boot number that the rollback erased is too old to appear in HELLO */
+    /* Usually restart the node so many times that its HELLO, which describes only recent boots, no
+     * longer covers the boot that the rollback erased. */
     if (sim_percent(sim, 70)) {
         sim_restarts_begin(node, RESTARTS_MAX, rollback->later_boot + NEAR_BOOTS);
     } else {
@@ -202,8 +204,8 @@ void sim_rollback_inject(struct sim *sim)
                                             .rollback = {.step = SIM_ROLLBACK_COPYING,
                                                          .node = node->id,
                                                          .end_us = sim->now_us + GIVE_UP_US}};
-    /* Restart in isolation first, so that no peer has seen the last boot number on the copied disk.
-     */
+    /* Sometimes restart the node in isolation before its disk is copied. The copy then ends with a
+     * boot number that no peer has seen. */
     if (sim_percent(sim, 30)) {
         sim_restarts_alone(node, 2);
     }

@@ -59,7 +59,7 @@ uint64_t sim_lag_us(const struct sim *sim, uint32_t node)
     return 0;
 }
 
-/* Returns options under which a single EXPIRE command fills a batch. */
+/* Returns replica options under which a log entry has room for only one EXPIRE command. */
 const struct lq_replica_options *sim_replica_options(const struct sim *sim)
 {
     static const struct lq_replica_options options = {.segment_bytes = 1 << 20,
@@ -94,7 +94,8 @@ bool sim_node_is_expected(const struct sim *sim, uint32_t node)
     return true;
 }
 
-/* The real check inspects replica internals, which the stubs do not have. */
+/* A stub that does nothing. The real function inspects replica internals, which the stub replicas
+ * do not have. */
 void sim_nodes_check_durability(const struct sim_observed_node *node)
 {
     (void)node;

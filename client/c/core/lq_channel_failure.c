@@ -83,7 +83,8 @@ void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, stru
 
 /* ---- Servers that are not ready. */
 
-/* Assigns to a suspended channel all queued requests whose next frame is of type `step`. */
+/* Moves every queued request whose next frame has the opcode `step` to `channel`, a connection that
+ * is suspended because its server is not ready. */
 static void assign_step(struct lq_core *core, struct lq_channel *channel, enum lq_op step)
 {
     struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON], *at = queue->next;
@@ -118,9 +119,10 @@ static void suspend(struct lq_core *core, struct lq_channel *channel, uint64_t n
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* Suspends the other channels to the same address. This is skipped if the client has only one
- * address, because that may be a load balancer for several servers. One idle suspended channel per
- * address is enough, so `channel` is closed if it would be the second. */
+/* Suspends the other channels to the address of `channel`, whose server is not ready. This is
+ * skipped if the client has only one address, because that may be a load balancer for several
+ * servers. One idle suspended channel per address is enough, so `channel` is closed if it would be
+ * the second. */
 static void suspend_siblings(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_list *at = core->open.next;
@@ -229,8 +231,9 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
 
 /* ---- Servers that are too old. */
 
-/* Returns another address that may have a newer server, or SIZE_MAX. A client with auto-renewed
- * locks stays with its current server, because the search could outlast a lease. */
+/* Returns another address whose server may run a newer release, or SIZE_MAX if there is none. A
+ * client with auto-renewed locks stays with its current server, because the search could outlast a
+ * lease. */
 static size_t newer_address(const struct lq_core *core, uint64_t now_ms)
 {
     const struct lq_dial *dial = &core->dial;
@@ -265,14 +268,15 @@ void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
         }
     }
     if (next != SIZE_MAX) {
-        /* assume that this server is too old until its handshake shows otherwise */
+        /* Assume that the next server is also too old, until its handshake shows otherwise. */
         core->old_ms[next] = now_ms;
         lq_dial_try(&core->dial, next);
         lq_channel_pool_stop_dialing(core);
         if (core->common != NULL) {
             lq_channel_pool_drain(core, core->common, now_ms);
         }
-        /* This also drains the channels for waiting acquires that lead to the previous address. */
+        /* This call also drains the channels that carry waiting acquires to the previous address.
+         */
         lq_channel_pool_assign(core);
     }
 }

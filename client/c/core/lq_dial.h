@@ -23,10 +23,10 @@
 struct lq_dial {
     size_t n;                             /* number of addresses, indexed from 0 */
     size_t at;                            /* the current address, in use or next to be tried */
-    size_t failed;                        /* number of addresses that failed in this round */
+    size_t failed;                        /* failures in the current pass over the addresses */
     uint64_t failures;                    /* total number of failures */
     uint64_t failed_in[LQ_ADDRESSES_MAX]; /* value of `failures` at each address's last failure */
-    uint64_t attempt;                     /* sequence number of the current attempt */
+    uint64_t attempt;                     /* increases with each new attempt to connect */
     bool is_proven;         /* a connection to the current address has become usable */
     int direction;          /* order of trying addresses: negative is backwards, 0 is undecided */
     uint64_t not_before_ms; /* when the current backoff ends */
@@ -40,8 +40,9 @@ void lq_dial_init(struct lq_dial *dial, size_t n_addresses, uint64_t random);
 /* Replaces the addresses. A backoff in progress continues. */
 void lq_dial_set(struct lq_dial *dial, size_t n_addresses);
 
-/* Decides at random, once, whether addresses are tried forwards or backwards. The clients of a dead
- * server thus spread over two other servers. */
+/* Decides at random, once, whether the address list is traversed forwards or backwards. When a
+ * server dies, its clients then move to both of its neighbors in the list instead of all to the
+ * same one. */
 void lq_dial_choose_direction(struct lq_dial *dial);
 
 /* Returns the address after the current one. */
@@ -53,14 +54,15 @@ void lq_dial_restart(struct lq_dial *dial);
 /* Records that a connection to the current address is ready for requests. */
 void lq_dial_connected(struct lq_dial *dial);
 
-/* Records a failure of the current address and advances to the next. Returns true if this completed
- * a round and started a backoff. */
+/* Records a failure of the current address and advances to the next. Returns true if all addresses
+ * have now failed in turn, which starts a backoff. */
 bool lq_dial_failed(struct lq_dial *dial, uint64_t now_ms);
 
-/* Records a failure of a previously used address, without changing the current one. */
+/* Records a failure of `address`, which was used earlier. The current address does not change. */
 void lq_dial_failed_at(struct lq_dial *dial, size_t address);
 
-/* Returns whether every address has failed since `dial->failures` had the value `failures`. */
+/* Returns whether every address has failed since an earlier moment. `failures` is the value that
+ * `dial->failures` had at that moment. */
 bool lq_dial_all_failed(const struct lq_dial *dial, uint64_t failures);
 
 /* Advances to the next address if `address` is the current one and there is another. Returns

@@ -1,5 +1,5 @@
-/* Applies responses to requests, completes requests, and keeps late grants from reaching the
- * caller. */
+/* Applies responses to requests and completes the requests. A grant that arrives too late is not
+ * returned to the caller. */
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
@@ -38,7 +38,8 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
 void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
                            uint64_t token, uint64_t now_ms)
 {
-    /* A leaked long lease could block other clients for hours, so try for longer. */
+    /* An unreleased long lease could block other clients for hours, so its release is retried for
+     * longer. */
     bool is_long = acquire->lease_ms > LQ_LEASE_AT_ONCE_MS;
     uint64_t max_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_TRANSPORT_MS;
     uint64_t until_ms =
@@ -78,13 +79,15 @@ static bool is_long(const struct lq_operation *request)
     return request->lease_ms > LQ_LEASE_AT_ONCE_MS;
 }
 
-/* Returns whether the grant may still be delivered to the caller. */
+/* Returns whether a grant may still be returned to the caller: neither the request's deadline nor
+ * the lease has expired. */
 static bool is_in_time(const struct lq_operation *request, uint64_t now_ms)
 {
     return now_ms < request->deadline_ms && now_ms < request->outcome.ends_ms;
 }
 
-/* Returns the conservative expiry of the lease, counted from when the current frame was sent. */
+/* Returns a conservative estimate of when the lease expires, counted from when the request's latest
+ * frame was sent. */
 static uint64_t lease_end(const struct lq_operation *request)
 {
     return request->encoded_ms + lq_renewal_plan_safe_ms(request->requested_ms);
@@ -130,7 +133,8 @@ void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request
 {
     if (!is_in_time(request, now_ms)) {
         lq_operation_reject_late_grant(core, request, now_ms);
-    } else if (is_long(request)) { /* the caller needs more than the initial one-minute lease */
+        /* the initial one-minute lease was not extended, and is too short */
+    } else if (is_long(request)) {
         release_grant(core, request, request->outcome.token, now_ms);
         lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
     } else {
@@ -145,7 +149,7 @@ void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint6
         bool in_time = is_in_time(request, now_ms) || LQ_PLANTED(LQ_PLANT_CLIENT_NO_GATE);
         request->outcome.result = in_time ? LOQUET_ACQUIRED : LOQUET_INDETERMINATE;
         request->outcome.why = in_time ? LQ_WHY_NOTHING : LQ_WHY_LATE;
-        if (!in_time) { /* the "release a late grant" rule */
+        if (!in_time) { /* a grant that is too late for the caller must be released */
             release_grant(core, request, request->outcome.token, now_ms);
             request->outcome.ends_ms = 0;
         }
@@ -247,9 +251,9 @@ static void ends_later(struct lq_core *core, struct lq_operation *request, uint6
     lq_operation_start(core, request, LQ_OP_RENEW, request->step_by_ms);
 }
 
-/* Queues the actual acquire, after the servers have confirmed that they allow its long lease. That
- * check renews token 0, which no client holds, so any response other than FAILED means that the
- * length is allowed. */
+/* Queues the actual acquire, after a preliminary request has confirmed that the servers allow its
+ * long lease. The preliminary request renews token 0, which no client holds, with that lease
+ * length. Any response other than FAILED means that the length is allowed. */
 static void lease_allowed(struct lq_core *core, struct lq_operation *request)
 {
     request->n_refused = 0;

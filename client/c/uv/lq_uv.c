@@ -35,9 +35,9 @@ static void on_socket(uv_poll_t *poll, int status, int events)
     (void)events;
     if (socket->link != NULL) {
         if (status < 0) {
-            /* The connection broke, and libuv has stopped watching it. Reading returns any earlier
-             * data before the error, so restart the watcher to get the error on a later iteration.
-             */
+            /* The connection broke, and libuv has stopped watching it. A read may still return
+             * buffered data before it reports the error. Restart the watcher, so that a later loop
+             * iteration reads the error. */
             LQ_CHECK(uv_poll_start(poll, socket->wanted, on_socket) == 0);
         }
         lq_driver_ready(socket->link);
@@ -200,7 +200,8 @@ static void end(struct loquet_uv *client)
     loquet_uv_closed_fn *on_closed = client->on_closed;
     void *context = client->context;
 
-    if (lq_uv_is_inherited(client)) { /* expire all requests, since no response will arrive */
+    /* In a forked child no response will arrive, so expire all requests. */
+    if (lq_uv_is_inherited(client)) {
         lq_core_tick(client->driver.cluster.core, client->close_by_ms);
     }
     while (client->n_waits > 0) {

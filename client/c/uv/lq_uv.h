@@ -34,7 +34,7 @@ struct loquet_uv {
     uv_idle_t idle; /* keeps the loop from blocking while work is scheduled */
     uv_check_t check;
     int alarm_fd;
-    uint64_t alarm_ms;  /* the time that the alarm is set to */
+    uint64_t alarm_ms;  /* when the timer `alarm_fd` is set to fire */
     unsigned n_handles; /* number of handles that are not closed yet */
     unsigned n_waits;   /* number of requests whose callback has not run */
     bool closing, handles_closing, turning;
@@ -61,11 +61,12 @@ struct loquet_uv_wait {
     struct lq_list in_ticket, in_refused;
     uint32_t lease_ms;
     uint64_t began_ms, began_us;
-    bool is_legacy; /* from an API function of 0.1.0, which never returns LOQUET_DENIED */
+    bool is_legacy; /* started by a 0.1.0 API function, so it must not return LOQUET_DENIED */
     bool measuring; /* this is the second, timed ping */
     struct loquet_why why;
-    struct lq_holder *holder;         /* receives the holder from the core; NULL if not wanted */
-    struct loquet_holder *ret_holder; /* the caller's struct for the holder of a failed acquire */
+    struct lq_holder *holder; /* receives the holder from the core; NULL if not wanted */
+    /* If an acquire fails, the lock's holder is reported to the caller here. */
+    struct loquet_holder *ret_holder;
     loquet_uv_acquired_fn *on_acquired;
     loquet_uv_done_fn *on_done;
     loquet_uv_alive_fn *on_alive;
@@ -94,7 +95,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
 /* Marks an auto-renewed ticket as lost, and runs its callback. */
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss);
 
-/* Creates a ticket with an unknown lease. */
+/* Creates a ticket (the handle of a held lock) whose lease length and expiry are not known yet. */
 struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *key, size_t key_len,
                                           uint64_t token);
 

@@ -6,7 +6,8 @@
 
 enum lq_init_verdict {
     LQ_INIT_GO,
-    LQ_INIT_WAIT,   /* an initial member is unreachable or still listening for peers */
+    /* An initial member is unreachable, or is still listening for signs of an existing cluster. */
+    LQ_INIT_WAIT,
     LQ_INIT_REFUSE, /* the problem will not go away by waiting */
 };
 

@@ -13,11 +13,13 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A server without a leader takes this long to reject an acquire without a wait, and the full wait
- * to reject other acquires. A rejection that arrives sooner must come from a leader. */
+/* A server without a leader rejects an acquire only after a delay: this long if the acquire has no
+ * wait time, and otherwise its full wait time. A rejection that arrives sooner must therefore come
+ * from a leader. */
 #define LEADERLESS_WAIT_MS 1000
 
-/* A server that can commit responds within this time, which is longer than an election. */
+/* A server that can commit log entries responds within this time, which is longer than an election.
+ */
 #define DECISION_MS 1500
 
 /* Returns true if the server at `address` can commit. The check releases token 0, which no client
@@ -25,7 +27,7 @@
  * leader. */
 static bool can_commit(const struct lq_driver *driver, const char *key, size_t address)
 {
-    static struct lq_driver other; /* a second client that connects only to that server */
+    static struct lq_driver other; /* a second client that connects only to `address` */
     struct lq_endpoints endpoints = driver->cluster.endpoints;
     struct lq_held_lock probe_lock = {.key_len = (uint32_t)strlen(key)};
     struct lq_operation_outcome outcome;
@@ -38,7 +40,7 @@ static bool can_commit(const struct lq_driver *driver, const char *key, size_t a
     lq_cluster_set_tls(&other.cluster, driver->cluster.tls);
     outcome = lq_blocking_release(&other, &probe_lock, DECISION_MS);
     lq_driver_drop(&other);
-    other.cluster.tls = NULL; /* borrowed from `driver` */
+    other.cluster.tls = NULL; /* the TLS settings belong to `driver`, so do not free them here */
     lq_driver_done(&other);
     return outcome.result == LOQUET_NOT_HELD;
 }
@@ -183,15 +185,15 @@ static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_dri
         cli->arguments[0], why.text, lease);
 }
 
-/* Returns true if every release supports this duration, that is, whole seconds that fit in one
- * byte. */
+/* Returns true if the protocol of every release can express this duration: it must be a whole
+ * number of seconds that fits in one byte. */
 static bool fits_original_protocol(uint32_t time_ms)
 {
     return time_ms % 1000 == 0 && time_ms <= LOQUET_LEASE_MAX * 1000;
 }
 
-/* Returns the text to append to "was not acquired". It names the option that the servers cannot
- * honor. */
+/* Returns the text to append to the message "was not acquired". The text names the command-line
+ * option that the servers cannot honor. */
 static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
 {
     if (why == LQ_WHY_NO_PERMISSION) {

@@ -20,8 +20,8 @@ enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struc
                                            const struct lq_operation_outcome *outcome,
                                            const char *what);
 
-/* Reports that no server could decide the request. `what` starts the message, as in "release was
- * not performed". */
+/* Reports that the request failed because no server was available to execute it. `what` starts the
+ * message, as in "release was not performed". */
 enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_driver *driver,
                                       const struct lq_operation_outcome *outcome, const char *what);
 

@@ -94,13 +94,13 @@ static void follow_stop(struct lq_frontend *frontend, int number)
         return;
     }
     if (frontend->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
-        return; /* not job control, so leave the command stopped and keep the lock */
+        return; /* the stop was not job control, so leave the command stopped and keep the lock */
     }
     lq_tty_take_back(&frontend->tty);
     if (!stop_ourselves(frontend, number == SIGSTOP ? SIGTSTP : number) &&
         is_tty_access_signal(number)) {
-        /* Our group is orphaned and cannot stop. Send SIGHUP, as the kernel does, so
-         * that the command is not stopped and continued forever. */
+        /* Our process group is orphaned and cannot be stopped. Send the command SIGHUP, as the
+         * kernel would. Otherwise the command would stop and be continued in an endless loop. */
         forward_signal(frontend, SIGHUP);
     }
     if (had_terminal || is_tty_access_signal(number)) {
@@ -130,7 +130,8 @@ static bool kill_rest(const struct lq_frontend *frontend)
     return frontend->run->had_children ? no_group : reaped < 0 && errno == ECHILD;
 }
 
-/* Releases the lock, or keeps it for the rest of --keep-at-least. */
+/* Releases the lock. If the --keep-at-least period has not ended, renews the lock for the remaining
+ * time instead. */
 static void give_up_lock(struct lq_frontend *frontend)
 {
     struct lq_run *run = frontend->run;

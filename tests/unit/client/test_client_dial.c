@@ -112,7 +112,8 @@ START_TEST(stale_idle_connection_is_not_a_failure)
     ck_assert_uint_eq(outcome.address, channel->address);
     (void)submit(LQ_GOAL_RELEASE, 2000);
     frame = written(channel, 2000);
-    /* This is not a failure of the address, because the idle connection may have died long ago. */
+    /* Losing this connection does not count against the address, because the connection was idle
+     * and may have died long ago. */
     lq_core_lost(core, channel, 2000, LQ_WHY_EOF, 0);
     ck_assert_uint_eq(dial(2000)->address, channel->address);
     (void)frame;
@@ -175,9 +176,10 @@ START_TEST(waits_follow_to_the_other_address)
     /* the response is slow, so the client switches to the other address */
     lq_core_tick(core, 2000);
     ck_assert_uint_ne(connect_now(2000)->address, old->address);
-    (void)acquire(60000, 30, 2001); /* `old` has room, but leads to the previous address */
+    /* `old` could take this acquire, but is connected to the previous address. */
+    (void)acquire(60000, 30, 2001);
     ck_assert_uint_ne(dial(2001)->address, old->address);
-    answer(old, frame, 'A', 2002); /* acquires already waiting there still complete */
+    answer(old, frame, 'A', 2002); /* an acquire already waiting on `old` is still granted (A) */
     expect(LOQUET_ACQUIRED, 2002);
     ck_assert(!lq_core_is_open(old));
 }
@@ -194,7 +196,7 @@ START_TEST(each_request_gets_a_full_round)
     params.redial_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
-    expect_nothing(1000); /* this request has seen only one of three addresses fail */
+    expect_nothing(1000); /* the release has seen only one of the three addresses fail */
     for (int i = 0; i < 2; i++) {
         expect_nothing(1020);
         lq_core_lost(core, dial(1020), 1020, LQ_WHY_DIAL, 111);
@@ -218,7 +220,7 @@ START_TEST(addresses_are_replaced)
     ck_assert_uint_eq(closed(), 1); /* the dial in progress is aborted */
     other = dial(1001);
     ck_assert_uint_eq(other->address, 0);
-    answer(channel, frame, 'T', 1002); /* the open channel stays usable */
+    answer(channel, frame, 'T', 1002); /* the open channel still delivers a response (TIMEOUT) */
     expect(LOQUET_TIMEOUT, 1002);
     ck_assert_uint_eq(outcome.address, SIZE_MAX); /* the old address is no longer in the list */
 }
@@ -283,7 +285,8 @@ START_TEST(idle_connection_to_previous_address)
     (void)written(other, 2002);
     (void)acquire(60000, 30, 2003);
     (void)written(connect_now(2003), 2003);
-    ck_assert_uint_gt(lq_core_due_ms(core), 0); /* a timer is due, but there is no pending output */
+    /* 0 would mean that output is pending; here only a timer is due. */
+    ck_assert_uint_gt(lq_core_due_ms(core), 0);
     ck_assert_uint_le(lq_core_due_ms(core), 2003);
     lq_core_tick(core, 2003);
     ck_assert(!lq_core_is_open(idle));

@@ -37,7 +37,7 @@
 #ifdef LOQUET_PLANTED
 #endif
 
-/* The number of rounds per unit of LQ_SEEDS. */
+/* The number of simulation runs (rounds) is LQ_SEEDS times this value. */
 #define ROUNDS 100
 
 static uint64_t seen[LOQUET_ALIVE + 1];
@@ -91,7 +91,7 @@ static void take_outcomes(void)
     }
 }
 
-/* ---- One iteration of the driver. */
+/* ---- One event loop iteration of the simulated I/O driver. */
 
 static void waste_time(void)
 {
@@ -134,7 +134,7 @@ static void turn(void)
     }
 }
 
-/* ---- Callers. */
+/* ---- The simulated application, which submits requests to the client. */
 
 static struct call *new_call(enum lq_goal goal)
 {
@@ -166,7 +166,7 @@ static void begin_acquire(void)
     call->params.key_len = strlen(model_keys[call->key]);
     call->params.lease_ms = 1000 * (1 + (uint32_t)below(3));
     call->params.wait_ms = chance(3) ? 0 : 1 + (uint32_t)below(chance(4) ? 30 : 3500);
-    if (chance(4)) { /* parameters that an ACQUIRE frame cannot express */
+    if (chance(4)) { /* use parameters that need a newer frame type than ACQUIRE */
         call->params.limit = 1 + (uint16_t)below(3);
         call->params.lease_ms =
             (uint32_t[]){1000, 1500, 2999, 300000, MODEL_LEASE_MAX + 1}[below(5)];
@@ -241,7 +241,7 @@ static void act(void)
     }
 }
 
-/* ---- Rounds. */
+/* ---- Running one simulation (a round) from start to shutdown. */
 
 static void pass_time(void)
 {

@@ -22,7 +22,8 @@ static const struct {
     {"10.0.0.7", "web-3/4711 deploy", "10.0.0.7 web-3/4711 deploy"},
     {"2001:db8::7", "web-3", "2001:db8::7 web-3"},
     {"", "", ""},
-    {"", "10.0.0.1", "? 10.0.0.1"}, /* the client's part is never the first word */
+    /* The first word is reserved for what the server knows, so a client cannot forge it. */
+    {"", "10.0.0.1", "? 10.0.0.1"},
     {"a name", "b", "a_name b"},
     /* Any run of whitespace becomes one space, and both ends are trimmed. */
     {"x", "  a   b  ", "x a b"},
@@ -78,7 +79,7 @@ START_TEST(long_names_are_truncated)
     }
     ck_assert_uint_eq(make("10.0.0.7", claim, 1023), LQ_NAME_MAX - 1);
     for (size_t i = 0; i + 3 <= sizeof claim; i += 3) {
-        memcpy(claim + i, "x\u0301", 3); /* this has no composed form */
+        memcpy(claim + i, "x\u0301", 3); /* NFC has no composed form for this pair */
     }
     ck_assert_uint_eq(make("10.0.0.77", claim, 1023), 10 + 189);
     ck_assert_mem_eq(name + 10 + 186, "x\u0301", 3);

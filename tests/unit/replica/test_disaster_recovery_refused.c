@@ -3,7 +3,7 @@
 #include "lq_mem.h"
 #include "support/disaster_recovery_rig.h"
 
-/* ---- Options. */
+/* ---- Invalid options. */
 
 START_TEST(bad_options)
 {
@@ -35,7 +35,7 @@ START_TEST(bad_options)
 }
 END_TEST
 
-/* ---- Disks. */
+/* ---- Unsuitable disks. */
 
 START_TEST(blank_disks)
 {
@@ -124,7 +124,8 @@ START_TEST(recovery_from_a_standby_warns)
     recovery = read_disk(CLUSTER, &old.files, NULL, LQ_RECOVERY_GOOD);
     ck_assert(lq_disaster_recovery_recover(recovery, &options, &result));
     ck_assert_ptr_nonnull(strstr(result.text, "not a voter"));
-    /* Removing a node already dropped its waiter, so recovery drops one fewer. */
+    /* In case 0 the node was removed from the cluster, which already dropped its waiter. Recovery
+     * then has one waiter to drop instead of two. */
     ck_assert_uint_eq(result.dropped, _i == 0 ? 1 : 2);
     lq_recovery_free(recovery);
     lq_disaster_recovery_done(&result);
@@ -132,7 +133,7 @@ START_TEST(recovery_from_a_standby_warns)
 }
 END_TEST
 
-/* ---- Backups. */
+/* ---- Unsuitable backups. */
 
 static void check_not_restored(const uint8_t *bytes, size_t len, const char *why)
 {
@@ -207,7 +208,7 @@ START_TEST(impossible_backups)
 }
 END_TEST
 
-/* ---- lq_replay in isolation. */
+/* ---- Replaying log entries (lq_replay) without a disaster recovery. */
 
 static size_t n_reported;
 

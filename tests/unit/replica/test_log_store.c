@@ -123,7 +123,7 @@ START_TEST(one_batch_is_in_flight)
     lq_store_run(&store, now_ms);
     takes(LQ_EFFECT_ALLOCATE);
     ck_assert_uint_eq(effect.len, SEGMENT_BYTES);
-    lq_store_run(&store, now_ms); /* does not repeat the effect */
+    lq_store_run(&store, now_ms); /* must not request the allocation again */
     takes_nothing();
     begin_segment();
     takes(LQ_EFFECT_WRITE);
@@ -195,7 +195,7 @@ START_TEST(a_write_of_replaced_entries_is_not_reported)
     }
     run();
     (void)put_term(2);
-    (void)put(4, 2, 10); /* while entries 1 to 6 are in flight */
+    (void)put(4, 2, 10); /* replaces entry 4 while entries 1 to 6 are being written */
     ck_assert_uint_eq(finish(), 3);
     run();
     (void)put(5, 2, 10);
@@ -225,7 +225,8 @@ START_TEST(the_lowest_of_several_replacements_counts)
 }
 END_TEST
 
-/* The replacing entry is itself still waiting for space in a batch. */
+/* An entry that replaces an earlier one takes effect on the durable index even while the new entry
+ * waits for space in a batch. */
 START_TEST(a_replacement_that_waits_counts)
 {
     (void)put_term(1);
@@ -259,7 +260,7 @@ START_TEST(a_log_restart_invalidates_earlier_writes)
     position = lq_store_put(
         &store, &(struct lq_journal_record){.kind = LQ_JOURNAL_RESTART, .index = 4, .term = 5});
     (void)put(5, 5, 10);
-    ck_assert_uint_le(finish(), 4); /* at most the snapshot's index */
+    ck_assert_uint_le(finish(), 4); /* the durable index must not exceed the snapshot's index */
     ck_assert_uint_lt(lq_store_durable(&store), position);
     run();
     ck_assert_uint_eq(finish(), 5);
@@ -320,7 +321,7 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
     effect.write = (struct lq_journal_write){0};
     (void)lq_store_written(&store);
     lq_store_trim(&store, 1);
-    takes_nothing(); /* the log is kept from index 1 on */
+    takes_nothing(); /* no deletion, because the log is still needed from index 1 on */
     for (uint64_t number = 1; number <= 4; number++) {
         lq_store_trim(&store, last + 1);
         takes(LQ_EFFECT_DELETE);
@@ -334,7 +335,7 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
 }
 END_TEST
 
-/* The old segment must stay, because its closing record (the seal) has yet to be written. */
+/* The old segment must not be deleted before its trailer (the seal) has been written. */
 START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
 {
     uint64_t last;
@@ -347,7 +348,7 @@ START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
     lq_store_trim(&store, last + 1);
     takes(LQ_EFFECT_DELETE);
     lq_store_deleted(&store);
-    while (true) { /* until a third segment is needed */
+    while (true) { /* append entries until a third segment is needed */
         (void)put(++last, 1, 900);
         lq_store_run(&store, now_ms);
         LQ_FAST_ASSERT(take());
@@ -378,7 +379,7 @@ END_TEST
 /* ---- Random operations, checked against a model. */
 
 struct model {
-    uint64_t positions[2000]; /* by index: journal position of the current entry */
+    uint64_t positions[2000]; /* for each log index, the journal position of its latest entry */
     uint64_t terms[2000];
     uint64_t base, last, term;
 };
@@ -391,7 +392,8 @@ static void put_one(struct model *model, struct lq_rand *rand)
         (void)put_term(++model->term);
     } else if (lq_rand_below(rand, 60) == 0) {
         uint64_t above = model->last > model->base ? model->last - model->base : 1;
-        model->base += 1 + lq_rand_below(rand, above + 4); /* within the log or past its end */
+        /* Choose a snapshot index within the log or past its end. */
+        model->base += 1 + lq_rand_below(rand, above + 4);
         model->last = model->base;
         (void)put_term(++model->term);
         (void)lq_store_put(&store, &(struct lq_journal_record){.kind = LQ_JOURNAL_RESTART,

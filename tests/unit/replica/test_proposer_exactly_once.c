@@ -63,8 +63,8 @@ START_TEST(the_local_table_responds_if_outcomes_are_lost)
 }
 END_TEST
 
-/* A new leader drops commands until it is ready, and then requests them again. The other nodes
- * resend at once, instead of waiting for their retry timer. */
+/* A new leader drops forwarded commands until it is ready, and then asks the followers to resend
+ * them. The followers resend at once, instead of waiting for their retry timer. */
 START_TEST(commands_are_resent_when_a_new_leader_requests_them)
 {
     struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);
@@ -141,7 +141,8 @@ static enum lq_nodes_fate drop_one_submit(uint32_t from, uint32_t to,
     return LQ_NODES_PASS;
 }
 
-/* The leader detects the gap and requests a resend from there. */
+/* A later command shows the leader that a sequence number is missing, so the leader requests a
+ * resend from that number. */
 START_TEST(a_lost_command_is_requested_again_at_once)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -157,7 +158,8 @@ START_TEST(a_lost_command_is_requested_again_at_once)
 }
 END_TEST
 
-/* No later command reveals the gap, so the retry timer must resend the command. */
+/* The lost command is the last one, so the leader cannot notice a missing sequence number. The
+ * sender's retry timer must resend the command. */
 START_TEST(a_lost_last_command_comes_again_after_a_while)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);

@@ -59,7 +59,7 @@ static struct file write_file(const struct lq_buffer *state, size_t piece_max, u
         lq_snapfile_add(writer, piece, len, &out);
         lq_free(piece);
         lq_buffer_add(&file.bytes, out.bytes, out.len);
-        out.len = 0; /* as a caller that drains the output would */
+        out.len = 0; /* drain the output, as a real caller would */
         at += len;
     }
     lq_snapfile_end(writer, &file.bytes, &file.total, &file.check);
@@ -222,12 +222,12 @@ START_TEST(forged_headers_are_refused)
     ck_assert_int_eq(forged_head(&file, 4, 2), LQ_SNAPFILE_VERSION);
     ck_assert_int_eq(forged_head(&file, 5, 1), LQ_SNAPFILE_HEADER);
     ck_assert_int_eq(forged_head(&file, 7, 1), LQ_SNAPFILE_HEADER);
-    ck_assert_int_eq(forged_head(&file, 15, 9), LQ_SNAPFILE_OK); /* another cluster id */
+    ck_assert_int_eq(forged_head(&file, 15, 9), LQ_SNAPFILE_OK); /* any cluster id is accepted */
     ck_assert_int_eq(forged_head(&file, 40, 1), LQ_SNAPFILE_HEADER);
     ck_assert_int_eq(forged_head(&file, 42, 0x0F), LQ_SNAPFILE_SHORT);
-    ck_assert_int_eq(forged_head(&file, 44, 2), LQ_SNAPFILE_HEADER);   /* members: format */
-    ck_assert_int_eq(forged_head(&file, 45, 3), LQ_SNAPFILE_HEADER);   /* members: count */
-    ck_assert_int_eq(forged_head(&file, 61, ' '), LQ_SNAPFILE_HEADER); /* members: address */
+    ck_assert_int_eq(forged_head(&file, 44, 2), LQ_SNAPFILE_HEADER);   /* member list's format */
+    ck_assert_int_eq(forged_head(&file, 45, 3), LQ_SNAPFILE_HEADER);   /* number of members */
+    ck_assert_int_eq(forged_head(&file, 61, ' '), LQ_SNAPFILE_HEADER); /* a member's address */
     lq_buffer_done(&file.bytes);
 }
 END_TEST
@@ -290,8 +290,8 @@ START_TEST(frames_that_are_not_ours_are_refused)
 }
 END_TEST
 
-/* A decompression bomb allocates memory only up to the limit, and none at all if its trailer states
- * the real size. */
+/* Reading a decompression bomb allocates no more memory than the size limit. If the file's trailer
+ * states the real size, the reader allocates nothing. */
 START_TEST(a_bomb_stops_at_the_limit)
 {
     size_t len = 64 << 20;

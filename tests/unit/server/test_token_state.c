@@ -1,5 +1,6 @@
-/* Tests a standalone server's persistent token state, without a disk: the file format, the first
- * token of a run, and when the limit is raised. */
+/* Tests the state that keeps a standalone server's fencing tokens increasing across restarts: the
+ * file format, the first token after a start, and when more tokens are reserved. No disk is used.
+ */
 #include "lq_test.h"
 #include "lq_token_state.h"
 
@@ -45,14 +46,16 @@ START_TEST(a_clock_that_was_set_back)
 {
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW - HOUR), 2 * HOUR);
     ck_assert_uint_eq(first, NOW + 1);
-    /* While the clock stays behind, every later start reports it too. */
+    /* While the clock stays behind the stored time, every later start also reports the difference.
+     */
     ck_assert_uint_eq(begin_after(next.last, next.clock_us, NOW - HOUR / 2), HOUR + HOUR / 2);
     ck_assert_uint_eq(begin_after(NOW, NOW, 0), NOW); /* the clock was reset to 1970 */
 }
 END_TEST
 
-/* A killed server leaves a reserved token limit that is ahead of the clock. The next start must not
- * report that as a clock error. */
+/* Tokens are derived from the wall clock and reserved in advance. After a kill, the highest
+ * reserved token is therefore ahead of the clock. The next start must not report this as a clock
+ * error. */
 START_TEST(a_start_right_after_a_kill)
 {
     (void)begin_after(0, 0, NOW);

@@ -186,7 +186,8 @@ START_TEST(error_cancels_waiting_acquires_silently)
     lq_rig_send(b, "?", 1);
     lq_rig_send_text(b, "P 2; R 1 k");
     lq_rig_go(rig);
-    LQ_RECEIVES(b, "P 1; T 6 k; E 1"); /* only the acquire without a wait gets TIMEOUT */
+    /* only acquire 6, which has no wait time, gets TIMEOUT (T) */
+    LQ_RECEIVES(b, "P 1; T 6 k; E 1");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 1);
@@ -213,8 +214,8 @@ START_TEST(broken_with_half_a_frame)
 }
 END_TEST
 
-/* Requests received just before the connection breaks are still executed, but waits are canceled
- * and grants are released. */
+/* Requests received just before the connection breaks are still executed. Afterwards, the client's
+ * waiting acquires are canceled and its undelivered grants are released. */
 START_TEST(broken_before_the_iteration)
 {
     struct lq_rig_bytes bytes = {0};
@@ -288,7 +289,8 @@ START_TEST(broken_while_ending)
     ck_assert_int_eq(lq_session_action(b->session), LQ_SESSION_ACTION_CLOSE);
     lq_rig_break(b);
     lq_rig_go(rig);
-    ck_assert_uint_eq(lq_rig_counts(rig).keys, 1); /* j was released */
+    /* the undelivered grant of key "j" was released */
+    ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -349,7 +351,7 @@ START_TEST(stop_after_requests)
     lq_hub_stop(rig->hub);
     lq_rig_go(rig);
     LQ_RECEIVES(b, "A 2 3 j; R 1 k; A 3 2 k; N 7 k; E 6");
-    LQ_RECEIVES(c, ""); /* no ERROR, because c's EOF came first */
+    LQ_RECEIVES(c, ""); /* client `c` sent EOF before the shutdown, so it gets no ERROR */
     lq_trio_check_idle(0);
 }
 END_TEST

@@ -169,7 +169,7 @@ struct lq_buffer snapshot_at(uint64_t index, uint64_t cluster)
     return file;
 }
 
-/* ---- The operations. */
+/* ---- Helpers for running a recovery or a restore. */
 
 struct lq_disaster_recovery_options usual_options(void)
 {

@@ -15,15 +15,16 @@
 #define BOOT          UINT64_C(5) /* the boot counter on the old disk */
 #define LAST_INDEX    6
 #define LAST_TERM     2
-#define SEEN_TERM     4 /* a term with a vote but no entry */
+#define SEEN_TERM     4 /* the old node voted in this term, but has no entry from it */
 
 extern const uint8_t secret[16];
 extern const struct lq_table_limits table_limits;
 extern const struct lq_origin_id one;
 extern const struct lq_origin_id three;
 
-/* ---- The old cluster. Origin 1 holds "a" (token 1, from 5,000 to 15,001 ms) and origin 3 holds
- * "b" (token 2, until 23,001 ms). Each waits for the other's lock. The log ends at 5,000 ms. */
+/* ---- The old cluster. A client of node 1 holds "a" (token 1, from 5,000 to 15,001 ms) and a
+ * client of node 3 holds "b" (token 2, until 23,001 ms). Each waits for the other's lock. The log
+ * ends at 5,000 ms. */
 
 struct lq_command acquire(const char *key, uint8_t wait_s, uint8_t lease_s);
 
@@ -47,7 +48,7 @@ struct lq_table *table_at(uint64_t last);
 
 struct lq_buffer snapshot_at(uint64_t index, uint64_t cluster);
 
-/* ---- The operations. */
+/* ---- Helpers for running a recovery or a restore. */
 
 struct lq_disaster_recovery_options usual_options(void);
 

@@ -108,8 +108,8 @@ uint64_t term_at(const struct lq_journal_state *state, uint64_t index)
     return 0;
 }
 
-/* Generates a valid snapshot record: either a MARK, or a RESTART at some index after the current
- * snapshot. */
+/* Generates a valid journal record for a snapshot. The record is either a MARK (the log is kept) or
+ * a RESTART (the log is discarded). A RESTART's index is after the current snapshot's. */
 static struct lq_journal_record random_mark(struct lq_rand *rand,
                                             const struct lq_journal_state *state)
 {

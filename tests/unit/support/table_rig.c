@@ -66,7 +66,7 @@ static enum lq_command_type type_of(char letter)
     return (enum lq_command_type)(found - letters + 1);
 }
 
-/* Parses the numeric arguments between the origin and the key. */
+/* Parses the numeric arguments of a script command, such as its wait, lease and token. */
 static void numbers(const char **at, char letter, struct lq_command *command)
 {
     bool is_long = letter == 'S' || letter == 'L';
