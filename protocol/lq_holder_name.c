@@ -118,7 +118,9 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
         return len;
     }
     if (len == 0) {
-        ret_name[len++] = '?'; /* placeholder, so that the client cannot choose the first word */
+        /* The server's part is empty. Use a placeholder, so that the client's text cannot pose as
+         * that part. */
+        ret_name[len++] = '?';
         text_len = truncated_len(text, text_len, LQ_NAME_MAX - 2);
     }
     ret_name[len] = ' ';

@@ -13,15 +13,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Builds a name from the server's part, `known`, and the client's part, `claim`. Returns its
- * length, which is 0 if neither part has a visible character. Never fails: long names are truncated
- * at a character boundary, runs of whitespace become one space, and U+FFFD replaces unprintable
- * characters. */
+/* Builds a client name from `known`, which the server supplies (normally the client's address), and
+ * `claim`, which the client reports. Returns the name's length, which is 0 if neither part has a
+ * visible character. Never fails: long names are truncated at a character boundary, runs of
+ * whitespace become one space, and U+FFFD replaces unprintable characters. */
 size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
                     uint8_t ret_name[LQ_NAME_MAX]);
 
-/* Sanitizes free text in the same way, such as the reason for a forced release. Returns its length.
- */
+/* Sanitizes free text, such as the reason for a forced release, by the rules of lq_name_make.
+ * Returns the length of the result. */
 size_t lq_name_sanitize(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX]);
 
 /* Returns the length of the name's first word, which is the part that the server supplied. */

@@ -86,12 +86,13 @@ struct lq_hello {
     uint64_t cluster;
     uint32_t from, to;
     uint64_t boot; /* number of the current boot */
-    /* The latest earlier boot that was active, or 0 if none. A boot is active if its number may
-     * have entered the Raft log (lq_boot_number.h). A sender of feature level 2 instead reports the
-     * last boot that wrote more than its boot number to the disk. */
+    /* The number of the sender's latest earlier boot that was active, or 0 if none. A boot is
+     * active if its number may have entered the Raft log (lq_boot_number.h). A sender of feature
+     * level 2 instead reports the last boot that wrote more than its boot number to the disk. */
     uint64_t before;
-    uint64_t since; /* the first boot after `before` */
-    uint64_t near;  /* bit i is set if boot number `boot` - 1 - i also ran on this disk */
+    uint64_t since; /* number of the sender's first boot after the boot numbered `before` */
+    /* bitmap of recent boots: bit i is set if this disk had a boot numbered `boot` - 1 - i */
+    uint64_t near;
 };
 
 /* Reasons for refusing a peer. The values are part of the wire format. */
@@ -122,18 +123,21 @@ enum lq_message_kind {
     LQ_MESSAGE_APPEND = 3,
     LQ_MESSAGE_APPEND_RESULT = 4,
     LQ_MESSAGE_TIMEOUT_NOW = 5,
-    LQ_MESSAGE_OPEN = 6,      /* to the leader: let this incarnation submit commands */
-    LQ_MESSAGE_CLOSE = 7,     /* to the leader: undo OPEN, because the sender is stopping */
-    LQ_MESSAGE_SUBMIT = 8,    /* to the leader of `term`: commands from the sender */
-    LQ_MESSAGE_RESEND = 9,    /* from the leader: resend commands starting at `next_seq` */
+    /* to the leader: register the sender's process so it can submit commands */
+    LQ_MESSAGE_OPEN = 6,
+    LQ_MESSAGE_CLOSE = 7,  /* to the leader: unregister the sender's process, which is stopping */
+    LQ_MESSAGE_SUBMIT = 8, /* to the leader of `term`: commands from the sender */
+    LQ_MESSAGE_RESEND = 9, /* from the leader: resend commands starting at `next_seq` */
     LQ_MESSAGE_OUTCOMES = 10, /* from the leader: outcomes of the receiver's commands */
     LQ_MESSAGE_PING = 11,
-    LQ_MESSAGE_REMOVED = 12,      /* the receiver is no longer a member as of `index` */
-    LQ_MESSAGE_DIGEST = 13,       /* digest of the state machine at `index` */
-    LQ_MESSAGE_CHUNK = 14,        /* a chunk of the snapshot at (`index`, `index_term`) */
-    LQ_MESSAGE_CHUNK_RESULT = 15, /* the next offset to send; `total` once complete */
+    LQ_MESSAGE_REMOVED = 12, /* the receiver is no longer a member as of `index` */
+    LQ_MESSAGE_DIGEST = 13,  /* digest of the state machine at `index` */
+    LQ_MESSAGE_CHUNK = 14,   /* a chunk of the snapshot at (`index`, `index_term`) */
+    /* response to CHUNK: the next offset to send, or the snapshot's size once complete */
+    LQ_MESSAGE_CHUNK_RESULT = 15,
     LQ_MESSAGE_OUTCOMES_2 = 16,
-    LQ_MESSAGE_LAST_BOOT = 17, /* the receiver's latest boot number that the sender has stored */
+    /* the receiver's highest boot number in the sender's log or lock table */
+    LQ_MESSAGE_LAST_BOOT = 17,
 };
 
 static inline bool lq_message_has_outcomes(uint8_t kind)
@@ -197,9 +201,10 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello);
 /* Returns `hello` reduced to the fields of a version 1 HELLO. */
 struct lq_hello lq_hello_to_v1(const struct lq_hello *hello);
 
-/* Returns true if a peer that refuses version 1 of this HELLO with LQ_REFUSAL_OLD_DISK has proved a
- * disk rollback. Otherwise the refusal may be a false alarm: release 0.2.0 also refuses a healthy
- * node that has sent it both HELLO versions, if the two imply different values of `since`. */
+/* Decides how to treat a peer's LQ_REFUSAL_OLD_DISK after this node sent the version 1 form of
+ * `hello`. Returns true if the refusal proves a disk rollback, and false if it may be a false
+ * alarm. Release 0.2.0 raises that false alarm when a healthy node has sent it both HELLO versions
+ * and they imply different values of `hello->since`. */
 static inline bool lq_hello_trusts_v1_refusal(const struct lq_hello *hello)
 {
     return hello->level <= 1 || hello->since == hello->boot;

@@ -14,8 +14,8 @@
 struct lq_sd_notify_user {
     void *context;
     const struct lq_node_view *(*view)(void *context);
-    /* Returns the name of a thread that has been working on the same job since this callback last
-     * returned NULL. Returns NULL if no thread is stalled. */
+    /* Returns the name of a stalled disk thread, or NULL if there is none. A thread is stalled if
+     * it is still working on the job that it had when this callback last returned NULL. */
     const char *(*stalled)(void *context);
 };
 
@@ -25,9 +25,9 @@ struct lq_sd_notify {
     uv_timer_t timer;
     bool is_started;
     bool has_watchdog;
-    bool has_logged_failure;        /* a send failure was logged; cleared by the next success */
-    bool is_stalled;                /* a disk stall has lasted long enough to be logged */
-    uint64_t responded_ms;          /* loop time of the last check without a stalled thread */
+    bool has_logged_failure; /* a send failure was logged; cleared by the next success */
+    bool is_stalled;         /* a disk stall has lasted long enough to be logged */
+    uint64_t responded_ms;   /* event loop time of the last check that found no stalled thread */
     char status[LQ_SD_NOTIFY_TEXT]; /* the status last sent to the service manager */
 };
 

@@ -1,8 +1,8 @@
 /* The interface to the client's TLS layer, which tls/ implements. It is not thread-safe.
  *
- * The driver uses TLS only through a function table, and only loquet_open_with and
- * loquet_uv_open_with refer to the functions that create it. A program that calls neither can
- * therefore link the static library without OpenSSL. */
+ * The client's I/O code calls TLS only through a table of function pointers. Only loquet_open_with
+ * and loquet_uv_open_with refer to the functions that set up TLS. A program that calls neither of
+ * the two can therefore link the static library without OpenSSL. */
 #ifndef LQ_CLIENT_TLS_H
 #define LQ_CLIENT_TLS_H
 
@@ -12,10 +12,12 @@
 struct lq_client_tls;
 struct lq_client_tls_session; /* the TLS state of one connection */
 
-/* As in lq_socket.h, no function blocks, and all failures are reported to the core. */
+/* The TLS operations on a connection. As in lq_socket.h, no function blocks, and all failures are
+ * reported to the client's state machine (struct lq_core). */
 struct lq_client_tls_calls {
-    /* Starts the handshake on a socket that is connected to `host`, after reloading the certificate
-     * files if they have changed. The caller owns the session, even if the channel is lost. */
+    /* Starts the TLS handshake on `fd`, a socket that is connected to `host`. First reloads the
+     * certificate files if they have changed. The caller must free the returned session, even if
+     * the connection fails. */
     struct lq_client_tls_session *(*begin)(struct lq_client_tls *tls, struct lq_core *core,
                                            struct lq_channel *channel, int fd, const char *host);
     /* Writes any buffered output and reads available input. Calls lq_core_connected when the

@@ -103,7 +103,7 @@ void lq_lock_state_lose(struct lq_lock_state *state, enum loquet_loss loss)
     record_automatic_strays(state);
 }
 
-/* ---- Requests. */
+/* ---- Manual renewals and releases. */
 
 void lq_lock_state_begin_renewal(struct lq_lock_state *state, struct lq_core *core,
                                  uint32_t lease_ms, uint64_t now_ms)
@@ -180,7 +180,8 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
     } else if (outcome->result == LOQUET_NOT_HELD) {
         state->lost = state->loss_confirmed = true;
     } else if (outcome->n_stray > 0) {
-        /* A renewal that could shorten the lease is unanswered. EXTEND_ONLY frames do not count. */
+        /* A renewal that could shorten the lease got no response. (n_stray does not count
+         * EXTEND_ONLY requests, which never shorten a lease.) */
         renewal_unknown(state, lease_ms, began_ms);
     }
     if (kept && !state->loss_confirmed) {
@@ -202,7 +203,7 @@ void lq_lock_state_end_release(struct lq_lock_state *state, enum loquet_result r
     }
 }
 
-/* ---- Queries. */
+/* ---- Whether the lock is held, and until when. */
 
 uint64_t lq_lock_state_ends_ms(const struct lq_lock_state *state)
 {

@@ -11,21 +11,22 @@
 
 struct lq_lock_state {
     uint64_t token, owner; /* `owner` is 0 if unknown */
-    /* What is known about the lease; `ends_ms` is 0 if unknown. During automatic renewal (`kept`),
-     * the field `lease` is more current. */
+    /* What is known about the lease; `known.ends_ms` is 0 if the expiry is unknown. While automatic
+     * renewal runs, the `lease` field below is more up to date. */
     struct lq_lease_info known;
     uint32_t lease_ms;
-    /* The shortest lease requested by any unanswered renewal, or UINT32_MAX. In contrast,
-     * `known.stray_ms` also covers concurrent renewals that were answered, but in an unknown order.
-     */
+    /* The shortest lease requested by any renewal that got no response, or UINT32_MAX if there is
+     * none. `known.stray_ms` is similar, but also counts answered renewals that ran concurrently,
+     * because their order of execution is unknown. */
     uint32_t unanswered_ms;
     bool kept;
     bool lost, released;
-    bool loss_confirmed;  /* a server confirmed the loss, which no later response can undo */
+    bool loss_confirmed;  /* a server reported the lock as lost; this is final */
     unsigned n_releasing; /* number of releases in progress */
     unsigned n_renewing;  /* number of manual renewals in progress */
     uint32_t renewing_ms; /* the shortest lease that a manual renewal in progress requests */
-    uint64_t cap_ms;      /* the earliest expiry that such a renewal could cause, or LQ_NEVER */
+    /* the earliest expiry that a manual renewal in progress could cause, or LQ_NEVER */
+    uint64_t cap_ms;
     struct lq_lease lease;
     size_t key_len;
     char *key; /* NUL-terminated */
@@ -63,9 +64,10 @@ void lq_lock_state_begin_renewal(struct lq_lock_state *state, struct lq_core *co
 
 /* Records the outcome of the manual renewal that started at `began_ms`. Changes RENEWED to
  * INDETERMINATE in two cases:
- * - An unanswered renewal for a shorter lease may still override this one.
- * - This is the first renewal of a ticket from loquet_ticket_make, and one copy of it went
- *   unanswered. Other processes that use the token cannot know about that copy. */
+ * - An unanswered renewal for a shorter lease may still override this renewal.
+ * - This is the first renewal of a ticket from loquet_ticket_make, and it was resent after an
+ *   attempt got no response. Other processes that use the token cannot know that a server may still
+ *   execute that attempt. */
 void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core, uint32_t lease_ms,
                                uint64_t began_ms, struct lq_operation_outcome *outcome);
 

@@ -114,7 +114,9 @@ static bool expect_host(X509_VERIFY_PARAM *checks, char *host)
 
     host[len - (len > 0 && host[len - 1] == '.')] = '\0';
     if (host[0] == '\0' || host[0] == '.') {
-        return false; /* given such a name, OpenSSL would accept any host, or any subdomain */
+        /* OpenSSL matches any host to an empty name, and any subdomain to a name with a leading
+         * dot. */
+        return false;
     }
     is_address = X509_VERIFY_PARAM_set1_ip_asc(checks, host) == 1;
     ERR_clear_error();

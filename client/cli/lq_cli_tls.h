@@ -12,8 +12,9 @@
 /* Returns the configured endpoints and TLS files as client library options. */
 struct loquet_options lq_cli_tls_options(const struct lq_cli *cli);
 
-/* Loads the TLS files for a driver. The caller owns `*ret_tls`, which is NULL if TLS is disabled.
- * On failure, prints the error and returns false; the caller should exit with LQ_EXIT_USAGE. */
+/* Loads the TLS files for connections made by the client library. The caller owns `*ret_tls`, which
+ * is NULL if TLS is disabled. On failure, prints the error and returns false; the caller should
+ * exit with LQ_EXIT_USAGE. */
 bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls);
 
 /* Loads the process-wide TLS configuration that the functions below use. Call it only once. Fails
@@ -27,8 +28,8 @@ bool lq_cli_tls_days_left(int *ret_days);
 /* The state and result of one TLS handshake. */
 struct lq_handshake {
     char host[LQ_HOST_MAX + 1]; /* set by the caller: the name to verify */
-    bool is_complete;           /* done on the client's side; the server may still reject it */
-    enum lq_why why;            /* why one side rejected the other, or LQ_WHY_NOTHING */
+    bool is_complete; /* the client has finished; the server may still reject the client */
+    enum lq_why why;  /* why one side rejected the other, or LQ_WHY_NOTHING */
     int code;
 };
 

@@ -7,10 +7,10 @@
 /* Writes the client name as single-line UTF-8, truncated to `cap`. The name comes from --name,
  * LOQUET_NAME or a configuration file, in that order.
  *
- * The default is "HOST/PID PROGRAM", chosen to help an operator find the holder. For `run`, it
- * names the child command and the PID of loquet, which forwards signals to the child. Other
- * commands exit immediately, so it names the calling script or shell. Arguments are never included,
- * because they may contain secrets. */
+ * The default is "HOST/PID PROGRAM", chosen to help an operator find the holder. For `loquet run`,
+ * PROGRAM is the child command, and PID is that of loquet, which forwards signals to the child.
+ * Other subcommands exit immediately, so for them the default names the calling script or shell.
+ * Arguments are never included, because they may contain secrets. */
 void lq_client_name_get(const struct lq_cli *cli, char *ret_name, size_t cap);
 
 /* Returns "USER@HOST" for the servers' audit logs, as single-line UTF-8 of at most LQ_NAME_MAX

@@ -69,7 +69,8 @@ type requestFrame struct {
 	key         string // the key; for opInfo, the client's name
 	wait, lease time.Duration
 	limit       uint16
-	// if nonzero, the lease to request with opExtendOnly, which replaces this renewal on servers at feature level 3
+	// For a renewal: if nonzero, and the server is at feature level 3, the frame is sent as opExtendOnly with this
+	// lease.
 	extend time.Duration
 }
 
@@ -114,7 +115,8 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 
 func (q *requestFrame) acquires() bool { return q.op == opAcquire || q.op == opShare }
 
-// changes reports whether the request can modify a lock. Token 0 never holds a lock.
+// changes reports whether the request can modify a lock. A request with token 0 cannot, because no holder has that
+// token.
 func (q *requestFrame) changes() bool { return q.op != opWho && q.op != opPing && q.number != 0 }
 
 // canShorten reports whether the request could shorten a lease if it were executed late.
@@ -212,7 +214,8 @@ func parseHolder(b []byte) *Holder {
 		Limit:   int(wire.Uint16(b[5:])),
 		Waiters: int(wire.Uint32(b[7:])),
 	}
-	// Ignore larger values, including the one that means "unknown", because they do not fit in a Duration.
+	// ms is how long the lock has been held. Values from 2^43 up do not fit in a Duration and are ignored. One of them
+	// means "unknown".
 	if ms := wire.Uint64(b[11:]); ms < 1<<43 {
 		h.Held = time.Duration(ms) * time.Millisecond
 	}

@@ -13,9 +13,10 @@
  * flow control. */
 #define INFLIGHT_ENTRIES (1U << 30)
 
-/* How soon libraft requests a snapshot transfer again if the snapshot has not arrived. The request
- * does not disturb a running transfer, and restarts an abandoned one. A timeout is needed because
- * libraft ignores a rejection at any index other than that of the snapshot it first requested. */
+/* How long libraft waits for a follower to get a snapshot before it requests the transfer again. A
+ * repeated request does not disturb a running transfer, and restarts an abandoned one. Without this
+ * timeout, libraft could wait forever: it ignores the follower's AppendEntries rejections unless
+ * they name the index of the snapshot that it first requested. */
 #define INSTALL_TIMEOUT_MS 2000
 
 struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
@@ -32,9 +33,10 @@ struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
     raft_seed(&engine->raft, options->seed);
     raft_set_pre_vote(&engine->raft, true);
     raft_set_election_timeout(&engine->raft, options->election_ms);
-    /* lq_engine_tick paces the heartbeats. If libraft skipped a heartbeat because it had just sent
-     * entries, a healthy peer would not have responded since the last tick, and libraft would fall
-     * back to probing it. */
+    /* Set the timeout to 1 ms so that libraft never skips a heartbeat; lq_engine_tick sets the real
+     * interval. libraft would otherwise skip the heartbeat to a peer that was just sent entries.
+     * That healthy peer would then have no response in the next interval, and libraft would put it
+     * back into Raft's probe state. */
     raft_set_heartbeat_timeout(&engine->raft, 1);
     raft_set_install_snapshot_timeout(&engine->raft, INSTALL_TIMEOUT_MS);
     raft_set_max_inflight_entries(&engine->raft, INFLIGHT_ENTRIES);
@@ -107,9 +109,9 @@ void lq_engine_raise_term(struct lq_engine *engine)
 
 /* ---- Calls to raft_step and their output. */
 
-/* Appends an entry that libraft accepted to the log, with its original type and checksum. libraft
- * returns the same array that it was given, so an entry outside that array is one that libraft
- * created. */
+/* Appends one of libraft's new entries to the log. An entry that the engine passed to libraft gets
+ * its original type and checksum back. Such an entry is recognized by its address, which lies in
+ * `engine->step_entries`. Any other entry was created by libraft itself. */
 static void store_entry(struct lq_engine *engine, const struct raft_entry *entry, uint64_t index)
 {
     uintptr_t at = (uintptr_t)entry, first = (uintptr_t)engine->step_entries;
@@ -260,10 +262,10 @@ static void forget_silent_leader(struct lq_engine *engine)
     }
 }
 
-/* Returns a candidate to the pre-vote phase after a failed election, and revokes its permission to
- * disrupt a leader. By default, libraft would start one real election after another. The term of a
- * node that cannot hear the leader would then keep growing, and would eventually depose the leader.
- */
+/* Moves a candidate back to the pre-vote phase after a failed election, and revokes its permission
+ * to disrupt a leader. By default, libraft would start one real election after another. The term of
+ * a node that cannot hear the leader would then keep growing, and would eventually depose the
+ * leader. */
 static void back_to_pre_vote(struct lq_engine *engine)
 {
     if (engine->raft.state == RAFT_CANDIDATE) {

@@ -23,7 +23,7 @@ enum lq_entry_type {
     LQ_ENTRY_COMMANDS = 1,
     LQ_ENTRY_BARRIER = 2, /* libraft's no-op entry at the start of a term */
     LQ_ENTRY_MEMBERS = 3,
-    LQ_ENTRY_LEVEL = 4, /* see lq_feature_level.h; not supported at level 1 */
+    LQ_ENTRY_LEVEL = 4, /* raises the feature level (lq_feature_level.h); unknown at level 1 */
 };
 
 #define LQ_ENTRY_LAST LQ_ENTRY_LEVEL
@@ -31,7 +31,7 @@ enum lq_entry_type {
 /* The result of validating a log entry from any source. */
 enum lq_entry_verdict {
     LQ_ENTRY_VALID,
-    LQ_ENTRY_INVALID, /* no release writes such an entry */
+    LQ_ENTRY_INVALID, /* no version of Loquet writes such an entry */
     LQ_ENTRY_TOO_NEW, /* written by a later release, at a level above `level_max` */
 };
 enum lq_entry_verdict lq_engine_check_entry(uint8_t type, const uint8_t *bytes, size_t len,
@@ -52,8 +52,8 @@ struct lq_engine_callbacks {
     /* Reports that `node` needs the snapshot at `point`, because the entries it lacks were
      * compacted. Called repeatedly until the node has that snapshot. */
     void (*on_snapshot_wanted)(void *context, uint32_t node, struct lq_raftlog_point point);
-    /* Reports that the snapshot offered with lq_engine_install replaces the whole log. The replica
-     * makes that durable and then calls lq_engine_installed. */
+    /* Reports that the snapshot passed to lq_engine_install replaces the whole log. The replica
+     * must make the replacement durable and then call lq_engine_installed. */
     void (*on_install)(void *context, struct lq_raftlog_point point);
 };
 
@@ -61,15 +61,16 @@ struct lq_engine_options {
     uint32_t node;
     uint32_t seed;
     uint32_t heartbeat_ms, election_ms;
-    size_t message_bytes; /* limit on the entries in one message; one larger entry is allowed */
-    uint8_t level_max;    /* entries of a higher feature level are rejected */
+    /* maximum total size of a message's entries; a single entry may exceed it */
+    size_t message_bytes;
+    uint8_t level_max; /* entries of a higher feature level are rejected */
 };
 
 /* The persistent state that a node starts from. */
 struct lq_engine_start {
     uint64_t term, vote;
     struct lq_raftlog_point snapshot; /* 0, 0: none */
-    const struct lq_members *members; /* the snapshot's configuration, and its log index */
+    const struct lq_members *members; /* the configuration in the snapshot */
     uint64_t members_index;
 };
 
@@ -114,8 +115,9 @@ void lq_engine_snapshot_taken(struct lq_engine *engine, struct lq_raftlog_point 
 /* Frees one batch of compacted entries. Returns whether more remain. */
 bool lq_engine_compact(struct lq_engine *engine);
 
-/* Offers a complete, verified snapshot from the leader that is on disk. Returns true, after calling
- * on_install, if the snapshot is being installed. Returns false if it is not needed. */
+/* Offers Raft a snapshot that was received from the leader. The snapshot must be complete, verified
+ * and on disk. If Raft installs it, calls on_install and returns true. Returns false if the
+ * snapshot is not needed. */
 bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlog_point point,
                        const struct lq_members *members, uint64_t members_index);
 void lq_engine_installed(struct lq_engine *engine);
@@ -146,7 +148,8 @@ void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full);
  * candidate. */
 void lq_engine_forget_leader(struct lq_engine *engine, uint32_t dead_leader);
 
-/* Expires the election timeout now, if that is safe. Returns whether an election was started. */
+/* Starts an election without waiting for the election timeout, if that is safe. Returns whether an
+ * election was started. */
 bool lq_engine_skip_timeout(struct lq_engine *engine);
 
 /* Returns whether lq_engine_skip_timeout may still help: no new leader is known, and no real

@@ -24,12 +24,13 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
 }
 
 /* Proposes a new configuration if libraft can accept a change and a quorum of the new voters is up.
- * Without that quorum the change cannot commit, and may even stall the cluster: the removed or
- * demoted node would lack the new entry, so neither it nor this node could win an election until
- * the nodes that are down return.
+ * Without that quorum the change cannot commit, and may even stall the cluster. The removed or
+ * demoted node would lack the new entry, so neither that node nor this leader could win an election
+ * until the nodes that are down return.
  *
- * At least two voters must remain, or this node alone. If another node became the sole voter, it
- * would lead without an election, in a term that already had a leader. */
+ * The new configuration must have at least two voters, unless this leader is its only voter. If
+ * another node became the sole voter, it would lead without an election, in a term that already had
+ * a leader. */
 static enum lq_change_result change_list(struct lq_replica *replica,
                                          const struct lq_members *members)
 {
@@ -68,8 +69,9 @@ static enum lq_change_result add(struct lq_replica *replica, uint32_t node, cons
     return change_list(replica, &members);
 }
 
-/* Returns whether the running process of `node` has registered through the log (opened its origin).
- * That shows that the node is up, and that the cluster knows its boot number. */
+/* Returns whether the current process of `node` has registered itself in the Raft log, with an
+ * ORIGIN_OPEN command. If so, the node is up, and the cluster knows the boot number that identifies
+ * this run of its process. */
 static bool has_origin(struct lq_replica *replica, uint32_t node)
 {
     const struct lq_peer *peer = lq_peer_find(replica, node);
@@ -179,7 +181,7 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
         return LQ_CHANGE_NOT_LEADER;
     }
     if (!replica->lead.is_ready) {
-        return LQ_CHANGE_BUSY; /* an entry of this term must be committed first */
+        return LQ_CHANGE_BUSY; /* a new leader must first commit an entry of its own term */
     }
     switch (kind) {
     case LQ_CHANGE_ADD:
@@ -247,7 +249,7 @@ enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t ol
     return LQ_CHANGE_STARTED;
 }
 
-/* ---- Work done in each iteration. */
+/* ---- Advancing the changes in progress, once per event loop iteration. */
 
 static void fail(struct lq_replica *replica, uint32_t node, enum lq_change_kind kind)
 {
@@ -302,7 +304,8 @@ static void continue_promotion(struct lq_replica *replica)
         if (lq_engine_can_change(replica->engine)) {
             replica->is_catching_up = true;
             lq_engine_catch_up(replica->engine, node);
-            /* libraft checks catch-up progress only when a new entry is acknowledged. */
+            /* Append an empty entry, because libraft checks whether the node has caught up only
+             * when a new entry is acknowledged. */
             lq_lead_propose_empty(replica);
         }
         return;

@@ -4,8 +4,8 @@
 
 #include "lq_replica.h"
 
-/* Advances the changes in progress, and starts a leadership transfer if the disk is full or stalled
- * or the node is shutting down. */
+/* Advances the membership changes in progress. Also starts a leadership transfer if this node is
+ * shutting down, or if its disk is full or stalled. */
 void lq_change_iterate(struct lq_replica *replica);
 uint64_t lq_change_deadline(const struct lq_replica *replica);
 

@@ -4,15 +4,16 @@
 
 #include <stdio.h>
 
-/* How long a restored node waits for its first probe of every former member's address. A connection
- * attempt takes at most 2 s, but a DNS lookup has no time limit. */
+/* After a restore from a backup, a node probes the former members' addresses to see whether the old
+ * cluster still runs. This is the longest it waits for the first probe of every address. A
+ * connection attempt takes at most 2 s, but a DNS lookup has no time limit. */
 #define FIRST_ROUND_MS 3000
 
 /* Retry interval for a quarantine command that has not taken effect. */
 #define REPEAT_MS 100
 
-/* Returns the quarantine length. max_lease may have been raised after the backup was taken, or may
- * be missing from it. This node's own max_lease is then the best available estimate. */
+/* Returns the length of the quarantine. After a restore, it is at least this node's max_lease,
+ * because the backup may contain an outdated max_lease or none at all. */
 static uint64_t length_ms(const struct lq_replica *replica)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
@@ -21,7 +22,8 @@ static uint64_t length_ms(const struct lq_replica *replica)
                     lq_later(replica->options.quarantine_ms, lq_quarantine_for_ms(lease_ms)));
 }
 
-/* Below feature level 3, the quarantine of a new cluster starts at cluster time 0. */
+/* Returns the time until the quarantine ends. Below feature level 3, a new cluster's quarantine is
+ * counted from cluster time 0. */
 static uint64_t left_ms(const struct lq_replica *replica)
 {
     uint64_t end_ms = lq_table_instance(replica->table)->quarantine_since_ms + length_ms(replica);
@@ -43,9 +45,10 @@ static bool is_probing(const struct lq_replica *replica)
     return lq_instance_is_probing(lq_table_instance(replica->table));
 }
 
-/* Lists the former members and the configured initial members. After a restore on new machines,
- * only the configuration names the nodes that may have restored the same backup. The ids in the
- * result are not real node ids. */
+/* Lists the addresses at which a conflicting cluster may be running: those of the members before
+ * the restore, and those of the configured initial members. The latter matter after a restore on
+ * new machines, where they may have restored the same backup separately. The ids in the result are
+ * not real node ids. */
 static void former_members(const struct lq_replica *replica, struct lq_members *ret_members)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
@@ -87,10 +90,13 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
     return status;
 }
 
-/* A cluster created with `bootstrap` opens no origins during its initial quarantine, so requests
+/* Returns whether nodes may register with the leader (ORIGIN_OPEN), which they must do before they
+ * submit client requests.
+ *
+ * In a cluster created with `bootstrap`, they may not during the initial quarantine. Requests then
  * wait as if there were no leader, as in earlier releases. Such a cluster is recognized by an
- * instance id that differs from its cluster id. After a restart, origins also stay closed while
- * another instance may be serving. */
+ * instance id that differs from its cluster id. After a restart, registration also waits while a
+ * conflicting cluster may be serving clients. */
 bool lq_quarantine_may_open(const struct lq_replica *replica)
 {
     if (lq_quarantine_is_active(replica)) {
@@ -104,7 +110,7 @@ bool lq_quarantine_may_open(const struct lq_replica *replica)
     return !awaits_probes(replica) && !sees_other_instance(replica);
 }
 
-/* ---- Probes. */
+/* ---- Probing the former members' addresses for a conflicting cluster. */
 
 static const struct lq_member *member_at(const struct lq_replica *replica, const char *address)
 {

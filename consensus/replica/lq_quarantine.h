@@ -1,11 +1,12 @@
 /* Drives the quarantine of a new or restored cluster, during which no lock is granted. The
- * replicated state is in the table (lq_cluster_instance.c). The leader proposes the end of the
+ * replicated state is in the lock table (lq_cluster_instance.c). The leader proposes the end of the
  * quarantine when its time is up or an operator requests it.
  *
- * A restored cluster must also not serve alongside the cluster that it replaces, or alongside a
- * second restore of the same backup. The I/O layer therefore probes the addresses of the former
- * members and of the configured initial members. Whenever another instance responds, the leader
- * restarts the quarantine, because that instance may have granted locks until then. */
+ * A restored cluster must also not serve alongside a conflicting cluster instance: the cluster that
+ * it replaces, or a second restore of the same backup. The I/O layer therefore probes the addresses
+ * of the former members and of the configured initial members. Whenever a conflicting cluster
+ * responds, the leader restarts the quarantine, because that cluster may have granted locks until
+ * then. */
 #ifndef LQ_QUARANTINE_H
 #define LQ_QUARANTINE_H
 
@@ -14,8 +15,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The sender and receiver id in a probe's HELLO. No node accepts a link from its own id, so a probe
- * never becomes a link. */
+/* The sender and receiver id in the HELLO that probes for a conflicting cluster. No node accepts a
+ * connection from its own id, so the probe never becomes a peer connection. */
 #define LQ_PROBE_NODE UINT32_MAX
 
 static inline bool lq_hello_is_probe(const struct lq_hello *hello)
@@ -35,28 +36,29 @@ struct lq_quarantine_status {
     bool is_drill;
     bool is_probing;
     uint64_t left_ms;          /* by this node's estimate of cluster time */
-    const char *other_address; /* where another instance recently responded, or NULL */
-    uint64_t other_cluster;    /* that instance's cluster id; 0: not revealed */
-    size_t n_former;           /* number of addresses that are probed */
+    const char *other_address; /* where a conflicting cluster recently responded, or NULL */
+    uint64_t other_cluster;    /* id of the conflicting cluster; 0 if it did not reveal it */
+    size_t n_former;           /* number of addresses probed for a conflicting cluster */
 };
 
-/* Returns the quarantine status. `other_address` is valid until the next iteration. */
+/* Returns the quarantine status. Its `other_address` field is valid until the next event loop
+ * iteration. */
 struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *replica);
 
 /* Lists the addresses to probe now. This node and the members that it is linked to are excluded. */
 void lq_replica_to_probe(struct lq_replica *replica, struct lq_members *ret_members);
 
-/* Reports that a non-empty node at `address` responded to a probe. `cluster` is 0 if the node did
- * not reveal its cluster id. */
+/* Reports that a node at `address` responded to a probe, and that its data directory is not empty.
+ * `cluster` is that node's cluster id, or 0 if it did not reveal the id. */
 void lq_replica_probe_answered(struct lq_replica *replica, const char *address, uint64_t cluster);
 
 /* Reports that every address has been probed once since this node started. */
 void lq_replica_probed_all(struct lq_replica *replica);
 
 /* Ends the quarantine on an operator's request. `action` is LQ_QUARANTINE_END or
- * LQ_QUARANTINE_FORCE_END. Leader only; idempotent. Returns INVALID if another instance is
- * responding and the action is not forced, or if the cluster is below feature level 3, where the
- * quarantine is not replicated. */
+ * LQ_QUARANTINE_FORCE_END. Leader only; idempotent. Returns LQ_CHANGE_INVALID in two cases:
+ * - A conflicting cluster is responding to probes, and the action is not forced.
+ * - This cluster is below feature level 3, where the quarantine is not replicated. */
 enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
                                                 enum lq_quarantine_action action);
 

@@ -1,10 +1,12 @@
-/* Checks which boot of a peer sent a HELLO, and whether the peer still has the same disk. A node
- * whose disk was lost or rolled back has forgotten its votes and acknowledgements.
+/* Detects nodes whose disk was lost or rolled back to an older copy. Such a node has forgotten its
+ * votes and acknowledgements. Each run of a node's process (a boot) has a number, and the node's
+ * HELLO summarizes its disk's history of boot numbers. A rolled-back disk lacks the later boots.
  *
- * This node knows about its peers' boots from two sources. It remembers their HELLOs while it runs,
- * and its Raft log and lock table contain the number of each boot that opened an origin. An entry
- * proves that a boot existed, even if the entry is never applied. If no running node knows about
- * the later boot, a rollback cannot be detected. */
+ * This node learns its peers' boot numbers from two sources. It remembers their HELLOs while it
+ * runs. Also, each boot registers itself with an ORIGIN_OPEN command, which puts its number into
+ * the Raft log and the lock table. Such a log entry proves that the boot existed, even if the entry
+ * is never applied. If no running node knows a boot that the disk lacks, the rollback cannot be
+ * detected. */
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_mem.h"
@@ -15,7 +17,7 @@
     "the data directory of this node is an old copy: what it promised the others since is gone "   \
     "from it"
 
-/* ---- This node's own disk. */
+/* ---- Detecting a rollback of this node's own disk. */
 
 static void stop_rolled_back(struct lq_replica *replica)
 {
@@ -45,8 +47,10 @@ void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, ui
     }
 }
 
-/* Writes the record as soon as a leader is known, even before this node learns that it is a member.
- * Later, the record could queue behind a backlog of entries, which would delay serving clients. */
+/* Writes a journal record that marks the current run of this node as active, meaning that its boot
+ * number may enter the Raft log. This is done as soon as a leader is known, even before this node
+ * learns that it is a member. If written later, the record could queue behind a backlog of entries,
+ * which would delay serving clients. */
 void lq_rollback_iterate(struct lq_replica *replica)
 {
     const struct lq_journal_record repeated = {
@@ -76,7 +80,8 @@ static struct lq_logged_boot *find_logged_boot(const struct lq_replica *replica,
     return NULL;
 }
 
-/* Remembers the boot number in `origin`, and stops this node if it reveals a disk rollback. */
+/* Remembers the boot number of the node process that `origin` identifies. Stops this node if the
+ * number is one of its own but is missing from its disk, which reveals a rollback. */
 static void record_origin(struct lq_replica *replica, struct lq_origin_id origin)
 {
     struct lq_rollback *rollback = &replica->rollback;
@@ -102,7 +107,8 @@ static void record_origin(struct lq_replica *replica, struct lq_origin_id origin
     }
 }
 
-/* ORIGIN_OPEN commands are at the start of an entry, so the rest of each entry is skipped. */
+/* Remembers the boot numbers in the log entries from index `first` on. The ORIGIN_OPEN commands
+ * that carry them are at the start of an entry, so the rest of each entry is skipped. */
 void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
 {
     for (uint64_t index = first; index <= lq_raftlog_last(&replica->log).index; index++) {
@@ -123,7 +129,8 @@ void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
     }
 }
 
-/* Returns the latest boot of `node` in the log or the table, or 0 if there is none. */
+/* Returns the highest boot number of `node` in the Raft log or the lock table, or 0 if there is
+ * none. */
 static uint64_t latest_logged_boot(const struct lq_replica *replica, uint32_t node)
 {
     const struct lq_logged_boot *info = find_logged_boot(replica, node);
@@ -144,10 +151,13 @@ void lq_rollback_check_own(struct lq_replica *replica)
 
 /* ---- Lost disks. */
 
-/* Returns whether it is legitimate for a peer to have linked with an empty disk. That is so if the
- * peer is a new non-voter, has since opened its origin without restarting, or is still creating the
- * cluster with this node. Any other voter or known node has lost its disk, and with it its votes.
- */
+/* Returns whether the peer `node` had a legitimate reason to connect with an empty disk. It did in
+ * three cases:
+ * - It is a new non-voter.
+ * - It has since registered in the Raft log (ORIGIN_OPEN) without restarting.
+ * - It is still creating the cluster with this node.
+ *
+ * Any other voter or previously registered node has lost its disk, and with it its votes. */
 static bool is_joining(const struct lq_replica *replica, uint32_t node, uint64_t boot)
 {
     struct lq_origin_state origin;
@@ -175,9 +185,9 @@ bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer
     return !lq_boot_may_include_logged(&peer->boot_info, latest_logged_boot(replica, peer->node));
 }
 
-/* ---- Checking a HELLO. */
+/* ---- Checking a peer's handshake (HELLO) for a lost or rolled-back disk. */
 
-/* Checks the peer's HELLO against the log and the table. */
+/* Checks the peer's HELLO against what the Raft log and the lock table record about that peer. */
 static enum lq_link_verdict check_disk(const struct lq_replica *replica,
                                        const struct lq_hello *hello)
 {
@@ -196,9 +206,10 @@ static enum lq_link_verdict check_disk(const struct lq_replica *replica,
                : LQ_LINK_OLD_DISK;
 }
 
-/* Returns whether the peer's boot history includes a boot that this node already refused as a disk
- * rollback. A delayed HELLO from the intact disk can cause such a refusal too. The refusal is
- * therefore ignored if the history also includes a later boot that appears in the Raft log. */
+/* Returns whether `info`, the history of the peer's process runs (boots), includes a boot whose
+ * HELLO this node refused as a disk rollback. That refusal may have been a mistake, caused by a
+ * delayed HELLO from an intact disk. It is therefore ignored if the history also includes a later
+ * boot that appears in the Raft log. */
 static bool has_refused_boot(const struct lq_replica *replica, const struct lq_peer *peer,
                              const struct lq_boot *info)
 {
@@ -207,8 +218,9 @@ static bool has_refused_boot(const struct lq_replica *replica, const struct lq_p
            !(logged_boot > peer->rolled_back_boot && lq_boot_includes(info, logged_boot));
 }
 
-/* Returns whether two HELLOs with the same boot number come from different disks. A level 1 HELLO
- * has no history to compare, and any node may fall back to that format. */
+/* Returns whether two HELLOs with the same boot number come from different disks, judging by their
+ * lists of earlier boots. A version 1 HELLO has no such list, and any node may fall back to that
+ * version, so it proves nothing. */
 static bool is_same_boot_on_other_disk(const struct lq_boot *known, const struct lq_boot *info)
 {
     bool has_history = info->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
@@ -216,9 +228,9 @@ static bool is_same_boot_on_other_disk(const struct lq_boot *known, const struct
            info->since != known->since;
 }
 
-/* Returns whether an earlier link from this peer shows that its disk was rolled back. A peer that
- * was empty or had just created the cluster had nothing to lose, so its disk may have been wiped
- * since. */
+/* Returns whether the peer's disk was rolled back, judging by what the peer sent on an earlier
+ * connection. If the peer's disk was empty then, or the peer had just created the cluster, it had
+ * nothing to lose and is allowed to have been wiped since. */
 static bool is_rolled_back(const struct lq_replica *replica, const struct lq_peer *peer,
                            const struct lq_boot *info)
 {
@@ -228,8 +240,9 @@ static bool is_rolled_back(const struct lq_replica *replica, const struct lq_pee
              is_same_boot_on_other_disk(&peer->boot_info, info)));
 }
 
-/* A boot number below the known one normally means a delayed HELLO. An empty disk restarts the
- * numbering, however, so a peer with an empty disk is first checked for having lost its data. */
+/* Decides whether to accept a peer's HELLO. A boot number below the peer's last known one normally
+ * means that the HELLO was delayed. But boot numbers also start over on an empty disk, so a peer
+ * with an empty disk is first checked for data loss. */
 enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
                                              const struct lq_hello *hello)
 {
@@ -256,7 +269,8 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
 {
     const struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT,
                                        .boot = latest_logged_boot(replica, peer->node)};
-    /* A level 1 HELLO for the same boot has no history, so keep the one already known. */
+    /* A version 1 HELLO does not list the peer's earlier boots. If the peer has not restarted, keep
+     * the list that is already known. */
     if (hello->level > 1 || hello->boot != peer->boot_info.boot) {
         peer->boot_info = lq_boot_of(hello);
     }

@@ -44,8 +44,8 @@ static bool read_origin(struct restore *restore)
 
 /* ---- Fields common to holders and waiters. */
 
-/* Reads a lease duration and returns its length class (lq_deadlines.h). Returns 0 if the duration
- * is not one to which leases are rounded. */
+/* Reads a lease duration and returns its length class (lq_deadlines.h). The table rounds every
+ * lease to the duration of a class, so any other duration is invalid and yields 0. */
 static uint16_t read_length(struct restore *restore)
 {
     uint32_t ms = restore->version == 1 ? 1000 * (uint32_t)lq_read_u8(&restore->reader)
@@ -71,7 +71,7 @@ static bool read_name(struct restore *restore, uint32_t *ret_name)
     return true;
 }
 
-/* ---- Holders. */
+/* ---- Reading a lock's holders. */
 
 static void collect_grant(struct restore *restore, struct lq_grant *grant)
 {
@@ -162,7 +162,7 @@ static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t
     return n_holders <= lq_heap_first_ms(&lock->shared->limits);
 }
 
-/* ---- Locks. */
+/* ---- Reading lock records. */
 
 /* Reads a key and creates its lock, without a holder. Returns NULL if the key is invalid or a
  * duplicate. */

@@ -101,7 +101,7 @@ size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t m
     return lq_deadlines_each_expired(&table->leases, time_ms, max, visit_due, &all);
 }
 
-/* ---- Holders. */
+/* ---- Listing a lock's holders. */
 
 /* Returns the grant of the holder at `index`, or NULL. */
 static const struct lq_grant *grant_at(const struct lq_lock *lock, size_t index)
@@ -193,7 +193,7 @@ size_t lq_table_holders(const struct lq_table *table, const uint8_t *key, size_t
     return n;
 }
 
-/* ---- Waiters. */
+/* ---- Listing a lock's waiters. */
 
 static struct lq_waiting waiting_of(const struct lq_table *table, const struct lq_waiter *waiter)
 {

@@ -23,7 +23,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* ---- Running. */
+/* ---- Event loop integration and connection timeouts. */
 
 /* Returns the time at which the oldest connection times out. */
 static uint64_t next_timeout_ms(const struct lq_admin *admin)
@@ -95,7 +95,7 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     lq_admin_run(LQ_CONTAINER(poll, struct lq_admin, poll));
 }
 
-/* ---- Stopping. */
+/* ---- Stopping the admin API. */
 
 static void on_closed(uv_handle_t *handle)
 {
@@ -132,7 +132,7 @@ void lq_admin_stop(struct lq_admin *admin)
     lq_handshaker_stop(admin->handshaker);
 }
 
-/* ---- Starting. */
+/* ---- Starting the admin API. */
 
 static void open_handles(struct lq_admin *admin)
 {

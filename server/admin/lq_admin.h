@@ -60,7 +60,7 @@ struct lq_node_peer {
 /* An initial member of a cluster that has not formed yet. */
 struct lq_node_initial_member {
     uint32_t node;
-    const char *missing; /* why the member has not contacted this node; NULL if it has */
+    const char *missing; /* why cluster creation is still waiting for this member, or NULL */
 };
 
 /* A member that is not known to support the next feature level. */
@@ -88,8 +88,8 @@ struct lq_node_stats {
 /* A view of the server's state, with everything that the admin API reports. Pointers stay valid
  * until the next lq_admin_user.view call or the next event loop iteration. */
 struct lq_node_view {
-    /* this node's id; 0 on a standalone server, where `replica` has only the feature level and
-     * cluster time */
+    /* This node's id, or 0 on a standalone server. In that case, only the feature level and the
+     * cluster time are set in the `replica` field below. */
     uint32_t node;
     const char *name; /* the node's configured name */
     uint64_t cluster; /* cluster id; 0 while the node waits for `cluster init` */

@@ -6,10 +6,10 @@
  *   lq_admin_tls_tunnel.c     TLS termination in front of libmicrohttpd
  *   lq_admin_access.c         access control
  *   lq_admin_http.c           libmicrohttpd's request and response callbacks
- *   lq_admin_host_header.c           validation of the Host header
+ *   lq_admin_host_header.c    validation of the Host header
  *   lq_admin_route.c          routing by method and path
- *   lq_admin_query_params.c          query parameters
- *   lq_admin_async_job.c            deferred responses
+ *   lq_admin_query_params.c   query parameters
+ *   lq_admin_async_job.c      deferred responses
  *   lq_admin_json.c           JSON values and errors
  *
  * The remaining files contain the handlers:
@@ -57,8 +57,8 @@
 /* libmicrohttpd's memory per connection, for the headers and one chunk of the body. */
 #define LQ_ADMIN_CONN_BYTES ((size_t)16384)
 
-/* Maximum concurrent jobs (deferred requests), which leaves connections free for health probes, and
- * the time limit of each job. */
+/* The maximum number of concurrent jobs (requests with a deferred response), and the time limit of
+ * each job. The maximum is below LQ_ADMIN_CONNS_MAX, to leave connections for health probes. */
 #define LQ_ADMIN_JOBS_MAX 48
 #define LQ_ADMIN_JOB_MS   8000
 
@@ -73,7 +73,7 @@ struct lq_admin_conn {
     uint64_t since_ms; /* time of the accept or of the latest completed response */
     int fd;            /* owned by libmicrohttpd */
     char address[LQ_STREAM_ADDRESS];
-    bool has_input; /* the first input byte has been checked for a TLS handshake */
+    bool has_input; /* input has arrived, and its first byte was checked for the start of TLS */
     bool is_encrypted;
     struct lq_admin_tunnel *tunnel;   /* if encrypted; NULL once the tunnel is closed */
     char names[LQ_CERTIFICATE_NAMES]; /* names in the client certificate, or empty */
@@ -84,18 +84,19 @@ struct lq_admin {
     struct lq_address address; /* as configured */
     uv_loop_t *loop;
     struct MHD_Daemon *daemon;
-    uv_poll_t poll;           /* the daemon's epoll descriptor */
-    uv_timer_t timer;         /* fires at the earliest deadline of any kind */
-    uv_poll_t accepting;      /* polls the listening socket */
-    int fd;                   /* the listening socket; -1 once closed */
-    bool is_accepting;        /* `accepting` is active: a slot and descriptors are available */
+    uv_poll_t poll;      /* polls libmicrohttpd's epoll descriptor */
+    uv_timer_t timer;    /* fires at the earliest deadline of any kind */
+    uv_poll_t accepting; /* polls the listening socket */
+    int fd;              /* the listening socket; -1 once closed */
+    /* the listening socket is polled; false when out of connection slots or descriptors */
+    bool is_accepting;
     uint64_t accept_again_ms; /* when to retry after running out of descriptors, or LQ_NEVER */
     struct lq_handshaker *handshaker; /* the TLS handshake thread; NULL without TLS */
     struct lq_list tunnels;
     size_t n_tunnels;
     struct lq_list conns;
     struct lq_list pending; /* connections that libmicrohttpd has not reported as started yet */
-    size_t n_conns;         /* includes pending and timed-out connections */
+    size_t n_conns;         /* number of connections, including pending and timed-out ones */
     uint64_t timeout_ms;
     struct lq_list jobs; /* requests with a deferred response, in order of arrival */
     size_t n_jobs;
@@ -103,7 +104,7 @@ struct lq_admin {
     uint64_t last_job;
     struct lq_limiter changes; /* rate-limits the logging of cluster changes */
     bool is_running;           /* true during MHD_run */
-    unsigned n_open;           /* libuv handles that are still closing */
+    unsigned n_open;           /* number of libuv handles that are still closing */
 };
 
 /* ---- lq_admin.c */
@@ -121,8 +122,8 @@ bool lq_admin_listen_start(struct lq_admin *admin);
 /* Resumes accepting after a connection slot has become free. */
 void lq_admin_listen_resume(struct lq_admin *admin);
 
-/* Starts serving connections that have passed the TLS handshake thread, for as long as connection
- * slots are free. */
+/* Starts serving connections whose TLS handshake has completed, until all connection slots are in
+ * use. */
 void lq_admin_listen_admit(struct lq_admin *admin);
 
 /* ---- lq_admin_tls_tunnel.c */
@@ -209,12 +210,13 @@ struct lq_admin_request {
 };
 
 struct lq_admin_response {
-    unsigned status;          /* HTTP status; 0 if there is no response yet */
-    json_t *json;             /* JSON body, owned by the response; if NULL, the body is `text` */
-    const char *text;         /* valid until the next lq_admin_user callback */
+    unsigned status; /* HTTP status; 0 if there is no response yet */
+    json_t *json;    /* JSON body, owned by the response; if NULL, the body is `text` */
+    /* text body; valid until the next call of a callback in struct lq_admin_user */
+    const char *text;
     char allow[32];           /* value of the Allow header in a 405 response; otherwise empty */
     const char *type;         /* content type of `text`; NULL means text/plain */
-    const char *policy;       /* Content-Security-Policy; NULL allows nothing */
+    const char *policy;       /* Content-Security-Policy header; NULL means "default-src 'none'" */
     void *memory;             /* allocation that holds `text`, if the response owns it */
     bool is_change;           /* the request was a cluster change and was accepted */
     struct lq_admin_job *job; /* owned job that will produce the response later, or NULL */
@@ -232,7 +234,7 @@ enum lq_admin_access {
     LQ_ACCESS_ADMIN_KEY, /* admin permission on the `key` parameter */
     LQ_ACCESS_SEE_KEY,
     LQ_ACCESS_SEE_PREFIX, /* read permission on the `prefix` parameter */
-    LQ_ACCESS_SEE_SOME,   /* read permission on any key, for routes that reveal no keys */
+    LQ_ACCESS_SEE_SOME,   /* read permission on at least one key, for routes that reveal no keys */
     LQ_ACCESS_OPEN,       /* no permission needed, not even TLS */
 };
 
@@ -260,10 +262,14 @@ struct lq_admin_query {
 /* Records the error unless an earlier one exists. Takes ownership of `fault`. */
 void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_response fault);
 
-/* Each of these functions consumes the query parameter `name` (or "limit"). If the parameter is
- * absent, _take returns NULL, _number returns 0, _limit returns the default limit, and _text
- * returns length 0. _is accepts the values `usual` and `other`, and returns true only for `other`.
- */
+/* Each of these functions consumes the query parameter `name`; lq_admin_query_limit consumes
+ * "limit". If the parameter is absent:
+ * - lq_admin_query_take returns NULL.
+ * - lq_admin_query_number returns 0.
+ * - lq_admin_query_limit returns the default limit.
+ * - lq_admin_query_text returns length 0.
+ *
+ * lq_admin_query_is accepts the values `usual` and `other`, and returns true only for `other`. */
 const struct lq_admin_parameter *lq_admin_query_take(struct lq_admin_query *query,
                                                      const char *name);
 uint64_t lq_admin_query_number(struct lq_admin_query *query, const char *name, uint64_t min,
@@ -297,8 +303,8 @@ struct lq_admin_job {
     struct lq_history_search search; /* for /v1/history */
     const char *names;               /* for /v1/activity: the requester's certificate names */
     struct lq_moment as_of;
-    struct lq_force_release *force;     /* for a forced release; owned */
-    struct lq_admin_download *download; /* for /v1/snapshot; owned */
+    struct lq_force_release *force;     /* for a forced release; owned by the job */
+    struct lq_admin_download *download; /* for /v1/snapshot; owned by the job */
 
     struct lq_admin *admin;
     struct lq_list in_jobs;
@@ -388,8 +394,8 @@ struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
 
 /* ---- lq_admin_instance.c */
 
-/* Adds the fields about the cluster instance (such as instance_id, creation and quarantine) to a
- * node's status. */
+/* Adds the fields about the cluster's identity and creation (such as instance_id, creation and
+ * quarantine) to a node's status. */
 void lq_admin_set_instance(json_t *object, const struct lq_node_view *view);
 struct lq_admin_response lq_admin_init(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *request);

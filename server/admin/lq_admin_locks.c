@@ -102,7 +102,7 @@ struct lq_admin_response lq_admin_locks(const struct lq_admin_request *request)
     return lq_admin_query_end(&query) ? lq_admin_defer(&job) : query.fault;
 }
 
-/* ---- One lock. */
+/* ---- Reporting the holders and waiters of one lock. */
 
 static json_t *holding_of(const struct lq_admin_job *job, const struct lq_node_view *view,
                           uint64_t now_ms)

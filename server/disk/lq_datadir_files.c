@@ -21,7 +21,7 @@
 #define SPARE    "spare-"
 #define DIGITS   20 /* width of a number in a file name */
 
-/* ---- Names. */
+/* ---- Formatting and parsing file names. */
 
 void lq_datadir_segment_name(uint64_t number, char ret_name[LQ_DATADIR_NAME])
 {
@@ -91,7 +91,7 @@ static void classify(struct lq_datadir_file *file)
     }
 }
 
-/* ---- Listing. */
+/* ---- Listing the directory. */
 
 static int compare_numbers(uint64_t a, uint64_t b)
 {

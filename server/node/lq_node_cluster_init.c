@@ -21,7 +21,7 @@ static bool is_initial_member(const struct lq_node *node, const struct lq_config
     return lq_members_find(&config->initial_members, node->id) != NULL;
 }
 
-/* ---- At startup. */
+/* ---- Determining the cluster at startup. */
 
 /* Chooses the cluster ID for a data directory that has no identity file yet. Any `creation` file
  * there is left over from an interrupted `loquet cluster init`. */
@@ -91,8 +91,9 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
                                  : node->creation.quarantine_ms;
 }
 
-/* Without this check, initial members could write different first log entries and never detect it.
- */
+/* Refuses to start if the initial members or the cluster name changed after `loquet cluster init`
+ * but before the cluster formed. Otherwise the members could write different first log entries and
+ * never detect it. */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery)
 {
     return node->creation.record != LQ_CREATION_WAS_INITIALIZED ||
@@ -105,8 +106,8 @@ bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery
                node);
 }
 
-/* ---- At run time. These writes block the event loop, but each happens only once, before the node
- * serves clients. */
+/* ---- Persisting cluster creation while the node runs. These writes block the event loop, but each
+ * happens only once, before the node serves clients. */
 
 enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_t quarantine_ms)
 {

@@ -59,7 +59,7 @@ static uint64_t cpu_ns(void)
     return (uint64_t)now.tv_sec * UINT64_C(1000000000) + (uint64_t)now.tv_nsec;
 }
 
-/* ---- One run. */
+/* ---- One run of the benchmark. */
 
 static void step_until(struct cluster *cluster, const struct cluster_load *load, uint64_t pairs)
 {
@@ -158,7 +158,7 @@ static struct result measure(const struct options *options)
     return result;
 }
 
-/* ---- Report. */
+/* ---- Printing the results. */
 
 static const char *const part_names[CLUSTER_PARTS] = {
     [CLUSTER_BEGIN] = "begin", [CLUSTER_RECEIVE] = "receive", [CLUSTER_CLIENTS] = "clients",

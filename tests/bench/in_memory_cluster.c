@@ -291,7 +291,7 @@ void cluster_start(struct cluster *cluster, const struct cluster_options *option
     for (uint32_t id = 1; id <= CLUSTER_NODES; id++) {
         start_node(cluster, id, options);
     }
-    /* lets each node persist its start counter, which it needs for the handshake */
+    /* Let each node persist its boot number, which it needs before it can connect to its peers. */
     cluster_step(cluster);
     link_all(cluster);
     for (int i = 0; i < STEPS_MAX && !is_serving(cluster); i++) {

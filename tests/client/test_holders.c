@@ -250,7 +250,7 @@ START_TEST(holders_one_by_one)
 }
 END_TEST
 
-/* ---- Names. */
+/* ---- Client names. */
 
 START_TEST(name_of_the_process)
 {
@@ -283,7 +283,7 @@ START_TEST(odd_names)
 }
 END_TEST
 
-/* ---- Arguments. */
+/* ---- Argument validation. */
 
 START_TEST(wrong_arguments)
 {

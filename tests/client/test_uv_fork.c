@@ -100,7 +100,7 @@ static void run(int n)
     }
 }
 
-/* ---- The child. */
+/* ---- Checks that run in the forked child. */
 
 #define MUST(condition)                                                                            \
     do {                                                                                           \

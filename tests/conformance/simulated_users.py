@@ -68,8 +68,8 @@ class User:
             self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **request)
         elif call.word in ANSWERS and not gives_up:
             self.put(call.ended, "recv", op=ANSWERS[call.word], **request)
-        # Record a cancel: a grant may have raced with the deadline or the cancellation, and been released by the
-        # client.
+        # Record a cancel in the history. The server may have granted the lock just as the acquire timed out or was
+        # canceled, in which case the client released it.
         else:
             self.put(call.began, "send", op="C", **request)
             self.undecided("own" if gives_up or 0 < 0.99 * wait <= call.ended - call.began else "unknown")
@@ -85,7 +85,7 @@ class User:
             self.touch(call.ended, "recv", "R", lock)
             return
         if lock.asked["keep"]:
-            # Record a renewal as sent, because an automatic one may be in flight.
+            # Add an unanswered renewal to the history, because an automatic renewal may be in flight.
             self.touch(call.ended, "send", "K", lock)
         self.undecided(call.word if was_claimed else "own")  # A retried release may find the lock already released.
 
@@ -110,7 +110,7 @@ class User:
             asked, until = now(), await self.client.claimed_until(lock)
             if not until:
                 self.done["lost"] += 1
-                # Record a release as sent, because a client may release a lock that it considers lost.
+                # Add an unanswered release to the history, because a client may release a lock that it considers lost.
                 self.touch(claimed, "send", "R", lock)
                 self.undecided("lost")
                 await case_fixture.until(f"{self.name} reports the loss", lambda: self.client.losses(lock))

@@ -1,5 +1,5 @@
-/* Replacements for the libc functions that the layer tracks. For files outside the watched
- * directory, each replacement behaves like the original. */
+/* Replacements for the libc file functions that the fault injection layer tracks. For files outside
+ * the directory that the layer watches, each replacement behaves like the original. */
 #include "faults.h"
 
 #include <errno.h>
@@ -19,7 +19,7 @@ int __open64_2(const char *path, int flags);
 int __openat_2(int at, const char *path, int flags);
 int __openat64_2(int at, const char *path, int flags);
 
-/* ---- Opening. */
+/* ---- Hooks for opening files. */
 
 static bool takes_mode(int flags)
 {
@@ -71,7 +71,7 @@ __attribute__((alias("__open_2"))) int __open64_2(const char *path, int flags);
 __attribute__((alias("__openat_2"))) int __openat64_2(int at, const char *path, int flags);
 __attribute__((alias("creat"))) int creat64(const char *path, mode_t mode);
 
-/* ---- Writing. */
+/* ---- Hooks for writing to files. */
 
 static struct iovec one_part(const void *data, size_t len)
 {
@@ -141,7 +141,7 @@ __attribute__((alias("pwritev"))) ssize_t pwritev64(int fd, const struct iovec *
 __attribute__((alias("pwritev2"))) ssize_t pwritev64v2(int fd, const struct iovec *parts, int count,
                                                        off64_t offset, int flags);
 
-/* ---- Sizes. */
+/* ---- Hooks for changing a file's size. */
 
 int ftruncate(int fd, off_t length)
 {
@@ -170,8 +170,8 @@ int fallocate(int fd, int mode, off_t offset, off_t length)
     return lq_faults_allocate(fd, mode, offset, length);
 }
 
-/* Returns an error if the file system does not support fallocate(). The fallback in libc makes many
- * small writes that the layer would not see. */
+/* Unlike libc's version, returns an error if the file system does not support fallocate(). libc
+ * would fall back to many small writes, which these hooks would not see. */
 int posix_fallocate(int fd, off_t offset, off_t length)
 {
     int saved = errno;

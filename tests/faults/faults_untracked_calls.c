@@ -1,7 +1,7 @@
-/* Hooks for calls that modify files in ways the layer cannot track. If such a call targets the
- * watched directory, the process aborts with a message, so no change goes undetected. Read-only
- * calls and calls on other files pass through. syscall() dispatches tracked calls to their hooks.
- */
+/* Hooks for calls that modify files in ways that the fault injection layer cannot track. If such a
+ * call targets the watched directory, the process aborts with a message, so no change goes
+ * undetected. Read-only calls and calls on other files pass through. This file also replaces
+ * syscall(), to route the calls that can be tracked to their hooks. */
 #include "faults.h"
 
 #include <dlfcn.h>

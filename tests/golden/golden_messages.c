@@ -143,7 +143,7 @@ static void message_of(const json_t *json, struct expected *ret_expected)
     }
 }
 
-/* ---- One vector. */
+/* ---- Checking one test vector. */
 
 /* The kind of frame that the receiver expects at this point in the connection. */
 enum place {

@@ -25,7 +25,7 @@ class Power(PackageCase):
             machine.sh("systemd-run --same-dir strace -f -o /run/trace -e trace={0} -e inject={0}:signal=STOP -P {1} "
                        "dpkg --install loquetd_*.deb".format(*moment))
             machine.until("grep 'stopped by SIGSTOP' /run/trace")
-            # Syncing an unrelated file commits all pending directory entries, but not the data of other files.
+            # Sync an unrelated file. This makes the new files' directory entries durable, but not their contents.
             machine.sh("touch /var/tmp/other && sync /var/tmp/other")
         machine.lose_power()
         machine.boot()

@@ -28,7 +28,8 @@ mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Ori
 work=$(mktemp -d "$root.XXXXXX")
 trap 'rm -rf --one-file-system "$work"' EXIT
 log=$work/log
-# Skip fsync, because this root need not survive a power failure. debootstrap's mounts disappear with its namespace.
+# Make dpkg skip fsync, because the new root file system need not survive a power failure. debootstrap runs in its own
+# mount namespace, so that it leaves no mounts behind.
 export DPKG_FORCE=security-mac,downgrade,unsafe-io
 unshare --mount debootstrap --variant=minbase "${@:3}" "$1" "$work/root" "$mirror" >"$log" 2>&1 || die "debootstrap failed"
 rm -f "$work"/root/var/cache/apt/archives/*.deb "$work/root/etc/hostname" "$work/root/var/lib/dbus/machine-id"

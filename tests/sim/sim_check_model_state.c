@@ -95,7 +95,7 @@ static void drop_name(struct sim_model *model, size_t name)
     model->bytes -= sim_model_name_bytes(model, name);
 }
 
-/* ---- Holders. */
+/* ---- The holders of a lock in the model. */
 
 const struct sim_model_holder *sim_model_find(const struct sim_model_lock *lock, uint64_t token)
 {

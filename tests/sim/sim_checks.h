@@ -1,6 +1,6 @@
-/* The invariants that must hold in every run, whatever faults are injected. The world reports what
- * the nodes do, and the clients report their requests and responses. A failed check calls sim_fail
- * with a message that starts with the check's name.
+/* The invariants that must hold in every run, whatever faults are injected. The simulator reports
+ * what the nodes do, and the clients report their requests and responses. A failed check calls
+ * sim_fail with a message that starts with the check's name.
  *
  *   log        sim_check_log.c          all nodes apply the same entry at each index
  *   model      sim_check_model.c        outcomes match those of the reference model
@@ -30,7 +30,7 @@ struct sim_checks *sim_checks_new(struct sim *sim);
 /* Frees the checker. Accepts NULL. */
 void sim_checks_free(struct sim_checks *checks);
 
-/* ---- Called by the world. */
+/* ---- Called by the simulator to report what the nodes do. */
 
 /* Records that a node started with this replica. Call before its first event loop iteration. */
 void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq_replica *replica);

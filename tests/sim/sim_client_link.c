@@ -57,8 +57,8 @@ static bool is_response_to(const struct sim_pending *request, const struct lq_fr
     }
 }
 
-/* Treats all outstanding requests as failed. Requests that have no response when an ERROR frame
- * arrives have not taken effect and never will. */
+/* Reports all outstanding requests to the checker as failed, after an ERROR frame. That frame
+ * guarantees that unanswered requests have not taken effect and never will. */
 static void end_pending(struct sim_link *link)
 {
     while (link->n_pending > 0 && !sim_has_failed(link->sim)) {
@@ -230,7 +230,7 @@ static void on_reset(void *argument)
     end(argument, true);
 }
 
-/* ---- Requests. */
+/* ---- Opening a connection and sending requests. */
 
 struct sim_link *sim_link_open(struct sim *sim, struct sim_checks *checks, uint32_t node,
                                const struct sim_link_user *user, void *owner, unsigned number)

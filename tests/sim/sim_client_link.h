@@ -13,7 +13,7 @@
 struct sim_pending {
     uint64_t id;      /* assigned by the checker */
     uint8_t op;       /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
-    uint8_t frame_op; /* SHARE, EXTEND or EXTEND_ONLY to send instead of `op`, or 0 */
+    uint8_t frame_op; /* opcode sent instead of `op`: SHARE, EXTEND or EXTEND_ONLY; 0 if none */
     bool keeps_lease; /* renew for the current lease length, which is at least `lease_ms` */
     bool is_invalid;  /* a field is out of range */
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
@@ -53,8 +53,8 @@ struct sim_link {
     bool is_closing; /* the client sent EOF, or garbage that makes the node close */
     bool is_slow;    /* the client has paused reading at some point */
     bool has_probed; /* the client sent a protocol probe, which enables INFO and FAILED frames */
-    /* the client probed for feature level 3, which enables INSTANCE frames and reports of levels
-     * above 2 */
+    /* The client has announced support for feature level 3. The node may then send INSTANCE frames,
+     * and report feature levels above 2. */
     bool has_probed_3;
     bool has_instance;
     uint64_t instance; /* cluster instance id that the node last reported */
@@ -73,8 +73,8 @@ struct sim_link *sim_link_open(struct sim *sim, struct sim_checks *checks, uint3
  * link that is closing. */
 uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *request);
 
-/* Queues a protocol probe: a ping whose reserved nonce announces support for newer frames. It may
- * be sent at any time. */
+/* Queues a protocol probe: a ping with a reserved nonce, by which the client announces support for
+ * newer frame types. A probe may be sent at any time. */
 void sim_link_probe(struct sim_link *link, uint64_t nonce);
 
 /* Queues a client name of `len` bytes (at most LQ_KEY_MAX) that is unique to this client. */

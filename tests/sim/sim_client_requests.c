@@ -140,8 +140,9 @@ void sim_client_race_expiry(struct sim_client *client, uint32_t key)
     }
 }
 
-/* Builds a RENEW or EXTEND request. The lease never shrinks, because a renewal from a lost
- * connection may commit after the next one and would then shorten it. */
+/* Builds a RENEW or EXTEND request. It never asks for a shorter lease than before. Otherwise a
+ * delayed renewal from a lost connection could commit after a later renewal, and shorten the lease
+ * that the client relies on. */
 static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
                          struct sim_hold *hold, struct sim_pending *request)
 {

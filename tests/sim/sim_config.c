@@ -9,7 +9,8 @@
 #define EXTREME_PERCENT   15
 #define MAX_LEASE_PERCENT 15
 
-/* This is longer than any lease that a basic (ACQUIRE and RENEW only) client requests. */
+/* A low max_lease. It still exceeds every lease requested by the simulated clients that use only
+ * ACQUIRE and RENEW. */
 #define LOW_MAX_LEASE_MS 25000
 
 static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *options)

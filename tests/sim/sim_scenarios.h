@@ -7,9 +7,10 @@
 /* The steps of rolling a data directory back to an older copy (sim_rollback.c). */
 enum sim_rollback_step {
     SIM_ROLLBACK_COPYING, /* wait for any restart loop to end, then copy the disk */
-    /* wait until the peers' logs show that the node restarted after the copy */
+    /* wait until the peers' logs show that the node has restarted since its disk was copied */
     SIM_ROLLBACK_RUNNING,
-    /* restart repeatedly from the copy, isolated from the peers that can detect it */
+    /* restart the node repeatedly from the old copy, isolated from the peers that could detect the
+     * rollback */
     SIM_ROLLBACK_RESTARTING,
     SIM_ROLLBACK_REJOINING, /* the rolled-back node can reach all peers */
 };
@@ -18,15 +19,17 @@ struct sim_rollback {
     enum sim_rollback_step step;
     uint32_t node;
     uint64_t end_us; /* when the scenario ends, even if it has not reached its last step */
-    /* boot number of the node's run after the copy; 0 until that run serves clients */
+    /* The boot number of the process that was started after the disk was copied, and that the
+     * rollback will erase. It is 0 until that process serves clients. */
     uint64_t later_boot;
-    uint64_t open_index; /* any log that reaches this index contains evidence of `later_boot` */
+    uint64_t open_index; /* a Raft log that reaches this index contains the number `later_boot` */
 };
 
 struct sim_scenarios {
     bool is_running; /* while set, no other scenario, disk loss or membership change starts */
     struct sim_rollback rollback;
-    uint64_t mount_us; /* when the initial members get their real disks back (sim_bootstrap.c) */
+    /* when nodes started on empty directories get their real disks back (sim_bootstrap.c) */
+    uint64_t mount_us;
 };
 
 /* ---- sim_restarts.c */
@@ -40,8 +43,8 @@ void sim_restarts_begin(struct sim_node *node, unsigned count, uint64_t boot_max
  */
 void sim_restarts_alone(struct sim_node *node, unsigned count);
 
-/* Restarts a healthy node up to 300 times, as a supervisor might. The node is sometimes isolated
- * meanwhile. */
+/* Restarts a healthy node up to 300 times, as a service manager might. In some runs, the node is
+ * cut off from its peers during the restarts. */
 void sim_restarts_inject(struct sim *sim);
 
 /* Restarts a healthy node in isolation, or breaks its peer connections so that they fall back to

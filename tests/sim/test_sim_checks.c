@@ -136,9 +136,9 @@ static void apply_together(const struct lq_command *commands, size_t n)
     lq_outcomes_done(&outcomes);
 }
 
-/* Applies one entry in which a lease expires and then the key's waiter is canceled. If
- * `has_acquire` is set, an acquire comes between the two commands, as if it had triggered the
- * expiry. */
+/* Applies one log entry with two commands: a lease expires, and then the key's waiter is canceled.
+ * If `has_acquire` is set, another client's acquire comes between the two, as if that acquire had
+ * triggered the expiry. */
 static void hand_over(bool has_acquire)
 {
     struct lq_command commands[3];
@@ -194,7 +194,7 @@ START_TEST(detects_commit_without_quorum)
 }
 END_TEST
 
-/* ---- Leases. */
+/* ---- Checks of lease expiry. */
 
 START_TEST(detects_early_expiry)
 {
@@ -229,8 +229,8 @@ START_TEST(detects_missing_expiry)
 }
 END_TEST
 
-/* An entry takes 2 s to commit. The delay excuses a late expiry only if that entry was a full batch
- * of EXPIRE commands. */
+/* A lease expires late because an earlier entry takes 2 s to commit. The checker allows this only
+ * if that entry was a full batch of EXPIRE commands. */
 START_TEST(allows_late_expiry_only_after_full_batch)
 {
     struct lq_command other;
@@ -267,7 +267,7 @@ START_TEST(detects_two_leaders_in_a_term)
 }
 END_TEST
 
-/* ---- Requests. */
+/* ---- Checks of requests and their responses. */
 
 START_TEST(detects_response_before_commit)
 {
@@ -335,7 +335,7 @@ END_TEST
 START_TEST(allows_grant_fresh_in_cluster_time)
 {
     uint64_t id = hold(1);
-    /* no leader since then, so cluster time has stopped */
+    /* The cluster has had no leader since the grant, so cluster time has stopped. */
     replicas[1].status.cluster_ms = stamp_now().time_ms;
     sim.now_us += 700 * SIM_MS;
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
@@ -389,7 +389,7 @@ START_TEST(detects_overlapping_exclusive_claims)
     /* the holder releases */
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 1, 1, 299}, 299));
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
-    /* the holder renews after its claim has lapsed */
+    /* The same holder renews, after the time until which it was sure to hold the lock. */
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 600}, 500));
     /* a different acquire reuses the token */
     ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){4, 3, 1, 900}, 800));
@@ -401,7 +401,7 @@ START_TEST(checks_shared_claims)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 5, 3, 200}, 100));
-    /* a second shared holder receives its earlier grant late */
+    /* A second shared holder has a lower token, but learns of its grant later. */
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){2, 4, 2, 300}, 100));
     ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){3, 6, 3, 300}, 100));
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 6, 3, 300}, 200));
@@ -432,7 +432,8 @@ START_TEST(store_rejects_stale_tokens)
     ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 5, 1, 0}, 100, true));
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){2, 4, 1, 200}, 100));
     ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 4, 1, 0}, 150, false));
-    /* A shared holder's write does not raise the lowest token that the store accepts. */
+    /* The store accepts token 8 after token 9, because a write by a shared holder does not fence
+     * off lower tokens. */
     ck_assert_ptr_null(store_write(&store, (struct sim_claim){3, 9, 5, 0}, 300, true));
     ck_assert_ptr_null(store_write(&store, (struct sim_claim){4, 8, 5, 0}, 300, true));
     sim_store_done(&store);

@@ -1,4 +1,4 @@
-"""Finds and classifies the calls in a library's history that had no definite success or refusal."""
+"""Finds and classifies the calls in a client library's recorded history that had an unknown outcome or lost a lock."""
 
 import bisect
 from typing import NamedTuple
@@ -7,8 +7,8 @@ NS = 1_000_000_000
 
 LATE_GRANT, UNKNOWN, LOST = "late grant", "unknown", "lost"
 
-# A library gives up on a silent server only 1.25 s after the deadline. If it reports an unknown outcome sooner than
-# this after the deadline, the server must have responded with a late grant.
+# A client library waits until 1.25 s past an acquire's deadline before it gives up on a silent server. An unknown
+# outcome within LATE_GRANT_NS of the deadline therefore means that the server responded, with a late grant.
 LATE_GRANT_NS = NS
 
 
@@ -41,7 +41,10 @@ def failures(history):
 
 
 def blamed_fault(case, outcome):
-    """Returns the index of the fault whose duration or grace period contains the outcome, or None if there is none."""
+    """Returns the index of the injected fault that explains the outcome, or None.
+
+    A fault explains the outcomes that occur while it lasts or in the grace period after it.
+    """
     moment = outcome.event["t"]
     if not case.in_fault(moment, moment):
         return None

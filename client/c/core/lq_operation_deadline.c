@@ -28,7 +28,8 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
 
     LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
     if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CANCEL)) {
-        /* If the buffer is full, the connection is stalled and no response would arrive anyway. */
+        /* Ignore a full output buffer: the connection is then stalled, so the CANCEL would get no
+         * response anyway. */
         (void)lq_channel_put(request->channel, &frame);
     }
     request->outcome.why = LQ_WHY_SLOW;
@@ -72,7 +73,8 @@ void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, ui
         break;
     case LQ_PHASE_SENT:
         if (request->step == LQ_OP_ACQUIRE) {
-            /* An acquire without a wait has a fixed timeout, which canceling must not extend. */
+            /* An acquire that does not wait for the lock has a fixed response timeout. The wait for
+             * the response to CANCEL must end by that timeout too. */
             cancel(core, request,
                    request->wait_ms == 0 ? lq_earlier(until_ms, request->step_by_ms) : until_ms);
         } else {
@@ -84,7 +86,7 @@ void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, ui
         request->step_by_ms = lq_earlier(request->step_by_ms, until_ms);
         lq_operation_set_timer(core, request);
         break;
-    case LQ_PHASE_GRANTED: /* lq_operation_take will release the grant */
+    case LQ_PHASE_GRANTED: /* lq_operation_take, which reports the outcome, will release the lock */
     case LQ_PHASE_DONE:
         break;
     }
@@ -98,11 +100,11 @@ void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *requ
     }
 }
 
-/* ---- Time. */
+/* ---- Deadlines and slow responses. */
 
 /* Handles a CANCEL that was not answered in time, by closing the connection (the "cancel at the
- * deadline" rule). If the caller canceled and other requests share the connection, it is only
- * drained, so that those requests do not fail. */
+ * deadline" rule). If the caller requested the cancel and other requests share the connection, the
+ * connection is drained instead, so that those requests can finish. */
 static void end_margin(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -160,7 +162,7 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
     } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
         cancel(core, request, now_ms + LQ_RESPONSE_MARGIN_MS);
     } else if (request->step == LQ_OP_ACQUIRE) {
-        /* An acquire without a wait has reached its timeout, so close the connection. */
+        /* An acquire that does not wait for the lock got no timely response, so disconnect. */
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);
     } else {
         /* The server counts as slow only if it had enough time to respond. */

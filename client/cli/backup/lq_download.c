@@ -16,8 +16,8 @@
 #include <poll.h>
 #include <string.h>
 
-/* Default timeouts without --wait: while no node is ready (as in an election), and while a node
- * builds the snapshot. */
+/* Default timeouts without --wait. GRACE_MS applies while no node is ready (as in an election), and
+ * BUSY_MS while a node is building the snapshot. */
 #define GRACE_MS 4000
 #define BUSY_MS  60000
 
@@ -26,7 +26,8 @@
 /* The largest file that loquetd can restore. */
 #define FILE_MAX (UINT64_C(64) << 30)
 
-/* The result of querying one node. The overall result is the highest value among all nodes. */
+/* The result of requesting a snapshot from one node. Of all nodes' results, the one that comes last
+ * in this list is reported. */
 enum end { SILENT, OLD, DENIED, UNREADY, DAMAGED, BUSY, REFUSED, UNWRITTEN, SAVED };
 
 static const struct {
@@ -48,7 +49,7 @@ struct run {
     const struct lq_temp_file *temp;
     struct lq_fetched *fetched;
     uint64_t index; /* required commit index; 0 until a node is ready */
-    /* State of the current round. */
+    /* State of the current round, in which each node is tried once. */
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];
     struct lq_reply_status statuses[LQ_ENDPOINTS_MAX];
     enum end end;
@@ -133,7 +134,7 @@ static void download(struct run *run, size_t at)
     lq_http_done(&call);
 }
 
-/* ---- Rounds over all nodes. */
+/* ---- Trying each node in turn, and retrying. */
 
 static void poll_statuses(struct run *run)
 {

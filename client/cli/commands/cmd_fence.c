@@ -20,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* ---- The command. */
+/* ---- Running the user's command. */
 
 _Noreturn static void become_command(const struct lq_cli *cli, const struct lq_signals *signals)
 {
@@ -34,8 +34,8 @@ _Noreturn static void become_command(const struct lq_cli *cli, const struct lq_s
                            "cannot run '%.1000s': %s", cli->arguments[1], strerrordesc_np(error)));
 }
 
-/* Waits for the command and forwards signals to it, except keyboard signals, which it receives
- * directly. Returns its exit code. */
+/* Waits for the command and returns its exit code. Forwards signals to the command, except those
+ * typed on the keyboard, which the terminal already delivers to it. */
 static enum lq_exit await(pid_t child, sigset_t set)
 {
     int status = 0;

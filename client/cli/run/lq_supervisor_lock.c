@@ -111,7 +111,8 @@ static uint64_t last_by_ms(const struct lq_supervisor *supervisor, uint64_t now_
     if (supervisor->report.lost) {
         return now_ms + LOST_RELEASE_MS;
     }
-    if (supervisor->report.end == LQ_RUN_INTERRUPTED) { /* the sender of the signal is waiting */
+    /* Use a short timeout, because whoever sent the signal is waiting for loquet to exit. */
+    if (supervisor->report.end == LQ_RUN_INTERRUPTED) {
         return now_ms + LQ_CLEANUP_RELEASE_MS;
     }
     if (ends_ms < by_ms) { /* a release is of little use after the lease expires */
@@ -120,15 +121,16 @@ static uint64_t last_by_ms(const struct lq_supervisor *supervisor, uint64_t now_
     return by_ms;
 }
 
-/* Returns true if the command actually ran. If it did not, another host can still do the job. */
+/* Returns true if the user's command actually ran. If it did not, the lock need not be held any
+ * longer, so that another host can do the job. */
 static bool has_run(const struct lq_supervisor *supervisor)
 {
     enum lq_run_end end = supervisor->report.end;
     return supervisor->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
 }
 
-/* Finishes the run. A renewal that is still in flight will never be acknowledged, but a server may
- * yet execute it, which `has_stray` reports. */
+/* Finishes the run. The response to a renewal that is still in flight will never be read, but a
+ * server may yet execute that renewal. This is recorded in `supervisor->report.has_stray`. */
 static void end(struct lq_supervisor *supervisor)
 {
     struct lq_operation_outcome open = {.n_stray = 0};

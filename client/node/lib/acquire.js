@@ -84,8 +84,8 @@ class Acquisition {
   }
 
   /**
-   * Checks before the wait that the servers allow this lease. It renews token 0, which holds no lock; servers validate
-   * the lease before the token.
+   * Checks that the servers allow the requested lease length, before waiting for the lock. The check is a renewal of
+   * token 0, which holds no lock. This works because servers validate the lease before the token.
    */
   async #checkLength() {
     const { key, lease, wait } = this.#params;
@@ -97,7 +97,8 @@ class Acquisition {
 
   async #requestGrant() {
     const { key, wait, limit } = this.#params;
-    // A long lease is acquired short and extended afterward (the "start with a short lease" rule).
+    // If the caller wants a long lease, acquire with a short one and extend it after the grant (the "start with a short
+    // lease" rule).
     const lease = this.#isLong ? LEASE_FIRST_MS : this.#params.lease;
     const mayRetry = retryPolicy(this.#pool);
     for (;;) {
@@ -116,8 +117,8 @@ class Acquisition {
         await this.#checkInstances();
         continue;
       }
-      // Do not retry an acquire that may have been executed, or one without a wait that was already sent (the "never
-      // resend an acquire" and "prefer a ready server" rules).
+      // Do not retry an acquire that may have been executed. If the acquire does not wait for the lock, retry it only
+      // if it was never sent (the "never resend an acquire" and "prefer a ready server" rules).
       const mustNotResend = outcome.uncertain || (wait === 0 && !outcome.failure.unsent);
       if (mustNotResend || !mayRetry(request, outcome.failure)) throw errorOf(key, 'acquired', outcome);
     }

@@ -1,5 +1,6 @@
-/* Tests with forged batch heads, segment headers, seals and records: their checksums are correct,
- * but no journal would write them. Each fault has a test case. */
+/* Tests the journal scan on forged batch headers, segment headers, segment trailers (seals) and
+ * records. Their checksums are correct, but the journal would never write them. Each error that the
+ * scan can report has a test case. */
 #include "support/journal_rig.h"
 
 #define SEGMENT ((uint64_t)16 * LQ_SECTOR)

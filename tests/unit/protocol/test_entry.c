@@ -115,7 +115,8 @@ static void assert_equal(const struct lq_command *got, const struct lq_command *
 
 #define COMMANDS 200
 
-/* Approximate number of commands per entry, which converts LQ_OPS (in commands) to rounds. */
+/* Approximate number of commands per entry. LQ_OPS counts commands, so dividing it by this gives
+ * the number of entries to test. */
 #define COMMANDS_USUAL 10
 
 /* The encoded commands, kept for comparison with the decoded commands. */

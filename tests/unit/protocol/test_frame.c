@@ -86,7 +86,8 @@ static const struct example examples[] = {
     {&lq_responses,
      BYTES("F\n\n\n\n\n\n\n\n\n\nk\n"),
      {.op = 'F', .failed_op = 10, .code = 10, .owner = FEEDS, KEY("k")}},
-    /* Headers in which every possible byte is a line feed. */
+    /* Frames in which every header byte that can be a line feed is one. The decoder must not
+     * mistake those bytes for the end of the frame. */
     {&lq_requests,
      BYTES("A\n\n\n\n\n\n\n\n\n\nk\n"),
      {.op = 'A', .wait_s = 10, .lease_s = 10, .owner = FEEDS, KEY("k")}},

@@ -60,8 +60,8 @@ START_TEST(nothing_is_acknowledged_before_it_is_durable)
 }
 END_TEST
 
-/* Replaced entries no longer count as durable, and the engine ignores a completion at or below the
- * last durable index. */
+/* Entries that a new leader overwrites no longer count as durable. The engine also ignores a write
+ * completion that reports an index at or below the last durable one. */
 START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
 {
     one->holds_writes = true;
@@ -70,7 +70,8 @@ START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
     ck_assert_uint_eq(acknowledged_to(2), 5);
     append(3, 3, 3, 2, 3, 1); /* replaces 3, 4 and 5 */
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 2);
-    /* the old write of 2 to 5, which the log store reports as 2 */
+    /* The earlier write of entries 2 to 5 completes. Only entry 2 is left of it, so the log store
+     * reports index 2. */
     lq_engine_stored(one->engine, 2);
     lq_engine_stored(one->engine, 1);
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 2);

@@ -63,8 +63,8 @@ START_TEST(a_node_without_a_leader_since_its_start)
 }
 END_TEST
 
-/* Clients of 0.2.0 receive neither the instance id (D) nor a feature level that they do not know.
- */
+/* Only a client that sends the feature level 3 probe gets the cluster's instance id (a D frame) and
+ * is told of level 3. Clients of release 0.2.0 would understand neither. */
 START_TEST(only_the_second_probe_learns_the_instance)
 {
     char expected[80];
@@ -176,8 +176,9 @@ START_TEST(an_acquire_that_does_not_wait_has_its_answer_within_a_second)
 }
 END_TEST
 
-/* A leader may have seen the first request for each token, so it gets no response yet. Later
- * requests for the same token must wait too, because responses for a token stay in order. */
+/* The first request for each token may have reached a leader, so the partitioned node cannot reject
+ * it and does not respond yet. Later requests for the same token must wait too, because responses
+ * for a token stay in order. */
 START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 {
     lq_nodes_cut(&nodes, 2, true);
@@ -195,7 +196,8 @@ START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 }
 END_TEST
 
-/* ---- A graceful shutdown, where the log decides the outcome of each wait. */
+/* ---- Graceful shutdown. The order of commands in the Raft log decides whether a waiting acquire
+ * is granted or canceled. */
 
 START_TEST(waiters_of_a_node_that_stops_leave_the_queue_and_know_it)
 {
@@ -233,8 +235,8 @@ START_TEST(a_grant_that_precedes_the_cancel_is_delivered)
 }
 END_TEST
 
-/* The acquire may have been granted. The client therefore gets neither FAILED nor the shutdown
- * error (E 6), which would both claim that it was not. */
+/* The node stops while partitioned, so it cannot know whether the acquire was granted. The client
+ * therefore gets neither FAILED nor the shutdown error (E 6), because both mean "not granted". */
 START_TEST(an_unknown_outcome_gets_no_response)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);

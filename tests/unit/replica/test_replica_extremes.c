@@ -42,8 +42,8 @@ static uint64_t pick(const uint64_t *numbers, size_t n)
     return numbers[lq_rand_below(&generator, n)];
 }
 
-/* Checks that a leader's entries fit into its journal segments. Followers that run earlier releases
- * stop at a larger entry. */
+/* Checks that each of a leader's entries fits into one of the leader's own journal segments. A
+ * larger entry would make a follower that runs an earlier release shut down. */
 static enum lq_nodes_fate check_entries(uint32_t from, uint32_t to,
                                         const struct lq_message *message)
 {
@@ -86,7 +86,7 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
-/* ---- Options. */
+/* ---- Picking extreme node options. */
 
 static void draw_options(void)
 {
@@ -125,7 +125,7 @@ static void use_longest_addresses(void)
     }
 }
 
-/* ---- Requests. */
+/* ---- Sending requests and reading responses. */
 
 /* Returns the name of key number `key`. The result is valid until the next call. */
 static const char *key_text(unsigned key)
@@ -195,7 +195,9 @@ static void acquire_many(unsigned n)
     unsigned limit = (unsigned)PICK(1, 2, UINT16_MAX), wait_ms = (unsigned)PICK(0, 1500);
     for (unsigned i = 0; i < n; i++) {
         unsigned key = i % n_keys;
-        bool is_writer = i < n_keys && wait_ms > 0; /* the readers queued after it need ADMITs */
+        /* A queued writer makes the readers behind it wait, until ADMIT commands grant them the
+         * lock. */
+        bool is_writer = i < n_keys && wait_ms > 0;
         lq_rig_send_text(sender(), "S %u 1000 %u %u %s", wait_ms, is_writer ? 1 : limit, key + 1,
                          key_text(key));
     }
@@ -237,8 +239,9 @@ static void use_grants(void)
     }
 }
 
-/* Lets leases end while the leader is paused for less than an election timeout. Requests for those
- * keys arrive during the pause, so each one needs an EXPIRE before it. */
+/* Lets leases expire while the leader is paused for less than an election timeout. Requests for the
+ * expired keys arrive during the pause, so the leader must insert an EXPIRE command before each
+ * request. */
 static void meet_expired_leases(unsigned n)
 {
     struct lq_nodes_node *leader = &nodes.nodes[lq_nodes_leader(&nodes)];
@@ -252,7 +255,7 @@ static void meet_expired_leases(unsigned n)
     wait_for_answers();
 }
 
-/* ---- Properties. */
+/* ---- The property tests and their assertions. */
 
 static void assert_equal_states(void)
 {
@@ -308,8 +311,8 @@ START_TEST(extreme_requests_under_extreme_options)
 }
 END_TEST
 
-/* A follower with larger segments sends submissions that fill every entry, faster than the leader
- * can commit them. */
+/* A follower has larger journal segments than the leader. It forwards commands that fill every log
+ * entry, faster than the leader can commit them. Leases must still expire. */
 START_TEST(full_entries_do_not_starve_expiry)
 {
     struct lq_rig_client *client;

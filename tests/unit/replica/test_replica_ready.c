@@ -115,7 +115,7 @@ START_TEST(not_ready_when_commits_stall)
     is_ready(leader);
     lq_rig_send_text(client, "A 0 60 1 key");
     lq_nodes_advance(&nodes, 200);
-    is_ready(leader); /* the commit may just be slow */
+    is_ready(leader); /* still ready: so far, the commit could just be slow */
     lq_nodes_advance(&nodes, UINT64_C(4) * nodes.options.election_ms);
     is_not_ready(leader, "not being committed");
     nodes.nodes[follower].holds_disk = nodes.nodes[third].holds_disk = false;
@@ -156,7 +156,8 @@ START_TEST(not_ready_after_removal)
 }
 END_TEST
 
-/* Of these refusals, only NOT_MEMBER is permanent and stops the node. */
+/* A peer refuses this node's connection for three different reasons. Only NOT_MEMBER is permanent
+ * and stops the node. */
 START_TEST(only_a_not_member_refusal_stops_the_node)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;

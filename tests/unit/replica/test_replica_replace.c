@@ -258,9 +258,9 @@ START_TEST(a_standby_at_the_same_address)
 }
 END_TEST
 
-/* ---- Earlier boots. */
+/* ---- Messages from a node's previous process. */
 
-/* Makes the leader open an origin for a later boot of node 4. */
+/* Makes the leader register a newer process of node 4 in the log, as if node 4 had restarted. */
 static void open_later_boot_of_node_4(void)
 {
     uint64_t boot = lq_nodes_status(&nodes, 4).boot;
@@ -358,7 +358,7 @@ START_TEST(an_id_that_was_here_before_is_refused)
 }
 END_TEST
 
-/* ---- Changes that time out are logged. */
+/* ---- Logging of membership changes that time out. */
 
 START_TEST(a_failed_promotion_is_logged)
 {

@@ -175,7 +175,7 @@ START_TEST(maintenance_commands)
 }
 END_TEST
 
-/* ---- Environment. */
+/* ---- Options from environment variables. */
 
 static bool read_environment(const char *first, const char *second)
 {

@@ -73,8 +73,8 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
     }
     write_segments(&rig.files);
     ck_assert(exists(segment_of(11)));
-    /* A real replica would not write all of these entries, so check only the journal's last index.
-     */
+    /* The entries are only filler that a real replica would not write, so check just the last index
+     * that recovery finds. */
     lq_datadir_close(&dir);
     ck_assert(lq_datadir_open_read_only(&dir, data_path));
     {
@@ -87,7 +87,7 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
 }
 END_TEST
 
-/* ---- Damage. */
+/* ---- Torn writes and corrupt files. */
 
 START_TEST(torn_tail_is_reported_and_dropped)
 {
@@ -310,7 +310,8 @@ START_TEST(every_failure_is_reported)
         ck_assert_ptr_null(recovery);
         assert_contains(dir.text, expected[_i]);
     }
-    /* calls were failed for at least the directory and two files */
+    /* Check that the loop injected enough errors. Syncs and reads must have failed for at least the
+     * directory and two files. */
     ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3);
 }
 END_TEST

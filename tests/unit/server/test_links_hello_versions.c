@@ -46,8 +46,8 @@ static int take_hello(struct lq_hello *ret_hello)
 
 static const struct lq_hello old_hello = {.cluster = CLUSTER, .from = 2, .to = 1, .boot = 7};
 
-/* Rejects node 1's version 2 HELLO and accepts the retry with version 1. Returns the link's socket.
- */
+/* Connects node 1 to the old node: closes the connection on node 1's version 2 HELLO, then accepts
+ * its retry with version 1. Returns the old node's socket. */
 static int link_with_old(void)
 {
     struct lq_hello hello;
@@ -74,7 +74,8 @@ START_TEST(dialer_falls_back_to_the_first_form)
 }
 END_TEST
 
-/* An old peer is probed periodically on a separate connection, without affecting the link. */
+/* After falling back to version 1, the node periodically tries a version 2 HELLO on a separate
+ * connection. This does not affect the established connection. */
 START_TEST(old_peer_is_probed_again)
 {
     struct lq_hello hello;
@@ -90,8 +91,8 @@ START_TEST(old_peer_is_probed_again)
 }
 END_TEST
 
-/* A peer that did not close because of its release replies to the version probe, and the link is
- * reestablished with version 2. */
+/* The peer supports version 2 after all, and closed the first connection for some other reason. It
+ * replies when the node tries version 2 again, and the node reconnects with that version. */
 START_TEST(mistaken_fallback_is_corrected)
 {
     struct lq_hello hello, mine = old_hello;
@@ -156,8 +157,9 @@ static void refuse_as_copy(int fd)
     close(fd);
 }
 
-/* Release 0.2.0 can mistake a healthy node's version 1 HELLO for a disk rollback, regardless of
- * which side dialed. The node therefore retries with version 2. */
+/* Release 0.2.0 can wrongly conclude from a version 1 HELLO that the sender's disk was rolled back,
+ * regardless of which side dialed. A node that is refused for this reason therefore retries with
+ * version 2. */
 START_TEST(a_refused_first_form_is_repeated_in_the_second)
 {
     struct lq_hello hello;
@@ -183,8 +185,8 @@ START_TEST(a_refused_first_form_is_repeated_in_the_second)
 }
 END_TEST
 
-/* If version 2 of the HELLO would add nothing about the node's earlier boots, a refusal of version
- * 1 is final. */
+/* The node is refused for a disk rollback after sending a version 1 HELLO. It does not retry,
+ * because version 2 would say nothing more about its earlier runs. */
 START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
 {
     struct lq_hello hello;
@@ -195,7 +197,7 @@ START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
 }
 END_TEST
 
-/* ---- After the log has moved to a feature level that the old node cannot read. */
+/* ---- Tests in which the log requires a feature level that the old node does not support. */
 
 START_TEST(an_old_node_is_not_dialled_in_its_form)
 {
@@ -214,8 +216,8 @@ START_TEST(an_old_node_is_not_dialled_in_its_form)
 }
 END_TEST
 
-/* The old node does not know LQ_REFUSAL_OLD_LEVEL, so its connection is closed without a REFUSAL.
- */
+/* The old node would not understand a REFUSAL with the reason LQ_REFUSAL_OLD_LEVEL, so node 1 just
+ * closes the connection. */
 START_TEST(an_old_node_that_dials_is_closed)
 {
     int fd = raw_connect(a->port);

@@ -1,6 +1,6 @@
-/* Both nodes dial at the same time over a network with delays. In every ordering, they must agree
- * on one connection without ever establishing the other. The same must hold after the link breaks.
- */
+/* Tests two nodes that dial each other at the same time, over a network with delays. In every order
+ * of events, they must agree on one of the two connections and never use the other. The same must
+ * hold when they reconnect. */
 #include "support/links_rig.h"
 
 #define DELAY_MAX_MS 8

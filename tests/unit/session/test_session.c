@@ -260,7 +260,7 @@ START_TEST(cancel_of_duplicates_takes_the_oldest)
     lq_rig_send_text(a, "A 0 1 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; A 9 5 8 k; C 7 k");
     lq_rig_go(rig);
     LQ_RECEIVES(a, "A 1 1 k; T 7 k");
-    lq_rig_send_text(a, "R 1 k"); /* the second acquire is granted; the others keep waiting */
+    lq_rig_send_text(a, "R 1 k"); /* grants the oldest remaining waiter; the others keep waiting */
     lq_rig_go(rig);
     LQ_RECEIVES(a, "R 1 k; A 2 7 k");
     lq_rig_send_text(a, "C 7 k");
@@ -273,7 +273,8 @@ START_TEST(cancel_of_duplicates_takes_the_oldest)
 }
 END_TEST
 
-/* The time at which the remaining acquire times out shows which two were canceled. */
+/* Three duplicate acquires wait for 10, 20 and 30 s, and two are canceled. The survivor times out
+ * after 30 s, which shows that the two oldest were canceled. */
 START_TEST(second_cancel_takes_the_next_oldest)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; C 7 k; C 7 k");

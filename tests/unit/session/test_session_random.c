@@ -63,7 +63,7 @@ static uint64_t pick(struct run *run, const uint64_t *values, size_t n)
     pick(run, (const uint64_t[]){__VA_ARGS__},                                                     \
          sizeof((const uint64_t[]){__VA_ARGS__}) / sizeof(uint64_t))
 
-/* ---- Servers. */
+/* ---- Creating servers with random options. */
 
 static struct lq_rig_options draw_options(struct run *run)
 {

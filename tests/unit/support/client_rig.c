@@ -28,7 +28,8 @@ void teardown(void)
     core = NULL;
 }
 
-/* ---- The caller. Requests redial until their deadline, except for acquires without a wait. */
+/* ---- Helpers that act as the application. Their requests keep reconnecting until the deadline,
+ * except for acquires that do not wait for the lock. */
 
 struct lq_request_params params_of(enum lq_goal goal, uint64_t now_ms)
 {
@@ -68,7 +69,7 @@ void expect_nothing(uint64_t now_ms)
     ck_assert(!lq_core_take(core, now_ms, &outcome));
 }
 
-/* ---- The driver. */
+/* ---- Helpers that act as the I/O layer. */
 
 struct lq_channel *dial(uint64_t now_ms)
 {
@@ -142,7 +143,7 @@ size_t closed(void)
     return n;
 }
 
-/* ---- The server. */
+/* ---- Helpers that act as the server. */
 
 void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len, uint64_t now_ms)
 {

@@ -1,5 +1,6 @@
-/* The fixture for tests of the client core: one core, and helpers that play the caller, the driver
- * and the server. Times are small numbers of milliseconds. */
+/* The fixture for tests of the client's state machine (struct lq_core). It has one core, and
+ * helpers that act as the application, the I/O layer and the server. Times are small numbers of
+ * milliseconds. */
 #ifndef CLIENT_RIG_H
 #define CLIENT_RIG_H
 
@@ -25,7 +26,8 @@ void setup(void);
 
 void teardown(void);
 
-/* ---- The caller. Requests redial until their deadline, except for acquires without a wait. */
+/* ---- Helpers that act as the application. Their requests keep reconnecting until the deadline,
+ * except for acquires that do not wait for the lock. */
 
 struct lq_request_params params_of(enum lq_goal goal, uint64_t now_ms);
 
@@ -37,7 +39,7 @@ void expect(enum loquet_result result, uint64_t now_ms);
 
 void expect_nothing(uint64_t now_ms);
 
-/* ---- The driver. */
+/* ---- Helpers that act as the I/O layer. */
 
 struct lq_channel *dial(uint64_t now_ms);
 
@@ -55,7 +57,7 @@ void expect_silence(struct lq_channel *channel, uint64_t now_ms);
 /* Collects the channels that the core has closed, and returns their number. */
 size_t closed(void);
 
-/* ---- The server. */
+/* ---- Helpers that act as the server. */
 
 void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len, uint64_t now_ms);
 
@@ -88,8 +90,8 @@ struct lq_channel *connect_now(uint64_t now_ms);
 struct lq_channel *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms,
                                 struct lq_frame *ret_frame);
 
-/* Expects the core to release TOKEN on its own, on `channel` or, if that is NULL, on a
- * new channel. */
+/* Expects the client to send a release of TOKEN without being asked. The release must use
+ * `channel`, or a new connection if `channel` is NULL. */
 void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms);
 
 /* Expects the outcome of a late grant: the caller gets INDETERMINATE, and the core releases the

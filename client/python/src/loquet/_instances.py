@@ -1,4 +1,7 @@
-"""Refuses acquires while live connections lead to two cluster instances, which would grant the same keys independently."""
+"""Refuses acquires while the client is connected to two separate clusters, which would grant the same keys independently.
+
+Each creation or restore of a cluster yields a new cluster instance, and servers report the ID of theirs.
+"""
 
 from __future__ import annotations
 
