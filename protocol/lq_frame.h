@@ -55,7 +55,8 @@ enum lq_wire_reason {
     LQ_REASON_LEVEL = 3, /* the cluster's feature level does not support this request yet */
     LQ_REASON_NO_LEADER = 4,
     LQ_REASON_STOPPING = 5,
-    LQ_REASON_QUARANTINE = 6, /* locks of an earlier server or cluster may still be held */
+    /* no grants yet: locks from before a restart or restore may still be held */
+    LQ_REASON_QUARANTINE = 6,
 };
 
 /* The PING nonce ("loquet?2") with which a client opts in to INFO and FAILED frames. The server

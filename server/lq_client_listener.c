@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Maximum number of connections accepted per iteration. */
+/* Maximum number of connections accepted per event loop iteration. */
 #define ACCEPTS 128
 
 /* Backoff after running out of file descriptors. */

@@ -15,7 +15,8 @@ static const char *const messages[LQ_NOTICE_KINDS] = {
     [LQ_NOTICE_DENIED] = "a client lacks a right",
 };
 
-/* Expiry is logged only at INFO, because some applications let their locks expire on purpose. */
+/* Returns the log level for an event. An expired lease gets INFO rather than WARN, because some
+ * applications let their locks expire on purpose. */
 static enum lq_log_level level_of(enum lq_notice_kind kind)
 {
     return kind == LQ_NOTICE_EXPIRED ? LQ_LOG_INFO : LQ_LOG_WARN;

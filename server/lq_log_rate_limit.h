@@ -20,7 +20,7 @@ enum lq_notice_kind {
 };
 
 struct lq_client_log {
-    uv_timer_t timer; /* ends the one-second window that started with the first line */
+    uv_timer_t timer; /* ends the one-second rate limit period that the first logged line started */
     uint64_t counts[LQ_NOTICE_KINDS];
 };
 

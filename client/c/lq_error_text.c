@@ -118,7 +118,8 @@ static bool describe_connection(const struct lq_operation_outcome *outcome, cons
     }
 }
 
-/* Writes the message for a request that a server could not serve. Does nothing for other errors. */
+/* Writes the message for an error that stems from a server's response or state, such as having no
+ * leader. Does nothing for other errors. */
 static void describe_server(const struct lq_operation_outcome *outcome, const char *where,
                             char *ret_text, size_t cap)
 {

@@ -6,7 +6,7 @@
 #include "lq_core.h"
 
 /* Writes the message for a request's most recent error, or "" if there was none. `where` is the
- * endpoint involved. Reads only the outcome's `why` and the fields that belong to it. */
+ * endpoint involved. Only `outcome->why` and the detail fields of that error need to be set. */
 void lq_error_text(const struct lq_operation_outcome *outcome, const char *where, char *ret_text,
                    size_t cap);
 
@@ -15,8 +15,8 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
 void lq_error_text_denied(const struct lq_denied *denied, const char *name, char *ret_text,
                           size_t cap);
 
-/* Writes the message for a conflict between two cluster instances. `first` and `second` name the
- * two servers. */
+/* Writes the error message for endpoints that lead to two different cluster instances, such as a
+ * cluster and its restored copy. `first` and `second` name the two servers. */
 void lq_error_text_conflict(const struct lq_conflict *conflict, const char *first,
                             const char *second, char *ret_text, size_t cap);
 

@@ -17,10 +17,10 @@ void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t c
     *ret_name = holder->name + len + (holder->name[len] == ' ');
 }
 
-/* ---- Text. */
+/* ---- Describing a holder in text. */
 
-/* Returns the words that follow the number of waiters. `others` is the number of additional
- * holders. */
+/* Returns the words that follow the number of waiters in a message, as in "2 others wait". `others`
+ * is the number of holders besides the one being described. */
 static const char *waiters_text(uint32_t others, uint32_t waiters)
 {
     if (others > 0) {
@@ -67,7 +67,7 @@ void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t k
     lq_printable_copy(ret_text, cap, all, strlen(all));
 }
 
-/* ---- The public struct. */
+/* ---- Converting to the public struct loquet_holder. */
 
 void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder)
 {

@@ -18,7 +18,8 @@ void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *hold
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap);
 
-/* Fills in the caller's struct, which may come from another library version. */
+/* Copies `holder` to `ret_holder`, whose size may differ if the application was built against
+ * another version of the library. */
 void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder);
 
 /* Like lq_holder_export, for the acquire described by `params`. If the holder is known, also

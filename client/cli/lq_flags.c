@@ -13,7 +13,8 @@
 
 #define DAY_MS 86400000 /* the longest wait and lease (lq_limits.h) */
 
-/* Parses a duration of at most `max_ms`. Returns NULL, a syntax hint, or `too_long`. */
+/* Parses a duration. Returns NULL on success, or else an error message: a syntax hint, or
+ * `too_long` if the duration exceeds `max_ms`. */
 static const char *parse_time_up_to(const char *value, uint32_t max_ms, const char *too_long,
                                     uint32_t *ret_ms)
 {

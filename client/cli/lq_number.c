@@ -33,7 +33,7 @@ bool lq_number_read(const char *text, uint64_t max, uint64_t *ret_value)
     return true;
 }
 
-/* ---- Tokens. */
+/* ---- Parsing fencing tokens. */
 
 /* Returns an error message that guesses how an invalid token was mangled. */
 static const char *explain_token(const char *at)

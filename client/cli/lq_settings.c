@@ -46,7 +46,7 @@ struct settings {
     bool is_key_from_this_file; /* `key` was set by the file being read */
     struct lq_cli numbers;      /* holds the parsed `lease` and `wait` */
     bool json, has_lease, has_wait;
-    unsigned seen; /* bit i is set if the current file contains keys[i] */
+    unsigned seen; /* bitmap of the settings in the current file, indexed like the `keys` table */
 };
 
 /* A configuration file that is being read. */
@@ -125,8 +125,8 @@ static const char *parse_name(struct settings *settings, const struct value *val
     return problem;
 }
 
-/* Resolves a path relative to the configuration file. An empty path clears the value from the
- * system file. */
+/* Parses a path setting. A relative path starts from the configuration file's directory. An empty
+ * path unsets a value inherited from the system-wide file. */
 static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct value *value)
 {
     const char *text = value->text, *slash = strrchr(value->path, '/');
@@ -139,7 +139,8 @@ static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct value 
 static const char *parse_cert(struct settings *settings, const struct value *value)
 {
     if (!settings->is_key_from_this_file) {
-        settings->key[0] = '\0'; /* a key from an earlier file belongs to a different certificate */
+        /* a private key from an earlier file does not match this certificate */
+        settings->key[0] = '\0';
     }
     return parse_path(settings->cert, value);
 }
@@ -249,7 +250,7 @@ static bool read_setting(struct settings *settings, struct file *file,
     value.name = config_setting_name(setting);
     set_origin(&value, file, config_setting_source_line(setting));
     if (!read_value(setting, &value)) {
-        value.text[0] = '\0'; /* replace it with a value that every setting rejects */
+        value.text[0] = '\0'; /* substitute a value that every setting's parser rejects */
         value.is_text = false;
     }
     return parse_value(settings, file, &value);
@@ -387,8 +388,9 @@ static const char *or_else(const char *path, const char *other)
     return path != NULL || other == NULL || other[0] == '\0' ? path : other;
 }
 
-/* Fills in the TLS paths that are still unset from a source of lower precedence. If the certificate
- * is already set, this source's key is ignored too, because it belongs to another certificate. */
+/* Uses `cert`, `key` and `ca`, which come from a source of lower precedence, for the TLS paths that
+ * `cli` still lacks. If `cli` already has a certificate and `cert` names one too, `key` is ignored,
+ * because it belongs to `cert`. */
 static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, const char *ca)
 {
     if (cli->cert == NULL || or_else(NULL, cert) == NULL) {

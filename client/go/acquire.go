@@ -65,7 +65,8 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	case a.wait > 0:
 		a.deadline = deadlineOf(ctx, a.wait)
 	default:
-		// Without a wait, the single attempt gets the default timeout (the "one attempt without a wait" rule).
+		// An acquire that does not wait makes one attempt, which gets the default call timeout (the "one attempt
+		// without a wait" rule).
 		a.deadline = deadlineOf(ctx, callTimeout)
 	}
 	// Before waiting, check that the server allows this lease by renewing token 0, which holds no lock. The server
@@ -173,8 +174,8 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	return nil, withContextErr(ctx, a.unknown(why))
 }
 
-// confirm determines how long a grant is valid. It renews the grant if the lease is long or the wait took more than
-// half of the lease.
+// confirm determines how long a grant is valid. It first renews the grant in two cases: the requested lease is long, so
+// only a short one was granted, or the wait took more than half of the lease.
 func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error) {
 	t, maximum := newValidity(r.lease, r.sentAt), callTimeout
 	if a.isOver(ctx) || !a.isLong() && leaseClock()-r.sentAt <= a.lease/2 {

@@ -77,7 +77,8 @@ func (p *pool) add(c *conn, reason byte) {
 		c.suspend(c.noLeader())
 	case reason == reasonQuarantine:
 		c.suspendExceptReleases(c.quarantine())
-	// Still send releases: another reason, such as a missing permission, may hide that the cluster is in quarantine.
+	// The cluster may be in quarantine even though the server gave another reason, such as a missing permission. So
+	// keep sending releases, which a quarantine allows.
 	default:
 		c.suspendExceptReleases(c.noLeader())
 	}
@@ -164,8 +165,8 @@ func (c *conn) handshake() (reason byte, err error) {
 	}
 }
 
-// queuedKey returns the key of any queued request, or "" if there is none. The client probably has permission to use
-// such a key.
+// queuedKey returns the key of any queued request, or "" if there is none. The handshake needs a key that the client
+// has permission to use, and such a key probably qualifies.
 func (p *pool) queuedKey() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

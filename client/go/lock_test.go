@@ -25,7 +25,9 @@ func TestValidity(t *testing.T) {
 	got.recordRenewal(30*s, &outcome{mayShorten: true})
 	is(130*s, 146*s)
 	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 130 * s})
-	is(140*s, 156*s) // The unanswered 30 s renewal may still arrive and override the 600 s one, so only 30 s count.
+	// The unanswered 30 s renewal may still reach the server and override the 600 s one, so the client can rely
+	// on only 30 s.
+	is(140*s, 156*s)
 }
 
 func TestLockOutlivesItsLeaseAndItsContext(t *testing.T) {

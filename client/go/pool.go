@@ -30,7 +30,7 @@ type pool struct {
 
 	closing    chan struct{}   // closed when Close starts
 	drained    chan struct{}   // closed when busy reaches zero, which happens only after Close has started
-	lifetime   context.Context // canceled when Close stops waiting
+	lifetime   context.Context // canceled when Close stops waiting for pending calls, which aborts dials and lookups
 	end        context.CancelFunc
 	goroutines sync.WaitGroup
 

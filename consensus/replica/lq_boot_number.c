@@ -2,21 +2,24 @@
 
 #include "lq_planted_faults.h"
 
-/* The highest initial boot number of a new disk, which leaves as many numbers again for later
- * boots. An incarnation stores the boot number in 32 bits. */
+/* A new disk's first boot number is at most FIRST_MAX. This leaves the other half of the range, up
+ * to END, for later boots. The range is limited because a node's incarnation number holds the boot
+ * number in 32 bits. */
 #define FIRST_MAX (UINT64_C(1) << 30)
 #define END       (UINT64_C(1) << 31)
 
-/* Each start raises the boot number by a random step of at most 1/STEP_PART of the remaining range,
- * so that the range is never exhausted. At one start per second, the numbers approach the end after
- * a month. A copy of the disk picks the same step with a probability of at most 1 in 8192. */
+/* Each start raises the boot number by a random amount of at most 1/STEP_PART of the remaining
+ * range, so that the range is never exhausted. At one start per second, the numbers approach END
+ * after a month. The chance that a disk and an old copy of it pick the same next number is at most
+ * 1 in 8192. */
 #define STEP_PART (UINT64_C(1) << 17)
 
-/* The largest increase of the boot number after an inactive boot (one that never asked to open its
- * origin). It is small, so that the `near` bitmap covers several such boots. */
+/* The largest increase of the boot number after an inactive boot (one whose number cannot be in any
+ * Raft log). It is small, so that the bitmap lq_boot.near covers several such boots. */
 #define SMALL_STEP_MAX 32
 
-/* The smallest increase. Each start uses two numbers, one per BOOT record (lq_boot_history.h). */
+/* The smallest increase of the boot number. Each start uses two numbers, one for each BOOT record
+ * in the journal (lq_boot_history.h). */
 #define STEP_MIN 2
 
 #define NEAR_BITS 64
@@ -24,7 +27,8 @@
 void lq_boot_begin(struct lq_boot *info, uint64_t boot)
 {
     uint64_t step = boot - info->boot;
-    bool is_unknown = info->boot == 0 && info->is_active; /* there were unrecorded earlier boots */
+    /* the disk had earlier boots, but their numbers were not recorded */
+    bool is_unknown = info->boot == 0 && info->is_active;
     if (info->boot == 0 || info->is_active) {
         *info = (struct lq_boot){
             .boot = boot, .before = is_unknown ? boot - 1 : info->boot, .since = boot};

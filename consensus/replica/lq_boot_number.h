@@ -6,10 +6,10 @@
  *   real disk      boot 70001 | ... boot 78113 | ... boot 83090 ...
  *   old copy       boot 70001 | ... boot 74250 ...     peers know 83090, which the copy lacks
  *
- * Boot numbers grow by random steps, and the HELLO summarizes the earlier boots. A boot is "active"
- * once it may have requested to open its origin, which is the only way for its number to enter a
- * log. Restarts and votes do not make a boot active, so a rolled-back disk reports the same last
- * active boot no matter how often it restarts.
+ * Boot numbers grow by random amounts, and a node's HELLO summarizes its earlier boots. A boot is
+ * "active" once it may have asked the leader to accept its commands (to open its origin). Only that
+ * request puts a boot number into a Raft log. Restarts and votes do not make a boot active, so a
+ * rolled-back disk reports the same last active boot no matter how often it restarts.
  * See docs/decisions/0025-disk-rollback-detection.md. */
 #ifndef LQ_BOOT_NUMBER_H
 #define LQ_BOOT_NUMBER_H
@@ -19,18 +19,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* From this feature level on, a release stores which of its boot numbers may appear in a Raft log
- * (the active boots, see lq_boot_history.h). */
+/* Software that supports at least this feature level records which of a node's boot numbers may
+ * appear in a Raft log. These are the "active" boots; see lq_boot_history.h. */
 #define LQ_BOOT_ACTIVE_LEVEL 3
 
 struct lq_boot {
     uint64_t boot;   /* the boot number; 0: no boot yet */
-    uint64_t before; /* the last active boot before this one; 0: none */
-    uint64_t since;  /* the first boot after `before` */
-    uint64_t near;   /* bitmap: bit i is set if boot - 1 - i was also a boot */
-    uint8_t level;   /* feature level of the HELLO; 0: read from the journal */
-    /* Whether this boot's number may appear in a Raft log. Known only from the journal, not from a
-     * HELLO. If `boot` is 0, true means that there were such boots, with unknown numbers. */
+    uint64_t before; /* the last earlier boot whose number may be in a Raft log; 0 if none */
+    uint64_t since;  /* number of the first boot that followed boot `before` */
+    uint64_t near;   /* recent boots: bit i is set if the disk had boot number `boot` - 1 - i */
+    uint8_t level;   /* feature level of the HELLO that this came from; 0 if from the journal */
+    /* Whether this boot's number may appear in a Raft log. The journal records this flag, but a
+     * HELLO does not carry it. If `boot` is 0, true means that earlier boots may appear in a log,
+     * but their numbers are unknown. */
     bool is_active;
 };
 
@@ -41,16 +42,17 @@ void lq_boot_begin(struct lq_boot *info, uint64_t boot);
 /* Returns a number for the next boot, at least 2 above the last one. `random` may be any value. */
 uint64_t lq_boot_next(const struct lq_boot *info, uint64_t random);
 
-/* Extracts the boot history from a HELLO. A level 1 HELLO only implies that all earlier boots had
- * lower numbers. */
+/* Extracts the sender's boot history from a HELLO. A HELLO of feature level 1 has no history, so
+ * all that is known is that earlier boots had lower numbers. */
 struct lq_boot lq_boot_of(const struct lq_hello *hello);
 
 /* Returns whether `boot` may be the current or an earlier boot of the disk that `info` describes.
  * May return false positives, but no false negatives. */
 bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot);
 
-/* Like lq_boot_may_include, for a boot number that was found in a Raft log. Such a boot must have
- * been active. The check is stricter if the HELLO came from a release that tracks active boots. */
+/* Like lq_boot_may_include, for a boot number that was found in a Raft log. If the HELLO's sender
+ * tracks which of its boots may appear in a log (the active boots), the check uses that and is
+ * stricter. */
 bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot);
 
 /* Returns whether `info` explicitly lists `boot`. Unlike lq_boot_may_include, this has no false

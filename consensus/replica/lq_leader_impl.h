@@ -9,7 +9,8 @@
 /* Maximum number of outcomes in one message. */
 #define LQ_OUTCOMES_MAX 8192
 
-/* A segment of client commands that waits to be put into an entry. */
+/* A batch (segment) of client commands, queued on the leader until they are put into a log entry.
+ */
 struct lq_queued_segment {
     struct lq_list in_queue;
     struct lq_commands rest; /* the commands that are not in an entry yet */
@@ -17,24 +18,29 @@ struct lq_queued_segment {
     uint8_t bytes[];
 };
 
-/* Sends `peer` the queued outcomes of its commands, and the last sequence number applied. */
+/* Sends `peer` the queued outcomes of the commands that it forwarded, and the sequence number of
+ * its last applied command. */
 void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer);
 
-/* Requests a resend of dropped segments, once the queue has space again. */
+/* Asks nodes to resend the command batches (segments) that the leader had to drop, once its queue
+ * has space again. */
 void lq_lead_request_dropped(struct lq_replica *replica);
 
 /* Returns when the next entry may be proposed, or LQ_NEVER if earlier entries must be applied
  * first. */
 uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica);
 
-/* Proposes one entry with as many due and queued commands as fit. The entry may be empty. */
+/* Proposes one log entry. It holds as many commands as fit, both queued ones and those that the
+ * leader generates, such as expirations. The entry may be empty. */
 void lq_lead_propose(struct lq_replica *replica);
 
-/* Returns whether an ADMIT command is needed: some waiters could be granted their lock now, but
- * earlier commands stopped at their limit on grants. */
+/* Returns whether the leader needs to log an ADMIT command, which grants a lock to waiters. That is
+ * the case if waiters are still eligible because an earlier command reached the maximum number of
+ * grants per command. */
 bool lq_lead_is_admitting(const struct lq_replica *replica);
 
-/* Returns whether an idle leader should now log an empty entry, which persists cluster time. */
+/* Returns whether an idle leader should now log an empty entry, just to record the current cluster
+ * time (the replicated lease clock). */
 bool lq_lead_is_idle_due(const struct lq_replica *replica);
 
 #endif

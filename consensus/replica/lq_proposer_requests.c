@@ -5,8 +5,9 @@
  *    canceled or timed out     timed out: OVERDUE,                stale: CONFIRMING, then the
  *    -> response               but stays pending                  response after a renewal
  *
- * Responses are never guessed. No other node has seen a held request, so it can be rejected
- * locally. A request with a sequence number is resolved only by its outcome. */
+ * A HELD request has no sequence number yet and no other node has seen it, so this node can reject
+ * it. A SENT request may take effect at any time, so its response is never guessed: it is resolved
+ * only by the outcome of its command. */
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_mem.h"
@@ -21,7 +22,8 @@ static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
  * receives it. */
 #define FRESH_MS 500
 
-/* Round trips that take longer than this are attributed to faults rather than to distance. */
+/* Upper bound on a normal round-trip time. Anything longer is attributed to a fault rather than to
+ * network distance. */
 #define SLOW_MS 500
 
 void lq_proposer_answer(struct lq_replica *replica, struct lq_request *request,
@@ -151,13 +153,15 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
     finish(replica, request, kind, 0);
 }
 
-/* ---- Outcomes. */
+/* ---- Handling the outcomes of applied commands. */
 
-/* Returns whether the outcome is recent enough to report, which normally means younger than
- * `limit_ms`. On a slow network, the outcome of another renewal would be just as old. An older
- * outcome is therefore accepted if a quarter of its lease remains and its age is below either three
- * usual RTTs or 1.5 times the usual commit time. The second bound covers slow disks, and a nearby
- * leader with a distant quorum. */
+/* Returns whether the outcome is recent enough to report to the client, which normally means
+ * younger than `limit_ms`.
+ *
+ * On a slow network, renewing the lock would only yield another outcome that is just as old. So an
+ * older outcome is accepted too, if a quarter of its lease remains and its age is normal for this
+ * cluster. Normal means below three usual RTTs, or below 1.5 times the usual commit time. The
+ * second bound covers slow disks, and a nearby leader with a distant quorum. */
 static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome *outcome,
                              uint64_t limit_ms)
 {
@@ -184,9 +188,9 @@ static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_outcome
     return is_recent_enough(replica, outcome, outcome->lease_ms / 2);
 }
 
-/* Renews a lock whose outcome is too stale to report, to get a fresh outcome. The renewal's outcome
- * may be stale too, so this repeats until the request is overdue. The session is then closed, and a
- * grant that the client never received is released. */
+/* Submits a renewal to confirm that the lock is still held, because the request's outcome is too
+ * old to report. The renewal's outcome may be too old as well, so this repeats until the request
+ * times out. The session is then closed, and a grant that the client never received is released. */
 static void confirm(struct lq_replica *replica, struct lq_request *request, uint64_t token)
 {
     const struct lq_caller *caller = request->caller;
@@ -232,13 +236,14 @@ static void renewed(struct lq_replica *replica, struct lq_request *request,
         finish(replica, request, LQ_ANSWER_LOST, 0);
     } else {
         lq_list_remove(&request->in_held);
-        /* The repeated renewal gets the highest sequence number, so it moves to the tail. */
+        /* The list is in sequence order, and the repeated renewal gets the newest number. */
         lq_list_append(&replica->proposer.changes, &request->in_held);
         confirm(replica, request, request->token);
     }
 }
 
-/* Responds to a query from the local table, which has just applied the query's LOOK command. */
+/* Responds to a holder query, using this node's lock table. The table has just applied the query's
+ * log command (LOOK). */
 static void answer_query(struct lq_replica *replica, struct lq_request *request)
 {
     if (request->has_invalid_lease) {
@@ -249,8 +254,9 @@ static void answer_query(struct lq_replica *replica, struct lq_request *request)
     finish(replica, request, LQ_ANSWER_FOUND, 0);
 }
 
-/* Handles a command that the table refused. If the command was a confirming renewal, the original
- * grant or renewal still took effect, so the request must not be reported as refused. */
+/* Handles a command that the lock table refused. If the command was a renewal sent by confirm(),
+ * the client's original request has already taken effect. Its outcome is then reported as unknown
+ * instead of refused. */
 static void refused(struct lq_replica *replica, struct lq_request *request,
                     enum lq_answer_kind kind)
 {
@@ -297,7 +303,8 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
         return; /* a duplicate outcome, or the outcome of a cancel */
     }
     if (lq_request_is_change(request) && replica->proposer.changes.next != &request->in_held) {
-        return; /* an earlier outcome was missed; the local table will report both in order */
+        /* an earlier outcome is missing; both will come in order when this node applies the log */
+        return;
     }
     switch ((enum lq_outcome_kind)outcome->kind) {
     case LQ_OUTCOME_GRANTED:
@@ -371,7 +378,8 @@ static int by_number(const void *a, const void *b)
     return ((*left)->seq > (*right)->seq) - ((*left)->seq < (*right)->seq);
 }
 
-/* Returns the submitted requests in sequence order. Free `items` with lq_free. */
+/* Returns the submitted requests, sorted by sequence number. Free the result's `items` with
+ * lq_free. */
 static struct request_array all_numbered(struct lq_proposer *proposer)
 {
     struct request_array all = {
@@ -390,8 +398,9 @@ void lq_proposer_drop_numbered(struct lq_replica *replica)
     lq_free(all.items);
 }
 
-/* Resolves a request whose outcome was skipped by an installed snapshot. The table shows whether an
- * acquire is waiting or holding. Any other outcome will never be known. */
+/* Resolves a request whose outcome this node missed, because it installed a snapshot instead of
+ * applying the log entries. For an acquire, the lock table shows whether it is waiting or holds the
+ * lock. Any other outcome will never be known. */
 static void resolve_from_table(struct lq_replica *replica, struct lq_request *request)
 {
     struct lq_outcome outcome;

@@ -15,12 +15,12 @@
 struct lq_grant {
     struct lq_deadline lease; /* expired once cluster time reaches lease.end_ms */
     uint64_t token;
-    uint64_t owner;       /* correlation id of the acquire */
+    uint64_t owner;       /* the ID that the client chose to match responses to its acquire */
     uint64_t incarnation; /* incarnation of the node that submitted the acquire */
     uint64_t seq;         /* sequence number of the acquire */
     uint64_t granted_ms;  /* LQ_NEVER if granted at feature level 1 */
     uint32_t node;        /* node that submitted the acquire */
-    uint16_t length;      /* lease duration, as a length class (lq_deadlines.h) */
+    uint16_t length; /* lease duration, as an index into the possible durations (lq_deadlines.h) */
     uint16_t limit;
 };
 
@@ -30,9 +30,11 @@ struct lq_queue {
     uint64_t count;
     struct lq_lock *lock;
     struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
-    struct lq_list in_admits;        /* in table->admits while the first waiter can be granted */
+    struct lq_list in_admits; /* in table->admits while the first waiter is eligible for the lock */
     struct lq_list in_queues;
-    uint64_t scan_id; /* the latest listing scan that has visited this queue or predates it */
+    /* equals table->scan_id if the latest listing scan has visited this queue or began before the
+     * queue was created */
+    uint64_t scan_id;
 };
 
 /* A held key. The fields are ordered to minimize padding, since a table may hold millions of locks.
@@ -49,7 +51,7 @@ struct lq_lock {
     uint16_t key_len;
     bool is_shared;
     bool is_preserved : 1; /* the snapshot in progress has saved a copy of this lock */
-    bool is_searched : 1;  /* a prefix search may point to this lock */
+    bool is_searched : 1;  /* a prefix search in progress may hold a pointer to this lock */
     uint8_t key[];
 };
 
@@ -59,7 +61,7 @@ struct lq_shared_holders {
     struct lq_list sharers; /* in ascending token order, so the oldest is first */
     uint32_t count;
     struct lq_heap ends;   /* struct lq_sharer, keyed by lease expiry */
-    struct lq_heap limits; /* struct lq_sharer, keyed by limit */
+    struct lq_heap limits; /* struct lq_sharer, keyed by the holder limit that it requested */
 };
 
 struct lq_sharer {
@@ -77,11 +79,14 @@ struct lq_sharer {
 
 /* A queued acquire. */
 struct lq_waiter {
-    struct lq_map_node by_command; /* in table->waiters, keyed by (origin, seq) */
+    /* in table->waiters, keyed by submitting node and sequence number */
+    struct lq_map_node by_command;
     struct lq_list in_queue;
     struct lq_list in_origin;
     struct lq_lock *lock;
-    struct lq_origin *origin; /* the submitting node; always open, as closing drops its waiters */
+    /* The node incarnation that submitted the acquire. It is always open, because closing an origin
+     * removes its waiters. */
+    struct lq_origin *origin;
     uint64_t seq;
     uint64_t owner;
     uint64_t queued_ms; /* LQ_NEVER if queued at feature level 1 */
@@ -97,7 +102,7 @@ struct lq_name {
     uint64_t count;  /* references from locks, shared holders and waiters */
     uint64_t digest; /* hash of the text, for the state digest */
     uint32_t number; /* the id by which locks, holders and waiters refer to the name */
-    uint16_t place;  /* slot in the cache of recent names */
+    uint16_t place;  /* index in lq_names.recent, the cache of recently used names */
     uint8_t len;
     uint8_t text[];
 };
@@ -120,29 +125,31 @@ struct lq_names {
     struct lq_name *recent[LQ_NAMES_RECENT];
 };
 
-/* An origin: the incarnation under which a node submits its clients' commands. The record is never
- * deleted, so that an incarnation cannot be reused. */
+/* An origin is one incarnation of a node, as a source of client commands. The table accepts those
+ * commands only while the origin is open. The record is never deleted, so that an incarnation
+ * cannot be reused. */
 struct lq_origin {
     struct lq_list in_table;
-    struct lq_origin_id id; /* the node's highest incarnation */
+    struct lq_origin_id id; /* the node's id and its latest incarnation */
     bool is_open;
     uint64_t last_seq;      /* sequence number of the last applied command */
-    struct lq_list waiters; /* struct lq_waiter: the waiters of this incarnation */
+    struct lq_list waiters; /* every struct lq_waiter that this node incarnation submitted */
     uint64_t n_waiters;
 };
 
 struct lq_table {
     uint8_t secret[16];
-    struct lq_map locks;      /* struct lq_lock, by key */
-    struct lq_map waiters;    /* struct lq_waiter, by (origin, seq) */
-    struct lq_map by_token;   /* struct lq_sharer, by token */
-    struct lq_map by_command; /* struct lq_sharer, by (origin, seq); unused in standalone mode */
+    struct lq_map locks;    /* struct lq_lock, by key */
+    struct lq_map waiters;  /* struct lq_waiter, by submitting node and sequence number */
+    struct lq_map by_token; /* struct lq_sharer, by token */
+    /* struct lq_sharer, by submitting node and sequence number; unused in standalone mode */
+    struct lq_map by_command;
     struct lq_names names;
     struct lq_deadlines leases; /* the lease of every struct lq_grant */
-    struct lq_heap contended;   /* struct lq_queue, keyed by the lock's earliest expiry */
-    struct lq_list in_order;    /* every struct lq_lock, sorted by lq_lock_token */
-    struct lq_list origins;     /* struct lq_origin, sorted by node id */
-    struct lq_list admits;      /* struct lq_queue whose first waiter can be granted */
+    struct lq_heap contended; /* every wait queue, keyed by the earliest lease expiry of its lock */
+    struct lq_list in_order;  /* every struct lq_lock, sorted by lq_lock_token */
+    struct lq_list origins;   /* struct lq_origin, sorted by node id */
+    struct lq_list admits;    /* the wait queues whose first waiter is eligible for the lock */
     uint64_t last_token;
     uint64_t time_ms;
     uint64_t state_bytes;
@@ -196,8 +203,9 @@ void lq_names_done(struct lq_names *names);
 /* Frees up to `budget` names of a table that is being destroyed. Returns the unused budget. */
 uint64_t lq_names_free_part(struct lq_names *names, uint64_t budget);
 
-/* Interns a name and returns its id. lq_name_find also accepts an empty name, and returns 0 for it.
- * The id is valid until the next call, or for as long as the name is referenced. */
+/* Interns a name and returns its id. The id stays valid while the name is referenced; if it has no
+ * references, only until the next call. lq_name_find does the same, but also accepts an empty name,
+ * and returns 0 for it. */
 uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len);
 
 static inline uint32_t lq_name_find(struct lq_table *table, const uint8_t *text, uint8_t len)
@@ -205,7 +213,7 @@ static inline uint32_t lq_name_find(struct lq_table *table, const uint8_t *text,
     return len == 0 ? 0 : lq_name_intern(table, text, len);
 }
 
-/* Returns the number of bytes by which one more reference to the name would grow the state. */
+/* Returns by how many bytes table->state_bytes would grow if the name got one more reference. */
 uint64_t lq_name_added_bytes(const struct lq_table *table, uint32_t number);
 
 /* These functions increment and decrement a name's reference count. `number` must not be 0. */
@@ -293,8 +301,8 @@ void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock);
  * that would exceed a holder limit. Emits GRANTED for each. */
 void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max);
 
-/* Restarts the grant's lease at the current time. `length` is the new duration, as a length class
- * (lq_deadlines.h). */
+/* Restarts the grant's lease at the current time. `length` is the new duration, as an index into
+ * the possible durations (lq_deadlines.h). */
 void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
                    uint16_t length);
 
@@ -313,7 +321,8 @@ struct lq_grant *lq_grant_first(struct lq_lock *lock);
 /* Returns the grant whose lease expires first. */
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock);
 
-/* Returns the grant of the acquire (`origin`, `seq`), or NULL. Not supported in standalone mode. */
+/* Returns the grant for the acquire that the node incarnation `origin` submitted with sequence
+ * number `seq`, or NULL. Not supported in standalone mode. */
 const struct lq_grant *lq_grant_of_command(const struct lq_table *table, const struct lq_lock *lock,
                                            struct lq_origin_id origin, uint64_t seq);
 
@@ -427,20 +436,23 @@ static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *loc
 
 /* ---- lq_origin_registry.c */
 
-/* Adds an origin from a snapshot. Returns false unless its node id is above all existing ones. */
+/* Restores a node's origin (its incarnation record) from a snapshot. Origins must be added in
+ * ascending order of node id; otherwise returns false. */
 bool lq_origin_restore(struct lq_table *table, struct lq_origin_id id, bool is_open,
                        uint64_t last_seq);
 
-/* Returns the origin of `node`, whether open or closed, or NULL if the node has none. */
+/* Returns the origin (incarnation record) of `node`, even if it may no longer submit commands.
+ * Returns NULL if the node has none. */
 struct lq_origin *lq_origin_of_node(const struct lq_table *table, uint32_t node);
 
-/* Returns the origin with exactly this node and incarnation if it is open, and NULL otherwise. */
+/* Returns the origin record if the node incarnation `id` may currently submit commands (is open),
+ * and NULL otherwise. */
 struct lq_origin *lq_origin_find_open(const struct lq_table *table, struct lq_origin_id id);
 
 void lq_origin_open(struct lq_apply *apply);
 void lq_origin_close(struct lq_apply *apply);
 
-/* Removes all waiters of `origin` from their queues, without emitting outcomes. */
+/* Removes all waiters that the node incarnation `origin` submitted, without emitting outcomes. */
 void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin);
 
 /* ---- lq_digest.c */

@@ -20,9 +20,10 @@
 /* Upper limit for plausible token and clock values. */
 #define LQ_TOKENS_MAX (UINT64_MAX >> 1)
 
-/* Number of tokens that a server reserves at a time. Half of them last ten seconds at the highest
- * grant rate, which leaves a slow disk time to reserve more. Tokens start from the wall clock in
- * microseconds, so after a crash they can be about one second ahead of the clock. */
+/* Number of fencing tokens that a server reserves at a time. At the highest grant rate, using up
+ * half of them takes ten seconds, which gives a slow disk time to persist the next reservation.
+ * Tokens start from the wall clock in microseconds, so after a crash they can be about one second
+ * ahead of the clock. */
 #define LQ_TOKENS_STEP (UINT64_C(1) << 20)
 
 struct lq_tokens {
@@ -36,15 +37,16 @@ void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TE
 bool lq_tokens_parse(const char *text, struct lq_tokens *ret_tokens);
 
 /* Computes the token state at server startup from the previous run's state `before` (zeros for the
- * first run) and the wall clock `now_us`. Sets the first token, and the state that must be durable
- * before that token is issued. If starting from the clock would have repeated tokens, returns how
- * many microseconds the clock has gone back. Otherwise returns 0. */
+ * first run) and the wall clock `now_us`. `ret_first` receives the first token, and `ret_tokens`
+ * the state that must be durable before that token is issued. Normally returns 0. If the clock has
+ * gone back so far that starting from it would repeat tokens, returns by how many microseconds it
+ * has gone back. */
 uint64_t lq_tokens_begin(const struct lq_tokens *before, uint64_t now_us, uint64_t step,
                          uint64_t *ret_first, struct lq_tokens *ret_tokens);
 
-/* Returns the next upper bound on tokens to persist, given that tokens up to `promised` have been
- * or will be issued. Returns the current bound `last` while more than `step` / 2 tokens remain
- * below it. */
+/* Returns the upper bound on tokens that should be on disk, given that tokens up to `promised` have
+ * been or will be issued. This is still the current bound, `last`, as long as `promised` is more
+ * than `step` / 2 below it. */
 uint64_t lq_tokens_ahead(uint64_t last, uint64_t promised, uint64_t step);
 
 #endif

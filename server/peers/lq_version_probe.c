@@ -1,7 +1,7 @@
-/* Version probes correct a mistaken fallback to version 1 of the HELLO. The peer may have closed
- * the connection without a reply only because it was dying. The dialer therefore retries HELLO
- * version 2 periodically on a short-lived extra connection. If the peer replies, the link is
- * reestablished. */
+/* Version probes correct a mistaken fallback to version 1 of the HELLO handshake. A node falls back
+ * when its peer closes the connection without replying to version 2, but the peer may simply have
+ * been dying. The node therefore retries version 2 periodically on a short-lived extra connection,
+ * the probe. If the peer replies, the link is reestablished. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 #include "lq_log.h"
@@ -37,7 +37,8 @@ uint64_t lq_version_probe_due(const struct lq_links_peer *peer)
     return peer->link != NULL && peer->link->fell_back ? peer->dial.probe_ms : LQ_NEVER;
 }
 
-/* Probes the remote address of the current link, where the peer is known to be. */
+/* Opens a probe connection to the remote address of the current link, because the peer is known to
+ * be reachable there. */
 void lq_version_probe_start(struct lq_links_peer *peer)
 {
     struct sockaddr_storage address;

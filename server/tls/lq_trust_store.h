@@ -36,7 +36,7 @@ struct lq_anchor {
 struct lq_anchors {
     struct lq_pem pem;
     struct lq_anchor *items;
-    size_t n; /* if 0, no certificate is requested */
+    size_t n; /* number of CAs; if 0, the other side is not asked for a certificate */
 };
 
 struct lq_trust_store {
@@ -59,7 +59,8 @@ struct lq_identity {
     const char *names; /* see lq_certificate_names; never empty */
     int64_t ends_s;
     size_t n_ids;
-    struct lq_cert_id ids[]; /* two per certificate, starting with the CA */
+    /* two IDs (lq_certificate_ids) for the CA, then two for each certificate in the chain */
+    struct lq_cert_id ids[];
 };
 
 /* Why a TLS connection was refused. */
@@ -102,7 +103,8 @@ int64_t lq_trust_store_now_s(void);
 
 int lq_cert_id_compare(const void *one, const void *other);
 
-/* Sets the alert and reason of `ret_fault`, but not its names. Returns false. */
+/* Sets the TLS alert and the formatted reason in `ret_fault`, and leaves `ret_fault->names`
+ * unchanged. Always returns false. */
 __attribute__((format(printf, 3, 4))) bool lq_tls_fail(struct lq_tls_fault *ret_fault,
                                                        gnutls_alert_description_t alert,
                                                        const char *format, ...);

@@ -110,7 +110,7 @@ static void make_key(const struct bench *bench, uint64_t number, uint8_t ret_key
     }
 }
 
-/* ---- Operations. */
+/* ---- Applying commands to the lock table. */
 
 static void apply(struct bench *bench, struct lq_command *command)
 {
@@ -169,7 +169,7 @@ static void expire(struct bench *bench)
     lq_table_apply(bench->table, &command, &bench->stamp, &bench->outcomes);
 }
 
-/* ---- Phases. */
+/* ---- The phases of the benchmark. */
 
 static void make_names(struct bench *bench, uint64_t n)
 {
@@ -308,7 +308,7 @@ static void measure(struct bench *bench, const struct options *options, struct r
     result->expire = run_in_batches(bench, options->most, expire_step);
 }
 
-/* ---- Report. */
+/* ---- Printing the results. */
 
 static void print_batches(const char *what, struct batches batches)
 {

@@ -16,7 +16,7 @@ static struct cluster_clients *clients_of(struct cluster_load *load,
     return &load->clients[node->id - 1];
 }
 
-/* ---- Workers. */
+/* ---- Choosing a worker's next request and handling its response. */
 
 static void choose_key(struct cluster_load *load, struct cluster_worker *worker)
 {
@@ -68,7 +68,7 @@ static void on_response(struct cluster_load *load, struct cluster_clients *clien
     lq_list_append(&clients->ready, &worker->in_ready);
 }
 
-/* ---- Without sessions. */
+/* ---- Workers that call the backend directly, without client sessions. */
 
 static void read_responses(struct cluster_load *load, struct cluster_clients *clients,
                            struct lq_backend *backend)
@@ -112,7 +112,7 @@ static void iterate_direct(struct cluster_load *load, struct cluster_clients *cl
     read_responses(load, clients, backend);
 }
 
-/* ---- Through a session. */
+/* ---- Workers that send protocol frames through a client session. */
 
 static void send_requests(struct cluster_load *load, struct cluster_clients *clients)
 {

@@ -15,7 +15,8 @@ enum { CLUSTER_KEY_LEN = 32 };
 
 struct cluster_worker {
     struct lq_list in_ready; /* linked while the worker has a request to send */
-    /* Linked while the worker's release is in flight on a session. Responses arrive in order. */
+    /* Link in the FIFO list of workers that await the response to a release. A session answers
+     * releases in order. */
     struct lq_list in_releases;
     uint32_t number, key;
     bool is_second; /* the current request is the second of an acquire/release pair */
@@ -45,7 +46,8 @@ struct cluster_load {
     uint32_t n_to_fill;
     uint64_t random;
     uint64_t pairs;
-    uint64_t late_from_ms; /* time at which the `late` workers start */
+    /* start time of the delayed half of the workers (cluster_clients.late) */
+    uint64_t late_from_ms;
     struct cluster_clients clients[CLUSTER_NODES];
 };
 
@@ -53,7 +55,7 @@ struct cluster_load_options {
     uint32_t n_workers, n_keys;
     bool from_all;      /* spread workers over all nodes instead of only the leader */
     bool with_sessions; /* send frames through sessions instead of calling the backend */
-    bool held;          /* hold all keys, so that a pair is a release and then an acquire */
+    bool held; /* keep all keys locked, so each measured pair is a release followed by an acquire */
     uint64_t seed;
 };
 

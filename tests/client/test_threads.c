@@ -225,8 +225,9 @@ START_TEST(closing_in_flight)
 }
 END_TEST
 
-/* Requests sent on the open connection end with an unknown outcome. Waiting acquires need new
- * connections, whose handshakes never complete, so they are definitely not acquired. */
+/* Closes the client while the server is frozen. Requests that were sent on the existing connection
+ * end with an unknown outcome. Waiting acquires need new connections, whose handshakes never
+ * complete, so those acquires definitely fail. */
 START_TEST(closing_in_flight_of_a_frozen_server)
 {
     close_in_flight(true);

@@ -58,7 +58,8 @@ void lq_user_sleep_ms(uint64_t ms);
 
 void lq_record_open(struct lq_user *user);
 
-/* Ends the user's logical connection, because an outcome is unknown or the lock was lost. */
+/* Records in the history that this thread's connection closed, because an outcome is unknown or the
+ * lock was lost. The real connection is not affected. */
 void lq_record_close(struct lq_user *user, const char *why);
 
 /* These functions call the library, and record an event before and after the call. */
@@ -70,7 +71,7 @@ enum loquet_result lq_record_renew(struct lq_user *user);
 /* Records any automatic renewal of the user's lock since the last check. */
 void lq_record_kept(struct lq_user *user);
 
-/* Records the loss that the library reported. */
+/* Records that the library reported this thread's lock as lost. */
 void lq_record_loss(struct lq_user *user);
 
 /* Records that the user abandons an auto-renewed lock, which is left to expire. */

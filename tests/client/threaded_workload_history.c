@@ -11,8 +11,8 @@
 /* The maximum error of a computed lease expiry. */
 #define INEXACT_MS 5
 
-/* How long after the deadline a result still counts as a late grant. This is well below the 1.25 s
- * after which an unanswered acquire ends. */
+/* An acquire that ends within this time after its deadline is assumed to have received a late
+ * grant. An acquire that gets no response ends much later, after 1.25 s. */
 #define LATE_GRANT_MS 500
 
 uint64_t lq_user_now(void)
@@ -27,9 +27,9 @@ static uint64_t monotonic(const struct lq_user *user, uint64_t boottime_ms)
     return (uint64_t)((int64_t)(boottime_ms * 1000000) + user->all->offset_ns);
 }
 
-/* Returns the lease's expiry in milliseconds of loquet_now_ms, up to 4 ms early, or 0 if there is
- * none. The library reports only 90% of the remaining time in case that clock runs slow. This
- * function undoes that, assuming that the test machine's clock is accurate. */
+/* Returns the lease's expiry on the loquet_now_ms clock, up to 4 ms early, or 0 if there is none.
+ * The library reports only 90% of the remaining time, as a margin for a slow clock. This function
+ * removes the margin, assuming that the test machine's clock is accurate. */
 static uint64_t lease_end(const struct loquet_ticket *ticket)
 {
     uint64_t now_ms, ends_ms;
@@ -178,7 +178,7 @@ enum loquet_result lq_record_renew(struct lq_user *user)
 }
 
 /* Returns when the library sent the latest confirmed renewal, computed as the expiry minus 98% of
- * the lease. Rounding could put that before the acquire, so the result is clamped. */
+ * the lease. The result is clamped so that rounding cannot make it earlier than the acquire. */
 static uint64_t renewal_sent(const struct lq_user *user)
 {
     uint64_t sent = monotonic(user, user->ends_ms - (uint64_t)user->lease_s * 980 - INEXACT_MS);

@@ -60,7 +60,7 @@ class Run:
         return scene
 
     async def last(self, act):
-        """Calls `act` after all cases that are waiting to start have started."""
+        """Waits until every test case that is queued to start has started, then calls `act`."""
         async with self.start_mutex:
             act()
 

@@ -27,7 +27,7 @@ uint64_t sim_now(const struct sim *sim);
 /* Returns the shared random generator. Each use changes the values that all later callers get. */
 struct lq_rand *sim_rand(struct sim *sim);
 
-/* ---- Events. */
+/* ---- Scheduling events. */
 
 typedef void sim_fn(struct sim *sim, void *argument);
 
@@ -75,7 +75,8 @@ bool sim_node_is_paused(const struct sim *sim, uint32_t node);
 /* Returns whether the run is in its final, fault-free phase. */
 bool sim_is_calm(const struct sim *sim);
 
-/* These two functions return when fault injection stops and when the run ends. */
+/* sim_calm_us returns the time at which fault injection stops, and sim_end_us the time at which the
+ * run ends. */
 uint64_t sim_calm_us(const struct sim *sim);
 uint64_t sim_end_us(const struct sim *sim);
 
@@ -88,13 +89,14 @@ bool sim_is_extreme(const struct sim *sim);
 /* Returns the one-way latency to the distant node, or 0 if this run has no distant node. */
 uint64_t sim_far_us(const struct sim *sim);
 
-/* Returns the replica options that all nodes share. */
 struct lq_replica_options;
+
+/* Returns the replica options that all nodes share. */
 const struct lq_replica_options *sim_replica_options(const struct sim *sim);
 
-/* Returns how long the node's last slow event loop iteration stalled between reading the clock and
- * responding. Returns 0 if that iteration was over 5 ms ago, so its responses have already arrived.
- */
+/* Returns how long the node's event loop recently stalled between reading the clock and sending its
+ * responses. Returns 0 if the last stall was over 5 ms ago, because the delayed responses have
+ * arrived by then. */
 uint64_t sim_lag_us(const struct sim *sim, uint32_t node);
 
 /* Returns the target number of requests per simulated minute, summed over all clients. */

@@ -1,8 +1,9 @@
 /* The "dead waiters" check. When a lease expires, the key must not be granted to a waiter that is
  * canceled later in the same log entry: the leader already had that cancel when it built the entry.
  *
- * There is one exception. An acquire, release or WHO (holder query) command can trigger the expiry.
- * The expiry is then placed before that command, and so before any cancels that arrived later. */
+ * There is one exception. If an acquire, release or holder query finds the lease expired, the
+ * leader logs the expiry just before that command. The expiry then rightly precedes any cancels
+ * that arrived after the command. */
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
@@ -37,7 +38,8 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
     }
     if (handovers->n_new == 0 || !has_key_of(&handovers->items[handovers->n - 1], command)) {
         handovers->n_new = 0;
-    } else if (command->type != LQ_COMMAND_EXPIRE) { /* several EXPIREs may precede one command */
+    } else if (command->type != LQ_COMMAND_EXPIRE) {
+        /* This is the first command after the EXPIRE commands, of which there may be several. */
         handovers->n -= sim_depends_on_holders(command) ? handovers->n_new : 0;
         handovers->n_new = 0;
     }

@@ -34,7 +34,7 @@ struct sim_conn {
     struct lq_list in_world, in_node, in_ready;
     struct lq_list chunks;
     uint64_t latency_us, last_us[N_DIRECTIONS];
-    /* Client side. */
+    /* The client's end of the connection. */
     const struct sim_conn_events *events;
     void *client;
     bool is_client_done;
@@ -43,7 +43,7 @@ struct sim_conn {
     struct lq_buffer held; /* bytes received but not yet read by the client */
     bool holds_end;
     bool is_resuming; /* reading resumes once `held` has been delivered */
-    /* Server side. */
+    /* The server's end of the connection. */
     struct lq_session *session;
     bool is_server_done;
     struct lq_buffer in; /* received bytes; those from `in_at` on are unread */
@@ -81,7 +81,7 @@ void sim_conn_free_all(struct sim *sim)
     }
 }
 
-/* ---- Transport. */
+/* ---- Delivering data, EOFs and resets after the simulated latency. */
 
 static void on_chunk(struct sim *sim, void *argument);
 
@@ -175,7 +175,7 @@ static void on_chunk(struct sim *sim, void *argument)
     free_if_over(conn);
 }
 
-/* ---- Client side. */
+/* ---- The client's end of a connection. */
 
 struct sim_conn *sim_connect(struct sim *sim, uint32_t node, const struct sim_conn_events *events,
                              void *client)
@@ -273,7 +273,7 @@ void sim_conn_vanish(struct sim_conn *conn)
     send_after(conn, TO_SERVER, RESET, LQ_DEAD_CLIENT_MS * SIM_MS);
 }
 
-/* ---- Server side. */
+/* ---- The server's end of a connection. */
 
 static void close_server(struct sim_conn *conn, enum kind kind)
 {

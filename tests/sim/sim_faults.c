@@ -53,7 +53,7 @@ static void report_fault(struct sim *sim, const struct sim_node *node, const cha
     }
 }
 
-/* ---- Processes. */
+/* ---- Process faults. */
 
 static void inject_crash(struct sim *sim)
 {
@@ -125,7 +125,7 @@ static void inject_leave(struct sim *sim)
     }
 }
 
-/* ---- The network. */
+/* ---- Network faults. */
 
 static void heal(struct sim *sim)
 {
@@ -224,8 +224,8 @@ static void begin_flaky(struct sim *sim)
 }
 
 /* Tests that votes are durable. Crashes a node, often the leader, and partitions two nodes from
- * each other so that both may campaign in the same term. Each node then crashes right after voting,
- * and loses any state that is not on disk. */
+ * each other so that both may campaign in the same term. In addition, every node in the cluster
+ * will crash right after its next vote, and lose any state that is not on disk. */
 static void inject_voter(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim), *one = draw_up(sim), *other = draw_up(sim);
@@ -261,7 +261,7 @@ static void begin_far(struct sim *sim)
     sim_trace(sim, "    node %u is %u ms away from the others", far, us / 1000);
 }
 
-/* ---- Disks. */
+/* ---- Disk faults. */
 
 static void on_stall_over(struct sim *sim, void *argument)
 {
@@ -349,10 +349,10 @@ static void inject_flip(struct sim *sim)
     sim_node_start_at(node, sim->now_us + draw_duration_us(sim, 10, 1000));
 }
 
-/* ---- Memory. */
+/* ---- Corruption of in-memory state. */
 
-/* Corrupts a node's in-memory state by applying two commands that are not in the log. They only
- * leave a record of a nonexistent node, which is harmless. But the node's digest now differs from
+/* Corrupts a node's in-memory state by applying two commands that are not in the log. Their only
+ * effect is a harmless record of a nonexistent node. But the node's state digest now differs from
  * that of its peers, so the node must stop. */
 static void inject_corrupt_state(struct sim *sim)
 {
@@ -376,7 +376,7 @@ static void inject_corrupt_state(struct sim *sim)
     lq_outcomes_done(&outcomes);
 }
 
-/* ---- Membership. */
+/* ---- Membership changes and leadership transfers. */
 
 static void inject_members(struct sim *sim)
 {
@@ -396,7 +396,7 @@ static void inject_transfer(struct sim *sim)
     sim_node_input(&sim->nodes[leader], input);
 }
 
-/* ---- Profiles. */
+/* ---- Fault profiles, which select the kinds of fault in a run. */
 
 static const struct {
     const char *name;
@@ -460,9 +460,9 @@ static void enable_mix(struct sim *sim)
 {
     for (uint64_t n = sim_between(sim, 2, 6); n > 0; n--) {
         unsigned kind = (unsigned)sim_between(sim, 0, SIM_N_FAULTS - 1);
-        /* Two faults are never mixed with others. A corrupted state could win a majority or spread
-         * through a snapshot while other nodes are down. A high-latency node (FAR) changes all
-         * timeouts. */
+        /* Two kinds of fault are never mixed with others, so use crashes instead. A corrupted state
+         * could win a majority or spread through a snapshot while other nodes are down. A
+         * high-latency node changes all timeouts. */
         enable(sim,
                kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_FAR ? SIM_FAULT_CRASH : kind);
     }

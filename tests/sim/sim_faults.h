@@ -6,7 +6,7 @@
 #include "sim.h"
 
 enum sim_fault {
-    SIM_FAULT_CRASH, /* a process crashes, possibly between two effects, and restarts */
+    SIM_FAULT_CRASH, /* a process crashes, possibly between two I/O requests, and restarts */
     SIM_FAULT_POWER, /* a machine loses power and later reboots */
     SIM_FAULT_VOTER, /* nodes restart right after voting, while two nodes cannot reach each other */
     SIM_FAULT_ALL,   /* all nodes crash at the same time */
@@ -32,7 +32,7 @@ enum sim_fault {
 
 /* The role that the operator wants a node to have. */
 enum sim_goal_kind {
-    SIM_GOAL_VOTER,   /* a voter */
+    SIM_GOAL_VOTER,   /* a voting member */
     SIM_GOAL_REMOVED, /* removed from the cluster */
     SIM_GOAL_STANDBY, /* a standby (a member that does not vote) */
 };

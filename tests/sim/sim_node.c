@@ -71,7 +71,7 @@ uint64_t sim_node_real_us(const struct sim_node *node, uint64_t clock_ms)
     return real_us;
 }
 
-/* ---- Lifecycle. */
+/* ---- Starting, stopping and crashing nodes. */
 
 void sim_node_init(struct sim_node *node, struct sim *sim, uint32_t id)
 {
@@ -149,8 +149,9 @@ static struct lq_replica_options options_of(struct sim_node *node)
     sim_config_vary(node->sim, &options);
     options.node = node->id;
     options.level_max = node->level;
-    /* A sole initial member cannot ask a peer whether the cluster already exists. An operator would
-     * set `bootstrap` for its first start, but not again after losing its disk. */
+    /* Omit `bootstrap` where an operator would: for a node that was added later, and for a sole
+     * initial member once a disk has been lost. A sole member has no peer to ask whether the
+     * cluster already exists. */
     if (node->is_added || (options.bootstrap.n == 1 && node->sim->faults.n_lost > 0)) {
         options.bootstrap.n = 0;
     }

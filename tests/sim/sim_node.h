@@ -19,8 +19,8 @@ enum sim_input_kind {
     SIM_INPUT_LINK_FULL, /* uses `peer`; `flag` means the send buffer is full */
     /* uses `peer`, `connection` and `bytes`; `flag` means that the message was corrupted */
     SIM_INPUT_MESSAGE,
-    /* A request of kind `disk` completed. `flag` means that the disk is full. For a read, `number`
-     * is the offset and `bytes` is the data. */
+    /* A disk request completed. In struct sim_input, `disk` is the kind of request and `flag` means
+     * that the disk is full. For a read, `number` is the offset and `bytes` is the data. */
     SIM_INPUT_DISK,
     SIM_INPUT_CHANGE, /* membership change of kind `number` for node `peer` */
 };
@@ -40,7 +40,8 @@ struct sim_input {
 /* A node can reach only the nodes in its own zone. */
 enum sim_zone {
     SIM_ZONE_MAIN,
-    /* for a node whose disk was rolled back, and a peer that cannot detect the rollback */
+    /* holds a node whose disk was rolled back, together with a peer that cannot detect the rollback
+     */
     SIM_ZONE_APART,
     SIM_ZONE_ALONE, /* isolated from all other nodes */
 };
@@ -51,14 +52,14 @@ struct sim_node {
     /* N in its address "nodeN:1": its own id, or the id of a node that it replaced */
     uint32_t address_number;
     bool is_up, is_paused, is_leaving, began_stop, began_leave;
-    bool is_permanently_down;  /* will never be restarted */
-    bool is_wiped;             /* lost its disk, so this node id is no longer usable */
-    bool is_removed;           /* was or is being removed from the cluster */
-    bool is_corrupted;         /* its in-memory state was deliberately corrupted */
-    bool has_flipped_bit;      /* a bit on its disk was flipped, so it may refuse to start */
-    bool is_added;             /* added during the run; not an initial member */
-    bool serves_first;         /* its event loop writes to clients before doing disk and peer I/O */
-    bool is_silent;            /* its machine died without closing its connections */
+    bool is_permanently_down; /* will never be restarted */
+    bool is_wiped;            /* lost its disk, so this node id is no longer usable */
+    bool is_removed;          /* was or is being removed from the cluster */
+    bool is_corrupted;        /* its in-memory state was deliberately corrupted */
+    bool has_flipped_bit;     /* a bit on its disk was flipped, so it may refuse to start */
+    bool is_added;            /* added during the run; not an initial member */
+    bool serves_first;        /* its event loop writes to clients before doing disk and peer I/O */
+    bool is_silent; /* its machine died, so its connections went silent instead of being closed */
     uint8_t level, next_level; /* highest feature level it supports now, and after the next start */
     uint64_t started_us;
     uint64_t respond_by_us, stop_by_us; /* deadlines of a graceful stop */
@@ -66,29 +67,30 @@ struct sim_node {
     uint64_t clock_offset_us;
     uint64_t start_event; /* event id of a scheduled start, or 0 */
     uint64_t iteration_event, iteration_us;
-    /* duration of its last stalled event loop iteration, and when that happened */
+    /* duration and time of its event loop's latest stall */
     uint64_t lag_us, lagged_us;
     uint64_t now_ms; /* its clock reading in the latest event loop iteration */
     /* delay from an event's arrival to the event loop iteration that handles it */
     uint64_t loop_us;
     /* crash after executing this many more I/O requests (effects); 0 for no crash */
     unsigned effects_until_crash;
-    bool crashes_while_writing;   /* crash during a disk operation that can complete partially */
+    /* the node will crash in the middle of a disk operation, leaving it partly done */
+    bool crashes_while_writing;
     unsigned crashes_after_votes; /* number of upcoming votes that are each followed by a crash */
     unsigned n_idle; /* consecutive event loop iterations with no input and an expired deadline */
     enum sim_zone zone;
     bool falls_back; /* its connections use version 1 of the HELLO handshake where possible */
     unsigned restarts_left; /* remaining restarts in its restart loop; 0 if not in one */
-    /* the restart loop ends once the node's start counter (boot) exceeds this */
+    /* repeated restarts of the node end once its boot number exceeds this value */
     uint64_t restart_boot_max;
-    /* After this node's disk is rolled back: which peers can detect that. Their logs mention a run
-     * (boot) of this node that its disk no longer knows of. */
+    /* Indexed by peer: whether that peer can detect that this node's disk was rolled back. A peer
+     * can if its log mentions a run (boot) of this node that the older disk has no record of. */
     bool detected_by[SIM_NODES_MAX + 1];
-    /* The node temporarily runs on an empty directory, hidden from the checker (sim_bootstrap.c).
-     */
+    /* The node temporarily runs on an empty directory, as if its disk were not mounted. The
+     * invariant checker does not see that directory (sim_bootstrap.c). */
     bool is_unmounted;
     bool is_in_survivors_reach;
-    /* since starting, it received a HELLO from a member of the existing cluster */
+    /* since its last start, the node has received a HELLO from a member of the existing cluster */
     bool has_met_survivor;
     struct lq_replica *replica;
     struct lq_hub *hub;
@@ -129,7 +131,7 @@ void sim_node_input(struct sim_node *node, struct sim_input *input);
 /* Schedules an event loop iteration, for example because client data has arrived. */
 void sim_node_wake(struct sim_node *node);
 
-/* Returns the real time at which the node's clock will read `clock_ms`. */
+/* Returns the simulated real time at which the node's own drifting clock will read `clock_ms`. */
 uint64_t sim_node_real_us(const struct sim_node *node, uint64_t clock_ms);
 
 /* Ends the process once its graceful stop has completed or timed out, and schedules a restart. */

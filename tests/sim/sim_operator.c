@@ -83,7 +83,8 @@ static bool is_replacement(const struct sim *sim)
            goals[1].kind == SIM_GOAL_VOTER && !sim->nodes[goals[0].node].is_corrupted;
 }
 
-/* Returns the number to use in the new node's address. Half of the seeds reuse the old address. */
+/* Returns N for the address "nodeN:1" of a replacement node. With half of the seeds, it reuses the
+ * address of the node that it replaces. */
 static uint32_t address_number_of(struct sim *sim, uint32_t old_node, uint32_t new_node)
 {
     struct lq_rand rand = lq_rand_of(sim->options.seed, UINT64_C(0x706C616365));
@@ -245,8 +246,9 @@ static bool others_have_log_of(struct sim *sim, const struct lq_members *members
     return true;
 }
 
-/* Committed entries are on a quorum of voters, so one voter may lose its disk if no other voter
- * has. The cluster must also have committed enough entries to tell a wiped node from a new one. */
+/* Committed entries are on a quorum of voters, so one voter may lose its disk as long as all other
+ * voters still have theirs. The cluster must also have committed enough entries to tell a wiped
+ * node from a new one. */
 bool sim_operator_can_lose(struct sim *sim, uint32_t node)
 {
     const struct lq_members *members = members_of_leader(sim);
@@ -303,7 +305,7 @@ void sim_operator_change(struct sim *sim)
     if (draw < 40 && members->n < 7) {
         sim_operator_grow(sim);
     } else if (has_lost(sim, members)) {
-        return; /* do nothing: a smaller cluster might need the lost node for its quorum */
+        return; /* change nothing: with fewer voters, a quorum might require the lost node */
     } else if (draw < 65 && lq_members_n_voters(members) > 2 && replaces_at_once(sim)) {
         sim_operator_replace(sim, member->node);
     } else if (draw < 65 && lq_members_n_voters(members) > 2) {

@@ -8,7 +8,8 @@
 #define N_NODES     4 /* node ids are 1 to 4 */
 #define WAITERS_MAX 60
 
-/* The model keys to use (sim_client_keys.h). Some share a prefix, and some have long names. */
+/* The keys to use, by their numbers in sim_client_keys.h. Some of their names share a prefix, and
+ * some are long. */
 static const uint32_t keys[TABLE_GEN_KEYS] = {1, 2, 10, 100, 101, 7, 15, 255};
 
 void table_gen_init(struct table_gen *gen, uint64_t seed)
@@ -90,8 +91,8 @@ static void draw_time(struct table_gen *gen)
     }
 }
 
-/* Picks the command's origin (the submitting node and its incarnation) and sequence number. Both
- * are usually valid. */
+/* Picks the node incarnation (origin) that submits the command, and the command's sequence number.
+ * Usually picks values that the table accepts. */
 static void draw_origin(struct table_gen *gen, struct lq_command *command)
 {
     const struct sim_model_node *node;
@@ -137,7 +138,8 @@ static uint64_t draw_target(struct table_gen *gen, const struct lq_command *comm
     return below(gen, gen->model.nodes[command->origin.node].last_seq + 3);
 }
 
-/* Picks a command type. LOOK and ADMIT need feature level 2, and EXTEND_ONLY needs level 3. */
+/* Picks a random command type among those that the model's feature level supports. LOOK and ADMIT
+ * need level 2, and EXTEND_ONLY needs level 3. */
 static enum lq_command_type draw_type(struct table_gen *gen)
 {
     static const uint8_t shares[] = {

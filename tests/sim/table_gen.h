@@ -1,6 +1,6 @@
-/* A generator of random lock table commands. It consults the reference model so that most commands
- * have an effect: it uses few keys and submitting nodes, times near deadlines, limits that are
- * reached, and tokens and waiters that exist. */
+/* A generator of random lock table commands. So that most commands have an effect, it uses few keys
+ * and few submitting nodes. It also consults the reference model to pick times near lease expiries,
+ * table limits low enough to be reached, and tokens and waiters that exist. */
 #ifndef TABLE_GEN_H
 #define TABLE_GEN_H
 

@@ -41,7 +41,7 @@ bool lq_channel_is_secure(const struct lq_channel *channel)
     return channel->handshake_by_ms > 0;
 }
 
-/* ---- Requests. */
+/* ---- Tracking queued and sent requests. */
 
 static struct lq_list *bucket(struct lq_channel *channel, uint64_t number)
 {
@@ -110,9 +110,10 @@ void lq_channel_make_placeholder(struct lq_operation *request)
     count(request->channel, request, 1);
 }
 
-/* Returns the family of an opcode, or 0 if it has none. Responses are matched within a family: by
- * owner for acquires, by token for releases and renewals, by nonce for pings, and by index for
- * holder queries. */
+/* Maps related request and response opcodes to one representative opcode, or returns 0 if the
+ * opcode is never matched. A response matches only a request with the same representative and the
+ * same ID: the owner for acquires, the token for releases and renewals, the nonce for pings, and
+ * the index for holder queries. */
 static uint8_t kind_of(uint8_t op)
 {
     switch ((enum lq_op)op) {
@@ -372,7 +373,7 @@ void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *r
         .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};
 
     channel->is_probed = channel->is_inquiring = true;
-    /* This cannot fail, because only the handshake PINGs and the client's name precede it. */
+    /* The frame always fits: only the handshake PINGs and the client's name were queued before. */
     LQ_CHECK(lq_channel_put(channel, &inquiry));
 }
 
@@ -381,7 +382,7 @@ void lq_channel_send_name(struct lq_channel *channel, const char *name)
     struct lq_frame info = {
         .op = LQ_OP_INFO, .key = (const uint8_t *)name, .key_len = (uint16_t)strlen(name)};
 
-    /* This cannot fail, because only the handshake PINGs precede it. */
+    /* The frame always fits: only the handshake PINGs were queued before. */
     LQ_CHECK(lq_channel_put(channel, &info));
 }
 

@@ -70,24 +70,24 @@ struct lq_channel {
     bool knows_level_3; /* the last INFO reported feature level 3, which supports EXTEND_ONLY */
     bool needs_inquiry; /* a server at feature level 3 is not ready, so ask it why */
     bool is_inquiring;  /* the query for why the server is not ready is unanswered */
-    /* The server is not ready but has a leader, as in a quarantine, so releases are still sent
-     * here. */
+    /* Releases may still be sent although the server is not ready. This is the case if the server
+     * has a leader, as during a quarantine. */
     bool accepts_releases;
     bool has_responded; /* the server has answered a request, or a PING after the handshake */
-    /* no response since the channel was last idle, so the connection may be stale */
+    /* the connection was idle and has had no response since, so it may be dead */
     bool is_reused;
     bool is_idle;      /* kept open without requests (lq_channel_pool_set_idle) */
     bool ping_pending; /* a PING is awaiting its response */
-    void *io;          /* opaque pointer for the driver */
+    void *io;          /* opaque pointer for use by the I/O layer */
 
     uint64_t received_ms; /* when the last byte arrived, or when the wait for a response started */
     uint64_t pinged_ms;   /* when the pending PING was queued */
     uint64_t ping_nonce;
     uint64_t instance; /* the server's cluster instance ID; 0 if none or unknown */
-    /* While checking for two cluster instances (lq_instance_guard.h): the channel is closed if
-     * nothing arrives by this time. 0 means no deadline. */
+    /* Deadline for the server to send anything, or 0. A channel that misses it is closed. It is set
+     * when connections seem to lead to two different clusters (lq_instance_guard.h). */
     uint64_t check_by_ms;
-    uint64_t due_ms; /* when dialing or probing times out, or when an idle channel is closed */
+    uint64_t due_ms; /* the connect or handshake timeout; for an idle channel, when to close it */
     uint64_t handshake_by_ms; /* deadline for the whole TLS and protocol handshake; 0 without TLS */
 
     struct lq_list queued; /* requests assigned to this channel with no byte written yet */
@@ -116,7 +116,7 @@ bool lq_channel_is_dialing(const struct lq_channel *channel);
 /* Returns whether a TLS handshake was started on the channel. */
 bool lq_channel_is_secure(const struct lq_channel *channel);
 
-/* ---- Requests. */
+/* ---- Tracking queued and sent requests. */
 
 /* Appends a request to the channel's queue. */
 void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request);
@@ -134,8 +134,8 @@ void lq_channel_make_placeholder(struct lq_operation *request);
  * responses to the channel's own pings. */
 struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame);
 
-/* Returns the only unanswered request. Returns NULL if any other frame is unanswered too, or if
- * there is no such request. */
+/* Returns the request that awaits a response, if there is exactly one. Returns NULL otherwise, and
+ * also if a PING or an abandoned request awaits a response. */
 struct lq_operation *lq_channel_sole_request(struct lq_channel *channel);
 
 /* Returns whether the channel has queued or sent requests, not counting placeholders. */
@@ -181,9 +181,9 @@ enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret
 /* Queues the two handshake PINGs (probes) that ask which protocol features the server supports. */
 void lq_channel_send_probes(struct lq_channel *channel);
 
-/* Asks a server why it is not ready, by queueing a renewal of token 0 whose FAILED response gives
- * the reason. The renewal uses the key of `request`, because the client is likely to have
- * permission for that key. */
+/* Asks a server why it is not ready. The question is a dummy renewal (of token 0), which the server
+ * rejects with a FAILED frame that carries the reason. The renewal uses the key of `request`,
+ * because the client is likely to have permission for that key. */
 void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request);
 
 /* Queues the INFO frame that sets the client's name for all later requests. */

@@ -8,33 +8,37 @@
 
 enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_FRESH_DEADLINE = 101, /* a retry gets a new deadline */
-    LQ_PLANT_CLIENT_FRESH_OWNER = 102,    /* a retry uses a different owner */
-    LQ_PLANT_CLIENT_FRESH_WAIT = 103,     /* the wait is not recomputed when sending */
-    LQ_PLANT_CLIENT_ROUND_DOWN = 104,     /* the wait on the wire is rounded down */
-    LQ_PLANT_CLIENT_SEND_LATE = 105,      /* a request is sent after its deadline */
-    LQ_PLANT_CLIENT_WHOLE_FRAMES = 106,   /* a partially written frame counts as unsent */
-    LQ_PLANT_CLIENT_NO_CANCEL = 107,      /* no CANCEL is sent at the deadline */
-    LQ_PLANT_CLIENT_NO_CLOSE = 108,       /* an unanswered CANCEL does not close the connection */
-    LQ_PLANT_CLIENT_SURE_TIMEOUT = 109,   /* a missing response counts as a timeout */
-    LQ_PLANT_CLIENT_RESEND = 110,         /* an acquire is resent */
-    LQ_PLANT_CLIENT_NO_GATE = 111,        /* a late grant is delivered to the caller */
-    LQ_PLANT_CLIENT_NO_CHORE = 112,       /* a late grant is not released */
-    LQ_PLANT_CLIENT_DOUBT_ALL = 113,      /* a late TIMEOUT or BUSY counts as indeterminate */
-    LQ_PLANT_CLIENT_WAIT_ONE = 114,       /* an acquire without a wait waits one second */
-    LQ_PLANT_CLIENT_ZERO_FOREVER = 115,   /* an acquire without a wait has no 5 s timeout */
-    LQ_PLANT_CLIENT_ANY_OWNER = 116,      /* a response is matched by its key alone */
-    LQ_PLANT_CLIENT_LEASE_FROM_ANSWER = 117, /* the lease is counted from the response */
-    LQ_PLANT_CLIENT_ONE_CHANNEL = 118,       /* all waiting acquires share one connection */
-    LQ_PLANT_CLIENT_NO_GREETING = 119,       /* an acquire is sent before the handshake completes */
-    LQ_PLANT_CLIENT_NO_REST = 120,           /* an acquire is sent to a server that is not ready */
-    LQ_PLANT_CLIENT_SAME_OWNER = 121,        /* an acquire keeps its owner after FAILED */
-    LQ_PLANT_CLIENT_DOUBT_F = 122,           /* FAILED counts as an unknown outcome */
-    LQ_PLANT_CLIENT_LONG_AT_ONCE = 123,      /* a long lease is not first acquired as a short one */
-    LQ_PLANT_CLIENT_SHORT_GRANT = 124,       /* a grant is delivered before its lease is extended */
-    LQ_PLANT_CLIENT_S_TO_ALL = 125,          /* extension frames are sent to old servers */
-    LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126,    /* level 3 renewals do not use EXTEND_ONLY */
-    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127,     /* a shortening renewal is resent */
-    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128,     /* a renewal never shortens the lease */
+    LQ_PLANT_CLIENT_FRESH_OWNER = 102,  /* an acquire's owner ID changes each time it is encoded */
+    LQ_PLANT_CLIENT_FRESH_WAIT = 103,   /* the remaining wait time is not recomputed when sending */
+    LQ_PLANT_CLIENT_ROUND_DOWN = 104,   /* the wait on the wire is rounded down */
+    LQ_PLANT_CLIENT_SEND_LATE = 105,    /* a request is sent after its deadline */
+    LQ_PLANT_CLIENT_WHOLE_FRAMES = 106, /* a partially written frame counts as unsent */
+    LQ_PLANT_CLIENT_NO_CANCEL = 107,    /* no CANCEL is sent at the deadline */
+    LQ_PLANT_CLIENT_NO_CLOSE = 108,     /* an unanswered CANCEL does not close the connection */
+    /* an unanswered acquire is reported as definitely not granted */
+    LQ_PLANT_CLIENT_SURE_TIMEOUT = 109,
+    LQ_PLANT_CLIENT_RESEND = 110,       /* an acquire is resent */
+    LQ_PLANT_CLIENT_NO_GATE = 111,      /* a late grant is delivered to the caller */
+    LQ_PLANT_CLIENT_NO_CHORE = 112,     /* a late grant is not released */
+    LQ_PLANT_CLIENT_DOUBT_ALL = 113,    /* a late TIMEOUT or BUSY counts as indeterminate */
+    LQ_PLANT_CLIENT_WAIT_ONE = 114,     /* an acquire without a wait waits one second */
+    LQ_PLANT_CLIENT_ZERO_FOREVER = 115, /* an acquire without a wait has no 5 s timeout */
+    LQ_PLANT_CLIENT_ANY_OWNER = 116,    /* a response is matched by its key alone */
+    /* the lease is timed from the response, not the request */
+    LQ_PLANT_CLIENT_LEASE_FROM_ANSWER = 117,
+    LQ_PLANT_CLIENT_ONE_CHANNEL = 118, /* all waiting acquires share one connection */
+    LQ_PLANT_CLIENT_NO_GREETING = 119, /* an acquire is sent before the handshake completes */
+    LQ_PLANT_CLIENT_NO_REST = 120,     /* an acquire is sent to a server that is not ready */
+    LQ_PLANT_CLIENT_SAME_OWNER = 121,  /* a retry after a FAILED response reuses the owner ID */
+    LQ_PLANT_CLIENT_DOUBT_F = 122,     /* a FAILED response is treated as an unknown outcome */
+    /* an acquire requests a long lease at once, instead of starting with a short one */
+    LQ_PLANT_CLIENT_LONG_AT_ONCE = 123,
+    /* the caller gets the lock before the initial short lease is extended */
+    LQ_PLANT_CLIENT_SHORT_GRANT = 124,
+    LQ_PLANT_CLIENT_S_TO_ALL = 125,       /* extension frames are sent to old servers */
+    LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126, /* level 3 renewals do not use EXTEND_ONLY */
+    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127,  /* a shortening renewal is resent */
+    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128,  /* a renewal never shortens the lease */
 };
 
 #endif

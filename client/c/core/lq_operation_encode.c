@@ -44,7 +44,7 @@ bool lq_operation_can_shorten(const struct lq_operation *request)
            request->requested_ms > 0;
 }
 
-/* ---- Fields. */
+/* ---- Computing the fields of a request frame. */
 
 /* Returns the remaining wait of an acquire, or 0 if it does not wait. */
 static uint64_t wait_left(const struct lq_operation *request, uint64_t now_ms)
@@ -77,8 +77,9 @@ static uint32_t lease_to_request(const struct lq_operation *request)
     bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_AT_ONCE_MS;
 
     if (request->is_capped && request->op != LQ_OP_EXTEND_ONLY) {
-        /* 0 keeps the current length, which servers below feature level 3 allow even beyond
-         * max_lease. */
+        /* The servers' max_lease is now below this lease. Request a lease of 0, which means "keep
+         * the current duration". Servers below feature level 3 accept that regardless of max_lease.
+         */
         return 0;
     }
     return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_LEASE_FIRST_MS
@@ -100,7 +101,7 @@ static uint8_t op_of(const struct lq_operation *request)
     return lq_operation_needs_extensions(request) ? LQ_OP_EXTEND : LQ_OP_RENEW;
 }
 
-/* ---- Frames. */
+/* ---- Building and encoding the frame. */
 
 static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now_ms)
 {

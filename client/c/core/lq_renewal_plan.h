@@ -2,15 +2,15 @@
  * depends only on the clock, so a silent server cannot keep a process in its critical section. It
  * does no I/O.
  *
- *     sent            renew                term          kill     end
- *      |----------------|--------------------|-------------|--------|
- *      0       a third of the lease       SIGTERM       SIGKILL   conservative expiry
+ *   sent            renew                 term          kill     end
+ *    |----------------|--------------------|-------------|--------|
+ *    0       a third of the lease       SIGTERM       SIGKILL   conservative expiry
  *
  * A long lease is renewed at least every LQ_RENEW_MAX_MS, so that the holder soon notices a forced
  * release or a restore of the cluster.
  *
- * Each renewal moves all of these times. The work may also be terminated for other reasons, which
- * have their own times. The earliest time applies. */
+ * Each renewal postpones all of these times. The caller may also schedule SIGTERM and SIGKILL for
+ * reasons other than expiry (lq_renewal_plan_end). The earlier of the two schedules applies. */
 #ifndef LQ_RENEWAL_PLAN_H
 #define LQ_RENEWAL_PLAN_H
 
@@ -28,9 +28,9 @@ struct lq_renewal_plan {
     uint64_t renew_ms;      /* when to send the next renewal */
     uint64_t lease_term_ms; /* when to stop the work because the lease is expiring */
     uint64_t lease_kill_ms;
-    uint64_t term_ms; /* when to stop the work for another reason, or LQ_NEVER */
+    uint64_t term_ms; /* when to stop the work for a reason other than expiry, or LQ_NEVER */
     uint64_t kill_ms;
-    bool term_returned; /* LQ_RENEWAL_PLAN_TERM has been returned */
+    bool term_returned; /* lq_renewal_plan_next has already returned LQ_RENEWAL_PLAN_TERM */
 };
 
 /* Returns the shorter of two leases. */
@@ -55,7 +55,7 @@ void lq_renewal_plan_init(struct lq_renewal_plan *plan, uint32_t lease_ms, uint6
 void lq_renewal_plan_renewed(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t sent_ms,
                              uint64_t ends_ms);
 
-/* Schedules a retry after a renewal has failed early. */
+/* Schedules the next attempt after a failed renewal. */
 void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t now_ms);
 
 /* Schedules termination of the work: TERM after `delay_ms`, and KILL `grace_ms` after that. If
@@ -63,8 +63,8 @@ void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint
 void lq_renewal_plan_end(struct lq_renewal_plan *plan, uint64_t now_ms, uint64_t delay_ms,
                          uint64_t grace_ms);
 
-/* Removes the TERM and KILL that are scheduled for the lease's expiry. Use this when the lock is
- * lost and the work is allowed to continue without it. */
+/* Cancels the SIGTERM and SIGKILL that are scheduled for the lease's expiry. Use this when the lock
+ * is lost and the protected work is allowed to continue without the lock. */
 void lq_renewal_plan_forget_lease(struct lq_renewal_plan *plan);
 
 /* Returns the action that is due now. */

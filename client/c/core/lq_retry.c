@@ -1,5 +1,5 @@
-/* Decides whether to retry or fail a request that will not be answered, or that was definitely not
- * executed. */
+/* Decides whether to retry a request or report its failure. This applies when no response will
+ * arrive, and when the server definitely did not execute the request. */
 #include "lq_channel_pool.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
@@ -103,8 +103,9 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
                  (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
 
     record_fault(request, fault);
-    if (!again || lq_operation_is_refused(request) ||
-        now_ms >= request->step_by_ms) { /* The "never resend an acquire" rule applies here. */
+    /* An acquire may already have been executed, so it fails instead of being sent again (the
+     * "never resend an acquire" rule). */
+    if (!again || lq_operation_is_refused(request) || now_ms >= request->step_by_ms) {
         lq_operation_fail(core, request, now_ms);
         return;
     }
@@ -186,8 +187,8 @@ static bool explains_less(const struct lq_operation *request, const struct lq_fa
            fault->address != request->outcome.address;
 }
 
-/* Records in a queued request that an address has failed. Fails the request if it has no attempts
- * left. */
+/* Handles a failed connection attempt for a request that is waiting for a connection. Records the
+ * error, and fails the request if no attempts are left. */
 static void not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           const struct lq_fault *fault)
 {
@@ -196,7 +197,7 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
     bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_policy_all_refuse(core);
 
     if (lq_operation_is_refused(request)) {
-        return; /* the holder query has its own short deadline */
+        return; /* already refused; its follow-up query for the holder has its own short deadline */
     }
     if (!explains_less(request, fault)) {
         record_fault(request, fault);

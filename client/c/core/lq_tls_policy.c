@@ -16,7 +16,7 @@ void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
     core->addresses[address].endpoint = endpoint;
 }
 
-/* ---- Rejections. */
+/* ---- Backoff after a TLS rejection. */
 
 bool lq_tls_policy_is_refusal(enum lq_why why)
 {
@@ -53,7 +53,7 @@ bool lq_tls_policy_all_refuse(const struct lq_core *core)
     return refusing == all;
 }
 
-/* ---- Jitter. */
+/* ---- Delaying reconnects to spread out TLS handshakes. */
 
 void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
                               uint64_t now_ms)
@@ -71,8 +71,8 @@ void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
     const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
 
     if (dial->n == 1 || !lq_dial_all_failed(dial, dial->failures - dial->n)) {
-        /* Keep the short backoff. A single address may be a load balancer for several servers, and
-         * an address that has not failed yet may work. */
+        /* Do not lengthen the backoff, because another attempt may succeed: a sole address may be a
+         * load balancer for several servers, and otherwise some address has not failed yet. */
         return;
     }
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {

@@ -19,10 +19,11 @@ struct lq_tls_policy_address {
     uint64_t backoff_until_ms;
 };
 
-/* Clears the state of all addresses, and makes each address its own endpoint. */
+/* Forgets all recorded TLS rejections. Until lq_core_set_endpoint is called, address i is assumed
+ * to belong to endpoint i. */
 void lq_tls_policy_reset(struct lq_core *core);
 
-/* ---- Rejections. */
+/* ---- Backoff after a TLS rejection. */
 
 /* Returns whether the error is a TLS rejection, which persists until the configuration changes. */
 bool lq_tls_policy_is_refusal(enum lq_why why);
@@ -33,16 +34,16 @@ void lq_tls_policy_record(struct lq_core *core, const struct lq_fault *fault, ui
 /* Returns whether every endpoint has an address whose last connection was rejected. */
 bool lq_tls_policy_all_refuse(const struct lq_core *core);
 
-/* ---- Jitter. */
+/* ---- Delaying reconnects to spread out TLS handshakes. */
 
 /* Delays redialing for waiting acquires after a channel is lost or suspended, because many other
  * clients are probably reconnecting too. */
 void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
                               uint64_t now_ms);
 
-/* Lengthens the backoff after all addresses have failed, if a TLS connection to a server that is
- * not ready is still open. That server will report when the election is over, and more handshakes
- * would only delay the election. */
+/* Lengthens the reconnect backoff during a leader election. This applies if all addresses have
+ * failed but the client still has a TLS connection to a server that is not ready. That server will
+ * report when the election is over, and more handshakes would only delay the election. */
 void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms);
 
 /* Cancels the random reconnect delay if it would leave a newly queued acquire too little time to

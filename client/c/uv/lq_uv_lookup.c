@@ -85,9 +85,8 @@ void lq_uv_lookup_forget(struct loquet_uv *client)
     if (lookup == NULL) {
         return;
     }
-    for (size_t i = 0; i < lookup->n;
-         /* This fails harmlessly for lookups that are running, finished or were never submitted. */
-         i++) {
+    for (size_t i = 0; i < lookup->n; i++) {
+        /* Canceling fails harmlessly if the lookup is running, finished or was never submitted. */
         (void)uv_cancel((uv_req_t *)&lookup->names[i].request);
     }
     lookup->client = NULL;

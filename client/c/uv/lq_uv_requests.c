@@ -6,7 +6,7 @@
 #include "lq_time.h"
 #include "lq_uv.h"
 
-/* ---- Submission. */
+/* ---- Submitting requests. */
 
 static struct loquet_uv_wait *new_wait(struct loquet_uv *client, enum lq_goal goal, void *context)
 {
@@ -181,7 +181,7 @@ void loquet_uv_ping(struct loquet_uv *client, loquet_uv_alive_fn *on_done, void 
     submit_ping(wait);
 }
 
-/* ---- Completion. */
+/* ---- Completing requests and running their callbacks. */
 
 static enum loquet_result result_of(const struct loquet_uv_wait *wait,
                                     const struct lq_operation_outcome *outcome)
@@ -238,7 +238,8 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     wait->client->n_waits--;
     if (wait->request != NULL && lq_uv_is_inherited(wait->client)) {
         (void)lq_fork_refuse(&wait->why);
-        outcome->result = LOQUET_INDETERMINATE; /* only the parent receives the response */
+        /* in a forked child, the response goes only to the parent process */
+        outcome->result = LOQUET_INDETERMINATE;
     } else if (wait->request != NULL) {
         lq_cluster_explain(&wait->client->driver.cluster, outcome, &wait->why);
     }

@@ -14,10 +14,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CONNECT_MS    2000
-#define STALL_S       15L /* download stall timeout; a node starts or refuses within 8 s */
-#define POLL_MS       1000
-#define ANSWER_MAX    ((size_t)1 << 20) /* bytes; over twice the largest history response */
+#define CONNECT_MS 2000
+/* abort a download that stalls this long; a node starts sending or refuses within 8 s */
+#define STALL_S 15L
+#define POLL_MS 1000
+/* response size limit; over twice the largest /v1/history response */
+#define ANSWER_MAX    ((size_t)1 << 20)
 #define URL_MAX_BYTES (sizeof "https://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
 
 /* An aborted TLS handshake is retried at most REPEATS_MAX times, and only within REPEAT_MS of
@@ -146,10 +148,10 @@ static void enable_tls(struct lq_http_call *call, const char *address)
     SET(call, CAPATH, NULL);
     SET(call, SSL_ENABLE_ALPN, 0L);
     SET(call, SSL_SESSIONID_CACHE, 0L);
-    SET(call, FORBID_REUSE, 1L); /* the connection holds a pointer to this call */
+    SET(call, FORBID_REUSE, 1L); /* no reuse, because the connection holds a pointer to this call */
 }
 
-/* ---- Results. */
+/* ---- Interpreting responses and libcurl errors. */
 
 static const char *error_text(CURLcode code, CURL *curl)
 {
@@ -304,12 +306,12 @@ static void await(const struct lq_http *http, uint64_t wait_ms)
                                       wait_ms < POLL_MS ? (int)wait_ms : POLL_MS, NULL));
 }
 
-/* Retries an aborted handshake, which is safe because no request has been sent yet. Returns true if
- * it did.
+/* Retries an aborted TLS handshake, which is safe because no request has been sent yet. Returns
+ * whether a retry was started.
  *
- * An admin port without TLS normally replies to a handshake in plaintext, which reveals the
- * mismatch. But it may also close the connection silently (up to release 0.2.0, one time in eight).
- */
+ * Retrying helps to diagnose an admin port that does not use TLS. Such a port normally replies to
+ * the handshake in plaintext, which reveals the mismatch. But it may also close the connection
+ * silently, as releases up to 0.2.0 do one time in eight. */
 static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
 {
     struct lq_http_call *call;

@@ -42,9 +42,10 @@ struct lq_http_call {
     struct lq_handshake handshake;
 };
 
-/* Requests `path` from `n` endpoints concurrently, sending call i to endpoint `first` + i, and
- * returns when all calls have finished. Set only the first four fields of each call, and free it
- * with lq_http_done. A POST identifies the user in the Loquet-By header. */
+/* Requests `path` from `n` endpoints concurrently, and returns when all calls have finished.
+ * `calls[i]` goes to endpoint `first` + i. The caller may set only `body`, `user`, `on_body` and
+ * `timeout_ms` in each call, and frees the call with lq_http_done. A POST identifies the user in
+ * the Loquet-By header. */
 void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
                      struct lq_http_call *calls, size_t n);
 
@@ -52,16 +53,17 @@ void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const c
  * may be NULL. */
 struct lq_http *lq_http_new(const struct lq_interrupt *interrupt);
 
-/* Starts a call to `address` ("HOST:PORT"). A set holds at most LQ_ENDPOINTS_MAX calls, and `call`
+/* Starts a call to `address` ("HOST:PORT"). `http` holds at most LQ_ENDPOINTS_MAX calls, and `call`
  * must outlive `http`. */
 void lq_http_begin(struct lq_http *http, const char *address, const char *path,
                    struct lq_http_call *call);
 
-/* Waits for the next call to finish and returns it. Returns NULL if no call is left, `until_ms` (an
- * lq_time_now_ms value) is reached, or the interrupt aborts the wait. */
+/* Waits for the next call to finish and returns it. Returns NULL if no call is left, if `until_ms`
+ * (an lq_time_now_ms value) is reached, or if the `interrupt` given to lq_http_new aborts the wait.
+ */
 struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms);
 
-/* Frees the set. Unfinished calls end without a response. */
+/* Frees `http`. Calls that are still in progress end without a response. */
 void lq_http_free(struct lq_http *http);
 
 /* Returns the error message for a failed call, using the server's message if it sent one. The

@@ -28,8 +28,9 @@
 /* Pause after a failure, to avoid reconnecting to a dead server in a tight loop. */
 #define PAUSE_NS 10000000
 
-/* The clock is sampled every TICK_MS. A gap longer than STALL_MS means that the process was stopped
- * or the machine was suspended, and counts as one tick. */
+/* Elapsed time is measured by reading the clock every TICK_MS. If two readings are more than
+ * STALL_MS apart, the process was stopped or the machine was suspended, so only TICK_MS is counted.
+ */
 #define TICK_MS  100
 #define STALL_MS 500
 
@@ -114,8 +115,8 @@ static void *work(void *context)
 
 /* ---- Running the benchmark. */
 
-/* Reports a failed connection. The public library reports a TLS rejection only as text, so this
- * connects once more with the driver to classify the failure. */
+/* Reports a failed connection. The public library describes a TLS rejection only in text, so this
+ * function connects again through the internal API to find out whether TLS was the cause. */
 static enum lq_exit report_unconnected(const struct bench *bench, const char *why)
 {
     static struct lq_driver driver;
@@ -258,7 +259,7 @@ static enum lq_exit run_all(struct bench *bench)
                          : lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "cannot create more threads");
 }
 
-/* ---- Results. */
+/* ---- Printing the results. */
 
 static void set_latency(json_t *object, const char *name, const struct lq_latency *latency)
 {

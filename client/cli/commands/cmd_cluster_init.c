@@ -32,7 +32,7 @@ struct init {
     uint64_t until_ms;
 };
 
-/* Sleeps before the next round. Returns false if the deadline has passed. */
+/* Sleeps before the nodes are polled again. Returns false if the deadline has passed. */
 static bool pause_for_retry(const struct init *init)
 {
     if (lq_time_now_ms() >= init->until_ms) {

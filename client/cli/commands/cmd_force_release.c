@@ -104,7 +104,7 @@ static enum lq_exit report_multiple_holders(const struct job *job)
     return code;
 }
 
-/* ---- Confirmation. */
+/* ---- Asking the user for confirmation. */
 
 static void print_plan(const struct job *job, const struct lq_locks_json_holder *holder)
 {
@@ -189,7 +189,7 @@ static enum lq_exit choose(struct job *job)
     return job->cli->yes ? LQ_EXIT_OK : confirm(job, holder);
 }
 
-/* ---- Releasing. */
+/* ---- Sending the release request. */
 
 /* Returns the request body. The caller frees it with free(3). */
 static char *body_of(const struct job *job)
@@ -275,7 +275,8 @@ static enum lq_exit release(struct job *job)
     enum lq_reply_force reply;
 
     do {
-        /* Select a node again, since the earlier one may have failed while the prompt was open. */
+        /* Fetching the lock again selects a ready node. The node used earlier may have failed while
+         * the user was being prompted. */
         enum lq_exit code = fetch_lock(job, until_ms);
         if (code != LQ_EXIT_OK) {
             return code;

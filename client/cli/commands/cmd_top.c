@@ -1,9 +1,9 @@
 /* `loquet top` shows live activity, refreshed every second by default. lq_top_view.c renders the
- * frames.
+ * output.
  *
- * A node is selected for each frame, so a node failure costs at most one frame. It is an error if
- * no node responds at startup. If that happens later, the last frame stays on screen and the footer
- * shows its age. */
+ * Each refresh selects a node to query, so a node failure costs at most one refresh. If no node
+ * responds at startup, the command fails. If none responds later, the last data stays on screen and
+ * the footer shows its age. */
 #include "lq_check.h"
 #include "lq_format.h"
 #include "lq_inspection_report.h"
@@ -219,7 +219,7 @@ static enum lq_exit print(const struct top *top)
     return lq_out_end();
 }
 
-/* Prints --count frames, or one by default. Returns the exit code of the last frame. */
+/* Prints the view --count times, or once by default. Returns the exit code of the last refresh. */
 static enum lq_exit run_in_lines(struct top *top)
 {
     uint32_t n = 0;

@@ -1,5 +1,6 @@
-// Refuses acquires while live connections lead to two cluster instances, which would grant the same keys independently.
-// All connections are pinged first, because one may be a dead connection to a replaced instance.
+// Refuses acquires while the client is connected to two different cluster instances, such as a cluster and its restored
+// copy. The two would grant the same keys independently. All connections are pinged first, because one may be a dead
+// connection to a cluster that has been replaced.
 'use strict';
 
 const { setTimeout: sleep } = require('node:timers/promises');

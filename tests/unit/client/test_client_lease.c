@@ -327,7 +327,7 @@ START_TEST(auto_renewal_stopped_before_loss_is_reported)
 }
 END_TEST
 
-/* ---- Shutdown. */
+/* ---- Shutting down the client with requests in progress. */
 
 START_TEST(shut_ends_everything)
 {
@@ -338,8 +338,8 @@ START_TEST(shut_ends_everything)
     common = connect_now(1000);
     zero = written(common, 1000);
     release = written(common, 1000);
-    (void)submit(LQ_GOAL_RENEW, 1000); /* not sent */
-    (void)acquire(60000, 30, 1000);    /* not sent */
+    (void)submit(LQ_GOAL_RENEW, 1000); /* still unsent at the shutdown */
+    (void)acquire(60000, 30, 1000);    /* still unsent at the shutdown */
     keep(30, 1000);
     lq_core_shut(core, 2000);
     lq_core_shut(core, 2001);
@@ -356,8 +356,8 @@ START_TEST(shut_ends_everything)
     expect(LOQUET_RELEASED, 2004);
     expect(LOQUET_TIMEOUT, 2004);
     lq_core_tick(core, 2000 + LQ_CANCEL_MARGIN_MS);
-    expect(LOQUET_CLOSED, 2500);       /* the renewal */
-    ck_assert(!lq_core_is_idle(core)); /* the cleanup release is still pending */
+    expect(LOQUET_CLOSED, 2500);       /* the result of the renewal */
+    ck_assert(!lq_core_is_idle(core)); /* the release of the unwanted grant is still pending */
     ck_assert(!closed() || !lq_core_is_open(channel));
     lq_core_tick(core, 2003 + LQ_CLEANUP_RELEASE_MS);
     ck_assert(lq_core_is_idle(core));

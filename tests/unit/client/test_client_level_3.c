@@ -9,7 +9,7 @@ static void expect_why(enum loquet_result result, enum lq_why why, uint64_t now_
     ck_assert_int_eq(outcome.why, why);
 }
 
-/* ---- Renewals. */
+/* ---- Extend-only renewals. */
 
 START_TEST(renewal_is_resent_as_x)
 {
@@ -29,8 +29,8 @@ START_TEST(renewal_is_resent_as_x)
 }
 END_TEST
 
-/* Starts a renewal for a shorter lease, so that its EXTEND_ONLY frame has no effect. `ret_frame`
- * receives the next frame, which shortens the lease. */
+/* Starts a renewal that shortens the lease. The client first sends EXTEND_ONLY, which the server
+ * answers with "unchanged". `ret_frame` receives the plain renewal that the client sends next. */
 static struct lq_channel *shortening(struct lq_frame *ret_frame)
 {
     struct lq_channel *channel;
@@ -103,9 +103,10 @@ START_TEST(answer_x_to_a_k_is_a_fault)
 }
 END_TEST
 
-/* ---- Instances. */
+/* ---- Connections to two different cluster instances. */
 
-/* Connects the common channel to instance 1, and the channel of a waiting acquire to instance 2. */
+/* Connects the channel for non-waiting requests to a cluster with instance ID 1, and the channel of
+ * a waiting acquire to a cluster with instance ID 2. */
 static void connect_both(struct lq_channel **ret_old, struct lq_channel **ret_new)
 {
     (void)submit(LQ_GOAL_RELEASE, 0);
@@ -175,7 +176,7 @@ START_TEST(unsent_acquire_is_recalled)
 }
 END_TEST
 
-/* ---- Quarantine and outage. */
+/* ---- Servers that are not ready, because of a quarantine or an outage. */
 
 static struct lq_channel *connect_unready(uint8_t reason, uint64_t now_ms)
 {
@@ -197,8 +198,8 @@ START_TEST(acquire_learns_of_the_quarantine_unsent)
 }
 END_TEST
 
-/* A release is sent to a server in quarantine. This holds even if the client cannot learn why the
- * server is not ready, because it lacks permission for the key that it asked with. */
+/* The client sends releases to a server in quarantine. It does so even if it cannot learn why the
+ * server is not ready, because its query for the reason was denied for lack of permission. */
 START_TEST(release_gets_through)
 {
     struct lq_channel *channel;

@@ -12,7 +12,7 @@
 
 static uint64_t seed;
 
-/* ---- Frames. */
+/* ---- Length-prefixed framing. */
 
 /* Calls lq_message_unframe on an exactly sized copy, and checks that the outputs are unchanged
  * unless it finds a frame. */
@@ -105,7 +105,8 @@ START_TEST(frames_come_out_with_their_last_byte)
 }
 END_TEST
 
-/* ---- HELLO. The loop tests run with each of these feature levels, which covers both versions. */
+/* ---- The HELLO message. Its tests run once for each of these feature levels, which together cover
+ * both HELLO versions. */
 
 static const uint8_t levels[] = {1, 2, 255};
 
@@ -302,7 +303,7 @@ START_TEST(node_ids_and_boot_must_be_nonzero)
 }
 END_TEST
 
-/* ---- REFUSAL. */
+/* ---- The REFUSAL message, with which a node rejects a HELLO. */
 
 /* Decodes an exactly sized copy, and checks that a failure leaves the output unchanged. */
 static bool is_refusal(const uint8_t *body, size_t len, struct lq_refusal *ret_refusal)

@@ -7,14 +7,14 @@
 #include "lq_replica.h"
 #include "support/disaster_recovery_rig.h"
 
-/* ---- A node that runs on the new files, with a disk that completes writes immediately. */
+/* ---- A test node that runs on the recovered files. Its disk completes writes immediately. */
 
 struct node {
     struct lq_replica *replica;
     struct files files;
     uint64_t now_ms;
     struct lq_request *request; /* the pending request */
-    struct lq_answer answer;    /* its latest response */
+    struct lq_answer answer;    /* the latest response to `request` */
 };
 
 static void node_start(struct node *node, const struct lq_buffer *snapshot, uint32_t id)
@@ -134,7 +134,8 @@ static void end_quarantine(struct node *node)
 
 /* ---- Checks shared by recover and restore. */
 
-/* Checks that the table has only the new node's origin, and no waiters. */
+/* Checks that the lock table has no waiters, and that the new node is the only one registered to
+ * submit commands (the only origin). */
 static void check_origins(const struct node *node)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
@@ -145,8 +146,9 @@ static void check_origins(const struct node *node)
     ck_assert_uint_eq(lq_table_counts(table).waiters, 0);
 }
 
-/* Checks that the lock is still held. A new node with the same id as `origin` must not mistake the
- * lock for the result of its own command. */
+/* Checks that a lock from the old cluster is still held. The old node `origin` acquired it, and a
+ * new node that reuses that node's id must not mistake the lock for the result of its own command.
+ */
 static void check_held(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
                        const char *key, uint64_t token, uint64_t stamp_ms)
 {
@@ -184,7 +186,7 @@ static void check_new_cluster(struct node *node, uint64_t last_token)
     ck_assert_uint_eq(node->answer.token, last_token + LQ_DISASTER_RECOVERY_TOKENS + 2);
 }
 
-/* ---- Recovery. */
+/* ---- Recovering from a surviving node's disk. */
 
 /* Recovers from the log alone, and from a snapshot plus the entries after it. */
 START_TEST(a_survivor_creates_a_cluster)
@@ -347,7 +349,7 @@ START_TEST(old_and_new_do_not_mix)
     recovery = lq_recovery_new(NEW_CLUSTER, NODE, secret);
     ck_assert(!lq_recovery_snapshot(recovery, backup.bytes, backup.len));
     lq_recovery_free(recovery);
-    /* Segments of both clusters in one directory. */
+    /* A directory that mixes journal segments of both clusters is rejected as corrupt. */
     memcpy(files_add(&both, 1, SEGMENT_BYTES), result.segment.bytes, SEGMENT_BYTES);
     memcpy(files_add(&both, 2, SEGMENT_BYTES), old.files.bytes[0], SEGMENT_BYTES);
     recovery = read_disk(0, &both, &result.snapshot, LQ_RECOVERY_CORRUPT);
@@ -358,10 +360,10 @@ START_TEST(old_and_new_do_not_mix)
 }
 END_TEST
 
-/* ---- Restoring. */
+/* ---- Restoring from a backup. */
 
-/* Restores as the node that took the backup, as another member, and as an unknown node. Each row
- * has the node id and the minimum boot counter after the first start. */
+/* The node ids under which the backup is restored: the node that took it, another member, and an
+ * unknown node. `boot` is the lowest boot number expected after the first start. */
 static const struct {
     uint32_t node;
     uint64_t boot;
@@ -403,8 +405,9 @@ START_TEST(a_restore_has_only_the_state_of_the_backup)
 }
 END_TEST
 
-/* The wall clock puts each restore's tokens above those of earlier restores from the same state. A
- * clock that is behind the last token cannot guarantee that, so the operator gets a warning. */
+/* A restored cluster's tokens start from the wall clock, so they exceed those of earlier restores
+ * of the same backup. If the clock is behind the backup's last token, this is not guaranteed, and
+ * the operator gets a warning. */
 START_TEST(repeated_restores_do_not_reuse_tokens)
 {
     struct lq_disaster_recovery_options options = usual_options();

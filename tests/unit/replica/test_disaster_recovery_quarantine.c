@@ -30,8 +30,9 @@ static void restore_file(const struct lq_buffer *file)
     result = next;
 }
 
-/* Restores the old cluster at feature level `level`. If `lease_ms` is not 0, first adds an acquire
- * of `key`, which becomes a holder, or a waiter if the key is "a". */
+/* Backs up the old cluster at feature level `level`, and restores the backup. If `lease_ms` is not
+ * 0, the backup includes an extra acquire of `key`. That acquire waits if `key` is "a", which is
+ * already held, and is granted otherwise. */
 static void restore(uint8_t level, uint64_t max_lease_ms, const char *key, uint32_t lease_ms)
 {
     struct lq_table *table = table_at(LAST_INDEX);

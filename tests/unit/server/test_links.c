@@ -83,7 +83,7 @@ START_TEST(no_link_before_a_node_can_send_hello)
 }
 END_TEST
 
-/* ---- Messages. */
+/* ---- Delivery of messages over a link. */
 
 static const size_t sizes[] = {8,     9,       40,     1000,          1,    65536,   65532,
                                65540, 1 << 20, 262144, (4 << 20) - 1, 1000, 4 << 20, 8,
@@ -230,7 +230,7 @@ START_TEST(a_peer_that_comes_back_is_linked_again)
         }
         node_start(b);
         if (round > 3) {
-            node_join(b, 2); /* in earlier rounds, only `a` dials */
+            node_join(b, 2); /* from now on `b` dials too; before, only `a` did */
         }
         a->events[2].refused_downs = 0;
         RUN_UNTIL(&rig, a->events[2].boot > boot && are_linked(a, b));
@@ -275,7 +275,7 @@ START_TEST(a_peer_that_was_never_there_is_refused)
 }
 END_TEST
 
-/* ---- Unlinking, membership and host names. */
+/* ---- Closing a link on request, membership changes and host names. */
 
 /* Unlinking sends the queued data first and reports no `down` locally. The link is then
  * reestablished. */
@@ -359,7 +359,7 @@ START_TEST(names_are_resolved)
     add_member_at(&members, 3, "no-such-host.invalid", b->port);
     node_start(a);
     node_set_members(a, &members);
-    /* the refusal is reported however many addresses the host name has */
+    /* "connection refused" must be reported even if localhost has several addresses */
     RUN_UNTIL(&rig, a->events[2].refused_downs > 0);
     node_start(b);
     RUN_UNTIL(&rig, are_linked(a, b));
@@ -369,7 +369,7 @@ START_TEST(names_are_resolved)
 }
 END_TEST
 
-/* ---- Silent links, and closing. */
+/* ---- Timeouts of silent links, and closing all links. */
 
 static void send_one(struct node *from, uint32_t to)
 {

@@ -1,5 +1,5 @@
-/* Tests the parts of the links that need no socket: the tie-break between two connections in every
- * state, the backoff, the log rate limiter and the send queue. */
+/* Tests the parts of the peer connection code that need no socket: the choice between two
+ * connections to the same peer, the reconnect backoff, the log rate limiter and the send queue. */
 #include "lq_link_policy.h"
 #include "lq_mem.h"
 #include "lq_outqueue.h"
@@ -52,7 +52,8 @@ START_TEST(every_state_follows_the_rules)
 }
 END_TEST
 
-/* When both nodes have sent a HELLO, the node with the higher id accepts while the other waits. */
+/* When two nodes dial each other at once, the node with the higher id accepts the incoming
+ * connection, and the other node waits. */
 START_TEST(both_sides_keep_the_same_connection)
 {
     struct lq_link_policy_state low = {.node = 1, .peer = 2, .awaits_hello_reply = true};
@@ -62,7 +63,7 @@ START_TEST(both_sides_keep_the_same_connection)
 }
 END_TEST
 
-/* ---- Backoff. */
+/* ---- The backoff between connection attempts. */
 
 START_TEST(backoff_doubles_up_to_the_maximum)
 {
@@ -115,7 +116,8 @@ START_TEST(distinct_keys_are_limited)
     unsigned n_logged = 0;
     for (unsigned i = 0; i < 1000; i++) {
         char key[100];
-        (void)snprintf(key, sizeof key, "%090u", i); /* only the last 40 digits form the key */
+        /* zero-padded to 90 digits; the limiter gets the last 40 */
+        (void)snprintf(key, sizeof key, "%090u", i);
         n_logged += lq_limiter_allows(&limiter, key + 50, 1000, 100);
         ck_assert(!lq_limiter_allows(&limiter, key + 50, 1000, 100));
     }

@@ -97,8 +97,8 @@ static size_t next_grant(const struct model *model, size_t next)
     return next;
 }
 
-/* Checks that lq_outbuf_take_grant, called with a small budget, returns exactly the grants of which
- * no byte was written. */
+/* Checks that repeated calls of lq_outbuf_take_grant, each with a small work budget, return exactly
+ * the grant frames that are still completely unwritten. */
 static void check_taken(struct model *model)
 {
     struct lq_frame answer;
@@ -206,7 +206,7 @@ START_TEST(matches_a_flat_buffer_under_random_use)
 }
 END_TEST
 
-/* ---- The pool. */
+/* ---- The pool of buffer chunks. */
 
 START_TEST(pool_respects_its_cache_limit)
 {

@@ -147,7 +147,7 @@ START_TEST(a_waiter_allocates_twice_at_most)
 }
 END_TEST
 
-/* ---- Waiters that are canceled in the same read. */
+/* ---- Waiting acquires whose CANCEL arrives in the same socket read. */
 
 static void send_cancelled(struct lq_rig_client *client, unsigned i, unsigned round)
 {
@@ -170,7 +170,7 @@ START_TEST(a_cancelled_waiter_allocates_twice_at_most)
 }
 END_TEST
 
-/* ---- Expired keys that are repeatedly taken over. */
+/* ---- Keys that are acquired again and again after their leases expire. */
 
 static void send_expired(struct lq_rig_client *client, unsigned i, unsigned round)
 {

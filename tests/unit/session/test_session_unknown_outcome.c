@@ -5,8 +5,8 @@
 #include "lq_test.h"
 #include "support/session_script.h"
 
-/* Asserts that the hub's latest request to the backend is its own release of `token`, which has no
- * session, and answers that request. */
+/* Asserts that the backend's latest request is a release of `token` that the hub issued itself, not
+ * on behalf of a session. Then answers that request. */
 static void check_released(size_t n_submitted, uint64_t token)
 {
     const struct lq_request *last = lq_script.submitted[n_submitted - 1];
@@ -25,7 +25,7 @@ static void check_aborted(const char *words)
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 0);
 }
 
-/* ---- Overdue. */
+/* ---- Requests whose outcome is not known in time (LQ_ANSWER_OVERDUE). */
 
 START_TEST(overdue_then_granted)
 {
@@ -72,7 +72,8 @@ START_TEST(overdue_while_it_is_not_open)
     check_aborted("");
     ck_assert_uint_eq(lq_script.n_cancelled, 0);
     lq_script_answer(0, LQ_ANSWER_TIMEOUT, 0);
-    lq_script_answer(1, LQ_ANSWER_OPEN, 0); /* only now can it be canceled */
+    /* the second acquire can be canceled only once it is reported as waiting */
+    lq_script_answer(1, LQ_ANSWER_OPEN, 0);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(1, LQ_ANSWER_CANCELLED, 0);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
@@ -121,7 +122,7 @@ START_TEST(overdue_while_the_client_cancels)
 }
 END_TEST
 
-/* ---- Lost. */
+/* ---- Requests whose outcome will never be known (LQ_ANSWER_LOST). */
 
 START_TEST(lost_with_others_open)
 {
@@ -136,8 +137,8 @@ START_TEST(lost_with_others_open)
 }
 END_TEST
 
-/* The outcomes of all requests become unknown at once, as when the cluster stops accepting commands
- * from this node's incarnation. */
+/* The outcomes of all requests become unknown at once, as happens when the cluster stops accepting
+ * this node's commands. */
 START_TEST(all_are_lost)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k; R 9 k; K 5 9 k; A 0 5 2 j");
@@ -184,7 +185,8 @@ START_TEST(lost_after_a_bad_frame)
 }
 END_TEST
 
-/* The request with the unknown outcome is the hub's own release of an undelivered grant. */
+/* The hub releases a grant that it could not deliver, and the outcome of that release is unknown.
+ */
 START_TEST(lost_release_without_a_session)
 {
     lq_script_begin("A 9 5 1 k");
@@ -225,8 +227,8 @@ START_TEST(lost_when_the_connection_is_gone)
 }
 END_TEST
 
-/* LQ_WIRE_SHUTTING_DOWN implies that nothing else was executed, so it is sent only if all outcomes
- * are known. */
+/* The error LQ_WIRE_SHUTTING_DOWN tells the client that its unanswered requests were not executed.
+ * So the server must not send it while any outcome is unknown. */
 START_TEST(unknown_when_the_server_stops)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
@@ -245,7 +247,7 @@ START_TEST(unknown_when_the_server_stops)
 }
 END_TEST
 
-/* ---- Before and after the abort. */
+/* ---- What happens just before and after an unknown outcome aborts the session. */
 
 START_TEST(responses_before_the_abort_stay_in_order)
 {
@@ -302,8 +304,8 @@ START_TEST(aborted_session_ignores_all_events)
 }
 END_TEST
 
-/* Input that the request limit has delayed is not executed after the abort, even when pending
- * requests complete. */
+/* Requests that were held back by the limit on pending requests are not executed once the session
+ * is aborted, even when the pending requests complete. */
 START_TEST(held_back_input_is_not_executed)
 {
     lq_script_teardown();
@@ -325,10 +327,11 @@ START_TEST(freed_in_the_middle)
 }
 END_TEST
 
-/* ---- A grant that races with the cancel of a half-closed connection's wait. */
+/* ---- A client half-closes its connection, and its waiting acquire is granted while the server is
+ * canceling it. */
 
-/* Makes the backend grant token 7 to a waiter that is being canceled. The hub then submits a
- * release, which becomes lq_script.submitted[1]. */
+/* Makes the backend grant token 7 to a waiter that is being canceled. The session hub then releases
+ * that grant, in the request lq_script.submitted[1]. */
 static void grant_after_eof(void)
 {
     lq_script_begin("A 9 5 1 k");
@@ -341,7 +344,7 @@ static void grant_after_eof(void)
     ck_assert_int_eq(lq_script.submitted[1]->op, LQ_OP_RELEASE);
     ck_assert_uint_eq(lq_script.submitted[1]->token, 7);
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 1);
-    LQ_RECEIVES(a, ""); /* no TIMEOUT yet, because the request still holds the lock */
+    LQ_RECEIVES(a, ""); /* no TIMEOUT response until the unwanted grant has been released */
 }
 
 static const enum lq_answer_kind lock_is_gone[] = {LQ_ANSWER_RELEASED, LQ_ANSWER_NOT_HELD};

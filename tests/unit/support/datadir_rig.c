@@ -99,7 +99,7 @@ void flip(const char *name, uint64_t offset)
     lq_buffer_done(&bytes);
 }
 
-/* ---- The directory. */
+/* ---- Opening, filling and recovering the data directory. */
 
 void open_datadir(void)
 {

@@ -47,7 +47,7 @@ void patch(const char *name, uint64_t offset, const void *bytes, size_t len);
 
 void flip(const char *name, uint64_t offset);
 
-/* ---- The directory. */
+/* ---- Opening, filling and recovering the data directory. */
 
 void open_datadir(void);
 

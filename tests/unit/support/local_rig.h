@@ -1,5 +1,5 @@
-/* A test fixture for the standalone backend without a hub: the test submits requests and takes the
- * answers itself. */
+/* A test fixture for the standalone backend. There are no client sessions: the test submits
+ * requests to the backend and collects the answers itself. */
 #ifndef LQ_LOCAL_RIG_H
 #define LQ_LOCAL_RIG_H
 
@@ -26,7 +26,7 @@ struct lq_local_options lq_local_rig_defaults(void);
 void lq_local_rig_init(struct lq_local_rig *rig, const struct lq_local_options *options);
 void lq_local_rig_done(struct lq_local_rig *rig);
 
-/* ---- Iterations. */
+/* ---- Running event loop iterations. */
 
 void lq_local_rig_begin(struct lq_local_rig *rig, uint64_t at_ms);
 void lq_local_rig_end(struct lq_local_rig *rig);
@@ -38,7 +38,7 @@ struct lq_request *lq_local_rig_submit(struct lq_local_rig *rig, enum lq_op op, 
                                        uint8_t wait_s, uint64_t number);
 struct lq_request *lq_local_rig_acquire(struct lq_local_rig *rig, const char *key, uint8_t wait_s);
 
-/* ---- Answers. */
+/* ---- Checking the backend's answers and state. */
 
 /* Asserts that the next answer has this request, kind and token. */
 void lq_local_rig_check(struct lq_local_rig *rig, const struct lq_request *request,

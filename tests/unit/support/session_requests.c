@@ -21,7 +21,7 @@ const uint8_t *lq_pending_key(const struct lq_pending *pending,
     return pending->client->requests.at + request->key_at;
 }
 
-/* ---- Requests. */
+/* ---- Recording pending requests. */
 
 static bool has_key(const struct lq_pending *pending, const struct lq_pending_request *request,
                     const struct lq_frame *frame)
@@ -158,7 +158,7 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
     }
 }
 
-/* ---- Responses. */
+/* ---- Matching responses to pending requests. */
 
 /* Returns true if the FAILED frame `answer` matches `request`. An acquire with a duplicate (same
  * owner and key) matches both ACQUIRE and SHARE, because an earlier response may have been

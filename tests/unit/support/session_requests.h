@@ -7,12 +7,13 @@
 #include "session_rig.h"
 
 struct lq_pending_request {
-    struct lq_frame frame; /* the key pointer is stale; use `key_at` */
+    struct lq_frame frame; /* `frame.key` is no longer valid; use `key_at` */
     size_t key_at;         /* offset of the key in the client's `requests` */
     uint64_t order;        /* arrival sequence number across all clients */
     uint64_t at_ms;        /* arrival time */
-    uint8_t kind;          /* the opcode, with SHARE as ACQUIRE and both extends as RENEW */
-    bool is_invalid;       /* a field is out of range; expect FAILED with LQ_REASON_RANGE */
+    /* the opcode, with SHARE mapped to ACQUIRE, and EXTEND and EXTEND_ONLY to RENEW */
+    uint8_t kind;
+    bool is_invalid; /* a field is out of range; expect FAILED with LQ_REASON_RANGE */
     uint32_t wait_ms;
     uint32_t lease_ms; /* shortest lease among pending acquires with this owner and key */
     uint16_t limit;    /* largest holder limit among acquires with this owner and key */

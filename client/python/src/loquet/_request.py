@@ -36,7 +36,7 @@ class RetryPolicy(enum.Enum):
 
     ONE_ROUND = enum.auto()  # Stop after every server has failed once.
     UNLESS_DENIED = enum.auto()  # Stop if TLS fails with every server.
-    ENDLESS = enum.auto()  # Never stop early, because a new certificate may be installed in time.
+    ENDLESS = enum.auto()  # Never stop early, since a rejected certificate may be replaced in time.
 
 
 class Request:
