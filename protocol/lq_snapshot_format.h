@@ -70,7 +70,8 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 
 #define LQ_MEMBERS_FORMAT 1
 
-/* Maximum number of cluster members, including standbys. More than 7 voters only cost speed. */
+/* Maximum number of cluster members, including non-voting standbys. A cluster with more than 7
+ * voters is only slower. */
 #define LQ_MEMBERS_MAX 15
 
 /* Maximum length of a "HOST:PORT" address, without the NUL. */
@@ -81,12 +82,13 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 #define LQ_SNAPSHOT_VERSION_MAX  2
 #define LQ_SNAPSHOT_RESERVED_LEN 6U
 #define LQ_SNAPSHOT_HEADER       36 /* size in bytes */
-/* lowest feature level with an instance record after the header */
+/* From this feature level on, the header is followed by a record that identifies the cluster
+ * instance. */
 #define LQ_SNAPSHOT_INSTANCE_LEVEL 3
 
 struct lq_snapshot_header {
     uint8_t version;
-    uint8_t level;           /* feature level; version 1 stores 0 and means 1 */
+    uint8_t level;           /* feature level; format version 1 stores 0, which means level 1 */
     const uint8_t *reserved; /* points into the bytes being read */
     uint64_t time_ms, last_token;
     uint32_t n_origins;

@@ -52,7 +52,7 @@ struct lq_server {
     struct lq_hub *hub;
     struct lq_security *security; /* NULL without TLS */
     struct lq_listener listener;
-    uv_check_t check; /* runs an iteration after each poll */
+    uv_check_t check; /* processes input and timers after each poll of the event loop */
     uv_idle_t idle;   /* active while work is pending, so that polling does not block */
     uv_timer_t timer; /* fires at the next deadline */
     uv_timer_t watch; /* runs liveness checks while `watched` is not empty */
@@ -64,7 +64,7 @@ struct lq_server {
     /* connections that need liveness checks, because the kernel may not report their failure */
     struct lq_list watched;
     uint64_t n_conns, n_plain_conns, max_conns;
-    uint64_t n_calls; /* system calls on client connections in this iteration */
+    uint64_t n_calls; /* system calls made on client connections in this event loop iteration */
     enum lq_stop_step stop;
     uint64_t wake_at_ms;    /* the next deadline, as of the latest iteration */
     uint64_t stop_at_ms;    /* when to advance the shutdown; LQ_NEVER while serving */
@@ -95,7 +95,8 @@ struct lq_client_conn {
     bool is_blocked;           /* output is pending because the client is not reading */
     bool is_unacked;           /* neither data nor a TCP ACK has been seen since a write */
     uint64_t unacked_since_ms; /* loop time at which `is_unacked` was set */
-    /* loop time of the last liveness check, or of when the connection was added to `watched` */
+    /* Event loop time of the last liveness check. Before the first check, the time at which the
+     * connection was added to `server->watched`. */
     uint64_t checked_at_ms;
 };
 
@@ -126,8 +127,8 @@ void lq_client_conn_close(struct lq_client_conn *conn);
 /* Starts a graceful shutdown in response to signal `signum`. Repeated calls have no effect. */
 void lq_server_stop(struct lq_server *server, int signum);
 
-/* Advances the shutdown, if one was requested or the node has failed. Called after each iteration.
- */
+/* Advances the shutdown, if one was requested or the node has failed. Called after each event loop
+ * iteration. */
 void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms);
 
 /* ---- lq_server_tls_reload.c */
@@ -139,7 +140,7 @@ bool lq_server_start_security(struct lq_server *server);
 /* Returns the limit on concurrent TLS handshakes per port; see LQ_HANDSHAKES_MAX. */
 size_t lq_server_handshakes_max(void);
 
-/* The hub's `on_denied` callback: logs a request that the ACL denied. */
+/* Logs a request that the ACL denied. This is the `on_denied` callback of lq_hub. */
 void lq_server_denied(void *connection, const struct lq_need *need);
 
 /* ---- lq_server_admin.c */
@@ -166,14 +167,15 @@ void lq_server_close(struct lq_server *server);
 
 void lq_server_log_counters(const struct lq_server *server, const char *msg);
 
-/* Processes the accumulated input and writes the responses now, if enough input has accumulated.
- * Call this from a libuv callback before reading or accepting. libuv may dispatch tens of thousands
- * of ready sockets in one round, and skipping them would only make it poll them again immediately.
- * May close any connection. */
+/* If enough input has accumulated, processes it and writes the responses now. Call this from a
+ * libuv callback before reading or accepting. It is needed because libuv may dispatch tens of
+ * thousands of ready sockets after one poll, and skipping some of them would only make libuv report
+ * them again immediately. May close any connection. */
 void lq_server_flush_if_full(struct lq_server *server);
 
-/* Checks the liveness of `conn` once a second for as long as it is blocked, is polled for no
- * events, or has unacknowledged output. */
+/* Starts checking once a second whether the client of `conn` is still alive. The checks continue
+ * while the client is not reading its output, the socket is polled for no events, or output is
+ * unacknowledged. */
 void lq_server_watch(struct lq_server *server, struct lq_client_conn *conn);
 
 #endif

@@ -1,4 +1,4 @@
-/* Graceful shutdown after a signal. It advances at most one phase per iteration:
+/* Graceful shutdown after a signal. It advances at most one phase per event loop iteration:
  *
  *    SERVING -> TRANSFERRING   clients are told to switch servers, but are still served while a
  *                              leader transfers its leadership
@@ -6,14 +6,14 @@
  *                              then ERROR with LQ_WIRE_SHUTTING_DOWN
  *            -> FLUSHING       clients have FLUSH_MS to read their last responses
  *            -> CLOSING        connections are closed and undelivered grants are released
- *            -> LEAVING        the node's origin is closed in the log, so that its clients do not
- *                              hold up other waiters
+ *            -> LEAVING        a log entry removes this node's waiters (closes its origin), so
+ *                              that they do not hold up other waiters
  *            -> closed
  *
  * In a cluster, the Raft log decides whether a grant or its cancel came first, so RESPONDING takes
  * one or two commits. If a client's requests are not resolved within RESPOND_MS, its connection is
- * closed without the ERROR frame, which tells the client that the outcomes are unknown. A
- * standalone server skips the cluster phases and has all responses immediately. A failed node is
+ * closed without the ERROR frame. The missing frame tells the client that the outcomes are unknown.
+ * A standalone server skips the cluster phases and has all responses immediately. A failed node is
  * closed immediately, in any phase. */
 #include "lq_clock.h"
 #include "lq_log.h"
@@ -22,8 +22,8 @@
 #include <signal.h>
 #include <string.h>
 
-/* Timeout for resolving pending requests. It is longer than an election, in case the next leader
- * fails at that very moment. */
+/* Timeout for resolving pending requests during shutdown. It is longer than an election, in case
+ * the node that takes over the leadership fails at that very moment. */
 #define RESPOND_MS 2000
 
 /* Time for clients to read their last responses. It is short enough that shutdown takes at most a

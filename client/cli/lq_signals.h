@@ -28,8 +28,8 @@ void lq_signals_add_job_control(struct lq_signals *signals);
 /* Adds TSTP, CONT and WINCH to the set, for a full-screen program. */
 void lq_signals_add_screen(struct lq_signals *signals);
 
-/* Performs the default action of a TSTP that was read: stops this process, if a shell can continue
- * it. */
+/* Stops this process, as SIGTSTP does by default. Call this after reading SIGTSTP from the
+ * signalfd. The process does not stop if there is no shell to continue it. */
 void lq_signals_suspend(void);
 
 /* Returns the next pending signal, or 0 if there is none. Does not block. */

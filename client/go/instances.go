@@ -1,4 +1,5 @@
-// Refuses acquires while connections lead to two cluster instances, which would grant the same keys independently.
+// Refuses acquires while the client is connected to two cluster instances, such as a cluster and a restored backup of
+// it. The two would grant the same keys independently.
 
 package loquet
 
@@ -7,11 +8,11 @@ import (
 	"time"
 )
 
-// errInstanceConflict fails an acquire that was not sent because the connections lead to two cluster instances, which
-// would grant the same keys independently.
+// errInstanceConflict is the error for an acquire that was not sent because the client is connected to two cluster
+// instances (such as a cluster and its restored backup), which would grant the same keys independently.
 var errInstanceConflict = fail(ErrUnavailable, "connected to two different cluster instances")
 
-// identified returns the connections whose instance ID is known. The caller must hold p.mu.
+// identified returns the connections whose server has reported its cluster instance ID. The caller must hold p.mu.
 func (p *pool) identified() []*conn {
 	all := append(slices.Clone(p.conns[immediateClass]), p.conns[waitClass]...)
 	return slices.DeleteFunc(all, func(c *conn) bool { return c.instance == 0 })
@@ -28,16 +29,16 @@ func conflict(conns []*conn) *Error {
 	return nil
 }
 
-// hasConflict reports whether the connections lead to two cluster instances. It compares their instance IDs only if a
-// new ID has arrived since the last match. The caller must hold p.mu.
+// hasConflict reports whether the connected servers have different cluster instance IDs. Once the IDs agree, it skips
+// the comparison until a new ID arrives. The caller must hold p.mu.
 func (p *pool) hasConflict() bool {
 	p.mayConflict = p.mayConflict && conflict(p.identified()) != nil
 	return p.mayConflict
 }
 
-// checkInstances pings all connections, because one may be a dead connection to an instance that was replaced. It
-// returns nil once all instance IDs agree. It returns an error if two different instances respond, or if isOver returns
-// true.
+// checkInstances resolves a conflict between cluster instance IDs. It pings all connections, because the conflict may
+// come from a dead connection to a cluster that has since been replaced. It returns nil once all IDs agree. It returns
+// an error if servers with different IDs respond, or if isOver returns true first.
 func (p *pool) checkInstances(isOver func() bool) *Error {
 	for began := time.Now(); ; time.Sleep(instancePoll) {
 		suspected, proven := p.pingInstances(began)
@@ -50,9 +51,9 @@ func (p *pool) checkInstances(isOver func() bool) *Error {
 	}
 }
 
-// pingInstances pings the connections that have been silent since began, and closes those that do not respond.
-// suspected is set if any two connections have different instance IDs. proven is set if two connections that have
-// responded do.
+// pingInstances pings the connections that have received nothing since the time began, and closes those that do not
+// respond. It returns suspected if any two connections have different cluster instance IDs, and also proven if two such
+// connections have both responded.
 func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
 	p.mu.Lock()
 	defer p.unlock()

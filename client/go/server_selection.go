@@ -30,7 +30,8 @@ func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS
 // jitter returns a random duration below maximum.
 func jitter(maximum time.Duration) time.Duration { return time.Duration(rand.Int63n(int64(maximum))) }
 
-// dialForQueue dials a server for the queued requests of a class, and sets a timer to check again.
+// dialForQueue dials a server for the requests that are queued for the given class of connection. It also sets a timer
+// for the next attempt.
 func (p *pool) dialForQueue(class connClass) {
 	now := time.Now()
 	if class == waitClass && now.Before(p.waitDialAfter) {
@@ -83,7 +84,8 @@ func (p *pool) setDialTimer(class connClass, after time.Duration) {
 	})
 }
 
-// resetBackoff lets a new call dial immediately when no other request is queued. Backoff after a TLS failure is kept.
+// resetBackoff clears the backoff of each server, unless the server's last failure was a TLS failure. It is called when
+// a new request finds the queues empty, so that the request can dial immediately.
 func (p *pool) resetBackoff() {
 	for _, s := range p.servers {
 		if !s.refusesTLS() {
@@ -142,8 +144,8 @@ func (p *pool) failed(s *server, why *Error) {
 	p.failHopeless()
 }
 
-// allRefuseTLS reports whether TLS has failed with every endpoint. An endpoint's other addresses may be unreachable, as
-// is common for localhost.
+// allRefuseTLS reports whether TLS has failed with every endpoint. If an endpoint has several addresses, a TLS failure
+// on one is enough when the others are unreachable, as is common for localhost.
 func (p *pool) allRefuseTLS() bool {
 	for _, s := range p.servers {
 		refuses := func(other *server) bool { return other.endpoint == s.endpoint && other.refusesTLS() }
@@ -154,8 +156,8 @@ func (p *pool) allRefuseTLS() bool {
 	return true
 }
 
-// failHopeless fails queued requests after every server has failed for them. This applies to requests that try each
-// server only once, and to all requests if TLS has failed with every endpoint.
+// failHopeless fails a queued request if every server has failed since the request was queued, and retrying is
+// pointless: either the request tries each server only once, or TLS has failed with every endpoint.
 func (p *pool) failHopeless() {
 	oldest, refused := p.failures, p.allRefuseTLS()
 	for _, s := range p.servers {

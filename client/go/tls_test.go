@@ -106,7 +106,7 @@ func TestTLSFilesRotate(t *testing.T) {
 	a, endpoint := setUpTLS(t)
 	c := open(t, a.config(endpoint, "old"))
 	ok(t, os.Rename(a.file("web/cert.pem"), a.file("old/cert.pem")))
-	// The client still presents the old, revoked certificate, because the new one does not have its key yet.
+	// The new certificate's private key is not in place yet, so the client still presents the old, revoked certificate.
 	failsWith(t, c.Ping(background), "revoked", ErrTLS)
 	_, err := New(a.config(endpoint, "old"))
 	failsWith(t, err, "does not match", ErrInvalid)

@@ -1,5 +1,6 @@
-/* Sector-level encoding of the journal: stamps, checksums, batch heads, and segment headers and
- * seals. A header or seal occupies exactly one sector, so it is written atomically. */
+/* Sector-level encoding of the journal (the write-ahead log): the stamp that ties each sector to
+ * its batch, checksums, batch headers, and each segment's header and seal (trailer). A segment
+ * header or seal occupies exactly one sector, so it is written atomically. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 
@@ -26,7 +27,7 @@ static struct lq_writer writer_at(uint8_t *sectors, size_t at, size_t len)
     return lq_writer_of(sectors + at, len);
 }
 
-/* ---- Batches. */
+/* ---- Batches of records: sector stamps, headers and checksums. */
 
 uint32_t lq_batch_stamp(uint64_t salt, uint64_t seq, uint64_t place)
 {
@@ -92,7 +93,7 @@ bool lq_batch_head_read(const uint8_t *sector, uint64_t salt, struct lq_batch_he
     return true;
 }
 
-/* ---- Headers and seals. */
+/* ---- Segment headers and seals (trailers). */
 
 static uint64_t sum_of(const uint8_t *sector)
 {
@@ -111,7 +112,8 @@ void lq_journal_sum_sector(uint8_t *sector)
     lq_write_u64(&writer, sum_of(sector));
 }
 
-/* Zeroes the unused bytes of a header or seal, and writes its checksum. */
+/* Finishes the sector of a segment header or seal (trailer): zeroes its unused bytes and writes its
+ * checksum. */
 static void close_sector(const struct lq_writer *writer, uint8_t *sector)
 {
     LQ_CHECK(!writer->failed);

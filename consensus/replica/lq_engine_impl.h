@@ -10,8 +10,8 @@
 struct lq_engine_peer {
     uint32_t node;
     bool is_full;
-    bool is_due;          /* an AppendEntries must be sent, even without entries */
-    uint64_t next;        /* next index to stream; 0: libraft is probing */
+    bool is_due;   /* an AppendEntries must be sent, even without entries */
+    uint64_t next; /* next log index to send; 0 while libraft probes for the peer's last match */
     uint64_t probe_end;   /* index of the last entry in the latest probe */
     uint64_t probed_ms;   /* when that probe was sent; 0: never */
     uint64_t sent_commit; /* the commit index last sent to the peer */
@@ -28,15 +28,15 @@ struct lq_engine {
     uint64_t now_ms;
     uint64_t skipped_ms;   /* how far libraft's clock is ahead of the node's */
     uint64_t last_beat_ms; /* when the leader's heartbeat timer last ran */
-    bool is_heartbeat;     /* the heartbeat timer is running, so every peer gets a message */
+    bool is_heartbeat;     /* a heartbeat timeout is being handled, so every peer gets a message */
     uint64_t commit;       /* highest commit index seen; libraft's can decrease */
     struct lq_members members;
-    /* The libraft array and configuration indexes that `members` was copied from, to detect
-     * changes. */
+    /* libraft's server array and configuration indexes as of when `members` was copied from them.
+     * If they differ now, `members` is out of date. */
     const struct raft_server *members_from;
     uint64_t members_uncommitted, members_committed;
     struct raft_snapshot_metadata installing;
-    uint64_t keep_from; /* entries up to this index may be freed */
+    uint64_t keep_from; /* log entries up to and including this index may be freed */
     struct lq_engine_peer peers[LQ_MEMBERS_MAX];
     size_t n_peers;
     uint32_t responder; /* sender of the AppendEntries response being handled, or 0 */
@@ -44,7 +44,7 @@ struct lq_engine {
      * libraft does not store. */
     const struct raft_entry *step_entries;
     const uint8_t *step_types;   /* enum lq_entry_type */
-    const uint64_t *step_checks; /* NULL: compute the checksums locally */
+    const uint64_t *step_checks; /* the entries' checksums, or NULL to compute them locally */
     size_t n_step_entries;
     const void *borrowed; /* bytes of a submitted entry; not to be passed to raft_free */
 };
@@ -77,8 +77,8 @@ void lq_engine_forget_sent(struct lq_engine *engine);
  * raft_step. */
 void lq_engine_stream(struct lq_engine *engine);
 
-/* Records that `node` accepted (after libraft has handled the response) or rejected an
- * AppendEntries. */
+/* These two functions record that `node` accepted or rejected an AppendEntries. Call
+ * lq_engine_accepted after libraft has handled the response. */
 void lq_engine_accepted(struct lq_engine *engine, uint32_t node);
 void lq_engine_refused(struct lq_engine *engine, uint32_t node);
 

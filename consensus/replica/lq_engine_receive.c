@@ -60,7 +60,9 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
     struct raft_message request = {.type = RAFT_APPEND_ENTRIES};
     struct raft_append_entries *append = &request.append_entries;
     if (engine->fault != NULL) {
-        return; /* an earlier range failed, so libraft would neither accept nor free this one */
+        /* Passing earlier entries of the batch failed, so libraft would neither accept nor free
+         * these entries. */
+        return;
     }
     append->term = message->term;
     append->leader_commit = message->commit;
@@ -84,11 +86,11 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
     engine->step_checks = NULL;
 }
 
-/* Marks the pending configuration as committed before a newer one is appended at `index`. libraft
- * remembers only one uncommitted configuration and one to roll back to. A leader starts a change
- * only after the previous one is committed, so the earlier configuration is committed even if the
- * commit index does not show it yet. Without this step, libraft could roll back one configuration
- * too far. */
+/* Marks the uncommitted Raft configuration as committed before a newer one is appended at `index`.
+ * This is safe even if the commit index does not show it yet, because a leader starts a change only
+ * after the previous one is committed. It is needed because libraft remembers only one uncommitted
+ * configuration and one to roll back to, so it could otherwise roll back one configuration too far.
+ */
 static void commit_pending_members(struct lq_engine *engine, uint64_t index)
 {
     uint64_t pending = engine->raft.configuration_uncommitted_index;
@@ -102,8 +104,9 @@ static void commit_pending_members(struct lq_engine *engine, uint64_t index)
     }
 }
 
-/* Splits the batch so that each configuration entry starts a request. libraft records the wrong
- * index for a configuration entry that is not the first new entry. */
+/* Passes the batch to libraft as several AppendEntries requests, so that each configuration entry
+ * comes first in its request. libraft would otherwise record the wrong index for a configuration
+ * entry that is not the first new entry. */
 static void feed_entries(struct lq_engine *engine, uint32_t node, const struct lq_message *message,
                          const struct batch *batch, uint32_t from)
 {
@@ -121,9 +124,10 @@ static void feed_entries(struct lq_engine *engine, uint32_t node, const struct l
     feed_range(engine, node, message, batch, from, batch->count);
 }
 
-/* Passes only the entries after this node's snapshot. libraft no longer knows the earlier entries,
- * so it would treat them as new and append them at the end. They are committed, and therefore
- * identical to the leader's. */
+/* Passes a batch to libraft without the entries that this node's snapshot already covers. libraft
+ * no longer knows those entries, so it would treat them as new and append them to the end of the
+ * log. Skipping them is safe because they are committed, and therefore identical to the leader's.
+ */
 static void feed_after_snapshot(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message, const struct batch *batch)
 {
@@ -147,7 +151,7 @@ static void receive_append(struct lq_engine *engine, uint32_t node,
     if (message->term == 0 || is_from_start != (message->prev_term == 0) ||
         message->prev_term > message->term || message->prev_index > NUMBER_MAX ||
         (message->term == engine->raft.current_term && engine->raft.state == RAFT_LEADER)) {
-        return; /* malformed, or from a second leader in this node's own term */
+        return; /* the message is malformed, or claims a term in which this node is the leader */
     }
     batch.entries = lq_calloc(message->count + 1, sizeof *batch.entries);
     batch.types = lq_calloc(message->count + 1, sizeof *batch.types);
@@ -204,10 +208,10 @@ static struct raft_server *own_server(struct lq_engine *engine)
     return NULL;
 }
 
-/* Standbys vote too. An entry that this node has not received yet may have made it a voter, and the
- * cluster may need this node's vote before it can commit that entry. The candidate knows whose
- * votes count. libraft always refuses on a standby, so this node is temporarily presented to it as
- * a voter. */
+/* Handles a RequestVote. A standby (non-voting member) votes too: an entry that it has not received
+ * yet may have made it a voter, and the cluster may need its vote before it can commit that entry.
+ * The candidate knows whose votes count. libraft never grants a vote on a standby, so this function
+ * temporarily sets the node's role in libraft to voter. */
 static void receive_vote(struct lq_engine *engine, uint32_t node, const struct lq_message *message)
 {
     struct raft_message vote = {.type = RAFT_REQUEST_VOTE};
@@ -226,13 +230,13 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
     feed(engine, &vote, node);
     if (own != NULL) {
         own->role = role;
-        engine->members_from = NULL; /* recopy the members, without the temporary role */
+        engine->members_from = NULL; /* `members` may hold the temporary role, so copy it again */
     }
 }
 
-/* libraft reads its candidate state before it checks that this node is a candidate, and in any
- * other role that memory holds unrelated data. A granted pre-vote counts only if it is for the next
- * term. */
+/* Handles a RequestVote response. It is dropped unless this node is a candidate, because libraft
+ * reads `candidate_state` before it checks the role, and in other roles that memory holds unrelated
+ * data. A granted pre-vote is dropped unless it is for the next term. */
 static void receive_vote_result(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message)
 {
@@ -255,7 +259,9 @@ static void receive_timeout_now(struct lq_engine *engine, uint32_t node,
     struct raft_message now = {.type = RAFT_TIMEOUT_NOW};
     if (message->last_index == 0 || lq_raftlog_last(engine->log).index == 0 ||
         lq_engine_is_sole_voter(engine)) {
-        return; /* invalid, or this node is the sole voter and elects itself in a new term */
+        /* Ignore TimeoutNow if it is invalid, or if this node is the sole voter, which elects
+         * itself in a new term anyway. */
+        return;
     }
     now.timeout_now.term = message->term;
     now.timeout_now.last_log_index = message->last_index;

@@ -32,8 +32,8 @@ struct lq_expiry lq_expiry_at(const struct lq_replica *replica, uint64_t time_ms
                          !LQ_PLANTED(LQ_PLANT_EXPIRE_APPLIED_ONLY)};
 }
 
-/* Returns whether the command's outcome depends on who holds the key. Renewals are not listed,
- * because they check for expiry themselves. */
+/* Returns whether the command's outcome depends on who holds the key. Returns false for a renewal,
+ * because the table checks for expiry when it applies one. */
 static bool depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||

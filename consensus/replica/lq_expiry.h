@@ -1,7 +1,8 @@
 /* Decides which EXPIRE commands the leader puts before a client command, so that the command never
  * sees a lease that has ended by the entry's timestamp.
  *
- * The leader's table does not reflect the entries in flight, so it can be wrong in two ways:
+ * The leader's table does not reflect the entries in flight (appended but not yet applied), so it
+ * can be wrong in two ways:
  *
  * - A lease that looks expired may have been renewed, released or expired by an entry in flight.
  * - A lease that an entry in flight grants or shortens may already have ended. No lease is shorter
@@ -10,8 +11,8 @@
  * From feature level 3 on, one EXPIRE ends all expired leases on its key, regardless of the token
  * that it names. That covers both cases. Below level 3, an EXPIRE has an effect only if the lease
  * of its own token has ended, so the leader names every token that looks expired. If there are too
- * many, or in the second case, the command waits until no entries are in flight and the table is
- * exact. */
+ * many such tokens, or if a lease that is still in flight may have ended, the command waits until
+ * all entries are applied and the table is up to date. */
 #ifndef LQ_EXPIRY_H
 #define LQ_EXPIRY_H
 
@@ -30,7 +31,7 @@ struct lq_expiry {
     uint64_t time_ms;   /* the entry's timestamp */
     bool is_exact;      /* no commands are in flight */
     bool is_any_due;    /* the table has an expired lease */
-    bool is_any_unseen; /* a lease granted or renewed by an entry in flight may have ended */
+    bool is_any_unseen; /* an unapplied entry may grant or renew a lease that has already ended */
 };
 
 struct lq_expiry lq_expiry_at(const struct lq_replica *replica, uint64_t time_ms);
@@ -41,9 +42,9 @@ static inline bool lq_expiry_is_idle(const struct lq_expiry *expiry)
     return !expiry->is_any_due && !expiry->is_any_unseen;
 }
 
-/* Lists the tokens to expire before `command`, at most `max` of them (`max` >= 1). Token 0 stands
- * for a lease that is not in the table yet. Returns false if the command must wait until all
- * entries in flight are applied. */
+/* Lists in `ret_expired` the tokens that need an EXPIRE command ahead of `command`, at most `max`
+ * of them (`max` >= 1). Token 0 stands for a lease that is not in the table yet. Returns false if
+ * the command must wait until all entries in flight are applied. */
 bool lq_expiry_plan(const struct lq_expiry *expiry, const struct lq_command *command, size_t max,
                     struct lq_expired *ret_expired);
 

@@ -1,9 +1,9 @@
 /* Round-trip times (RTT) to peers, and the leader's pacing for slow followers.
  *
  * While a quorum is nearby, a distant voter can fall behind unnoticed. If a nearby voter then dies,
- * nothing commits until the distant one has caught up. The leader therefore keeps one voter more
- * than a quorum up to date. When that voter lags, the leader pauses between entries. Entries become
- * fewer and larger, which lets the voter keep up.
+ * nothing commits until the distant one has caught up. The leader therefore keeps a quorum plus one
+ * extra voter up to date. When the extra voter lags, the leader pauses between entries. Entries
+ * become fewer and larger, which lets the voter keep up.
  *
  * The leader only slows down for a voter that normally keeps up. It does not wait for a voter that
  * is down, stalled, far behind or receiving a snapshot. Such a voter must first catch up on its
@@ -30,9 +30,9 @@
 #define NEXT_STEP_MS 50
 #define RTT_MAX_MS   1000 /* longer samples measure queuing, not the link */
 
-/* Tracks the lowest RTT sample of each round, which lasts about one round trip. A new round starts
- * with the first sample whose request was sent during the current round. All messages delayed by
- * one fault therefore count as one round, however slowly they arrive. */
+/* Records the lowest RTT sample of each round, a period of about one round trip. A sample starts a
+ * new round if its request was sent after the current round began. All messages delayed by one
+ * fault therefore fall into the same round, however slowly they arrive. */
 static void record_round(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
     if (now_ms < rtt->round_ms + sample_ms) {
@@ -72,7 +72,8 @@ static uint64_t current_ms(const struct lq_rtt *rtt)
     return rtt->ms;
 }
 
-/* Returns the RTT to the leader or, on the leader, to the slowest voter of the nearest quorum. */
+/* Returns the RTT that a commit takes. On a follower, this is the RTT to the leader. On the leader,
+ * it is the highest RTT among the nearest voters that complete a quorum. */
 static uint64_t commit_rtt_ms(struct lq_replica *replica,
                               uint64_t (*estimate_ms)(const struct lq_rtt *))
 {
@@ -128,7 +129,8 @@ static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
         lag->match = match;
         lag->moved_ms = replica->now_ms;
     }
-    if (match >= lag->mark) { /* the peer has everything that existed at `mark_ms` */
+    /* The peer now has all the entries that the leader had at time `lag->mark_ms`. */
+    if (match >= lag->mark) {
         lag->is_keeping_up = replica->now_ms - lag->mark_ms <= LAG_MAX_MS + peer->rtt.ms;
         lag->mark = last;
         lag->mark_ms = replica->now_ms;
@@ -162,7 +164,8 @@ void lq_peer_rtt_iterate(struct lq_replica *replica)
         late_ms = lag_ms(replica, peer);
         if (peer->lag.is_keeping_up && late_ms <= allowed_ms) {
             n_keeping_up++;
-        } else if (peer->lag.is_keeping_up) { /* pace for the least delayed of the lagging voters */
+        } else if (peer->lag.is_keeping_up) {
+            /* The voter lags. If several do, the least delayed one determines the pause. */
             is_waited_for = true;
             pause_ms = late_ms - allowed_ms < pause_ms ? late_ms - allowed_ms : pause_ms;
         }

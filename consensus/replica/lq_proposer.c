@@ -1,28 +1,32 @@
 /* The proposer forwards the commands of this node's clients to the leader, and ensures that each is
  * applied exactly once.
  *
- * The table applies a command only if its sequence number directly follows the origin's previous
- * one. A command is numbered once, when there is a leader to send it to, and stays in the outbox
- * until it is known to be applied. After a leader change, a broken link or a lost message, it is
- * resent with the same number. Its outcome comes from the leader or from the local table, whichever
- * is first. */
+ * Commands are numbered per origin, which is one incarnation of a node that may submit commands.
+ * The table applies a command only if its sequence number directly follows that of the origin's
+ * previous command. A command is numbered once, when there is a leader to send it to, and stays in
+ * the outbox until it is known to be applied. After a leader change, a broken link or a lost
+ * message, it is resent with the same number. Its outcome comes from the leader or from the local
+ * table, whichever is first. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* Interval between requests to open or close the origin. */
+/* Interval between requests to the leader to open or close this node's origin, that is, to start or
+ * stop accepting commands from this incarnation of the node. */
 #define OPEN_RETRY_MS 50
 
-/* Submissions are resent, RETRY_COUNT at a time, after no progress for RETRY_MS or twice the RTT,
- * whichever is longer. */
+/* Submissions (batches of commands) are resent if there has been no progress for RETRY_MS or twice
+ * the RTT, whichever is longer. At most RETRY_COUNT are resent at a time. */
 #define RETRY_MS    150
 #define RETRY_COUNT 16
 
-/* Submissions sent per iteration, about one megabyte in total. */
+/* Maximum number of submissions (batches of commands) sent per event loop iteration. That many take
+ * up about one megabyte. */
 #define SEND_COUNT 64
 
-/* A RESEND that arrives this soon after the previous one is assumed to report the same loss. */
+/* A RESEND message that arrives this soon after the previous one is assumed to be about the same
+ * lost submission. */
 #define RESEND_PAUSE_MS 5
 
 static void drop_submission(struct lq_proposer *proposer, struct lq_submission *submission)
@@ -132,7 +136,8 @@ static void send_submission(struct lq_replica *replica, struct lq_submission *su
 {
     struct lq_proposer *proposer = &replica->proposer;
     if (proposer->submission == submission) {
-        proposer->submission = NULL; /* a sent submission takes no more commands */
+        /* no more commands may be added to a submission once it is sent */
+        proposer->submission = NULL;
     }
     submission->is_sent = true;
     if (submission->sent_term != replica->term) {
@@ -208,7 +213,8 @@ void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq)
     }
 }
 
-/* Returns the first submission that may be unsent. New submissions are at the tail. */
+/* Returns the position in the outbox at which to start looking for unsent submissions. They are
+ * usually all at the tail, where new submissions are added. */
 static struct lq_list *first_unsent(struct lq_proposer *proposer)
 {
     struct lq_list *at = &proposer->outbox;
@@ -260,7 +266,7 @@ void lq_proposer_applied(struct lq_replica *replica, uint64_t seq)
     }
 }
 
-/* ---- Opening and closing the origin. */
+/* ---- Opening and closing the origin, which lets this incarnation of the node submit commands. */
 
 static void opened(struct lq_replica *replica, const struct lq_origin_state *state)
 {
@@ -270,8 +276,9 @@ static void opened(struct lq_replica *replica, const struct lq_origin_state *sta
     lq_effects_note(&replica->effects, LQ_NOTE_SERVING, proposer->id.incarnation, 0);
 }
 
-/* Starts a new incarnation after the origin was closed. The outcomes of the requests that were
- * already submitted will never be known. */
+/* Starts a new incarnation of this node after the log closed the current one (its origin), so that
+ * it may no longer submit commands. The outcomes of the requests that were already submitted will
+ * never be known. */
 static void closed(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
@@ -303,7 +310,8 @@ void lq_proposer_check_origin(struct lq_replica *replica)
     }
 }
 
-/* Returns whether to ask the leader to open the origin or, during shutdown, to close it. */
+/* Returns whether to ask the leader to open this node's origin, so that the node may submit
+ * commands. During shutdown, returns whether to ask the leader to close the origin. */
 static bool needs_origin_request(const struct lq_replica *replica)
 {
     const struct lq_proposer *proposer = &replica->proposer;
@@ -332,7 +340,7 @@ static void request_origin_change(struct lq_replica *replica)
     }
 }
 
-/* ---- Work done in each iteration. */
+/* ---- Work done in each event loop iteration. */
 
 static void watch_leader(struct lq_replica *replica)
 {
@@ -344,7 +352,8 @@ static void watch_leader(struct lq_replica *replica)
     proposer->sent_term = replica->term;
     if (replica->leader != 0) {
         proposer->requested_ms = 0;
-        proposer->resent_ms = 0; /* a new leader requests a resend only once, so do not ignore it */
+        /* A new leader sends RESEND only once, so it must not be ignored as a duplicate. */
+        proposer->resent_ms = 0;
         proposer->resent_seq = 0;
         renumber(proposer);
         retry_from(proposer, 0, UINT32_MAX);

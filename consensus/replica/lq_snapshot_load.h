@@ -13,8 +13,8 @@ struct lq_snapshot_load {
     uint64_t total, check; /* the file's size and checksum */
 };
 
-/* Loads a snapshot; never returns NULL. `state_max` and `secret` come from LQ_EFFECT_SNAPSHOT_LOAD.
- */
+/* Loads a snapshot; never returns NULL. `state_max` limits the size of the decompressed table
+ * state. Take `state_max` and `secret` from the LQ_EFFECT_SNAPSHOT_LOAD effect. */
 struct lq_snapshot_load *lq_snapshot_load_new(const uint8_t *bytes, size_t len, uint64_t state_max,
                                               const uint8_t secret[16]);
 

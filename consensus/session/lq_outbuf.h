@@ -25,7 +25,8 @@ struct lq_view {
     size_t len;
 };
 
-/* Initializes the chunk pool shared by a hub's output buffers. It caches up to `keep` chunks. */
+/* Initializes the chunk pool that the output buffers of all sessions share. The pool caches up to
+ * `keep` free chunks. */
 void lq_outbuf_pool_init(struct lq_pool *pool, size_t keep);
 
 void lq_outbuf_init(struct lq_outbuf *out);
@@ -48,9 +49,10 @@ void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_pool *pool, size_t len);
 /* Discards the rest of a partially written frame. Call once, before lq_outbuf_take_grant. */
 void lq_outbuf_drop_partial(struct lq_outbuf *out);
 
-/* Discards frames up to and including the next grant, and returns that grant in `ret_answer`. Its
- * key is valid until the next call. Returns false if no grant is left or `*budget` is used up. A
- * chunk without grants costs 1; any other chunk costs 1 per frame. */
+/* Discards frames up to and including the next grant, and returns that grant in `ret_answer`. The
+ * grant's key is valid until the next call. Returns false if no grant is left or `*budget` is used
+ * up. The budget is charged 1 for a whole chunk without grants, and 1 per frame in any other chunk.
+ */
 bool lq_outbuf_take_grant(struct lq_outbuf *out, struct lq_pool *pool, uint64_t *budget,
                           struct lq_frame *ret_answer);
 

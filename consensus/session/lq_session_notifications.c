@@ -85,7 +85,7 @@ void lq_hub_announce_shutdown(struct lq_hub *hub)
     lq_hub_notify_status(hub);
 }
 
-/* ---- Rejections. */
+/* ---- Rejecting requests that were not executed. */
 
 bool lq_request_supports_failed(const struct lq_request *request)
 {
@@ -117,9 +117,9 @@ void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *
                                                .key_len = frame->key_len});
 }
 
-/* A client that does not understand FAILED has no response that rejects a release or renewal, so
- * its connection is closed instead. NOT_HELD would be wrong, because the client may still hold the
- * lock. */
+/* Rejects a request, with FAILED if the client supports that frame. An older client gets BUSY for
+ * an acquire. Its protocol has no way to reject a release or renewal, so its connection is closed
+ * instead. NOT_HELD would be wrong, because the client may still hold the lock. */
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
                        enum lq_wire_reason reason)
 {

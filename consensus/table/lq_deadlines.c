@@ -29,7 +29,8 @@ uint16_t lq_deadline_length(uint32_t ms)
     shift = 25 - (uint32_t)__builtin_clz(ms); /* keep the 7 most significant bits */
     number = (ms + (1U << shift) - 1) >> shift;
     if (is_whole(number << shift)) {
-        return (uint16_t)((number << shift) / 1000); /* rounded to whole seconds: use that class */
+        /* Rounding up gave a whole number of seconds, which has its own length class. */
+        return (uint16_t)((number << shift) / 1000);
     }
     return (uint16_t)(256 + 64 * (shift - 3) + number - 64);
 }

@@ -18,11 +18,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Number of length classes. Classes 1 to 255 are whole seconds, higher classes are the rounded
- * durations, and 0 is invalid. */
+/* Number of length classes. Each class stands for one supported duration: classes 1 to 255 for that
+ * many seconds, and higher classes for durations rounded up to 7 significant bits. 0 is invalid. */
 #define LQ_DEADLINE_CLASSES 1408
 
-/* The longest duration: one day, rounded up to 7 significant bits like any other lease. */
+/* The longest supported duration: one day in milliseconds, rounded up to 7 significant bits as
+ * leases are. */
 #define LQ_DEADLINE_MAX_MS 87031808
 
 /* A deadline. It is embedded in its owner, which must also store the deadline's duration as a
@@ -30,10 +31,13 @@
 struct lq_deadline {
     union {
         struct lq_list in_length;
+        /* Used if the duration is not rounded. Such a deadline is in the heap, not in a list. */
         struct {
-            struct lq_list *no_list; /* always NULL, which tells `exact` from a list link */
+            /* Always NULL. It overlaps a pointer of `in_length`, and so shows which member of the
+             * union is in use. */
+            struct lq_list *no_list;
             struct lq_heap_node by_end;
-        } exact; /* for an unrounded deadline, which is in the heap and not in a list */
+        } exact;
     };
     uint64_t end_ms;
 };
@@ -41,15 +45,18 @@ struct lq_deadline {
 /* The running deadlines that have the same duration (length class), in order of expiry. */
 struct lq_deadline_list {
     struct lq_list deadlines;
-    struct lq_heap_node by_first; /* keyed by the first deadline; in the heap while not empty */
+    /* The list's node in the heap, keyed by its earliest deadline. An empty list is not in the
+     * heap. */
+    struct lq_heap_node by_first;
 };
 
 struct lq_deadlines {
     struct lq_deadline_list lengths[LQ_DEADLINE_CLASSES];
     /* Bitmap over `lengths`: a bit is set if that list is not empty. */
     uint64_t used[LQ_DEADLINE_CLASSES / 64];
-    struct lq_heap heap; /* lists and unrounded deadlines, by expiry time */
-    uint64_t now_ms;     /* most recent start time */
+    /* the non-empty lists and the unrounded deadlines, ordered by next expiry */
+    struct lq_heap heap;
+    uint64_t now_ms; /* most recent start time */
 };
 
 /* ---- Length classes. */
@@ -111,12 +118,12 @@ void lq_deadline_init(struct lq_deadline *deadline);
 void lq_deadlines_begin(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                         uint64_t now_ms, uint16_t length);
 
-/* Starts a deadline whose `end_ms` is already set. Deadlines of the same length class must be
- * resumed in order of expiry. */
+/* Starts a deadline whose `end_ms` is already set. For deadlines of the same duration (length
+ * class), the calls must come in order of expiry. */
 void lq_deadlines_resume(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                          uint16_t length);
 
-/* Removes a running deadline of the length class `length`. */
+/* Removes a running deadline. `length` is the duration (length class) that it was started with. */
 void lq_deadlines_remove(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                          uint16_t length);
 

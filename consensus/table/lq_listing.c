@@ -3,9 +3,9 @@
  *
  * That method does not work for listings of contended locks, because queues appear, disappear and
  * change length anywhere in the lock order. Instead, a queue scan visits every queue that existed
- * when the scan started, and copies those that belong on the page. Before a lock with an unvisited
- * queue is modified, its queue is visited out of turn. Such a listing therefore shows the state at
- * the start of the scan. */
+ * when the scan started, and copies those that belong on the page. If a command is about to modify
+ * a lock whose queue has not been visited yet, the scan visits that queue first. Such a listing
+ * therefore shows the state at the start of the scan. */
 #include "lq_listing.h"
 
 #include "lq_check.h"
@@ -86,8 +86,9 @@ void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue)
     }
 }
 
-/* Returns the next unvisited queue, or NULL if none remains. Visited and newly created queues are
- * at the end of the list. */
+/* Returns the next wait queue that the current scan has not visited, or NULL if none remains. Only
+ * the head of `table->queues` needs checking, because visited and newly created queues go to the
+ * end. */
 static struct lq_queue *next_to_visit(const struct lq_table *table)
 {
     struct lq_queue *first = LQ_CONTAINER(table->queues.next, struct lq_queue, in_queues);

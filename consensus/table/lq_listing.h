@@ -15,8 +15,10 @@ enum lq_listing_kind {
 
 /* The sort key of a lock in a listing, also used as the pagination cursor. */
 struct lq_listing_place {
-    uint64_t n_waiters; /* 0 unless LQ_LIST_QUEUES */
-    uint64_t token;     /* token with which the key was first acquired; 0 sorts before all locks */
+    uint64_t n_waiters; /* 0 unless the listing is sorted by queue length (LQ_LIST_QUEUES) */
+    /* The fencing token with which the key was first acquired. As a cursor, 0 comes before all
+     * locks. */
+    uint64_t token;
 };
 
 struct lq_query {
@@ -28,7 +30,8 @@ struct lq_query {
     uint8_t prefix[LQ_KEY_MAX];
 };
 
-/* The log index and the times that the caller associates with the table's current state. */
+/* The point at which the table is observed, as supplied by the caller: the log index, the cluster
+ * time and the wall clock time. */
 struct lq_moment {
     uint64_t index, time_ms, wall_ms;
 };
@@ -43,9 +46,11 @@ struct lq_row {
 };
 
 struct lq_listing {
-    struct lq_moment as_of; /* the point in time that the page shows: `now` of one of the calls */
+    /* The point in time that the page shows. It is the `now` argument of one of the lq_table_list
+     * calls that built the page. */
+    struct lq_moment as_of;
     struct lq_table_counts counts;
-    size_t n; /* number of rows; the query's limit plus 1 if more locks match */
+    size_t n; /* number of rows; one more than the query's limit if there is another page */
     struct lq_row *rows[LQ_PAGE_MAX + 1];
 };
 

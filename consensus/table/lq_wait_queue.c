@@ -1,11 +1,12 @@
-/* Wait queues. A waiter exists from the time it is queued until it is granted or canceled, or its
- * origin is closed. A queue exists only while it has waiters. */
+/* Wait queues. A waiter exists from the time it is queued until it is granted or canceled, or until
+ * the log closes its origin (the node incarnation that submitted it). A queue exists only while it
+ * has waiters. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
-/* Servers assign the sequence numbers and clients cannot choose them, so unkeyed Fibonacci hashing
- * is sufficient. */
+/* Hashes the origin and sequence number that identify a waiter's acquire command. Clients cannot
+ * choose the sequence numbers to cause collisions, so unkeyed Fibonacci hashing is sufficient. */
 static uint64_t hash_command(const struct lq_origin *origin, uint64_t seq)
 {
     return lq_map_hash_u64(seq ^ ((uint64_t)origin->id.node << 40));
@@ -95,8 +96,8 @@ void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock)
     }
 }
 
-/* Returns the waiter after `waiter` in the queue, or NULL. The successor's hash in the state digest
- * depends on `waiter`. */
+/* Returns the waiter after `waiter` in the queue, or NULL. In the table's state digest, the hash of
+ * each waiter depends on its predecessor, so removing `waiter` changes the successor's hash. */
 static struct lq_waiter *successor(const struct lq_waiter *waiter)
 {
     const struct lq_list *next = waiter->in_queue.next;

@@ -1,5 +1,6 @@
 /* The `creation` file: one line that records an empty node's progress in creating a cluster
- * (lq_cluster_creation.h). Releases before 0.3.0 ignore it.
+ * (lq_cluster_creation.h). Releases before 0.3.0 ignore it. The line says either that the node was
+ * told to create the cluster, or that it must never create one:
  *
  *   initialized MEMBERS_HASH QUARANTINE_MS   kept until the first feature level entry is applied
  *   forbidden                                kept until the directory is emptied */

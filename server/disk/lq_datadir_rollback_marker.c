@@ -1,7 +1,7 @@
-/* The `old-copy` file marks a data directory that was rolled back to an old copy, and keeps the
- * node from starting. Without it, a service manager would restart the node after it stopped itself,
- * and the node might then reach only peers that cannot detect the rollback. Only the file's
- * presence matters. Releases 0.1.0 and 0.2.0 ignore it. */
+/* A node stops when it learns that its data directory was rolled back to an old copy. The
+ * `old-copy` file records this and prevents the node from starting again. Without the file, a
+ * service manager would restart the node, which might then reach only peers that cannot detect the
+ * rollback. Only the file's presence matters. Releases 0.1.0 and 0.2.0 ignore it. */
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 

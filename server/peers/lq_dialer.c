@@ -4,18 +4,18 @@
  *       ^            |            |  next address  |
  *       +------------+------------+----------------+   exponential backoff with jitter
  *
- * If a peer closes the connection on the HELLO without replying, it is retried at once with version
- * 1 of the HELLO, the only one that release 0.1.0 supports. This fallback requires that the whole
- * HELLO was delivered and the connection was closed cleanly, because a dying process or a port
- * without a process usually fails in another way. A mistaken fallback is corrected later
+ * If a peer closes the connection after the HELLO without replying, the dialer retries at once with
+ * version 1 of the HELLO, the only one that release 0.1.0 supports. This fallback requires that the
+ * whole HELLO was delivered and the connection was closed cleanly, because a dying process or a
+ * port without a process usually fails in another way. A mistaken fallback is corrected later
  * (lq_version_probe.c).
  *
  * The host name is resolved on every attempt, so a peer can change its IP address. Numeric
  * addresses need no resolver thread.
  *
  * When a link breaks, the first attempt follows immediately, because a refused connection shows at
- * once that the peer's process has exited. The node is notified of that only if none of the peer's
- * addresses failed in any other way. */
+ * once that the peer's process has exited. The dialer reports the peer as exited only if none of
+ * its addresses failed in any other way. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -35,7 +35,7 @@
 
 static void try_next(struct lq_links_peer *peer);
 
-/* ---- Scheduling. */
+/* ---- Scheduling connection attempts. */
 
 void lq_dialer_schedule(struct lq_links_peer *peer, uint64_t delay_ms)
 {
@@ -54,8 +54,8 @@ static uint64_t next_delay(const struct lq_links_peer *peer)
     return lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
 }
 
-/* At most one reconnect per retry_max_ms is immediate, so that a link that keeps breaking backs
- * off. */
+/* Schedules a reconnect after a link broke. It is immediate at most once every `retry_max_ms`, and
+ * delayed otherwise, so that a link that keeps breaking backs off. */
 void lq_dialer_reconnect(struct lq_links_peer *peer)
 {
     uint64_t now_ms = lq_clock_ms(), stable_ms = peer->links->options.retry_max_ms;
@@ -71,7 +71,7 @@ void lq_dialer_reconnect(struct lq_links_peer *peer)
     }
 }
 
-/* ---- The end of an attempt. */
+/* ---- Ending a connection attempt. */
 
 static void drop_infos(struct lq_links_peer *peer)
 {
@@ -100,7 +100,8 @@ void lq_dialer_stop(struct lq_links_peer *peer)
 static void give_up(struct lq_links_peer *peer, const char *why)
 {
     struct lq_links *links = peer->links;
-    /* a failed probe of a former member is normal, so it is not logged or reported */
+    /* Links that only probe a former member's address are expected to fail, so their failures are
+     * not logged or reported. */
     bool is_probe = lq_links_are_probes(links);
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);
@@ -282,7 +283,7 @@ void lq_dialer_connected(struct lq_conn *conn)
     }
 }
 
-/* ---- Resolving. */
+/* ---- Resolving the peer's host name. */
 
 static void try_addresses(struct lq_links_peer *peer, struct addrinfo *infos)
 {

@@ -26,9 +26,9 @@ bool lq_certificate_ids(gnutls_x509_crt_t cert, struct lq_cert_id ret_ids[2]);
 struct lq_cert_id lq_certificate_serial_id(const gnutls_datum_t *issuer, const uint8_t *serial,
                                            size_t len);
 
-/* Returns the certificate's URI and DNS names separated by spaces, or its CN if it has none. Spaces
- * and control bytes within a name are escaped as %XX. A name is never truncated, because it could
- * then equal another name. */
+/* Returns the certificate's URI and DNS names, separated by spaces. If it has no such names,
+ * returns its CN. Spaces and control bytes within a name are escaped as %XX. A name that does not
+ * fit is omitted, because a truncated name could equal another name. */
 void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_NAMES]);
 
 /* Returns whether the extended key usage includes `purpose` and the key may be used for signing. */

@@ -8,12 +8,13 @@
 
 #include <pthread.h>
 
-/* The states of a pending connection, in eviction order. */
+/* The states of a connection that the handshake thread owns. When there are too many connections,
+ * those in the states listed first are closed first. */
 enum lq_pending_state {
     /* the TLS alert was sent; input is discarded until the client closes, so that no TCP reset
      * overtakes the alert */
     LQ_PENDING_ALERTED,
-    LQ_PENDING_REFUSED, /* the handshake failed, and the rate limit is delaying the TLS alert */
+    LQ_PENDING_REFUSED, /* the handshake failed; its TLS alert waits for the alert rate limit */
     LQ_PENDING_HANDSHAKING,
 };
 

@@ -1,4 +1,4 @@
-/* The TLS handshake, and the messages that explain its failures in terms of the remote side. */
+/* The TLS handshake, and the error messages that say what the remote side did wrong or rejected. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_tls_impl.h"
@@ -53,8 +53,8 @@ void lq_tls_explain(struct lq_tls *tls, int code)
     if (code == GNUTLS_E_FATAL_ALERT_RECEIVED || code == GNUTLS_E_WARNING_ALERT_RECEIVED) {
         explain_alert(gnutls_alert_get(tls->session), &fault);
     } else if (code == GNUTLS_E_DECRYPTION_FAILED &&
-               /* decryption failed because the record was an unencrypted alert, as OpenSSL sends
-                * during the handshake */
+               /* The record could not be decrypted because it is a plaintext alert. OpenSSL sends
+                * such alerts during the handshake. */
                tls->plaintext_alert != 0) {
         explain_alert((gnutls_alert_description_t)tls->plaintext_alert, &fault);
     } else if (code == GNUTLS_E_CERTIFICATE_REQUIRED || code == GNUTLS_E_NO_CERTIFICATE_FOUND) {

@@ -293,7 +293,7 @@ struct lq_bench_grpc_call *lq_bench_grpc_next(struct lq_bench_grpc *grpc, const 
     while (grpc->first != NULL && grpc->conn->fd >= 0) {
         struct lq_bench_grpc_call *call = grpc->first;
         if (call->is_stream && next_of_stream(call, ret, ret_len))
-            return call; /* The call stays listed because it may have more messages. */
+            return call; /* Leave the call in the pending list: it may have more messages. */
         unlist_first(grpc);
         if (!call->is_stream && next_of_unary(call, ret, ret_len))
             return call;

@@ -163,7 +163,8 @@ static void add_measured(json_t *root, const struct lq_bench_load *load)
                   "busy", (json_int_t)c->busy, "not_held", (json_int_t)c->not_held));
     json_object_set_new(root, "machine_cpu_us_per_pair",
                         number_or_null(per_pair_us(load, u->machine_s)));
-    /* This is CLOCK_MONOTONIC, so other programs can correlate events with the measurement. */
+    /* "began_s" is a CLOCK_MONOTONIC time, so other programs can correlate their events with the
+     * measurement. */
     json_object_set_new(root, "began_s", json_real((double)c->timeline.begin_ns / 1e9));
     if (c->timeline.n_slices > 0)
         json_object_set_new(root, "slices_us", slices_json(&c->timeline));

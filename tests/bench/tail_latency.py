@@ -30,8 +30,8 @@ def inside(report: dict, span: Span) -> bool:
 
 
 def overlaps(report: dict, span: Span) -> bool:
-    """Returns whether `span` overlaps the measurement window. Used for work that lasts for its whole span and may
-    outlast the window."""
+    """Returns whether `span` overlaps the measurement window. Used for background work that runs throughout its
+    span, and that counts even if it ends after the window."""
     return report["began_s"] < span[1] and span[0] < report["began_s"] + report["seconds"]
 
 
@@ -60,8 +60,8 @@ def scrapes(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
 
 
 def ordered_snapshots(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
-    """Requests snapshots repeatedly. The leader responds once it has taken the snapshot. The body is not read,
-    because that would load this process more than the server."""
+    """Requests snapshots repeatedly. The leader responds once it has taken the snapshot. The response body is
+    not read, because downloading it would put more load on this process than on the server."""
     while not over.wait(0.01):
         since, before = time.monotonic(), cluster.status()["log"]["snapshot_index"]
         urllib.request.urlopen("http://%s/v1/snapshot" % cluster.leader_admin, timeout=60).close()

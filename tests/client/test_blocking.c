@@ -55,7 +55,7 @@ static struct loquet_ticket *take(const char *key, uint32_t lease_s)
     return ticket;
 }
 
-/* ---- Results. */
+/* ---- The results of acquire, release and renew calls. */
 
 START_TEST(pair)
 {
@@ -71,7 +71,8 @@ START_TEST(pair)
     ck_assert_uint_gt(loquet_ticket_token(ticket), 0);
     ck_assert_uint_ne(loquet_ticket_owner(ticket), 0);
     ck_assert_uint_eq(loquet_ticket_lease_s(ticket), 30);
-    /* The reported lease is 30 s x 0.98 for clock drift x 0.9 for a slow CLOCK_BOOTTIME. */
+    /* The reported lease is 26,460 ms: 30 s, less 2% for clock drift, less another 10% in case
+     * CLOCK_BOOTTIME runs slow. */
     ck_assert_uint_ge(ends_ms, before_ms + 26460 - 2);
     ck_assert_uint_le(ends_ms, loquet_now_ms() + 26460);
     ck_assert(loquet_ticket_is_held(ticket));
@@ -199,7 +200,7 @@ START_TEST(server_that_comes_back_while_a_lock_is_released)
 
     server_kill(&server);
     ck_assert_int_eq(pthread_create(&thread, NULL, release_it, ticket), 0);
-    (void)nanosleep(&moment, NULL); /* long enough for several dial rounds */
+    (void)nanosleep(&moment, NULL); /* long enough for several attempts to connect */
     server_start(&server);
     (void)pthread_join(thread, &result);
     /* the restarted server never granted this lock */
@@ -218,8 +219,9 @@ START_TEST(server_that_was_started_again)
 }
 END_TEST
 
-/* A request on an existing connection is sent to the frozen server, so its outcome is unknown. A
- * new connection never completes its handshake, so the request is definitely not sent. */
+/* Acquires from a frozen server. If the client already has a connection for the request, the
+ * request is sent, so its outcome is unknown. If it needs a new connection, the handshake never
+ * completes, so the request is definitely not sent. */
 START_TEST(frozen_server)
 {
     static const uint64_t least_ms[] = {2250, 1000};

@@ -1,4 +1,5 @@
-"""Helpers for the two journal write paths: the log message for each, and whether this machine allows io_uring."""
+"""Helpers for the two ways to write the journal, io_uring and a disk thread: the log message that announces each, and
+whether this machine allows io_uring."""
 
 import ctypes
 import os
@@ -12,5 +13,5 @@ def has_ring():
 
 
 def paths_used(node):
-    """Returns the write paths that the node has logged since its last start."""
+    """Returns which of the messages RING and THREAD the node has logged since its last start."""
     return {path for path in (RING, THREAD) if any(path in line for line in node.lines)}

@@ -109,7 +109,8 @@ int lq_faults_inject(enum lq_faults_op op, const char *path, bool grows)
             !try_decrement(&rule->times)) {
             continue;
         }
-        /* Read this first, because the test may change the rule during the stall. */
+        /* Read `rule->error` before stalling, because the test may change the rule during the
+         * stall. */
         int wanted = rule->error;
         (void)__atomic_add_fetch(&rule->hits, 1, __ATOMIC_RELAXED);
         stall(rule);

@@ -93,14 +93,14 @@ static void start(void)
     client = NULL;
     lq_nodes_start(&nodes, SELF);
     now = lq_replica_status(self->replica);
-    /* Entries that were both committed and durable must survive the restart. The commit index may
-     * exceed the durable index, because other nodes can form a quorum. Index 1 is exempt because it
-     * comes from every node's configuration. */
+    /* Entries that were both committed and durable on this node must survive the restart. The
+     * commit index may exceed the durable index, because the other nodes can form a quorum. The
+     * entry at index 1 is exempt, because each node creates it from its own configuration. */
     if (before.durable_index > 1 && before.commit_index > 1) {
         LQ_CHECK(now.last_index >= before.durable_index || now.last_index >= before.commit_index);
     }
     before = (struct lq_replica_status){.term = now.term, .boot = now.boot};
-    /* Give the node time to persist its start counter (boot number). */
+    /* Give the node time to persist its boot number, which counts its starts. */
     lq_nodes_advance(&nodes, 2);
     check_status();
 }
@@ -123,7 +123,7 @@ static void advance_time(struct input *input, uint64_t ms)
     restart_if_stopped(input);
 }
 
-/* ---- Peers. */
+/* ---- Handshakes and messages from peers. */
 
 static void hello(struct input *input, uint32_t peer)
 {
@@ -341,7 +341,7 @@ static void send_client_request(struct input *input)
     lq_rig_encode(&client->requests, texts[which % 8]);
 }
 
-/* ---- Events. */
+/* ---- Executing the events of the fuzz input. */
 
 static void play_event(struct input *input)
 {

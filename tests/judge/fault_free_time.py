@@ -12,9 +12,13 @@ import time
 from history import ANY_NODE, NS
 
 ROUND_S = 14  # approximate length of one round: a burst of faults, its grace period and a quiet period
-QUIET_S = 2.5  # fault-free time after each burst's grace period; longer than the leases that the workloads renew
+# Fault-free time that follows each burst of faults and its grace period. It is longer than the leases that the
+# workloads renew.
+QUIET_S = 2.5
 STALL_S = 0.25  # a stall of the machine this long can cause an election, or outlast a caller's shortest wait
-STALL_BUDGET_S = 8  # maximum time per round in which machine stalls, with their grace periods, may excuse failures
+# A stall of the test machine counts as a fault, so it excuses client failures until its grace period ends. This
+# limits the total time that stalls may excuse in each round.
+STALL_BUDGET_S = 8
 MONITOR_TIMEOUT_S = 30
 MIN_CALLS = 5  # each client must complete this many calls outside all faults and their grace periods
 
@@ -92,8 +96,8 @@ class Unexcused:
         self.calls = collections.Counter({client_of(conn.client): 0 for conn in history.connections.values()})
         self.calls.update(client_of(call.conn.client) for call in history.acquires + history.touches
                           if call.outcome in ("A", "R", "K") and call.sent > begin and not case.in_fault(call.sent, call.answered))
-        # The checker's "connections" rule extends the grace period by the fault's duration, to allow for TCP
-        # retransmission. That is not needed here, because loopback drops no packets.
+        # The history checker's "connections" rule extends the grace period by the fault's duration, to allow for TCP
+        # retransmission. This check uses no such extension, because loopback drops no packets.
         self.failures = [conn.close_event for conn in history.connections.values()
                          if conn.close_event and conn.close_event["why"] != "own" and not case.in_fault(conn.closed, conn.closed)]
 

@@ -26,7 +26,8 @@ static void fail_response(struct sim_checks *checks, const struct sim_request *r
              request->node, what, sim_fact_name(sim_requests_acquire(checks, request)->fact));
 }
 
-/* Returns the cluster time on the newest leader, or UINT64_MAX if there is no leader. */
+/* Returns the cluster time on the leader with the highest term, or UINT64_MAX if there is no
+ * leader. */
 static uint64_t leader_cluster_ms(const struct sim_checks *checks)
 {
     uint64_t cluster_ms = UINT64_MAX, term = 0;
@@ -61,7 +62,8 @@ static bool is_fresh_in_cluster_time(const struct sim_checks *checks, const stru
         sim_model_find(&checks->model.locks[grant->key], grant->token);
     uint64_t now_ms = leader_cluster_ms(checks);
     if (now_ms == UINT64_MAX && sim_now(checks->sim) <= checks->led_us + 5 * SIM_MS) {
-        now_ms = checks->led_cluster_ms; /* the leader died while the response was in flight */
+        /* The leader died while the response was in flight, so use its last known cluster time. */
+        now_ms = checks->led_cluster_ms;
     }
     return holder != NULL && now_ms != UINT64_MAX &&
            now_ms + grant->lease_ms + 1 <=
@@ -122,8 +124,9 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
     }
 }
 
-/* Checks that a request did not take effect, after the server rejected it with FAILED or sent ERROR
- * without responding to it. sim_check_requests.c detects it if the request is committed later. */
+/* Checks that a request did not take effect. Called when the server has rejected the request with
+ * FAILED, or has sent ERROR without responding to it. If the request is committed later,
+ * sim_check_requests.c reports that. */
 static void check_not_done(struct sim_checks *checks, const struct sim_request *request)
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;

@@ -80,7 +80,8 @@ struct sim_link *sim_client_link(struct sim_client *client)
         return NULL;
     }
     if (chance(client, client->is_basic ? 40 : 90)) {
-        /* send protocol probes; clients that do not send them behave like release 0.2.0 */
+        /* Send the PINGs that opt in to newer frames. A client that skips the first one, for
+         * feature level 3, behaves like release 0.2.0. */
         if (!client->is_basic && client->number % 4 != 0) {
             sim_link_probe(client->link, LQ_PROBE_3_NONCE);
         }

@@ -130,7 +130,9 @@ struct sim *sim_new(const struct sim_options *options)
     sim->n_initial = options->n_nodes != 0 ? options->n_nodes : draw_n_nodes(sim);
     sim->load_per_minute = (unsigned)sim_between(sim, 200, 1000);
     sim_config_init(sim);
-    if (sim->config.is_extreme) { /* tiny segments would overload a slow disk */
+    /* Use fast disks, because the tiny journal segments of an extreme configuration would overload
+     * a slow disk. */
+    if (sim->config.is_extreme) {
         sim->disk_latency_us = 50U << sim_between(sim, 0, 5);
     } else if (sim_percent(sim, 15)) { /* disks so slow that many events happen during one write */
         sim->disk_latency_us = 5000U << sim_between(sim, 0, 3);

@@ -228,7 +228,7 @@ static void check_all(const struct run *run, size_t key, uint64_t op)
     }
 }
 
-/* ---- Running histories. */
+/* ---- Running random sequences of commands (histories). */
 
 static void count_seen(struct run *run, size_t key)
 {

@@ -28,7 +28,8 @@ class LateGrant:
         return waiter
 
     def test_is_unknown_and_released_in_a_healthy_cluster(self):
-        """The race window is one round trip. The test forces the race by pausing each client until after its deadline."""
+        """A grant is late only if it is made within one round trip of the wait deadline. The test forces a late
+        grant by pausing each client until after its deadline."""
         node = self.cluster.wait_for_leader()
         c, waiters = self.to(node), {}
         for version in (*RELEASES, TODAY):

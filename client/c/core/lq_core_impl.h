@@ -9,7 +9,7 @@
  *   Policy
  *     lq_operation_deadline.c  deadlines, cancellation and failover of slow requests
  *     lq_channel_failure.c     lost, silent, unready and outdated servers
- *     lq_tls_handshake.c       parking of slow TLS handshakes
+ *     lq_tls_handshake.c       setting slow TLS handshakes aside to try other servers
  *     lq_retry.c               whether an unanswered or failed request is retried
  *     lq_operation_response.c  what each response means, and completion of requests
  *     lq_lease.c               automatic renewal
@@ -39,7 +39,7 @@ struct lq_core {
     struct lq_heap channels;   /* channels, ordered by their next timer */
     struct lq_heap leases;     /* auto-renewed leases, ordered by their next timer */
 
-    struct lq_list all; /* all requests, except abandoned ones (placeholders) */
+    struct lq_list all; /* all requests, except abandoned ones that only await a late response */
     struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests not yet assigned to a channel */
     struct lq_list done;   /* finished requests whose outcome has not been taken */
     struct lq_list lost;   /* lost leases that lq_core_take_lost has yet to return */
@@ -47,11 +47,12 @@ struct lq_core {
     size_t n_done;         /* length of `done` */
     size_t n_queued_waits; /* length of queues[LQ_CHANNEL_WAITING] */
 
-    struct lq_list open;          /* channels that are open or dialing */
-    struct lq_list ready;         /* open channels with bytes to write */
-    struct lq_list with_room;     /* open channels with room for a waiting acquire */
-    struct lq_list closed;        /* channels waiting for lq_core_next_closed */
-    struct lq_channel *common;    /* the current LQ_CHANNEL_COMMON channel, or NULL */
+    struct lq_list open;      /* channels that are open or dialing */
+    struct lq_list ready;     /* open channels with bytes to write */
+    struct lq_list with_room; /* open channels with room for a waiting acquire */
+    struct lq_list closed;    /* channels waiting for lq_core_next_closed */
+    /* the current channel for all requests except waiting acquires, or NULL */
+    struct lq_channel *common;
     struct lq_channel *forgotten; /* the channel last returned by lq_core_next_closed */
     size_t n_dialing[LQ_CHANNEL_N_KINDS];
     size_t n_idle; /* number of idle LQ_CHANNEL_WAITING channels that are not suspended */
@@ -67,8 +68,10 @@ struct lq_core {
     uint64_t old_ms[LQ_ADDRESSES_MAX];
     bool has_unsupported;       /* an open channel's server is too old for some queued request */
     char name[LQ_NAME_MAX + 1]; /* the name sent to servers; "" for none */
-    bool has_conflict; /* acquires stay queued: channels may lead to two cluster instances */
-    bool is_checking;  /* the channels were pinged, to see if both instances are alive */
+    /* Two channels report different cluster instance IDs, so acquires stay queued. */
+    bool has_conflict;
+    /* The channels were pinged to find out whether both cluster instances still respond. */
+    bool is_checking;
     bool is_shut;
 };
 

@@ -75,7 +75,7 @@ int main(int argc, char **argv)
         if (loquet_acquire(client, &request, &ticket, NULL) == LOQUET_ACQUIRED) {
             lead(ticket);
             terms--;
-        } /* without the lock, this process must not lead, so it tries again */
+        } /* If the acquire failed, this process must not lead, and the loop tries again. */
     }
     loquet_close(client);
     return 0;

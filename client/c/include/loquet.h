@@ -215,14 +215,14 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
  * RENEWED means that loquet_ticket_ends_ms now reports the new expiry. NOT_HELD means that the lock
  * is lost. After INDETERMINATE, the ticket assumes the earlier of the old and the requested expiry.
  * After CLOSED or INVALID, nothing has changed. While the call is in progress, automatic renewal is
- * paused, and a shorter lease is assumed to be in effect already.
+ * paused, and if the requested expiry is earlier than the old one, the ticket already assumes it.
  *
  * A renewal that was sent but not answered may still be executed later, even after a newer renewal.
- * From feature level 3 on, such a delayed renewal cannot shorten the lease unless that was its
- * purpose. If a delayed renewal could shorten the lease, the ticket from then on assumes the
- * shorter of the two leases, and a renewal for longer returns INDETERMINATE. The first renewal of a
- * ticket from loquet_ticket_make also returns INDETERMINATE if it leaves such an unanswered copy in
- * flight. */
+ * From feature level 3 on, such a delayed renewal cannot shorten the lease unless it was sent in
+ * order to shorten it. If a delayed renewal could shorten the lease, the ticket from then on
+ * assumes the shorter of the two leases, and any renewal that requests a longer lease returns
+ * INDETERMINATE. The first renewal of a ticket from loquet_ticket_make also returns INDETERMINATE
+ * if one of its own attempts goes unanswered and may become such a delayed renewal. */
 enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
                                 struct loquet_why *ret_why);
 
@@ -308,7 +308,8 @@ struct loquet_client *loquet_open_with(const struct loquet_options *options,
 struct loquet_holder {
     size_t size;      /* set to sizeof(struct loquet_holder) before the call */
     uint32_t holders; /* number of holders; 0 if the lock is free or the number is unknown */
-    uint32_t limit;   /* the smallest limit among the holders */
+    /* the maximum number of holders: the smallest `limit` that any holder requested */
+    uint32_t limit;
     uint32_t waiters; /* number of requests waiting for the lock */
     uint32_t left_ms; /* time left on this holder's lease */
     uint64_t held_ms; /* how long this holder has held the lock, or LOQUET_UNKNOWN_MS */
@@ -422,9 +423,9 @@ uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket);
  * held at least until that time, which is on the clock of loquet_now_ms.
  *
  * The lease is counted from when the request that started it was sent, and reduced by 2% to allow
- * for clock drift. Only 90% of the remaining time is reported, because CLOCK_BOOTTIME may run slow,
- * so a later call returns a slightly later time. Returns 0 if the lease is unknown or the lock is
- * lost or released. */
+ * for clock drift. Because CLOCK_BOOTTIME may run slow, only 90% of the remaining time is reported.
+ * A later call therefore returns a slightly later time. Returns 0 if the lease is unknown or the
+ * lock is lost or released. */
 uint64_t loquet_ticket_ends_ms(const struct loquet_ticket *ticket);
 
 /* Returns whether the lock is certainly held right now. That is the case if it has not been

@@ -57,7 +57,7 @@ static const char *alert_text(const struct lq_client_tls_client *client, int ale
     case SSL_AD_BAD_CERTIFICATE:
         return bad_certificate_text(client);
     case SSL_AD_UNKNOWN_CA:
-    case SSL_AD_DECRYPT_ERROR: /* the CA has a trusted name but a different key */
+    case SSL_AD_DECRYPT_ERROR: /* the issuer has the name of a trusted CA, but a different key */
         return "it is from a CA that the server does not trust, or self-signed";
     case SSL_AD_UNSUPPORTED_CERTIFICATE:
         return "it lacks the key usage clientAuth";

@@ -21,8 +21,9 @@ static void unlock(void)
     LQ_CHECK(pthread_rwlock_unlock(&fork_lock) == 0);
 }
 
-/* Reinitializes the lock instead of unlocking it. In the child, the owning thread has a different
- * ID and the waiting threads do not exist. */
+/* Runs in the child after a fork. Reinitializes `fork_lock` instead of unlocking it, because the
+ * thread that holds it has a different ID in the child, and the threads waiting for it do not exist
+ * there. */
 static void in_child(void)
 {
     fork_lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;

@@ -11,7 +11,7 @@ const char *const lq_locks_json_counters[LQ_LOCKS_JSON_COUNTERS] = {
     "acquires", "grants",        "handovers", "releases",
     "renewals", "late_renewals", "expiries",  "forced"};
 
-/* ---- Fields. */
+/* ---- Reading and validating single JSON fields. */
 
 static void need(bool *ok, bool condition)
 {
@@ -71,7 +71,8 @@ static struct lq_locks_json_key key_of(bool *ok, const json_t *object)
     return key;
 }
 
-/* Returns the length of an array, or 0 with an error if it exceeds `max`. */
+/* Returns the length of a JSON array. If `list` is not an array or has more than `max` elements,
+ * clears `*ok` and returns 0. */
 static size_t length(bool *ok, const json_t *list, size_t max)
 {
     size_t n = json_array_size(list);
@@ -246,7 +247,7 @@ bool lq_locks_json_is_by_another(const struct lq_locks_json_event *event)
     return event->by[0] != '\0' && event->name[0] != '\0' && strcmp(event->by, event->name) != 0;
 }
 
-/* ---- Activity. */
+/* ---- Parsing the response of GET /v1/activity. */
 
 static void read_numbers(bool *ok, const json_t *list, size_t n, uint64_t *ret_numbers)
 {
@@ -298,7 +299,7 @@ bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *r
     return ok;
 }
 
-/* ---- Any route. */
+/* ---- Validating the response of any of these API routes. */
 
 bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
                          struct lq_locks_json_as_of *ret_as_of)

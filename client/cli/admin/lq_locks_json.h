@@ -37,7 +37,7 @@ struct lq_locks_json_as_of {
     bool is_ready;
 };
 
-/* In this struct and the following ones, an unknown string is "". */
+/* In this struct and the following ones, a string field is "" if its value is unknown. */
 struct lq_locks_json_holder {
     const char *name;
     uint64_t token, left_ms;
@@ -116,8 +116,9 @@ struct lq_locks_json_history {
     struct lq_locks_json_as_of as_of;
     bool is_enabled, has_more;
     uint64_t reach_ms, loss_reach_ms;
-    uint64_t gap_ago_ms; /* age of the latest gap in the history, or LQ_LOCKS_JSON_NONE */
-    bool is_gap_start;   /* that gap is due to a server start, not to skipped log entries */
+    /* Time since the recording of events was last interrupted, or LQ_LOCKS_JSON_NONE. */
+    uint64_t gap_ago_ms;
+    bool is_gap_start; /* the interruption was a server start, not skipped log entries */
     size_t n;
     struct lq_locks_json_event events[LQ_LOCKS_JSON_ROWS_MAX]; /* newest first */
 };
@@ -159,7 +160,7 @@ struct lq_locks_json_activity {
 
 bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *ret_activity);
 
-/* ---- Any route */
+/* ---- Validating the response of any route above */
 
 enum lq_locks_json_route {
     LQ_LOCKS_JSON_PAGE,

@@ -11,9 +11,9 @@
  * "done" reflects only the leader's log, which a change of leader could still roll back. A leader
  * never truncates its own log, so the change is in effect once a leader of the same term has
  * committed up to where its log ended at "done". The client therefore reads the leader's status
- * after each "done". If two consecutive statuses have the same `term`, the "done" between them was
- * in that term too, and the last log index becomes `target_index`. The change is in effect when the
- * commit index reaches `target_index`. */
+ * after each "done". If two consecutive statuses have the same term, the "done" between them was in
+ * that term too, and the client stores the last log index of the second status as `target_index`.
+ * The change is in effect when the commit index reaches `target_index`. */
 #include "lq_member_change.h"
 
 #include "lq_http.h"
@@ -27,13 +27,13 @@
 #include <string.h>
 #include <time.h>
 
-/* Backoff between rounds. A change takes a few milliseconds in an idle cluster, but much longer if
- * the lock table must be copied. */
+/* Backoff before the change request is sent again. A change takes a few milliseconds in an idle
+ * cluster, but much longer if the lock table must be copied. */
 #define PAUSE_MIN_MS 20
 #define PAUSE_MAX_MS 500
 
-/* Longer than an election. If there is no leader or no clear response for this long, something else
- * is wrong. */
+/* How long to keep retrying while there is no leader or no clear response. This is longer than an
+ * election, so a problem that outlasts it has another cause. */
 #define GRACE_MS 4000
 
 struct run {
@@ -53,8 +53,8 @@ struct round {
     enum lq_reply_kind kind; /* LQ_REPLY_UNEXPECTED if there was no usable response */
     size_t n_answered;
     char denial[400]; /* a node's ACL or certificate error, or "" */
-    uint32_t leader;  /* the leader according to some node, or 0 */
-    /* `leader` itself denied being the leader, so an election is likely. */
+    uint32_t leader;  /* the node that a response named as the leader, or 0 */
+    /* The node named in `leader` responded that it is not the leader, so an election is likely. */
     bool is_leader_hint_stale;
     uint32_t asked[LQ_ENDPOINTS_MAX];
 };
@@ -68,7 +68,7 @@ __attribute__((format(printf, 2, 3))) static void set_message(struct run *run, c
     va_end(arguments);
 }
 
-/* ---- Running one round. */
+/* ---- Sending the change to each node in turn (one round). */
 
 static void handle_reply(struct run *run, struct round *round, size_t at, struct lq_http_call *call)
 {
@@ -80,7 +80,8 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
         return;
     }
     if (call->status == 0 || reply.kind == LQ_REPLY_UNEXPECTED) {
-        /* An unexpected response may come from a proxy that did forward the request. */
+        /* The change may have started even if the response is unexpected, because a proxy may have
+         * sent that response after forwarding the request. */
         run->may_have_begun = run->may_have_begun || call->may_have_arrived || call->status != 0;
         set_message(run, "%s: %s", address,
                     call->reason[0] == '\0' ? "unexpected response: is this a loquetd admin port?"
@@ -169,8 +170,8 @@ static void notify_begun(struct run *run)
     run->is_notified = true;
 }
 
-/* Handles a round in which the leader started or completed the change. Returns true
- * when finished. */
+/* Handles a round of requests in which the leader started or completed the change. Returns true if
+ * the outcome is final, or false if another round is needed. */
 static bool handle_accepted(struct run *run, const struct round *round)
 {
     bool is_in_effect;
@@ -215,7 +216,8 @@ static bool is_lost(struct run *run, const struct round *round)
     return now_ms - run->lost_ms >= GRACE_MS;
 }
 
-/* Handles a round in which no node accepted the change. Returns true when finished. */
+/* Handles a round of requests in which no node accepted the change. Returns true if the outcome is
+ * final, or false if another round is needed. */
 static bool handle_no_leader(struct run *run, const struct round *round)
 {
     bool all_answered = round->n_answered == run->change->admins->n;
@@ -251,7 +253,8 @@ static bool handle_no_leader(struct run *run, const struct round *round)
     return false;
 }
 
-/* Acts on the result of a round. Returns true when finished. */
+/* Acts on the result of sending the change to the nodes. Returns true if the outcome is final, or
+ * false if the change must be sent again. */
 static bool conclude(struct run *run, const struct round *round)
 {
     switch (round->kind) {

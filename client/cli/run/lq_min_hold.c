@@ -1,6 +1,7 @@
 #include "lq_min_hold.h"
 
-/* Every release supports leases in whole seconds, and none supports less than one second. */
+/* Leases are requested in multiples of one second, because every server version supports whole
+ * seconds and none supports a lease under one second. */
 #define STEP_MS 1000
 
 void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t now_ms,

@@ -21,9 +21,10 @@ void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t 
  * is longer. */
 uint32_t lq_min_hold_lease_ms(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t now_ms);
 
-/* Returns how much of the lease requested at `sent_ms` is guaranteed. Time added by rounding up to
- * whole seconds does not count, because the next renewal may remove it without our seeing the
- * response. */
+/* Returns how long the lock is certainly held after the request sent at `sent_ms`: `lease_ms`, or
+ * the rest of the minimum hold if that is longer. That time was rounded up to whole seconds in the
+ * request, but the added time does not count, because a later renewal whose response is lost may
+ * remove it. */
 uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,
                                 uint64_t sent_ms);
 

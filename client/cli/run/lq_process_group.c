@@ -95,7 +95,8 @@ void lq_process_group_reap(struct lq_process_group *group)
         }
     }
     if (group->leader_ended && pid < 0 && errno == ECHILD) {
-        group->all_reaped = true; /* no children implies no descendants */
+        /* This process is a subreaper, so if it has no children, it has no descendants either. */
+        group->all_reaped = true;
     }
 }
 
@@ -109,7 +110,8 @@ void lq_process_group_signal(const struct lq_process_group *group, int number)
         return;
     }
     if (kill(-group->id, number) != 0 && errno == ESRCH) {
-        (void)kill(group->id, number); /* the leader moved to another group */
+        /* the group is empty because its leader moved to another group */
+        (void)kill(group->id, number);
     }
 }
 

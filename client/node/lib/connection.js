@@ -30,7 +30,7 @@ class Connection {
    * long renewals (L), holder queries (W) and FAILED (F).
    */
   hasInfo = false;
-  /** The cluster's instance ID; 0 if absent or not yet known. */
+  /** The cluster's instance ID, which changes when the cluster is created or restored; 0 if absent or not yet known. */
   instance = 0n;
   /** Whether the TLS handshake is taking so long that other servers are tried in parallel. */
   slow = false;
@@ -48,7 +48,7 @@ class Connection {
   /** @type {Buffer[]} */ #unwritten = [];
   #alarm = new Alarm(() => (this.established ? this.#watch() : this.#overdue()));
   #level = 0;
-  /** @type {wire.Frame | undefined} the pending query for why the server is not ready */ #reasonQuery;
+  /** @type {wire.Frame | undefined} the unanswered request that asks why the server is not ready */ #reasonQuery;
   #quietSince = 0;
   #pingedAt = -Infinity;
   #pool;
@@ -313,7 +313,8 @@ class Connection {
     }
     const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);
     request.settle({ failure });
-    // Leave a leaderless server, unless the request was an acquire without a wait: any brief election fails those.
+    // Fail over if the server has no leader. Do not fail over for an acquire without a wait, because even a brief
+    // election makes such an acquire fail.
     if (failure.leaderless && request.kind !== 'once' && this.usable) {
       this.ready = false;
       this.#pool.onFailure(this, failure);

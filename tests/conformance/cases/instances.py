@@ -9,7 +9,8 @@ CHECK = 2  # seconds that a pinged connection may stay silent before the client 
 
 
 async def connected_to_old(s):
-    """Returns a client and a lock from the instance OLD. The client's next connection, used for waits, will reach NEW."""
+    """Returns a client and a lock that it acquired from the cluster instance OLD. The server then becomes the cluster
+    instance NEW, which the client reaches when it opens a second connection for a waiting acquire."""
     client = await s.start(level=3, instance=OLD)
     lock = await s.hold(client)
     s.servers[0].instance = NEW

@@ -237,7 +237,8 @@ START_TEST(wait_zero_is_over)
 }
 END_TEST
 
-/* After CANCEL was sent at the deadline, a FAILED response is as definite as TIMEOUT. */
+/* If the client has sent CANCEL at its deadline, a FAILED response means that the lock was
+ * definitely not acquired, just as a TIMEOUT response does. */
 START_TEST(refused_after_the_deadline)
 {
     struct lq_frame frame;
@@ -255,7 +256,8 @@ START_TEST(refused_after_the_deadline)
 }
 END_TEST
 
-/* A failed renewal and the release after it keep their order, and count as never sent. */
+/* A renewal that the server rejects with FAILED and the release that follows it count as never
+ * sent. They are resent to another server in the same order. */
 START_TEST(releases_and_renewals_go_elsewhere)
 {
     struct lq_frame renewal, release;
@@ -264,7 +266,7 @@ START_TEST(releases_and_renewals_go_elsewhere)
     (void)submit(LQ_GOAL_RELEASE, 1000);
     channel = connect_now(1000);
     renewal = written(channel, 1000);
-    if (_i == 0) { /* otherwise the release is still queued on the channel */
+    if (_i == 0) { /* in the other case, the release has not been written yet when FAILED arrives */
         release = written(channel, 1000);
     }
     refuse(channel, renewal, LQ_REASON_STOPPING, 1001);
@@ -301,7 +303,8 @@ START_TEST(earlier_unknown_outcome_is_remembered)
 }
 END_TEST
 
-/* A request that fails for an unknown reason ends once every server has been tried. */
+/* If servers reject a request with a reason code that the client does not know, the request fails
+ * once every server has been tried. */
 START_TEST(unknown_reason_tries_each_server_once)
 {
     bool waits = _i == 0;
@@ -318,7 +321,7 @@ START_TEST(unknown_reason_tries_each_server_once)
 }
 END_TEST
 
-/* ---- A single address. */
+/* ---- A client with only one server address. */
 
 /* The only server is tried immediately, then again with backoff or as soon as it reports that it is
  * ready. */
@@ -363,8 +366,8 @@ START_TEST(a_single_server_that_refuses)
 }
 END_TEST
 
-/* Servers send ERROR with LQ_WIRE_NO_LEADER only to clients that skipped the handshake. If it
- * arrives anyway, it is handled like FAILED. */
+/* A server sends ERROR with LQ_WIRE_NO_LEADER only to clients that skipped the handshake. If this
+ * client receives that error anyway, it retries the request as it would after FAILED. */
 START_TEST(error_without_a_leader)
 {
     struct lq_frame frame,
@@ -381,8 +384,8 @@ START_TEST(error_without_a_leader)
 }
 END_TEST
 
-/* If a server that supports FAILED closes the session, its unanswered requests were
- * not executed. */
+/* If a server that supports FAILED frames ends the session with ERROR, the requests that it left
+ * unanswered were not executed, so the client retries them. */
 START_TEST(end_of_a_server_that_stops)
 {
     struct lq_frame first, second, error = {.op = 'E', .key = (const uint8_t *)""};
@@ -405,8 +408,8 @@ START_TEST(end_of_a_server_that_stops)
 }
 END_TEST
 
-/* One failed attempt may only mean that an election is in progress, so the client stays with the
- * server. */
+/* When an acquire without a wait fails for lack of a leader, the cause may be just a brief
+ * election, so the client keeps using the same server. */
 START_TEST(refused_single_attempt_does_not_affect_others)
 {
     struct lq_frame frame;

@@ -37,7 +37,7 @@ static struct lq_operation *want(uint32_t wait_ms, uint32_t lease_ms, uint16_t l
     return lq_core_submit(core, &params, now_ms);
 }
 
-/* ---- Choice of frame. */
+/* ---- Which frame type is used for a request. */
 
 START_TEST(frames_are_the_oldest_that_fit)
 {
@@ -87,7 +87,8 @@ START_TEST(renewals_use_the_oldest_frame)
 }
 END_TEST
 
-/* CANCEL and the response margin after the deadline apply to SHARE just as they do to ACQUIRE. */
+/* A shared acquire (SHARE) handles its deadline like an ACQUIRE: the client sends CANCEL, and then
+ * waits a little longer for the response. */
 START_TEST(deadline_of_shared_acquire)
 {
     struct lq_channel *channel;
@@ -170,8 +171,9 @@ START_TEST(all_servers_are_old)
 }
 END_TEST
 
-/* A client with an auto-renewed lease does not search for a newer server, since that could outlast
- * the lease. A server that is known to be old is not tried again for a while. */
+/* When a request needs a newer server, a client that is auto-renewing a lease does not search for
+ * one, because the lease could expire during the search. Also, a server that is known to be too old
+ * is not tried again for a while. */
 START_TEST(no_futile_search_for_newer_server)
 {
     struct lq_lease lease = {0};
@@ -271,7 +273,8 @@ START_TEST(long_lease_in_two_steps)
 }
 END_TEST
 
-/* A lease that is too long is rejected immediately, not after an hour's wait. */
+/* An acquire whose lease exceeds the server's limit is rejected immediately, not after it has
+ * waited an hour for the lock. */
 START_TEST(too_long_is_known_at_once)
 {
     struct lq_channel *channel;
@@ -285,7 +288,8 @@ START_TEST(too_long_is_known_at_once)
 }
 END_TEST
 
-/* If the extension fails, the one-minute grant must not be delivered. */
+/* A long lease is first granted for one minute and then extended. If the extension fails, the
+ * caller must not be given the one-minute grant. */
 START_TEST(long_lease_not_confirmed)
 {
     struct lq_channel *channel, *waiting;
@@ -302,14 +306,14 @@ START_TEST(long_lease_not_confirmed)
     lq_core_tick(core, 6020);
     expect(LOQUET_INDETERMINATE, 6020);
     ck_assert_uint_eq(outcome.ends_ms, 0);
-    /* The server may have extended the lease, so the release is retried for
-     * longer. */
+    /* The unanswered extension may have been executed, so the client keeps trying to release the
+     * lock for longer than usual. */
     expect_cleanup_release(NULL, 6019 + LQ_LEASE_FIRST_MS);
 }
 END_TEST
 
-/* An acquire with a long lease first asks whether that length is allowed. Canceling before the
- * response leaves the lock definitely not acquired. */
+/* An acquire with a long lease first asks the server whether that length is allowed. If the caller
+ * cancels before the server responds, the lock is definitely not acquired. */
 START_TEST(long_lease_given_up)
 {
     struct lq_channel *channel;

@@ -134,7 +134,8 @@ START_TEST(a_snapshot_replaces_everything_once_it_is_whole)
     ck_assert_uint_eq(lq_raftlog_last(&three->log).index, 35);
     ck_assert(!install(1)); /* already being installed */
     lq_engines_advance(&engines, 100);
-    ck_assert_uint_eq(lq_raftlog_last(&three->log).index, 35); /* entries wait for the install */
+    /* no entries are appended while the snapshot is being installed */
+    ck_assert_uint_eq(lq_raftlog_last(&three->log).index, 35);
     lq_engine_installed(three->engine);
     ck_assert(!lq_engine_is_installing(three->engine));
     lq_engines_advance(&engines, 200);
@@ -161,7 +162,7 @@ START_TEST(a_write_that_completes_during_an_installation_is_dropped)
     ck_assert_ptr_null(lq_engine_fault(three->engine));
     lq_engine_installed(three->engine);
     ck_assert_uint_eq(lq_engine_last_stored(three->engine), 35);
-    lq_engine_stored(three->engine, 20); /* a write from before the snapshot */
+    lq_engine_stored(three->engine, 20); /* a write that began before the snapshot completes late */
     ck_assert_uint_eq(lq_engine_last_stored(three->engine), 35);
     lq_engines_settle(&engines);
     ck_assert_uint_le(lq_engine_match(one->engine, 3), 35);
@@ -193,8 +194,8 @@ START_TEST(a_snapshot_that_the_log_has_anyway_is_refused)
 }
 END_TEST
 
-/* The snapshot's last entry is in the log, but uncommitted. libraft then responds without
- * installing the snapshot. */
+/* The follower's log already contains the snapshot's last entry, although it is not committed yet.
+ * libraft then responds to the leader without installing the snapshot. */
 START_TEST(a_snapshot_whose_last_entry_is_in_the_log_is_refused)
 {
     struct lq_message_entry entries[3] = {lq_engines_entry(2, 2, "a"), lq_engines_entry(3, 2, "b"),

@@ -55,8 +55,10 @@ START_TEST(extend_only_needs_level_3)
 }
 END_TEST
 
-/* A lease of 9,999 ms is within the limit, even though it is rounded up past it. Feature level 2
- * must keep its old behavior, so that its logs replay identically. */
+/* After max_lease is lowered to 10 s, a renewal with lease 0, which reuses the current length,
+ * fails for a one-hour lease. It succeeds for a lease of 9,999 ms, even though that lease is
+ * rounded up past 10 s. At feature level 2 both renewals must still succeed, so that existing logs
+ * replay identically. */
 START_TEST(a_lowered_max_lease_bounds_a_renewal_by_0)
 {
     nodes.options.level_max = (uint8_t)(2 + _i);

@@ -76,7 +76,9 @@ START_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
     lq_nodes_form(&nodes, 3);
     ck_assert(all_at(1));
     ck_assert_uint_eq(first_token(1), 1);
-    for (uint32_t id = 1; id <= 2; id++) { /* a leader of the earlier release logs nothing */
+    /* Only the leader logs that the level stays at 1. Node 3 runs the earlier release, which has no
+     * such message. */
+    for (uint32_t id = 1; id <= 2; id++) {
         ck_assert_uint_eq(nodes.nodes[id].notes[LQ_NOTE_LEVEL_KEPT], lq_nodes_leader(&nodes) == id);
     }
 }
@@ -86,7 +88,7 @@ END_TEST
  * never seen that member, and must not wait for it forever. */
 START_TEST(an_unseen_member_does_not_block_a_new_cluster)
 {
-    nodes.options.quarantine_ms = 100000; /* keeps the cluster from serving in the meantime */
+    nodes.options.quarantine_ms = 100000; /* keeps the cluster from serving requests for now */
     for (uint32_t id = 1; id <= 3; id++) {
         nodes.nodes[id].level_max = 1; /* so that no node raises the level yet */
         lq_nodes_start(&nodes, id);
@@ -111,8 +113,8 @@ START_TEST(an_unseen_member_does_not_block_a_new_cluster)
 }
 END_TEST
 
-/* A wall clock in 1970 or 2500 is not used for tokens, and the leader does not wait forever for a
- * correct one. */
+/* Tokens normally start from the wall clock time, but not if the clock shows the year 1970 or 2500.
+ * The leader waits only a limited time for the clock to be corrected. */
 START_TEST(a_wrong_clock_does_not_advance_tokens)
 {
     nodes.wall_us = _i == 0 ? 5000000 : UINT64_C(16725225600000000);
@@ -146,7 +148,8 @@ START_TEST(a_new_cluster_grants_nothing_in_its_quarantine)
     LQ_RECEIVES(client, "");
     lq_nodes_advance(&nodes, 1500);
     LQ_RECEIVES(client, "A 1 7 key");
-    for (uint32_t id = 1; id <= 3; id++) { /* quarantine_ms applies only to new clusters */
+    /* Restart all nodes, to check that quarantine_ms applies only to a new cluster. */
+    for (uint32_t id = 1; id <= 3; id++) {
         lq_nodes_kill(&nodes, id);
     }
     nodes.options.quarantine_ms = 1000000;
@@ -170,8 +173,8 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     uint32_t id;
     form_at_1();
     ck_assert_uint_eq(first_token(1), 1);
-    ck_assert_int_eq(lq_replica_raise_level(leader()),
-                     LQ_CHANGE_DONE); /* level 1 is its highest level */
+    /* There is nothing to do, because the leader's release supports only level 1. */
+    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_DONE);
     install(1, 0);
     install(2, 0);
     lq_nodes_lead(&nodes, 1);
@@ -180,7 +183,9 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 2, 2), LQ_BLOCKER_NONE);
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_OLD_RELEASE);
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
-    install(3, 2); /* no raise to an intermediate level, which would be irreversible */
+    /* Node 3 now supports level 2 but not the latest level. The cluster must not be raised to level
+     * 2 instead, because a raise is irreversible. */
+    install(3, 2);
     lq_nodes_lead(&nodes, 1);
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
     install(3, 0);
@@ -188,7 +193,7 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     lq_nodes_advance(&nodes, 10);
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_LINK_DOWN);
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
-    install(1, 0); /* the new leader may or may not have seen node 3 */
+    install(1, 0); /* restarting node 1 elects a new leader, which may never have seen node 3 */
     id = lq_nodes_leader(&nodes);
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2),
                      id == 1 ? LQ_BLOCKER_NO_CONTACT : LQ_BLOCKER_LINK_DOWN);
@@ -244,7 +249,8 @@ END_TEST
 
 /* ---- Levels in the log. */
 
-/* A partitioned leader appends the level entry, and the new leader overwrites it. */
+/* A partitioned leader appends the entry that raises the feature level, and the new leader
+ * overwrites that entry. */
 START_TEST(an_uncommitted_level_is_rolled_back)
 {
     uint32_t old;
@@ -268,8 +274,8 @@ START_TEST(an_uncommitted_level_is_rolled_back)
 }
 END_TEST
 
-/* Builds a segment of commands that needs feature level 2. In a level 1 cluster, the leader must
- * not accept it and no node may apply it. */
+/* Builds a segment with a semaphore acquire, which needs feature level 2. In a level 1 cluster, the
+ * leader must not accept the segment and no node may apply it. */
 static void put_long_segment(struct lq_buffer *out, uint64_t incarnation)
 {
     struct lq_origin_id id = {.node = 3, .incarnation = incarnation};
@@ -334,7 +340,8 @@ START_TEST(no_entry_is_applied_ahead_of_its_level)
 }
 END_TEST
 
-/* Checks that the newest snapshot alone is enough for an earlier release to refuse the disk. */
+/* Checks that an earlier release refuses to start from this node's newest snapshot, even without
+ * reading the journal. */
 static void an_earlier_release_refuses(uint32_t id)
 {
     const struct lq_nodes_file *newest = NULL;
@@ -352,7 +359,7 @@ static void an_earlier_release_refuses(uint32_t id)
     lq_recovery_free(recovery);
 }
 
-/* After a restart, the level is recovered from the log or from a snapshot. */
+/* After a restart, the feature level is recovered from the log or from a snapshot. */
 START_TEST(the_level_outlives_a_restart)
 {
     nodes.options.snapshot_entries = _i == 0 ? 100000 : 8;

@@ -160,7 +160,7 @@ START_TEST(read_only_open_changes_nothing)
 }
 END_TEST
 
-/* ---- Two processes. */
+/* ---- Two processes that open the same directory. */
 
 /* Forks a child that locks the directory. The child exits when `ret_fd` is closed. */
 static pid_t hold(int *ret_fd)
@@ -238,8 +238,8 @@ START_TEST(failed_sync_leaves_no_identity)
 }
 END_TEST
 
-/* A start may crash after creating the directory but before syncing its parent. Every later start
- * must therefore sync the parent until an identity exists. */
+/* The server may crash after creating the data directory but before syncing its parent. Every later
+ * startup must therefore sync the parent, until the node's identity file has been written. */
 START_TEST(a_directory_is_durable_before_it_has_an_identity)
 {
     open_datadir();

@@ -37,7 +37,7 @@ static void check_unharmed(void)
     ck_assert_uint_eq(b->events[1].downs, 0);
 }
 
-/* ---- Unknown clients. */
+/* ---- Connections from programs that are not cluster nodes. */
 
 #define HELLO "\0\0\0\x20LQND\1\0\0\0\0\0\0\0\0\0\0\xC1\0\0\0\3\0\0\0\1\0\0\0\0\0\0\0\1"
 
@@ -117,7 +117,8 @@ START_TEST(strangers_of_one_address_get_one_line_a_second)
 }
 END_TEST
 
-/* Beyond the limit, the oldest connections are evicted and a real peer can still connect. */
+/* When more than LQ_UNIDENTIFIED_MAX connections have sent no HELLO, the oldest are closed, so a
+ * real peer can still connect. */
 START_TEST(idle_connections_do_not_block_peers)
 {
     enum { N_SILENT = 3 * LQ_UNIDENTIFIED_MAX };
@@ -151,7 +152,7 @@ START_TEST(silence_is_closed_in_time)
     struct node *c = &rig.nodes[3];
     raw_send(half, HELLO, 20);
     node_start(c);
-    c->withholds_hello = true; /* as if its boot counter never became durable */
+    c->withholds_hello = true; /* as if it never managed to persist its boot number */
     held = raw_connect(c->port);
     raw_hello(held, &(struct lq_hello){.cluster = CLUSTER, .from = 1, .to = 3, .boot = 1});
     node_stop(b); /* replaced below by a listener that never replies */
@@ -275,7 +276,7 @@ START_TEST(length_prefix_allocates_nothing)
 }
 END_TEST
 
-/* ---- Refusals. */
+/* ---- Nodes that refuse each other's HELLO. */
 
 static const struct {
     enum lq_link_verdict verdict;
@@ -311,8 +312,8 @@ START_TEST(refused_dialer_receives_the_reason)
 }
 END_TEST
 
-/* When the dialer refuses the reply, the accepting node receives the reason over the link that it
- * already considered established. */
+/* When the dialing node refuses the HELLO sent in reply, the accepting node already considers the
+ * link established. It receives the reason for the refusal over that link. */
 START_TEST(dialer_may_refuse_the_reply)
 {
     struct node *c = &rig.nodes[3];
@@ -360,7 +361,7 @@ START_TEST(a_peer_that_does_not_read_is_full_and_recovers)
     ck_assert(lq_links_status(a->links, 3).is_full);
     ck_assert_uint_ge(lq_links_status(a->links, 3).queued_bytes, 256 << 10);
     check_unharmed();
-    /* raw_is_closed drains the socket */
+    /* raw_is_closed also reads all pending data, so the send queue drains. */
     RUN_UNTIL(&rig, !raw_is_closed(fd) && !a->events[3].is_full);
     RUN_UNTIL(&rig, !raw_is_closed(fd) && lq_links_status(a->links, 3).queued_bytes == 0);
     ck_assert_uint_eq(a->events[3].downs, 0);
@@ -382,7 +383,8 @@ START_TEST(send_queue_is_bounded)
         ck_assert_uint_lt(number, 200);
     }
     ck_assert_uint_ge(number, 64);
-    ck_assert_uint_eq(a->events[3].downs, 0); /* not reported from inside lq_links_send */
+    /* Link down is reported later, not from inside lq_links_send. */
+    ck_assert_uint_eq(a->events[3].downs, 0);
     RUN_UNTIL(&rig, a->events[3].downs == 1);
     ck_assert_uint_eq(log_lines(&rig, "send queue overflowed"), 1);
     check_unharmed();

@@ -105,7 +105,8 @@ END_TEST
 START_TEST(no_token_is_issued_before_it_is_reserved)
 {
     (void)start();
-    /* the first token plus the STEP tokens reserved at startup */
+    /* Startup reserves only the first token and STEP more, so the other acquires are not granted.
+     */
     ck_assert_uint_eq(acquire_keys(STEP + 50), STEP + 1);
     ck_assert_uint_eq(acquire_keys(1), 0); /* the next reservation is still being written */
     finish_writing();
@@ -201,7 +202,7 @@ START_TEST(unwritable_disk_at_startup)
 }
 END_TEST
 
-/* ---- Directories. */
+/* ---- Which data directories are accepted. */
 
 static struct lq_tokens before;
 

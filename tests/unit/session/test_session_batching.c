@@ -1,5 +1,5 @@
-/* Tests that long-running work is batched: each iteration does a bounded amount and requests the
- * next one immediately. */
+/* Tests that long-running work is batched: each event loop iteration does a bounded amount of it,
+ * and requests another iteration immediately. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_three_clients.h"
@@ -15,8 +15,8 @@ static void queue_many(struct lq_rig_client *client)
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, N_WAITERS);
 }
 
-/* Checks that each iteration cancels a bounded batch of waiters and requests another iteration,
- * until none is left. */
+/* Checks that each event loop iteration cancels a bounded batch of waiters and requests another
+ * iteration, until no waiter is left. */
 static void check_batches(void)
 {
     unsigned n_iterations = 0;
@@ -70,8 +70,8 @@ START_TEST(a_stop_with_many_clients)
 }
 END_TEST
 
-/* If an event loop iteration has no time to write all responses, the hub requests another
- * iteration. */
+/* If responses are still unwritten at the end of an event loop iteration, lq_hub_deadline requests
+ * another iteration immediately. */
 START_TEST(unwritten_responses_request_an_iteration)
 {
     lq_rig_send_text(a, "A 0 255 1 k");

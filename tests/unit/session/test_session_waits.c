@@ -1,5 +1,5 @@
-/* Tests timing in sessions: wait timeouts, lease expiry, the sweep, and the order of events within
- * one iteration. */
+/* Tests timing in sessions: wait timeouts, lease expiry, the periodic sweep of expired locks, and
+ * the order of events within one event loop iteration. */
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -106,8 +106,8 @@ START_TEST(an_expired_key_is_taken_over)
 }
 END_TEST
 
-/* Even without input, the hub sets a deadline for the expiry and then grants the lock to the first
- * waiter. */
+/* Even without client input, the server wakes up when a lease expires and grants the lock to the
+ * first waiter. */
 START_TEST(expiry_grants_to_waiters_in_order)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
@@ -182,13 +182,13 @@ START_TEST(many_locks_expire_in_batches)
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), LQ_ITERATION_EXPIRES);
     ck_assert_uint_le(lq_hub_deadline(rig->hub), rig->now_ms);
     lq_rig_send_text(c, "A 0 5 1 key-%u; A 0 5 1 key-0", n - 1);
-    lq_rig_go(rig); /* c must not jump the queue in the meantime */
+    lq_rig_go(rig); /* client c must not get a lock ahead of b's remaining waiters */
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_TIMEOUT), 2);
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), n - LQ_ITERATION_EXPIRES);
 }
 END_TEST
 
-/* ---- Order within an iteration. */
+/* ---- The order of events within one event loop iteration. */
 
 /* If a lease and a wait expire at the same instant, the waiter gets the lock. */
 START_TEST(a_grant_wins_over_a_timeout)
@@ -215,7 +215,7 @@ START_TEST(a_release_wins_over_a_timeout)
 END_TEST
 
 /* A client sends a malformed frame just as its wait expires. It gets only ERROR and no TIMEOUT,
- * because the hub ends sessions before it times out waits. */
+ * because each event loop iteration closes sessions before it times out waits. */
 START_TEST(an_ending_wins_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 9 1 k");
@@ -228,8 +228,8 @@ START_TEST(an_ending_wins_over_a_timeout)
 }
 END_TEST
 
-/* In each event loop iteration, leases expire before any release, renewal or acquire is executed.
- */
+/* In each event loop iteration, the leases of locks with waiters expire before any release, renewal
+ * or acquire is executed. */
 START_TEST(expiry_goes_ahead_of_requests)
 {
     lq_rig_send_text(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");
@@ -248,7 +248,7 @@ START_TEST(expiry_goes_ahead_of_requests)
 }
 END_TEST
 
-/* ---- The sweep. */
+/* ---- The periodic sweep, which removes expired locks. */
 
 START_TEST(the_sweep_removes_what_has_expired)
 {
@@ -264,7 +264,8 @@ START_TEST(the_sweep_removes_what_has_expired)
     lq_rig_send_text(a, "R 1 k");
     lq_rig_go(rig);
     LQ_RECEIVES(a, "N 1 k");
-    lq_rig_advance(rig, 9999); /* key "j" expired 1 ms after the previous sweep */
+    /* Key "j" expires 1 ms after a sweep, so it stays in the table until the next sweep. */
+    lq_rig_advance(rig, 9999);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_rig_advance(rig, 1);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);

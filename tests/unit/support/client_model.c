@@ -408,10 +408,11 @@ static void break_conn(int index)
     end_conn(index);
 }
 
-/* ---- Losing and regaining the leader. */
+/* ---- Servers that lose and regain their leader. */
 
-/* Sends INFO on every connection to an address whose client asked for it in the handshake. Some
- * waiting acquires keep their place in the queue. */
+/* Sends INFO on each connection to the server at `address`, if the client opted in to INFO in its
+ * handshake. If the server is not ready, a random part of its waiting acquires get FAILED, and the
+ * others stay queued. */
 static void broadcast_info(size_t address)
 {
     for (int i = 0; i < model.n_conns; i++) {

@@ -46,16 +46,16 @@ struct call {
     uint64_t next_ms; /* after ACQUIRED, when the caller next acts on the lock */
     bool given_up, done, told;
     enum loquet_result result; /* valid once `done` is set */
-    bool begun;                /* a byte was written, and no FAILED has arrived since */
-    bool may_resend;           /* FAILED or an equivalent ERROR has arrived */
-    bool answered;             /* its last frame was answered */
+    bool begun;                /* the client began to write the request, and got no FAILED since */
+    bool may_resend;           /* FAILED or an equivalent ERROR said that it was not executed */
+    bool answered;             /* the last frame sent for this request was answered */
     bool is_checked;           /* the client asked whether its long lease is allowed */
-    uint64_t owner;            /* the owner in its last frame, or its initial owner */
-    bool cancel;               /* a byte of its CANCEL was written */
+    uint64_t owner;            /* the owner ID last sent, or the initial one if none was sent */
+    bool cancel;               /* the client began to write a CANCEL for this request */
     int wire_conn;             /* the connection that it was written to */
     uint64_t wire_number;
     bool is_renewing;    /* a renewal of this grant is in progress */
-    bool has_stray;      /* a RENEW or EXTEND of this grant was delayed */
+    bool has_stray;      /* the network delayed a RENEW or EXTEND of this grant */
     bool met_old;        /* a renewal was sent to a server that had not sent INFO */
     uint32_t stray_ms;   /* shortest lease of any unanswered renewal of this grant */
     uint64_t claimed_ms; /* the expiry that the caller may rely on */
@@ -71,7 +71,8 @@ struct call {
     bool released, release_seen;
     uint64_t delivered_ms; /* when the grant reached the client; 0 if it has not */
     size_t delivered_faults;
-    uint64_t delivered_end; /* offset in the client's input where its grant or FAILED ends */
+    /* offset in the client's input stream at which the grant or FAILED frame ends */
+    uint64_t delivered_end;
 };
 
 /* A renewal that is still in the network after its connection has closed. */
@@ -95,7 +96,7 @@ struct conn {
     bool probed_3;       /* the server also sends INSTANCE, and reports feature level 3 */
     bool unready;        /* the last INFO that the client received said "not ready" */
     bool probe_answered; /* the handshake PING was answered */
-    bool informed;       /* the client received INFO during the handshake */
+    bool informed;       /* INFO arrived before the response to the handshake PING */
     bool named;          /* the client has sent its name */
     uint64_t ready_ms;   /* when the dial succeeds or fails */
     uint64_t full_until_ms;
@@ -107,7 +108,7 @@ struct conn {
     struct model_answer answers[MODEL_ANSWERS];
     size_t n_answers;
     uint64_t ordered_ms; /* keeps responses to releases and renewals in order */
-    uint64_t info_ms;    /* keeps INFO frames and the handshake's response in order */
+    uint64_t info_ms;    /* orders INFO frames and handshake responses; see send_frame */
     bool stopped;        /* the server has stopped reading, and ERROR follows its responses */
     uint8_t in[8192];    /* bytes that have arrived at the client */
     size_t in_len;
@@ -117,15 +118,15 @@ struct conn {
 struct model {
     struct lq_rand rand;
     uint64_t now_ms;
-    bool fault_free;       /* no faults are injected in this simulation round */
+    bool fault_free;       /* no faults are injected in this simulation run */
     bool is_secure;        /* connections simulate a TLS handshake */
-    bool steady;           /* no server loses its leader in this round */
+    bool steady;           /* no server loses its leader in this simulation run */
     bool is_renewing;      /* holders renew often before they release */
     bool is_named;         /* the client has a name */
     uint8_t level;         /* the cluster's feature level */
     size_t n_outages;      /* number of times that a server lost its leader */
     uint64_t outage_ms;    /* when the last outage ends */
-    uint64_t fault_rarity; /* average number of iterations between faults */
+    uint64_t fault_rarity; /* average number of simulation loop iterations between faults */
     size_t n_faults;
     uint64_t faulty_ms; /* when the effects of the last fault end */
     size_t n_addresses;
@@ -154,7 +155,7 @@ bool chance(uint64_t in);
 /* Records a fault whose effects last for `ms`. */
 void fault(uint64_t ms);
 
-/* Returns the acquire that was sent with this owner. */
+/* Returns the acquire that was sent with this owner ID. */
 struct call *call_of_owner(uint64_t owner);
 
 /* Returns the acquire that was granted this token, or NULL. */
@@ -174,8 +175,8 @@ void grant(struct call *call);
 
 void serve(int index, const struct lq_frame *frame);
 
-/* Executes the requests that have arrived on a connection. Keys are stored as indexes into
- * `model_keys`, which outlives the frames. */
+/* Executes the requests that have arrived at the server on connection `index`. Their keys are
+ * stored as indexes into `model_keys`, because the frames are short-lived. */
 void serve_pipe(int index);
 
 /* Handles the close of a connection on the server's side. */

@@ -194,8 +194,8 @@ static void send_all(struct lq_nodes *nodes, uint32_t from, const struct lq_effe
     }
 }
 
-/* Delivers a HELLO. The only expected refusal is for a rolled-back disk; it is reported to that
- * peer, which then stops. */
+/* Delivers a peer's HELLO to `node`. The node may refuse it only because the peer's disk was rolled
+ * back. The refusal is then reported to the peer, which stops. */
 static void handshake(struct lq_nodes *nodes, struct lq_nodes_node *node, const struct input *input)
 {
     enum lq_link_verdict verdict = lq_replica_link_up(node->replica, &input->hello);
@@ -360,7 +360,7 @@ void lq_nodes_start(struct lq_nodes *nodes, uint32_t id)
     options.node = id;
     options.seed = (uint32_t)lq_test_seed() + 1000 * id + (uint32_t)nodes->now_ms;
     if (lq_members_find(&options.bootstrap, id) == NULL) {
-        options.bootstrap.n = 0; /* this node is added later */
+        options.bootstrap.n = 0; /* not an initial member, so it waits to be added to the cluster */
     }
     node->replica = lq_replica_new(&options, recovery, lq_nodes_own_ms(nodes, id));
     lq_recovery_free(recovery);

@@ -1,7 +1,8 @@
-/* A test fixture of complete in-memory nodes. Each has a replica, a hub and sessions, and an I/O
- * layer that executes effects immediately unless a test stalls it. Clients use the text notation of
- * session_text.h. The nodes' clocks differ by fixed offsets. The fixture itself only checks that
- * links are accepted and that nodes do not stop unexpectedly. */
+/* A test fixture of complete in-memory nodes. Each has a replica, client sessions managed by an
+ * lq_hub, and an I/O layer that executes the replica's I/O requests (effects) immediately unless a
+ * test stalls it. Clients use the text notation of session_text.h. The nodes' clocks differ by
+ * fixed offsets. The fixture itself only checks that links are accepted and that nodes do not stop
+ * unexpectedly. */
 #ifndef LQ_REPLICA_RIG_H
 #define LQ_REPLICA_RIG_H
 
@@ -42,10 +43,12 @@ struct lq_nodes_node {
     uint32_t id;
     struct lq_replica *replica; /* NULL while the node is down */
     struct lq_hub *hub;
-    uint8_t level_max; /* feature level of the release to start; 0: use `options` */
-    bool is_paused;    /* runs no iterations */
-    bool holds_disk;   /* the disk is stalled: queued effects do not complete */
-    bool is_full;      /* the disk has no space for another segment */
+    /* The highest feature level that the node supports after its next start, or 0 to use
+     * `nodes->options`. */
+    uint8_t level_max;
+    bool is_paused;  /* runs no iterations */
+    bool holds_disk; /* the disk is stalled: queued effects do not complete */
+    bool is_full;    /* the disk has no space for another segment */
     bool may_stop;
     char stop_text[256]; /* why the node stopped; "" if it did not */
     uint64_t notes[LQ_NODES_NOTES];
@@ -63,8 +66,9 @@ struct lq_nodes {
     struct lq_nodes_node nodes[LQ_NODES_MAX + 1]; /* indexed by node id */
     struct lq_replica_options options;            /* used by nodes that start from now on */
     uint64_t now_ms, latency_ms, salt;
-    /* The wall clock, which does not advance. Tokens start from this value, and tests give tokens
-     * relative to it. Use 0 for the tokens of a feature level 1 cluster. */
+    /* The wall clock, which does not advance. Fencing tokens start from this value, and tests write
+     * tokens as offsets from it. Set it to 0 to test a feature level 1 cluster, whose tokens do not
+     * start from the clock. */
     uint64_t wall_us;
     bool is_cut[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1]; /* [from][to]: messages are dropped */
     lq_nodes_filter *filter;

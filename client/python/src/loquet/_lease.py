@@ -33,7 +33,7 @@ def fits_basic_frame(lease_ms: int) -> bool:
 
 
 def _valid_seconds(lease_ms: float) -> float:
-    """Returns the seconds from sending a request for this lease until the lock is declared lost."""
+    """Returns how many seconds the lock counts as held, measured from when a lease of `lease_ms` was requested."""
     return lease_ms / 1000 * TRUSTED_FRACTION - min(lease_ms / 10_000, 1.0)
 
 
