@@ -255,7 +255,7 @@ sim_planted() {
 # Mutation testing of the client core. Each mutant in client/c/core/lq_client_planted_faults.h counts as one test. With
 # the mutant, the randomized test must fail a check or an assertion. Without it, the same seed must pass.
 client_planted() {
-    local fault name found seed good=0 bad=0 test=$out/planted/tests/unit/client/test_client_random
+    local fault name found seed good=0 bad=0 test=$out/planted/tests/unit/test_client_random
     default_to LQ_SEEDS 20 200
     while read -r fault name; do
         found=$(LQ_PLANT=$fault "$test" 2>&1) && found="passed: $found"
