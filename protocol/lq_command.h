@@ -40,7 +40,7 @@ enum lq_command_type {
     /* from the leader: revokes ORIGIN_OPEN and drops that node's waiters */
     LQ_COMMAND_ORIGIN_CLOSE = 7,
     LQ_COMMAND_FORCE_RELEASE = 8, /* an operator's release; token 0 selects the oldest holder */
-    LQ_COMMAND_LOOK = 9,          /* queries the holders of a key; read-only */
+    LQ_COMMAND_WHO = 9,           /* queries the holders of a key; read-only */
     /* from the leader: grants the key to waiters that now fit its holder limit */
     LQ_COMMAND_ADMIT = 10,
     LQ_COMMAND_EXTEND_ONLY = 11, /* a renewal that never shortens the lease */
@@ -87,7 +87,7 @@ struct lq_command {
 static inline bool lq_command_is_from_origin(uint8_t type)
 {
     return (type >= LQ_COMMAND_ACQUIRE && type <= LQ_COMMAND_CANCEL) ||
-           type == LQ_COMMAND_FORCE_RELEASE || type == LQ_COMMAND_LOOK ||
+           type == LQ_COMMAND_FORCE_RELEASE || type == LQ_COMMAND_WHO ||
            type == LQ_COMMAND_EXTEND_ONLY;
 }
 

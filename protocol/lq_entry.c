@@ -39,7 +39,7 @@ static const char *fields_of(uint8_t type)
     case LQ_COMMAND_ORIGIN_OPEN:
     case LQ_COMMAND_ORIGIN_CLOSE:
         return "i";
-    case LQ_COMMAND_LOOK:
+    case LQ_COMMAND_WHO:
         return "xk";
     case LQ_COMMAND_EXTEND_ONLY:
         return "Ltnk";

@@ -81,7 +81,7 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 
 #define LQ_SNAPSHOT_VERSION_MAX  2
 #define LQ_SNAPSHOT_RESERVED_LEN 6U
-#define LQ_SNAPSHOT_HEADER       36 /* size in bytes */
+#define LQ_SNAPSHOT_HEADER_LEN   36 /* size in bytes */
 /* From this feature level on, the header is followed by a record that identifies the cluster
  * instance. */
 #define LQ_SNAPSHOT_INSTANCE_LEVEL 3

@@ -5,7 +5,7 @@
 #define LQ_LOG_RATE_LIMIT_H
 
 #include "lq_caller_name.h"
-#include "lq_history.h"
+#include "lq_event_history.h"
 
 #include <stdint.h>
 #include <uv.h>

@@ -1,5 +1,5 @@
 /* The server: a single libuv event loop that does the I/O for the hub, which holds all client
- * sessions (lq_hub.h). Each iteration reads from all ready connections, runs the hub once, and
+ * sessions (lq_session_hub.h). Each iteration reads from all ready connections, runs the hub once, and
  * writes once to each connection that has responses. */
 #ifndef LQ_SERVER_H
 #define LQ_SERVER_H

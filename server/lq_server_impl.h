@@ -4,7 +4,6 @@
 
 #include "lq_clock_drift.h"
 #include "lq_handshaker.h"
-#include "lq_hub.h"
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_log_rate_limit.h"
@@ -12,6 +11,7 @@
 #include "lq_node.h"
 #include "lq_sd_notify.h"
 #include "lq_server.h"
+#include "lq_session_hub.h"
 #include "lq_stream.h"
 #include "lq_token_reserve.h"
 

@@ -132,7 +132,7 @@ void lq_token_reserve_refill(struct lq_token_reserve *reserve, struct lq_backend
                              uint64_t now_ms)
 {
     uint64_t promised = lq_local_tokens(backend);
-    uint64_t last = lq_tokens_ahead(reserve->durable.last, promised, reserve->step);
+    uint64_t last = lq_tokens_next_bound(reserve->durable.last, promised, reserve->step);
     if (last == reserve->durable.last) {
         return;
     }

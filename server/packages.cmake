@@ -27,7 +27,7 @@ add_library(lq_libraft INTERFACE)
 if(LOQUET_RAFT_PREFIX)
     if(NOT EXISTS ${LOQUET_RAFT_PREFIX}/lib/libraft.a)
         message(FATAL_ERROR "LOQUET_RAFT_PREFIX is set, but ${LOQUET_RAFT_PREFIX}/lib/libraft.a does not exist. "
-                            "Run tests/sim/raft_assertions.sh ${LOQUET_RAFT_PREFIX}")
+                            "Run tests/sim/build_raft_with_assertions.sh ${LOQUET_RAFT_PREFIX}")
     endif()
     target_include_directories(lq_libraft SYSTEM INTERFACE ${LOQUET_RAFT_PREFIX}/include)
     target_link_libraries(lq_libraft INTERFACE ${LOQUET_RAFT_PREFIX}/lib/libraft.a)

@@ -112,7 +112,7 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
     if (lq_driver_set_endpoints(&client->driver, options->endpoints, ret_why) != LOQUET_ALIVE) {
         return false;
     }
-    lq_cluster_set_name(&client->driver.cluster, options->name);
+    lq_server_set_use_name(&client->driver.cluster, options->name);
     code = lq_client_start_thread(&client->worker, lq_worker_main, client);
     if (code != 0) {
         set_why(ret_why, "cannot create a thread");
@@ -126,7 +126,7 @@ struct loquet_client *lq_client_open(const struct loquet_options *options,
     struct loquet_client *client = make();
     struct loquet_why unused;
 
-    lq_cluster_set_tls(&client->driver.cluster, tls);
+    lq_server_set_use_tls(&client->driver.cluster, tls);
     if (!set_up(client, options, ret_why == NULL ? &unused : ret_why)) {
         lq_driver_done(&client->driver);
         free_client(client);
@@ -183,7 +183,7 @@ static void shut(struct loquet_client *client)
     client->closing = true;
     client->close_by_ms = now_ms + LQ_CLOSE_MS;
     lq_ticket_stop_all_renewals(client);
-    lq_core_shut(client->driver.cluster.core, now_ms);
+    lq_core_shutdown(client->driver.cluster.core, now_ms);
     lq_client_iterate(client);
     lq_client_wake_worker(client);
 }
@@ -242,8 +242,8 @@ static bool is_late(struct loquet_client *client, const struct lq_request_params
     lq_core_release_grant(client->driver.cluster.core, acquire, outcome->token, now_ms);
     lq_client_iterate(client);
     outcome->result = LOQUET_INDETERMINATE;
-    outcome->why = LQ_WHY_LATE;
-    lq_cluster_explain(&client->driver.cluster, outcome, ret_why);
+    outcome->why = LQ_WHY_LATE_GRANT;
+    lq_server_set_explain(&client->driver.cluster, outcome, ret_why);
     return true;
 }
 
@@ -262,7 +262,7 @@ static enum loquet_result acquire(struct loquet_client *client, struct lq_reques
                                   const struct lq_call_context *call,
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
-    uint32_t limit_ms = params->wait_ms == 0 ? LQ_TRANSPORT_MS : params->wait_ms;
+    uint32_t limit_ms = params->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : params->wait_ms;
     uint64_t deadline_ms = lq_time_now_ms() + limit_ms;
     struct lq_operation_outcome outcome;
     enum loquet_result result;
@@ -357,7 +357,7 @@ enum loquet_result loquet_ping(struct loquet_client *client, uint64_t *ret_round
                                struct loquet_why *ret_why)
 {
     struct lq_request_params params = {.goal = LQ_GOAL_PING,
-                                       .deadline_ms = lq_time_now_ms() + LQ_TRANSPORT_MS};
+                                       .deadline_ms = lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS};
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     struct lq_operation_outcome outcome = {.result = LOQUET_ALIVE};
     uint64_t began_us = 0;

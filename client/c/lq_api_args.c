@@ -3,7 +3,7 @@
 #include "lq_client_limits.h"
 #include "lq_key.h"
 #include "lq_limits.h"
-#include "lq_tls_policy.h"
+#include "lq_tls_backoff.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -117,8 +117,8 @@ struct lq_request_params lq_api_args_who(const char *key, size_t key_len, uint32
                                       .key_len = len_of(key, key_len),
                                       .index = index > UINT16_MAX ? UINT16_MAX : (uint16_t)index,
                                       .holder = holder,
-                                      .deadline_ms = now_ms + LQ_TRANSPORT_MS,
-                                      .redial_until_ms = now_ms + LQ_TRANSPORT_MS};
+                                      .deadline_ms = now_ms + LQ_REQUEST_TIMEOUT_MS,
+                                      .redial_until_ms = now_ms + LQ_REQUEST_TIMEOUT_MS};
 }
 
 enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why)

@@ -281,7 +281,7 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request
     (void)pthread_cond_destroy(&caller.outcome_came);
     lq_client_leave(client);
     *ret_outcome = caller.outcome;
-    lq_cluster_explain(&client->driver.cluster, ret_outcome, ret_why);
+    lq_server_set_explain(&client->driver.cluster, ret_outcome, ret_why);
     return call != NULL && call->is_legacy ? ret_outcome->result : lq_api_args_result(ret_outcome);
 }
 
@@ -308,7 +308,7 @@ void loquet_cancel_fire(struct loquet_cancel *cancel)
     cancel->fired = true;
     for (struct lq_list *at = cancel->callers.next; at != &cancel->callers; at = at->next) {
         struct lq_caller *caller = LQ_CONTAINER(at, struct lq_caller, in_cancel);
-        lq_core_give_up(client->driver.cluster.core, caller->request, now_ms);
+        lq_core_cancel(client->driver.cluster.core, caller->request, now_ms);
     }
     lq_client_iterate(client);
     lq_client_unlock(client);

@@ -30,7 +30,7 @@ struct lq_client_tls_calls {
     /* Frees a session without sending anything, since after a fork the connection may belong to
      * another process. */
     void (*end)(struct lq_client_tls_session *session);
-    /* Writes the error message for LQ_WHY_UNTRUSTED or LQ_WHY_ALERT. */
+    /* Writes the error message for LQ_WHY_UNTRUSTED or LQ_WHY_TLS_ALERT. */
     void (*explain)(const struct lq_client_tls *tls, const struct lq_operation_outcome *outcome,
                     const char *where, char *ret_text, size_t cap);
     void (*close)(struct lq_client_tls *tls);

@@ -2,7 +2,7 @@
 
 #include "lq_frame.h"
 #include "lq_printable.h"
-#include "lq_tls_policy.h"
+#include "lq_tls_backoff.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -56,13 +56,13 @@ static const char *tls_text(enum lq_why why)
 static const char *fixed_text(const struct lq_operation_outcome *outcome)
 {
     switch ((int)outcome->why) {
-    case LQ_WHY_LATE:
+    case LQ_WHY_LATE_GRANT:
         return "the grant came too late and was released";
     case LQ_WHY_LEASE_OVER:
         return "the lease expired before the grant could be confirmed";
-    case LQ_WHY_GIVEN_UP:
+    case LQ_WHY_CANCELED:
         return "the request was canceled";
-    case LQ_WHY_SHUT:
+    case LQ_WHY_CLIENT_CLOSING:
         return "the client is being closed";
     case LQ_WHY_HELD:
         return outcome->may_lack_leader
@@ -73,11 +73,11 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
                    ? "this token does not hold the lock any more: either its lease expired, or the "
                      "first request released it and the response was lost"
                    : "this token does not hold the lock: it was released, or its lease expired";
-    case LQ_WHY_STRAY:
+    case LQ_WHY_STRAY_RENEWAL:
         return "an unanswered renewal may still arrive and shorten the lease";
     case LQ_WHY_RANGE:
         return "the requested lease exceeds the servers' max_lease setting";
-    case LQ_WHY_LEVEL:
+    case LQ_WHY_FEATURE_LEVEL:
         return "the request needs a higher feature level: upgrade all servers, then run 'loquet "
                "cluster raise'";
     default:
@@ -106,8 +106,8 @@ static bool describe_connection(const struct lq_operation_outcome *outcome, cons
         (void)snprintf(ret_text, cap, "%.200s does not speak the protocol (is it a Loquet server?)",
                        where);
         return true;
-    case LQ_WHY_SILENT:
-    case LQ_WHY_SLOW:
+    case LQ_WHY_PING_TIMEOUT:
+    case LQ_WHY_RESPONSE_TIMEOUT:
         (void)snprintf(ret_text, cap, "no answer from %.200s", where);
         return true;
     case LQ_WHY_NOT_SENT:
@@ -153,7 +153,7 @@ static void describe_server(const struct lq_operation_outcome *outcome, const ch
                        "than this client)",
                        where, outcome->code);
         break;
-    case LQ_WHY_OLD:
+    case LQ_WHY_SERVER_TOO_OLD:
         (void)snprintf(ret_text, cap, "%.100s is too old for this request: upgrade the server",
                        where);
         break;
@@ -195,8 +195,8 @@ bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
     case LQ_WHY_GARBAGE:
     case LQ_WHY_UNSOLICITED:
     case LQ_WHY_ERROR_FRAME:
-    case LQ_WHY_SILENT:
-    case LQ_WHY_SLOW:
+    case LQ_WHY_PING_TIMEOUT:
+    case LQ_WHY_RESPONSE_TIMEOUT:
     case LQ_WHY_NOT_SENT:
     case LQ_WHY_NO_LEADER:
     case LQ_WHY_STOPPING:
@@ -204,24 +204,24 @@ bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
     case LQ_WHY_TWO_INSTANCES:
     case LQ_WHY_REFUSED:
     case LQ_WHY_UNTRUSTED:
-    case LQ_WHY_ALERT:
+    case LQ_WHY_TLS_ALERT:
     case LQ_WHY_NO_TLS:
     case LQ_WHY_NEEDS_TLS:
     case LQ_WHY_CERT_WITHDRAWN:
         return true;
     case LQ_WHY_NOTHING:
     case LQ_WHY_NO_PERMISSION:
-    case LQ_WHY_LATE:
+    case LQ_WHY_LATE_GRANT:
     case LQ_WHY_LEASE_OVER:
-    case LQ_WHY_GIVEN_UP:
-    case LQ_WHY_SHUT:
+    case LQ_WHY_CANCELED:
+    case LQ_WHY_CLIENT_CLOSING:
     case LQ_WHY_HELD:
     case LQ_WHY_FULL:
     case LQ_WHY_NOT_HELD:
     case LQ_WHY_RANGE:
-    case LQ_WHY_LEVEL:
-    case LQ_WHY_OLD:
-    case LQ_WHY_STRAY:
+    case LQ_WHY_FEATURE_LEVEL:
+    case LQ_WHY_SERVER_TOO_OLD:
+    case LQ_WHY_STRAY_RENEWAL:
         return false;
     }
     return false;

@@ -71,12 +71,13 @@ static void keep(struct lq_lock_state *state, struct lq_core *core)
     struct lq_request_params lock = lq_lock_state_params(state, LQ_GOAL_RENEW, 0);
 
     state->kept = true;
-    lq_core_keep(core, &state->lease, &lock, &state->known);
+    lq_core_start_auto_renewal(core, &state->lease, &lock, &state->known);
     lq_core_cap_lease(core, &state->lease,
                       lq_renewal_plan_kill_ms(state->renewing_ms, state->cap_ms));
 }
 
-bool lq_lock_state_keep(struct lq_lock_state *state, struct lq_core *core, uint64_t now_ms)
+bool lq_lock_state_start_auto_renew(struct lq_lock_state *state, struct lq_core *core,
+                                    uint64_t now_ms)
 {
     if (state->kept || !lq_lock_state_is_certain(state, now_ms)) {
         return false;
@@ -85,12 +86,12 @@ bool lq_lock_state_keep(struct lq_lock_state *state, struct lq_core *core, uint6
     return true;
 }
 
-void lq_lock_state_unkeep(struct lq_lock_state *state, struct lq_core *core)
+void lq_lock_state_stop_auto_renew(struct lq_lock_state *state, struct lq_core *core)
 {
     if (state->kept) {
         state->kept = false;
         state->known.ends_ms = state->lease.plan.ends_ms;
-        lq_core_unkeep(core, &state->lease);
+        lq_core_stop_auto_renewal(core, &state->lease);
         record_automatic_strays(state);
     }
 }
@@ -133,7 +134,7 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
     }
     if (state->unanswered_ms < lease_ms || (is_bare && outcome->n_stray > 0)) {
         outcome->result = LOQUET_INDETERMINATE;
-        outcome->why = LQ_WHY_STRAY;
+        outcome->why = LQ_WHY_STRAY_RENEWAL;
     }
     /* A successful renewal shows that the lock is still held, unless a server has reported
      * it lost. */
@@ -174,7 +175,7 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
         return; /* the renewal changed nothing */
     }
     /* also records an automatic renewal that is still unanswered */
-    lq_lock_state_unkeep(state, core);
+    lq_lock_state_stop_auto_renew(state, core);
     if (outcome->result == LOQUET_RENEWED) {
         renewed(state, lease_ms, outcome);
     } else if (outcome->result == LOQUET_NOT_HELD) {
@@ -191,7 +192,7 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
 
 void lq_lock_state_begin_release(struct lq_lock_state *state, struct lq_core *core)
 {
-    lq_lock_state_unkeep(state, core);
+    lq_lock_state_stop_auto_renew(state, core);
     state->n_releasing++;
 }
 

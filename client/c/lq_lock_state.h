@@ -49,10 +49,11 @@ void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,
 
 /* Starts automatic renewal. Returns false if it is already running, or if the lock is being
  * released or is not held. */
-bool lq_lock_state_keep(struct lq_lock_state *state, struct lq_core *core, uint64_t now_ms);
+bool lq_lock_state_start_auto_renew(struct lq_lock_state *state, struct lq_core *core,
+                                    uint64_t now_ms);
 
 /* Stops automatic renewal. Does nothing if it is not running. */
-void lq_lock_state_unkeep(struct lq_lock_state *state, struct lq_core *core);
+void lq_lock_state_stop_auto_renew(struct lq_lock_state *state, struct lq_core *core);
 
 /* Records that an auto-renewed lock was lost. */
 void lq_lock_state_lose(struct lq_lock_state *state, enum loquet_loss loss);

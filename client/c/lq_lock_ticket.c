@@ -54,14 +54,14 @@ void lq_ticket_stop_all_renewals(struct loquet_client *client)
 
     for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
         struct loquet_ticket *ticket = LQ_CONTAINER(at, struct loquet_ticket, in_client);
-        lq_lock_state_unkeep(&ticket->lock_state, core_of(ticket));
+        lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
         lq_list_remove(&ticket->in_lost);
     }
 }
 
 void lq_ticket_detach(struct loquet_ticket *ticket)
 {
-    lq_lock_state_unkeep(&ticket->lock_state, core_of(ticket));
+    lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
     lq_list_remove(&ticket->in_client);
     lq_list_remove(&ticket->in_lost);
     ticket->client = NULL;
@@ -77,7 +77,7 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
     }
     lq_client_lock(client);
     kept = !client->closing &&
-           lq_lock_state_keep(&ticket->lock_state, core_of(ticket), lq_time_now_ms());
+           lq_lock_state_start_auto_renew(&ticket->lock_state, core_of(ticket), lq_time_now_ms());
     if (kept) {
         lq_list_remove(&ticket->in_lost);
         ticket->on_lost = on_lost;
@@ -104,7 +104,7 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
     lq_client_lock(client);
     lq_list_remove(&ticket->in_lost);
     params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
-                                  lq_time_now_ms() + LQ_TRANSPORT_MS);
+                                  lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
     result = lq_client_run(client, &params, &call, &outcome, ret_why);
     lq_client_unlock(client);
     return result;
@@ -123,7 +123,7 @@ static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
     }
     lq_client_lock(client);
     params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RENEW,
-                                  lq_time_now_ms() + LQ_TRANSPORT_MS);
+                                  lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
     if (lease_ms > 0) {
         params.lease_ms = lease_ms;
     }
@@ -183,7 +183,7 @@ void loquet_ticket_free(struct loquet_ticket *ticket)
     client = ticket->client;
     if (client != NULL && !lq_client_is_inherited(client)) {
         lq_client_lock(client);
-        lq_lock_state_unkeep(&ticket->lock_state, core_of(ticket));
+        lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
         lq_list_remove(&ticket->in_lost);
         lq_client_enter(client);
         while (client->in_callback == ticket) { /* the callback may still be using the ticket */

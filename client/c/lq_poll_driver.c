@@ -30,7 +30,7 @@ struct lq_driver_link {
 void lq_driver_init(struct lq_driver *driver)
 {
     memset(driver, 0, sizeof *driver);
-    lq_cluster_init(&driver->cluster);
+    lq_server_set_init(&driver->cluster);
 }
 
 /* ---- Links: the socket of each channel. */
@@ -97,7 +97,7 @@ void lq_driver_drop(struct lq_driver *driver)
 void lq_driver_done(struct lq_driver *driver)
 {
     lq_driver_drop(driver);
-    lq_cluster_done(&driver->cluster);
+    lq_server_set_done(&driver->cluster);
     lq_free(driver->links);
     lq_free(driver->pollfds);
     driver->links = NULL;
@@ -127,7 +127,7 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
 struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
                                       struct loquet_why *ret_why)
 {
-    return lq_cluster_submit(&driver->cluster, params, lq_time_now_ms(), ret_why);
+    return lq_server_set_submit(&driver->cluster, params, lq_time_now_ms(), ret_why);
 }
 
 bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_outcome)
@@ -225,7 +225,7 @@ static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints)
 {
     /* If the addresses changed, this aborts all dials, and the next iteration restarts them. */
-    lq_cluster_set(&driver->cluster, endpoints);
+    lq_server_set_endpoints(&driver->cluster, endpoints);
 }
 
 /* Performs one dial or write for the core, and returns false if there is none to perform. A loop

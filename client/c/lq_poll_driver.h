@@ -31,7 +31,7 @@ struct lq_watch {
 };
 
 struct lq_driver {
-    struct lq_cluster cluster;
+    struct lq_server_set cluster;
     struct lq_driver_link **links;
     size_t n_links, cap_links;
     const struct lq_watch *watch; /* NULL unless an external event loop watches the sockets */
@@ -62,7 +62,7 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
  * again. */
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
 
-/* Validates and starts a request. See lq_cluster_submit. */
+/* Validates and starts a request. See lq_server_set_submit. */
 struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
                                       struct loquet_why *ret_why);
 

@@ -18,12 +18,12 @@ static uint64_t random_u64(void)
     return value;
 }
 
-void lq_cluster_init(struct lq_cluster *cluster)
+void lq_server_set_init(struct lq_server_set *cluster)
 {
     memset(cluster, 0, sizeof *cluster);
 }
 
-void lq_cluster_done(struct lq_cluster *cluster)
+void lq_server_set_done(struct lq_server_set *cluster)
 {
     lq_core_free(cluster->core);
     lq_client_tls_close(cluster->tls);
@@ -31,7 +31,7 @@ void lq_cluster_done(struct lq_cluster *cluster)
     cluster->tls = NULL;
 }
 
-void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpoints)
+void lq_server_set_endpoints(struct lq_server_set *cluster, const struct lq_endpoints *endpoints)
 {
     if (cluster->core != NULL && lq_endpoints_are_same(&cluster->endpoints, endpoints)) {
         return;
@@ -47,13 +47,13 @@ void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpo
     }
 }
 
-void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_client_tls *tls)
+void lq_server_set_use_tls(struct lq_server_set *cluster, struct lq_client_tls *tls)
 {
     LQ_CHECK(cluster->tls == NULL);
     cluster->tls = tls;
 }
 
-void lq_cluster_set_name(struct lq_cluster *cluster, const char *name)
+void lq_server_set_use_name(struct lq_server_set *cluster, const char *name)
 {
     char host[HOST_NAME_MAX + 1] = "", text[1024];
 
@@ -70,8 +70,9 @@ void lq_cluster_set_name(struct lq_cluster *cluster, const char *name)
     lq_core_set_name(cluster->core, text);
 }
 
-struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_request_params *params,
-                                       uint64_t now_ms, struct loquet_why *ret_why)
+struct lq_operation *lq_server_set_submit(struct lq_server_set *cluster,
+                                          struct lq_request_params *params, uint64_t now_ms,
+                                          struct loquet_why *ret_why)
 {
     const char *problem = lq_api_args_validate(params);
 
@@ -102,7 +103,7 @@ static void explain(const struct lq_client_tls *tls, const struct lq_operation_o
 {
     const char *where = why->endpoint[0] != '\0' ? why->endpoint : "a server";
 
-    if (tls != NULL && (outcome->why == LQ_WHY_UNTRUSTED || outcome->why == LQ_WHY_ALERT)) {
+    if (tls != NULL && (outcome->why == LQ_WHY_UNTRUSTED || outcome->why == LQ_WHY_TLS_ALERT)) {
         tls->calls->explain(tls, outcome, where, why->text, sizeof why->text);
     } else if (tls != NULL && outcome->why == LQ_WHY_NO_PERMISSION) {
         lq_error_text_denied(&outcome->denied, tls->name, why->text, sizeof why->text);
@@ -125,8 +126,8 @@ static void explain_conflict(const struct lq_endpoints *endpoints,
     lq_error_text_conflict(conflict, names[0], names[1], why->text, sizeof why->text);
 }
 
-void lq_cluster_explain(const struct lq_cluster *cluster,
-                        const struct lq_operation_outcome *outcome, struct loquet_why *ret_why)
+void lq_server_set_explain(const struct lq_server_set *cluster,
+                           const struct lq_operation_outcome *outcome, struct loquet_why *ret_why)
 {
     const struct lq_endpoints *endpoints = &cluster->endpoints;
 

@@ -7,38 +7,39 @@
 #include "lq_core.h"
 #include "lq_endpoints.h"
 
-struct lq_cluster {
+struct lq_server_set {
     struct lq_core *core;      /* NULL until endpoints are set */
     struct lq_client_tls *tls; /* NULL for plaintext connections */
     struct lq_endpoints endpoints;
 };
 
 /* Initializes the struct without endpoints or a core. */
-void lq_cluster_init(struct lq_cluster *cluster);
+void lq_server_set_init(struct lq_server_set *cluster);
 
 /* Frees the core and the TLS configuration. The core's channels must be closed. */
-void lq_cluster_done(struct lq_cluster *cluster);
+void lq_server_set_done(struct lq_server_set *cluster);
 
 /* Sets the resolved endpoints, and either creates the core or updates its addresses. Does nothing
  * if the addresses are unchanged. */
-void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpoints);
+void lq_server_set_endpoints(struct lq_server_set *cluster, const struct lq_endpoints *endpoints);
 
 /* Sets the TLS configuration for all connections, or NULL for plaintext, and takes ownership of it.
  * Call this at most once, before the first request. */
-void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_client_tls *tls);
+void lq_server_set_use_tls(struct lq_server_set *cluster, struct lq_client_tls *tls);
 
 /* Sets the name that the client sends to servers. NULL selects "HOST/PID PROGRAM", and "" sends no
  * name. The endpoints must already be set. */
-void lq_cluster_set_name(struct lq_cluster *cluster, const char *name);
+void lq_server_set_use_name(struct lq_server_set *cluster, const char *name);
 
 /* Validates and starts a request. If a parameter is invalid, returns NULL and fills
  * in `ret_why`. */
-struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_request_params *params,
-                                       uint64_t now_ms, struct loquet_why *ret_why);
+struct lq_operation *lq_server_set_submit(struct lq_server_set *cluster,
+                                          struct lq_request_params *params, uint64_t now_ms,
+                                          struct loquet_why *ret_why);
 
 /* Fills in `ret_why` with the outcome's error message, which is "" on success, and with the
  * endpoint involved. */
-void lq_cluster_explain(const struct lq_cluster *cluster,
-                        const struct lq_operation_outcome *outcome, struct loquet_why *ret_why);
+void lq_server_set_explain(const struct lq_server_set *cluster,
+                           const struct lq_operation_outcome *outcome, struct loquet_why *ret_why);
 
 #endif

@@ -102,7 +102,7 @@ void lq_socket_receive(struct lq_core *core, struct lq_channel *channel, int fd)
     ssize_t n;
 
     for (int i = 0; i < LQ_READS_PER_ITERATION && lq_core_is_open(channel); i++) {
-        uint8_t *space = lq_core_space(core, channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, channel, &cap);
         n = recv(fd, space, cap, 0);
         if (n > 0) {
             lq_core_received(core, channel, (size_t)n, lq_time_now_ms());

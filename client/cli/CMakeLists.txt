@@ -2,7 +2,7 @@
 # socket or terminal is built as a separate library, so that unit tests can link it.
 add_library(lq_cli_core STATIC
     lq_latency_histogram.c lq_number.c
-    admin/lq_health.c admin/lq_init_plan.c admin/lq_locks_json.c admin/lq_query.c admin/lq_security_report.c
+    admin/lq_health.c admin/lq_init_preflight.c admin/lq_locks_json.c admin/lq_query.c admin/lq_security_report.c
     admin/lq_status_json.c
     backup/lq_backup_verify.c
     output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_lock_tables.c output/lq_loss_reason.c
@@ -12,9 +12,9 @@ target_include_directories(lq_cli_core PUBLIC . admin backup output run)
 target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSON PRIVATE lq_unistring PkgConfig::LZ4 PkgConfig::XXHASH)
 
 add_executable(loquet
-    lq_args.c lq_blocking_request.c lq_cli_tls.c lq_client_name.c lq_conf_file.c lq_exit.c lq_fence.c lq_flags.c
+    lq_args.c lq_blocking_request.c lq_cli_tls.c lq_client_name.c lq_conf_file.c lq_exit.c lq_fence_file.c lq_flags.c
     lq_help.c lq_server_addresses.c lq_settings.c lq_signals.c lq_single_request.c main.c
-    admin/lq_http.c admin/lq_member_change.c admin/lq_node_selector.c admin/lq_server_nonce.c admin/lq_status_poll.c
+    admin/lq_http.c admin/lq_member_change.c admin/lq_node_selector.c admin/lq_admin_port_match.c admin/lq_status_poll.c
     backup/lq_download.c backup/lq_retention.c backup/lq_temp_file.c
     commands/cmd_acquire.c commands/cmd_bench.c commands/cmd_cluster.c commands/cmd_cluster_init.c
     commands/cmd_completion.c commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_locks.c

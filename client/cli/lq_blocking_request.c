@@ -26,7 +26,7 @@ enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_drive
     if (!lq_cli_tls_open(cli, &tls)) {
         return LQ_EXIT_USAGE;
     }
-    lq_cluster_set_tls(&driver->cluster, tls);
+    lq_server_set_use_tls(&driver->cluster, tls);
     if ((cli->command->options & LQ_CLI_NAME) != 0) {
         lq_client_name_get(cli, name, sizeof name);
         lq_core_set_name(driver->cluster.core, name);
@@ -48,7 +48,7 @@ static void note_connect_failure(const struct lq_cli *cli, const struct lq_drive
     }
     lq_core_last_error(request, &trouble);
     if (trouble.why == LQ_WHY_DIAL) {
-        lq_cluster_explain(&driver->cluster, &trouble, &why);
+        lq_server_set_explain(&driver->cluster, &trouble, &why);
         lq_out_note(cli, "loquet: %s; retrying until the wait times out", why.text);
         *noted = true;
     }
@@ -88,8 +88,8 @@ static void handle_signals(struct acquisition *acquisition, struct lq_operation 
         acquisition->signal = number;
         acquisition->end_ms = now_ms + LQ_CLOSE_MS;
         if (request != NULL) {
-            lq_core_give_up_by(acquisition->driver->cluster.core, request, now_ms,
-                               now_ms + LQ_RESPONSE_MARGIN_MS);
+            lq_core_cancel_by(acquisition->driver->cluster.core, request, now_ms,
+                              now_ms + LQ_RESPONSE_MARGIN_MS);
         }
     }
 }
@@ -191,8 +191,8 @@ static bool is_retryable_unknown(const struct lq_operation_outcome *outcome)
     enum lq_why why = outcome->why;
 
     return outcome->result == LOQUET_INDETERMINATE &&
-           (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_SILENT ||
-            why == LQ_WHY_STOPPING || why == LQ_WHY_LATE || why == LQ_WHY_LEASE_OVER);
+           (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_PING_TIMEOUT ||
+            why == LQ_WHY_STOPPING || why == LQ_WHY_LATE_GRANT || why == LQ_WHY_LEASE_OVER);
 }
 
 /* Returns true if the request had no effect and is worth retrying. Either the server is shutting
@@ -235,7 +235,7 @@ static struct lq_operation_outcome acquire_with_retries(struct acquisition *acqu
 {
     const struct lq_cli *cli = acquisition->cli;
     uint64_t now_ms = lq_time_now_ms();
-    uint64_t by_ms = now_ms + (cli->wait_ms == 0 ? LQ_TRANSPORT_MS : cli->wait_ms);
+    uint64_t by_ms = now_ms + (cli->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : cli->wait_ms);
     struct lq_operation_outcome outcome, unknown = {.result = LOQUET_TIMEOUT};
     uint64_t pause_ms = 0;
     bool again = true;
@@ -314,7 +314,7 @@ enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *dri
             /* An unanswered renewal may still reach a server and shorten the lease. The script that
              * receives the token could not know about this risk, so do not report success. */
             outcome.result = LOQUET_INDETERMINATE;
-            outcome.why = LQ_WHY_STRAY;
+            outcome.why = LQ_WHY_STRAY_RENEWAL;
         } else if (acquisition.signal == 0) {
             return LQ_EXIT_OK;
         }

@@ -83,12 +83,12 @@ enum lq_cli_option_set {
     LQ_CLI_LEASE = 8,
     LQ_CLI_ADMIN = 16, /* --admin */
     LQ_CLI_NO_WAIT = 32,
-    LQ_CLI_RUN = 64,     /* --no-renew, --on-lost, --keep-at-least */
-    LQ_CLI_CONFIG = 128, /* --config, --no-json, --cert, --key, --ca; for network commands */
-    LQ_CLI_BENCH = 256,  /* --seconds, --connections, --key-prefix */
-    LQ_CLI_SHARE = 512,  /* --limit, --quiet */
-    LQ_CLI_NAME = 1024,  /* --name */
-    LQ_CLI_LOCKS = 2048, /* --waiting, --sort, --after, --all */
+    LQ_CLI_RUN = 64,          /* --no-renew, --on-lost, --keep-at-least */
+    LQ_CLI_CONFIG = 128,      /* --config, --no-json, --cert, --key, --ca; for network commands */
+    LQ_CLI_BENCH = 256,       /* --seconds, --connections, --key-prefix */
+    LQ_CLI_LIMIT_QUIET = 512, /* --limit, --quiet */
+    LQ_CLI_NAME = 1024,       /* --name */
+    LQ_CLI_LOCKS = 2048,      /* --waiting, --sort, --after, --all */
     LQ_CLI_ROWS = 4096,
     LQ_CLI_OFFSET = 8192,
     LQ_CLI_TOP = 16384,   /* --interval, --count */
@@ -97,7 +97,7 @@ enum lq_cli_option_set {
     LQ_CLI_KEEP = 131072,
     LQ_CLI_STATE = 262144,
     LQ_CLI_QUARANTINE = 524288,
-    LQ_CLI_END = 1048576, /* --force */
+    LQ_CLI_END_QUARANTINE = 1048576, /* --force */
 };
 
 struct lq_cli_command {

@@ -97,7 +97,7 @@ static void on_handshake_event(const SSL *ssl, int where, int value)
         handshake->why = LQ_WHY_UNTRUSTED;
         handshake->code = (int)verdict;
     } else if (where == SSL_CB_READ_ALERT && is_refusal(value & 0xFF)) {
-        handshake->why = LQ_WHY_ALERT;
+        handshake->why = LQ_WHY_TLS_ALERT;
         handshake->code = value & 0xFF;
     } else if (!handshake->is_complete &&
                ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER) {
@@ -156,7 +156,7 @@ void lq_cli_tls_explain(const struct lq_handshake *handshake, char *ret_text, si
     struct lq_operation_outcome outcome = {
         .result = LOQUET_CLOSED, .why = handshake->why, .code = handshake->code};
 
-    if (outcome.why == LQ_WHY_UNTRUSTED || outcome.why == LQ_WHY_ALERT) {
+    if (outcome.why == LQ_WHY_UNTRUSTED || outcome.why == LQ_WHY_TLS_ALERT) {
         process_tls->calls->explain(process_tls, &outcome, "the server", ret_text, cap);
     } else {
         lq_error_text(&outcome, "the server", ret_text, cap);

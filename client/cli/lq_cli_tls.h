@@ -1,6 +1,6 @@
 /* TLS configuration of the command line. The client library loads the certificates. This module
  * applies the library's verification rules to the connections made outside the library, by libcurl
- * and by lq_server_nonce.h. */
+ * and by lq_admin_port_match.h. */
 #ifndef LQ_CLI_TLS_H
 #define LQ_CLI_TLS_H
 

@@ -191,7 +191,7 @@ static const char *parse_sort(struct lq_cli *cli, const char *value)
 static const char *parse_after(struct lq_cli *cli, const char *value)
 {
     cli->after = value[0] == '\0' ? NULL : value;
-    return strlen(value) <= LQ_LOCKS_JSON_NEXT_MAX
+    return strlen(value) <= LQ_LOCKS_JSON_CURSOR_MAX
                ? NULL
                : "expected the cursor printed by the previous page";
 }
@@ -338,8 +338,8 @@ const struct lq_cli_option lq_cli_options[] = {
     {"shared", NULL,
      "take the read side of a read-write lock, together with all other --shared holders",
      LQ_CLI_SHARED, parse_shared},
-    {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)", LQ_CLI_SHARE,
-     parse_limit},
+    {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)",
+     LQ_CLI_LIMIT_QUIET, parse_limit},
     {"keep-at-least", "TIME",
      "hold the lock for at least this long after the grant, even if the command exits sooner",
      LQ_CLI_RUN, parse_keep},
@@ -373,7 +373,7 @@ const struct lq_cli_option lq_cli_options[] = {
     {"force", NULL,
      "end-quarantine: proceed even if another cluster responds, and never probe the former members "
      "again",
-     LQ_CLI_END, parse_force},
+     LQ_CLI_END_QUARANTINE, parse_force},
     {"state", "FILE", "file that stores the highest token seen; created if missing", LQ_CLI_STATE,
      parse_state},
     {"keep", "N", "save a timestamped file in a directory and keep the newest N", LQ_CLI_KEEP,
@@ -407,7 +407,7 @@ const struct lq_cli_option lq_cli_options[] = {
      "read this configuration file (default: LOQUET_CONFIG, then the user and system files)",
      LQ_CLI_CONFIG, parse_config},
     {"json", NULL, "print one JSON object instead of text", LQ_CLI_COMMON, parse_json},
-    {"quiet", NULL, "print nothing if the lock is held; rely on the exit code", LQ_CLI_SHARE,
+    {"quiet", NULL, "print nothing if the lock is held; rely on the exit code", LQ_CLI_LIMIT_QUIET,
      parse_quiet},
     {"no-json", NULL, "print text even if the configuration enables JSON", LQ_CLI_CONFIG,
      parse_no_json},

@@ -303,7 +303,8 @@ static bool prepare(struct settings *settings, struct file *file)
             return false;
         }
     }
-    if (found == LQ_CONF_LARGE) { /* an oversized number: pass an empty value, which is rejected */
+    if (found ==
+        LQ_CONF_TOO_LARGE) { /* an oversized number: pass an empty value, which is rejected */
         value.name = conf.name;
         set_origin(&value, file, conf.line);
         return parse_value(settings, file, &value);

@@ -70,7 +70,7 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
     if (result == LOQUET_NOT_HELD) {
         return report_not_held(cli);
     }
-    if (response->outcome.why == LQ_WHY_STRAY) {
+    if (response->outcome.why == LQ_WHY_STRAY_RENEWAL) {
         return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
                            "'%s' was renewed, but its expiry time is unknown: an unacknowledged "
                            "copy of this renewal may still arrive and override a later, longer one",
@@ -109,7 +109,7 @@ bool lq_single_request_send(struct lq_driver *driver, struct lq_request_params *
         return false;
     }
     ret_response->round_trip_us = lq_time_now_us() - began_us;
-    lq_cluster_explain(&driver->cluster, &ret_response->outcome, &ret_response->why);
+    lq_server_set_explain(&driver->cluster, &ret_response->outcome, &ret_response->why);
     return true;
 }
 
@@ -136,7 +136,7 @@ static bool run(struct lq_driver *driver, enum lq_goal goal, const struct lq_hel
 {
     int n = goal == LQ_GOAL_PING ? 2 : 1;
     struct lq_request_params params =
-        lq_blocking_params(goal, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
+        lq_blocking_params(goal, held, lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
     bool is_sent = true;
 
     ret_response->outcome.result = LOQUET_ALIVE;

@@ -14,7 +14,7 @@
 #define ADMIN     (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_ADMIN)
 #define INSPECTOR (SERVER | LQ_CLI_ADMIN)
 #define HOLDER    (SERVER | LQ_CLI_NAME)
-#define ACQUIRER  (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_SHARE | LQ_CLI_SHARED)
+#define ACQUIRER  (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_LIMIT_QUIET | LQ_CLI_SHARED)
 
 #define MEMBER_DETAILS                                                                             \
     "Actions:\n"                                                                                   \
@@ -210,7 +210,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "                  understands. This cannot be undone\n"
                 "\n"
                 "Pass the admin addresses of all nodes. Every action is idempotent.\n",
-     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT | LQ_CLI_QUARANTINE | LQ_CLI_END,
+     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT | LQ_CLI_QUARANTINE | LQ_CLI_END_QUARANTINE,
      .n_arguments = 1,
      .action = lq_cmd_cluster_action,
      .run = lq_cmd_cluster},

@@ -165,7 +165,7 @@ static void remember_members(struct lq_replica *replica)
 static void report_members(struct lq_replica *replica, bool was_member)
 {
     const struct lq_replay *replay = &replica->replay;
-    lq_effects_note(&replica->effects, LQ_NOTE_MEMBERS, replay->members_index, 0);
+    lq_effects_log_event(&replica->effects, LQ_NOTE_MEMBERS, replay->members_index, 0);
     if (was_member && lq_members_find(&replay->members, replica->options.node) == NULL) {
         replica->removed_ms = replica->now_ms;
     }

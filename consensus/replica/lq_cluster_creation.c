@@ -53,7 +53,7 @@ void lq_creation_forbid(struct lq_replica *replica, uint32_t node)
     if ((state == LQ_CREATION_LISTENING || state == LQ_CREATION_FORMING) &&
         !LQ_PLANTED(LQ_PLANT_FOUND_DESPITE_STATE)) {
         replica->creation.state = LQ_CREATION_FORBIDDEN;
-        lq_effects_note(&replica->effects, LQ_NOTE_CREATION_FORBIDDEN, node, 0);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_CREATION_FORBIDDEN, node, 0);
     }
 }
 

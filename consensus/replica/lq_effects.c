@@ -73,7 +73,7 @@ bool lq_effects_take(struct lq_effects *effects, struct lq_effect *ret_effect)
     return true;
 }
 
-void lq_effects_note(struct lq_effects *effects, enum lq_note note, uint64_t a, uint64_t b)
+void lq_effects_log_event(struct lq_effects *effects, enum lq_note note, uint64_t a, uint64_t b)
 {
     lq_effects_put(effects,
                    &(struct lq_effect){.kind = LQ_EFFECT_NOTE, .note = note, .a = a, .b = b});

@@ -26,6 +26,6 @@ void lq_effects_move(struct lq_effects *effects, const struct lq_effect *effect,
 bool lq_effects_take(struct lq_effects *effects, struct lq_effect *ret_effect);
 
 /* Queues an event for the I/O layer to log. */
-void lq_effects_note(struct lq_effects *effects, enum lq_note note, uint64_t a, uint64_t b);
+void lq_effects_log_event(struct lq_effects *effects, enum lq_note note, uint64_t a, uint64_t b);
 
 #endif

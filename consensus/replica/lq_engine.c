@@ -162,7 +162,7 @@ static void handle_update(struct lq_engine *engine, const struct raft_update *up
 {
     struct lq_engine_callbacks *callbacks = &engine->callbacks;
     if (update->flags & RAFT_UPDATE_STATE) {
-        lq_engine_forget_sent(engine);
+        lq_engine_reset_peers(engine);
     }
     if (update->flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR)) {
         callbacks->on_term(callbacks->context, raft_current_term(&engine->raft),

@@ -154,7 +154,7 @@ bool lq_engine_skip_timeout(struct lq_engine *engine);
 
 /* Returns whether lq_engine_skip_timeout may still help: no new leader is known, and no real
  * election (as opposed to a pre-vote) is in progress. */
-bool lq_engine_may_skip(const struct lq_engine *engine, uint32_t dead_leader);
+bool lq_engine_may_skip_timeout(const struct lq_engine *engine, uint32_t dead_leader);
 
 /* ---- Status. */
 

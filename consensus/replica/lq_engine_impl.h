@@ -71,7 +71,7 @@ struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node);
 void lq_engine_send(struct lq_engine *engine, const struct raft_message *from);
 
 /* Resets the replication state of all peers. Call this when this node's role changes. */
-void lq_engine_forget_sent(struct lq_engine *engine);
+void lq_engine_reset_peers(struct lq_engine *engine);
 
 /* Sends each peer the entries that it lacks, as far as flow control allows. Call this after each
  * raft_step. */

@@ -39,7 +39,7 @@ struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
     return &engine->peers[engine->n_peers++];
 }
 
-void lq_engine_forget_sent(struct lq_engine *engine)
+void lq_engine_reset_peers(struct lq_engine *engine)
 {
     for (size_t i = 0; i < engine->n_peers; i++) {
         struct lq_engine_peer *peer = &engine->peers[i];

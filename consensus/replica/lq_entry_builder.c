@@ -136,7 +136,7 @@ static void record_expired(struct lq_replica *replica)
     struct lq_lead *lead = &replica->lead;
     uint64_t cluster_ms = lq_replica_cluster_ms(replica);
     if (lead->expire_at_ms == 0 && lead->is_ready && replica->applied >= lead->expires_index &&
-        lq_table_next_deadline(replica->table, LQ_WHICH_ALL) <= cluster_ms) {
+        lq_table_next_deadline(replica->table, LQ_LEASES_ALL) <= cluster_ms) {
         lead->expire_at_ms = cluster_ms;
         lead->expire_after = lead->n_queued;
     }
@@ -371,7 +371,7 @@ static bool has_work(const struct lq_replica *replica)
 {
     const struct lq_lead *lead = &replica->lead;
     return !lq_list_is_empty(&lead->queue) || lead->n_controls > 0 || lead->expire_at_ms != 0 ||
-           lq_lead_is_admitting(replica) || lq_lead_is_idle_due(replica);
+           lq_lead_is_admitting(replica) || lq_lead_is_idle_entry_due(replica);
 }
 
 void lq_lead_flush(struct lq_replica *replica)
@@ -390,7 +390,7 @@ void lq_lead_flush(struct lq_replica *replica)
         }
     } while (lead->proposed != before);
     record_expired(replica);
-    lq_lead_request_dropped(replica);
+    lq_lead_request_resends(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
         lq_lead_send_outcomes(replica, &replica->peers[i]);
     }

@@ -27,7 +27,7 @@ struct lq_expiry lq_expiry_at(const struct lq_replica *replica, uint64_t time_ms
         .table = replica->table,
         .time_ms = time_ms,
         .is_exact = oldest_ms == LQ_NEVER,
-        .is_any_due = lq_table_next_deadline(replica->table, LQ_WHICH_ALL) <= time_ms,
+        .is_any_due = lq_table_next_deadline(replica->table, LQ_LEASES_ALL) <= time_ms,
         .is_any_unseen = oldest_ms != LQ_NEVER && oldest_ms + LQ_LEASE_MIN_MS <= time_ms &&
                          !LQ_PLANTED(LQ_PLANT_EXPIRE_APPLIED_ONLY)};
 }
@@ -37,7 +37,7 @@ struct lq_expiry lq_expiry_at(const struct lq_replica *replica, uint64_t time_ms
 static bool depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
-           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_LOOK;
+           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO;
 }
 
 bool lq_expiry_plan(const struct lq_expiry *expiry, const struct lq_command *command, size_t max,

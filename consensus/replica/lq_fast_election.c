@@ -70,10 +70,10 @@ void lq_fast_election_iterate(struct lq_replica *replica)
     if (!fast_election->is_active || replica->now_ms < fast_election->at_ms) {
         return;
     }
-    if (lq_engine_may_skip(replica->engine, fast_election->dead_leader) &&
+    if (lq_engine_may_skip_timeout(replica->engine, fast_election->dead_leader) &&
         lq_engine_skip_timeout(replica->engine)) {
-        lq_effects_note(&replica->effects, LQ_NOTE_FAST_ELECTION,
-                        fast_election->is_after_start ? 0 : fast_election->dead_leader, 0);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_FAST_ELECTION,
+                             fast_election->is_after_start ? 0 : fast_election->dead_leader, 0);
         lq_replica_watch_role(replica);
     }
     fast_election->at_ms = replica->now_ms + RETRY_MS + rank(replica) * RANK_DELAY_MS / 2 +

@@ -54,11 +54,11 @@ void lq_levels_logged(struct lq_replica *replica, uint64_t first)
 void lq_levels_applied(struct lq_replica *replica)
 {
     uint64_t quarantine_ms = lq_table_instance(replica->table)->quarantine_ms;
-    lq_effects_note(&replica->effects, LQ_NOTE_LEVEL, lq_table_level(replica->table),
-                    lq_table_counts(replica->table).last_token);
-    if (lq_table_level(replica->table) >= 3 && lq_levels_is_unused(replica) &&
+    lq_effects_log_event(&replica->effects, LQ_NOTE_LEVEL, lq_table_level(replica->table),
+                         lq_table_counts(replica->table).last_token);
+    if (lq_table_level(replica->table) >= 3 && lq_levels_is_cluster_unused(replica) &&
         quarantine_ms < replica->options.quarantine_ms) {
-        lq_effects_note(&replica->effects, LQ_NOTE_QUARANTINE_SHORT, quarantine_ms, 0);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_QUARANTINE_SHORT, quarantine_ms, 0);
     }
 }
 
@@ -93,7 +93,7 @@ static bool all_support(struct lq_replica *replica, uint8_t level)
 
 /* ---- Raising the level. */
 
-bool lq_levels_is_unused(const struct lq_replica *replica)
+bool lq_levels_is_cluster_unused(const struct lq_replica *replica)
 {
     struct lq_origin_state origin;
     return !lq_table_next_origin(replica->table, 0, &origin);
@@ -104,7 +104,7 @@ uint64_t lq_levels_instance(const struct lq_replica *replica)
     if (lq_table_level(replica->table) >= 3) {
         return lq_table_instance(replica->table)->id;
     }
-    return lq_levels_is_unused(replica) ? 0 : replica->options.cluster;
+    return lq_levels_is_cluster_unused(replica) ? 0 : replica->options.cluster;
 }
 
 void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us)
@@ -122,7 +122,7 @@ static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level
                                    .instance = options->cluster,
                                    .max_lease_ms = options->limits.lease_ms,
                                    .time_ms = lq_replica_cluster_ms(replica)};
-    if (lq_levels_is_unused(replica)) {
+    if (lq_levels_is_cluster_unused(replica)) {
         entry.instance =
             options->instance != 0 ? options->instance : lq_replica_random(replica, 1, UINT64_MAX);
         entry.quarantine_ms = options->quarantine_ms;
@@ -140,7 +140,7 @@ static bool append(struct lq_replica *replica, uint8_t level)
     is_accepted = lq_engine_submit(replica->engine, LQ_ENTRY_LEVEL, bytes.bytes, bytes.len);
     lq_buffer_done(&bytes);
     if (is_accepted && entry.token == 0) {
-        lq_effects_note(&replica->effects, LQ_NOTE_CLOCK, replica->levels.wall_us, 0);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_BAD_WALL_CLOCK, replica->levels.wall_us, 0);
     }
     return is_accepted;
 }
@@ -165,7 +165,7 @@ enum lq_change_result lq_replica_raise_level(struct lq_replica *replica)
 bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica)
 {
     return replica->options.level_max > 1 && lq_levels_in_log(replica) == 1 &&
-           !replica->levels.is_settled && lq_levels_is_unused(replica);
+           !replica->levels.is_settled && lq_levels_is_cluster_unused(replica);
 }
 
 /* Finds the first member that is not known to support `level`, and returns the reason. A member
@@ -221,6 +221,6 @@ void lq_levels_iterate(struct lq_replica *replica)
         }
     } else if (waited_ms >= (blocker == LQ_BLOCKER_OLD_RELEASE ? RELEASE_MS : UNKNOWN_MS)) {
         levels->is_settled = true;
-        lq_effects_note(&replica->effects, LQ_NOTE_LEVEL_KEPT, node, blocker);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_LEVEL_NOT_RAISED, node, blocker);
     }
 }

@@ -227,7 +227,7 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     return true;
 }
 
-void lq_lead_request_dropped(struct lq_replica *replica)
+void lq_lead_request_resends(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
     for (size_t i = 0; i < lead->n_cursors && lead->queue_bytes < LQ_LEADER_QUEUE_BYTES_MAX / 2;
@@ -267,17 +267,17 @@ bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_act
         replica, (struct lq_command){.type = LQ_COMMAND_QUARANTINE, .action = (uint8_t)action});
 }
 
-void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id)
+void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
     if (id.incarnation != 0 && !lq_levels_is_initial_raise_pending(replica) &&
-        lq_quarantine_may_open(replica) &&
+        lq_quarantine_may_open_origins(replica) &&
         lq_members_find(&replica->replay.members, id.node) != NULL) {
         (void)queue_control(replica,
                             (struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = id});
     }
 }
 
-void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id)
+void lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_origin_state state;
     if (lq_table_origin(replica->table, id.node, &state) && state.is_open &&
@@ -285,7 +285,7 @@ void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id)
         if (queue_control(replica,
                           (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = id}) &&
             id.node != replica->options.node) {
-            lq_effects_note(&replica->effects, LQ_NOTE_ORIGIN_DEAD, id.node, 0);
+            lq_effects_log_event(&replica->effects, LQ_NOTE_ORIGIN_DEAD, id.node, 0);
         }
     }
 }
@@ -377,7 +377,7 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica)
         lq_lead_is_admitting(replica)) {
         return room_ms;
     }
-    due_ms = lq_table_next_deadline(replica->table, LQ_WHICH_ALL);
+    due_ms = lq_table_next_deadline(replica->table, LQ_LEASES_ALL);
     if (due_ms != LQ_NEVER && replica->applied >= lead->expires_index) {
         deadline = own_time_of(replica, due_ms);
     }
@@ -387,7 +387,7 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica)
     return deadline > room_ms ? deadline : room_ms;
 }
 
-bool lq_lead_is_idle_due(const struct lq_replica *replica)
+bool lq_lead_is_idle_entry_due(const struct lq_replica *replica)
 {
     return replica->now_ms >= replica->lead.proposed_ms + IDLE_ENTRY_MS &&
            must_persist_time(replica);

@@ -24,7 +24,7 @@ void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer);
 
 /* Asks nodes to resend the command batches (segments) that the leader had to drop, once its queue
  * has space again. */
-void lq_lead_request_dropped(struct lq_replica *replica);
+void lq_lead_request_resends(struct lq_replica *replica);
 
 /* Returns when the next entry may be proposed, or LQ_NEVER if earlier entries must be applied
  * first. */
@@ -41,6 +41,6 @@ bool lq_lead_is_admitting(const struct lq_replica *replica);
 
 /* Returns whether an idle leader should now log an empty entry, just to record the current cluster
  * time (the replicated lease clock). */
-bool lq_lead_is_idle_due(const struct lq_replica *replica);
+bool lq_lead_is_idle_entry_due(const struct lq_replica *replica);
 
 #endif

@@ -253,7 +253,7 @@ enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t ol
 
 static void fail(struct lq_replica *replica, uint32_t node, enum lq_change_kind kind)
 {
-    lq_effects_note(&replica->effects, LQ_NOTE_CHANGE_FAILED, node, (uint64_t)kind);
+    lq_effects_log_event(&replica->effects, LQ_NOTE_CHANGE_FAILED, node, (uint64_t)kind);
 }
 
 static void finish_replacing(struct lq_replica *replica)

@@ -162,10 +162,10 @@ static bool receive_for_leader(struct lq_replica *replica, uint32_t node,
     struct lq_origin_id id = {.node = node, .incarnation = message->incarnation};
     switch (message->kind) {
     case LQ_MESSAGE_OPEN:
-        lq_lead_open(replica, id);
+        lq_lead_open_origin(replica, id);
         return true;
     case LQ_MESSAGE_CLOSE:
-        lq_lead_close(replica, id);
+        lq_lead_close_origin(replica, id);
         return true;
     default:
         return message->term != replica->term ||

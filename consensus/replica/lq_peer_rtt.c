@@ -122,7 +122,7 @@ static uint64_t lag_ms(const struct lq_replica *replica, const struct lq_peer *p
 
 static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
 {
-    struct lq_peer_rtt *lag = &peer->lag;
+    struct lq_follower_lag *lag = &peer->lag;
     uint64_t last = lq_raftlog_last(&replica->log).index;
     uint64_t match = lq_engine_match(replica->engine, peer->node);
     if (match != lag->match || match == last) {
@@ -143,7 +143,7 @@ static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
 void lq_peer_rtt_begin(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
-        replica->peers[i].lag = (struct lq_peer_rtt){0};
+        replica->peers[i].lag = (struct lq_follower_lag){0};
     }
     replica->lead.pause_ms = 0;
 }

@@ -123,7 +123,7 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
     lq_message_put(waits ? &peer->held : &peer->ready, &full, entries, outcomes);
 }
 
-void lq_peers_release(struct lq_replica *replica)
+void lq_peers_release_held(struct lq_replica *replica)
 {
     if (must_hold(replica)) {
         return;
@@ -255,7 +255,7 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
         lq_replica_stop(replica,
                         "this node was removed from the cluster, says node %u" LQ_REJOIN_ADVICE,
                         (unsigned)node);
-    } else if (reason == LQ_LINK_OLD_DISK) {
+    } else if (reason == LQ_LINK_ROLLED_BACK) {
         /* This node's disk was rolled back. Stop, because other peers may be unaware of the
          * rollback and would count this node's votes. */
         lq_rollback_stop_reported(replica, node);
@@ -288,7 +288,7 @@ static void watch_origins(struct lq_replica *replica)
         if (peer != NULL &&
             (replica->loop_ms >= peer->received_loop + replica->options.origin_timeout_ms ||
              (peer->is_refused && replica->loop_ms >= peer->refused_loop + REFUSED_MS))) {
-            lq_lead_close(replica, origin.id);
+            lq_lead_close_origin(replica, origin.id);
         }
     }
 }

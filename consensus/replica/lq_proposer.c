@@ -117,7 +117,7 @@ static struct lq_submission *open_submission(struct lq_replica *replica)
     return submission;
 }
 
-uint64_t lq_proposer_number(struct lq_replica *replica, struct lq_command *command)
+uint64_t lq_proposer_enqueue(struct lq_replica *replica, struct lq_command *command)
 {
     struct lq_proposer *proposer = &replica->proposer;
     struct lq_submission *submission = open_submission(replica);
@@ -273,7 +273,7 @@ static void opened(struct lq_replica *replica, const struct lq_origin_state *sta
     struct lq_proposer *proposer = &replica->proposer;
     proposer->is_open = true;
     proposer->last_seq = proposer->through = state->last_seq;
-    lq_effects_note(&replica->effects, LQ_NOTE_SERVING, proposer->id.incarnation, 0);
+    lq_effects_log_event(&replica->effects, LQ_NOTE_SERVING, proposer->id.incarnation, 0);
 }
 
 /* Starts a new incarnation of this node after the log closed the current one (its origin), so that
@@ -282,7 +282,7 @@ static void opened(struct lq_replica *replica, const struct lq_origin_state *sta
 static void closed(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
-    lq_effects_note(&replica->effects, LQ_NOTE_CLOSED, proposer->id.incarnation, 0);
+    lq_effects_log_event(&replica->effects, LQ_NOTE_ORIGIN_CLOSED, proposer->id.incarnation, 0);
     proposer->is_open = false;
     proposer->id.incarnation++;
     proposer->requested_ms = 0;
@@ -334,9 +334,9 @@ static void request_origin_change(struct lq_replica *replica)
     if (peer != NULL) {
         lq_peer_send(replica, peer, &message, NULL, NULL, false);
     } else if (proposer->is_open) {
-        lq_lead_close(replica, proposer->id);
+        lq_lead_close_origin(replica, proposer->id);
     } else {
-        lq_lead_open(replica, proposer->id);
+        lq_lead_open_origin(replica, proposer->id);
     }
 }
 

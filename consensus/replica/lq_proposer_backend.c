@@ -49,7 +49,7 @@ static void backend_submit(struct lq_backend *backend, struct lq_request *reques
         lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0);
     }
     if (replica->proposer.n_held == 0 && can_number(replica)) {
-        lq_proposer_number_request(replica, request);
+        lq_proposer_submit_request(replica, request);
     } else {
         hold(replica, request);
     }
@@ -67,7 +67,7 @@ static void backend_cancel(struct lq_backend *backend, struct lq_request *reques
     if (request->by_seq.link == NULL || request->backend_state == LQ_PROPOSER_CONFIRMING) {
         return; /* the response is already on its way */
     }
-    (void)lq_proposer_number(replica, &cancel);
+    (void)lq_proposer_enqueue(replica, &cancel);
     lq_proposer_set_timer(replica, request, LQ_PROPOSER_TIMER_ACQUIRE);
     if (LQ_PLANTED(LQ_PLANT_TAKEN_BACK)) {
         lq_proposer_outcome(
@@ -85,7 +85,7 @@ static void submit_held(struct lq_replica *replica)
          i < ITERATION_REQUESTS && !lq_list_is_empty(&proposer->held) && can_number(replica); i++) {
         struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         unhold(replica, request);
-        lq_proposer_number_request(replica, request);
+        lq_proposer_submit_request(replica, request);
     }
 }
 

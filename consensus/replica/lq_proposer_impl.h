@@ -25,7 +25,7 @@ void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *reques
                            enum lq_proposer_timer timer);
 
 /* Assigns a sequence number to `request` and adds its command to the outbox. */
-void lq_proposer_number_request(struct lq_replica *replica, struct lq_request *request);
+void lq_proposer_submit_request(struct lq_replica *replica, struct lq_request *request);
 
 /* Gives the final response to a submitted request whose outcome will never be known. A query
  * changes nothing, so it is reported as definitely not done. */

@@ -120,11 +120,11 @@ static void finish(struct lq_replica *replica, struct lq_request *request, enum 
     lq_proposer_answer(replica, request, kind, token);
 }
 
-void lq_proposer_number_request(struct lq_replica *replica, struct lq_request *request)
+void lq_proposer_submit_request(struct lq_replica *replica, struct lq_request *request)
 {
     struct lq_command command = lq_request_command(request);
     bool is_change = lq_request_is_change(request);
-    uint64_t seq = lq_proposer_number(replica, &command);
+    uint64_t seq = lq_proposer_enqueue(replica, &command);
     request->backend_state = LQ_PROPOSER_SENT;
     if (LQ_PLANTED(LQ_PLANT_ANSWER_EARLY) && request->op == LQ_OP_RELEASE) {
         lq_proposer_set_timer(replica, request, LQ_PROPOSER_NO_TIMER);
@@ -203,7 +203,7 @@ static void confirm(struct lq_replica *replica, struct lq_request *request, uint
                                .key = request->key};
     lq_map_remove(&replica->proposer.by_seq, &request->by_seq);
     request->backend_state = LQ_PROPOSER_CONFIRMING;
-    list_by_seq(&replica->proposer, request, lq_proposer_number(replica, &renew));
+    list_by_seq(&replica->proposer, request, lq_proposer_enqueue(replica, &renew));
     if (!request->is_overdue && lq_list_is_empty(&request->in_timer)) {
         lq_proposer_set_timer(replica, request, LQ_PROPOSER_TIMER_ACQUIRE);
     }

@@ -37,7 +37,7 @@ bool lq_quarantine_is_active(const struct lq_replica *replica)
         return lq_table_instance(replica->table)->is_quarantined;
     }
     return replica->options.quarantine_ms > 0 && replica->leader != 0 &&
-           lq_levels_is_unused(replica) && left_ms(replica) > 0;
+           lq_levels_is_cluster_unused(replica) && left_ms(replica) > 0;
 }
 
 static bool is_probing(const struct lq_replica *replica)
@@ -97,13 +97,13 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
  * wait as if there were no leader, as in earlier releases. Such a cluster is recognized by an
  * instance id that differs from its cluster id. After a restart, registration also waits while a
  * conflicting cluster may be serving clients. */
-bool lq_quarantine_may_open(const struct lq_replica *replica)
+bool lq_quarantine_may_open_origins(const struct lq_replica *replica)
 {
     if (lq_quarantine_is_active(replica)) {
-        return !lq_levels_is_unused(replica) ||
+        return !lq_levels_is_cluster_unused(replica) ||
                lq_table_instance(replica->table)->id == replica->options.cluster;
     }
-    if (replica->options.quarantine_ms > 0 && lq_levels_is_unused(replica) &&
+    if (replica->options.quarantine_ms > 0 && lq_levels_is_cluster_unused(replica) &&
         lq_levels_in_log(replica) > lq_table_level(replica->table)) {
         return false; /* the entry that starts the quarantine is not applied yet */
     }
@@ -208,8 +208,8 @@ static void log_change(struct lq_replica *replica)
     bool is_active = lq_table_instance(replica->table)->is_quarantined;
     if (is_active != replica->quarantine.was_active) {
         replica->quarantine.was_active = is_active;
-        lq_effects_note(&replica->effects, LQ_NOTE_QUARANTINE, is_active,
-                        is_active ? left_ms(replica) : 0);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_QUARANTINE, is_active,
+                             is_active ? left_ms(replica) : 0);
     }
 }
 

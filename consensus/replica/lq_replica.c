@@ -44,13 +44,13 @@ static void log_role(struct lq_replica *replica)
 {
     switch (replica->role) {
     case LQ_ENGINE_LEADER:
-        lq_effects_note(&replica->effects, LQ_NOTE_LEADER, replica->term, 0);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_LEADER, replica->term, 0);
         break;
     case LQ_ENGINE_CANDIDATE:
-        lq_effects_note(&replica->effects, LQ_NOTE_CANDIDATE, replica->term, 0);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_CANDIDATE, replica->term, 0);
         break;
     case LQ_ENGINE_FOLLOWER:
-        lq_effects_note(&replica->effects, LQ_NOTE_FOLLOWER, replica->term, replica->leader);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_FOLLOWER, replica->term, replica->leader);
         break;
     }
 }
@@ -139,7 +139,7 @@ void lq_replica_flush(struct lq_replica *replica)
     lq_proposer_flush(replica);
     lq_lead_flush(replica);
     lq_replica_write(replica);
-    lq_peers_release(replica);
+    lq_peers_release_held(replica);
     lq_replica_watch_role(replica);
 }
 

@@ -116,12 +116,12 @@ void lq_replica_iterate(struct lq_replica *replica);
 enum lq_link_verdict {
     LQ_LINK_OK,
     LQ_LINK_WRONG_CLUSTER,
-    LQ_LINK_WRONG_NODE, /* the HELLO is for another node, or its sender is unexpected */
-    LQ_LINK_NOT_MEMBER, /* the peer was removed; send it a REMOVED message, then close */
-    LQ_LINK_LOST_DISK,  /* A known peer has an empty disk. It must rejoin under a new id. */
-    LQ_LINK_OLD_DISK,   /* the peer's disk was rolled back to an older copy */
-    LQ_LINK_OLD_BOOT,   /* the HELLO is from a process that has since restarted */
-    LQ_LINK_OLD_LEVEL,  /* the peer does not support the log's feature level */
+    LQ_LINK_WRONG_NODE,  /* the HELLO is for another node, or its sender is unexpected */
+    LQ_LINK_NOT_MEMBER,  /* the peer was removed; send it a REMOVED message, then close */
+    LQ_LINK_LOST_DISK,   /* A known peer has an empty disk. It must rejoin under a new id. */
+    LQ_LINK_ROLLED_BACK, /* the peer's disk was rolled back to an older copy */
+    LQ_LINK_OLD_BOOT,    /* the HELLO is from a process that has since restarted */
+    LQ_LINK_OLD_LEVEL,   /* the peer does not support the log's feature level */
 };
 
 /* Reports a new inbound or outbound peer connection and the peer's HELLO. On LQ_LINK_OK, the
@@ -242,7 +242,7 @@ enum lq_note {
     /* This node now serves clients, and submits their commands under incarnation number `a`. */
     LQ_NOTE_SERVING = 4,
     /* This node may no longer submit commands as incarnation `a` (its origin was closed). */
-    LQ_NOTE_CLOSED = 5,
+    LQ_NOTE_ORIGIN_CLOSED = 5,
     LQ_NOTE_MEMBERS = 6,   /* the membership changed at log index `a` */
     LQ_NOTE_SNAPSHOT = 7,  /* a snapshot was taken at log index `a` */
     LQ_NOTE_INSTALLED = 8, /* a snapshot was installed at log index `a` */
@@ -259,10 +259,10 @@ enum lq_note {
     LQ_NOTE_LEVEL = 14, /* the feature level is now `a`; `b` is the last lock token */
     /* The new cluster stays at feature level 1 because of node `a`. `b` is the reason, an enum
      * lq_level_blocker. */
-    LQ_NOTE_LEVEL_KEPT = 15,
+    LQ_NOTE_LEVEL_NOT_RAISED = 15,
     /* Raising the feature level normally advances the lock token counter to the wall clock time.
      * That step was skipped, because the clock's reading, `a`, is implausible. */
-    LQ_NOTE_CLOCK = 16,
+    LQ_NOTE_BAD_WALL_CLOCK = 16,
     /* Node `a` revealed that the cluster already exists, so this node must not create it. The I/O
      * layer records this fact and stops dialing peers. */
     LQ_NOTE_CREATION_FORBIDDEN = 17,

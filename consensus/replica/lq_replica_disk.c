@@ -8,8 +8,8 @@
 static void log_space_change(struct lq_replica *replica, bool was_full)
 {
     if (lq_store_is_full(&replica->store) != was_full) {
-        lq_effects_note(&replica->effects, was_full ? LQ_NOTE_DISK_HAS_SPACE : LQ_NOTE_DISK_FULL, 0,
-                        0);
+        lq_effects_log_event(&replica->effects,
+                             was_full ? LQ_NOTE_DISK_HAS_SPACE : LQ_NOTE_DISK_FULL, 0, 0);
     }
 }
 
@@ -65,7 +65,7 @@ void lq_replica_written(struct lq_replica *replica)
         return;
     }
     assign_origin_id(replica);
-    lq_peers_release(replica);
+    lq_peers_release_held(replica);
     lq_snapshotter_durable(replica);
     if (index > last && LQ_PLANTED(LQ_PLANT_STALE_WRITE)) {
         index = last;

@@ -55,7 +55,7 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
 
 /* If this node's term and vote are now durable, releases the messages that were held back until
  * then. */
-void lq_peers_release(struct lq_replica *replica);
+void lq_peers_release_held(struct lq_replica *replica);
 
 /* Sends pings and rechecks linked peers. Also revokes a dead node's right to submit commands
  * (closes its origin), which removes its waiters. Runs in every event loop iteration. */
@@ -155,7 +155,7 @@ uint64_t lq_levels_instance(const struct lq_replica *replica);
 
 /* Returns whether the cluster has never served a client, meaning that no node was ever allowed to
  * submit commands (no origin was opened). */
-bool lq_levels_is_unused(const struct lq_replica *replica);
+bool lq_levels_is_cluster_unused(const struct lq_replica *replica);
 
 /* The first leader of a new cluster tries to raise the feature level. Returns true until it has
  * either done so or given up. */
@@ -201,7 +201,7 @@ bool lq_quarantine_is_active(const struct lq_replica *replica);
 
 /* Returns whether the quarantine rules allow the leader to let nodes start submitting commands (to
  * open their origins). */
-bool lq_quarantine_may_open(const struct lq_replica *replica);
+bool lq_quarantine_may_open_origins(const struct lq_replica *replica);
 
 void lq_quarantine_iterate(struct lq_replica *replica);
 uint64_t lq_quarantine_deadline(const struct lq_replica *replica);
@@ -276,7 +276,7 @@ uint64_t lq_proposer_deadline(const struct lq_replica *replica);
 bool lq_proposer_is_serving(const struct lq_replica *replica);
 
 /* Checks whether this node is ready, and publishes the result to the sessions
- * (lq_proposer_ready.c). */
+ * (lq_proposer_readiness.c). */
 void lq_proposer_check_ready(struct lq_replica *replica);
 uint64_t lq_proposer_ready_deadline(const struct lq_replica *replica);
 
@@ -288,7 +288,7 @@ void lq_proposer_drop_numbered(struct lq_replica *replica);
 uint64_t lq_proposer_request_deadline(const struct lq_replica *replica);
 
 /* Assigns the next sequence number to `command` and adds it to the outbox. Returns the number. */
-uint64_t lq_proposer_number(struct lq_replica *replica, struct lq_command *command);
+uint64_t lq_proposer_enqueue(struct lq_replica *replica, struct lq_command *command);
 
 /* ---- lq_leader.c */
 
@@ -300,8 +300,8 @@ void lq_lead_end(struct lq_replica *replica);   /* called when this node steps d
 /* Accepts an encoded batch of commands (a segment) that `node` submitted. Returns false if the
  * batch is invalid. */
 bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *bytes, size_t len);
-void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id);
-void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id);
+void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id);
+void lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id);
 /* Queues a quarantine command. Returns false if it is already queued or cannot be queued now. */
 bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
 void lq_lead_applied(struct lq_replica *replica);

@@ -20,7 +20,7 @@
 /* ---- Peers (lq_peers.c). */
 
 /* The sending side of a snapshot transfer (lq_snapshot_transfer.c). */
-struct lq_sending {
+struct lq_snapshot_sending {
     bool is_active;
     bool is_installed; /* the peer installed the snapshot and is catching up from the log */
     struct lq_snapshot_name name;
@@ -44,7 +44,7 @@ struct lq_rtt {
 };
 
 /* A follower's replication progress, tracked while this node is the leader. */
-struct lq_peer_rtt {
+struct lq_follower_lag {
     /* The follower normally keeps up, so the leader slows down for it if it starts to lag. */
     bool is_keeping_up;
     uint64_t match;    /* Raft's matchIndex */
@@ -88,8 +88,8 @@ struct lq_peer {
     uint64_t outcomes_incarnation; /* the incarnation of the peer that `outcomes` is meant for */
     bool has_progress;
     struct lq_rtt rtt;
-    struct lq_peer_rtt lag;
-    struct lq_sending sending;
+    struct lq_follower_lag lag;
+    struct lq_snapshot_sending sending;
     uint64_t refused_until_ms; /* the peer refused a snapshot; send none before this time */
 };
 
@@ -277,7 +277,7 @@ struct lq_snapshot_job {
     struct lq_buffer state, file;
 };
 
-struct lq_receiving {
+struct lq_snapshot_receiving {
     bool is_active;
     uint32_t from;
     struct lq_snapshot_name name;
@@ -297,7 +297,7 @@ struct lq_durable_snapshot {
 
 struct lq_snapshotter {
     struct lq_snapshot_job taking;
-    struct lq_receiving receiving;
+    struct lq_snapshot_receiving receiving;
     struct lq_durable_snapshot newest; /* index 0: none */
     struct lq_snapshot_name before;    /* the previous snapshot, which is also kept */
     /* The third newest snapshot. It is deleted once the journal's record of `newest` is durable. */

@@ -203,7 +203,7 @@ static enum lq_link_verdict check_disk(const struct lq_replica *replica,
     }
     return lq_boot_may_include_logged(&info, latest_logged_boot(replica, hello->from))
                ? LQ_LINK_OK
-               : LQ_LINK_OLD_DISK;
+               : LQ_LINK_ROLLED_BACK;
 }
 
 /* Returns whether `info`, the history of the peer's process runs (boots), includes a boot whose
@@ -256,9 +256,9 @@ enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
         verdict = LQ_LINK_OLD_BOOT;
     } else if (verdict == LQ_LINK_OK && peer != NULL && !hello->is_blank &&
                is_rolled_back(replica, peer, &info)) {
-        verdict = LQ_LINK_OLD_DISK;
+        verdict = LQ_LINK_ROLLED_BACK;
     }
-    if (verdict == LQ_LINK_OLD_DISK && peer != NULL && hello->level > 1) {
+    if (verdict == LQ_LINK_ROLLED_BACK && peer != NULL && hello->level > 1) {
         peer->rolled_back_boot = info.boot;
     }
     return verdict;

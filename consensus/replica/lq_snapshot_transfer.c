@@ -45,17 +45,17 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
         replica->now_ms < peer->refused_until_ms || newest->name.index < point.index) {
         return;
     }
-    peer->sending = (struct lq_sending){.is_active = true,
-                                        .name = newest->name,
-                                        .total = newest->total,
-                                        .check = newest->check,
-                                        .moved_ms = replica->now_ms};
+    peer->sending = (struct lq_snapshot_sending){.is_active = true,
+                                                 .name = newest->name,
+                                                 .total = newest->total,
+                                                 .check = newest->check,
+                                                 .moved_ms = replica->now_ms};
 }
 
 bool lq_transfer_is_pinned(const struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
-        const struct lq_sending *sending = &replica->peers[i].sending;
+        const struct lq_snapshot_sending *sending = &replica->peers[i].sending;
         if (sending->is_active && replica->now_ms < sending->moved_ms + PIN_MS) {
             return true;
         }
@@ -65,7 +65,7 @@ bool lq_transfer_is_pinned(const struct lq_replica *replica)
 
 static void read_chunk(struct lq_replica *replica, struct lq_peer *peer)
 {
-    struct lq_sending *sending = &peer->sending;
+    struct lq_snapshot_sending *sending = &peer->sending;
     uint64_t left = sending->total - sending->wanted;
     sending->is_reading = true;
     replica->snapshots.is_reading = true;
@@ -80,7 +80,7 @@ static void read_chunk(struct lq_replica *replica, struct lq_peer *peer)
 /* Returns when the next chunk is due for `peer`. */
 static uint64_t due_ms(const struct lq_replica *replica, const struct lq_peer *peer)
 {
-    const struct lq_sending *sending = &peer->sending;
+    const struct lq_snapshot_sending *sending = &peer->sending;
     if (replica->snapshots.is_reading || !sending->is_active || sending->is_reading ||
         peer->is_full || !peer->is_linked) {
         return LQ_NEVER;
@@ -91,7 +91,7 @@ static uint64_t due_ms(const struct lq_replica *replica, const struct lq_peer *p
 static void send_chunk(struct lq_replica *replica, struct lq_peer *peer, const uint8_t *bytes,
                        size_t len)
 {
-    struct lq_sending *sending = &peer->sending;
+    struct lq_snapshot_sending *sending = &peer->sending;
     sending->sent_ms = replica->now_ms;
     lq_peer_send(replica, peer,
                  &(struct lq_message){.kind = LQ_MESSAGE_CHUNK,
@@ -110,7 +110,7 @@ static void send_chunk(struct lq_replica *replica, struct lq_peer *peer, const u
  * snapshot. The transfer stays active until the follower has caught up, so that the entries after
  * the snapshot are kept (lq_snapshotter.c). Otherwise the follower could need one snapshot after
  * another. */
-static bool is_complete(const struct lq_sending *sending)
+static bool is_complete(const struct lq_snapshot_sending *sending)
 {
     return sending->wanted == sending->total;
 }
@@ -119,7 +119,7 @@ void lq_transfer_iterate(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
-        struct lq_sending *sending = &peer->sending;
+        struct lq_snapshot_sending *sending = &peer->sending;
         uint64_t timeout_ms = is_complete(sending) ? INSTALL_MS : GIVE_UP_MS;
         if (sending->is_active && !sending->is_reading &&
             replica->now_ms >= sending->moved_ms + timeout_ms) {
@@ -148,7 +148,7 @@ void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const
                               size_t len)
 {
     struct lq_peer *peer = lq_peer_find(replica, replica->snapshots.reading_for);
-    struct lq_sending *sending = peer == NULL ? NULL : &peer->sending;
+    struct lq_snapshot_sending *sending = peer == NULL ? NULL : &peer->sending;
     replica->snapshots.is_reading = false;
     if (replica->stop != NULL || sending == NULL || !sending->is_reading) {
         return;
@@ -166,7 +166,7 @@ void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const
 void lq_transfer_result(struct lq_replica *replica, uint32_t node, const struct lq_message *message)
 {
     struct lq_peer *peer = lq_peer_find(replica, node);
-    struct lq_sending *sending = &peer->sending;
+    struct lq_snapshot_sending *sending = &peer->sending;
     if (!sending->is_active || message->index != sending->name.index ||
         message->check != sending->check || message->offset > sending->total) {
         return;
@@ -200,7 +200,7 @@ static void answer_chunk(struct lq_replica *replica, uint32_t node, const struct
                  NULL, NULL, false);
 }
 
-static bool is_current_transfer(const struct lq_receiving *receiving,
+static bool is_current_transfer(const struct lq_snapshot_receiving *receiving,
                                 const struct lq_message *chunk)
 {
     return receiving->is_active && receiving->name.index == chunk->index &&
@@ -212,7 +212,7 @@ static bool is_current_transfer(const struct lq_receiving *receiving,
  * meantime. */
 static void load(struct lq_replica *replica)
 {
-    struct lq_receiving *receiving = &replica->snapshots.receiving;
+    struct lq_snapshot_receiving *receiving = &replica->snapshots.receiving;
     struct lq_effect effect = {.kind = LQ_EFFECT_SNAPSHOT_LOAD,
                                .snapshot = receiving->name,
                                .state_max = total_max(replica)};
@@ -223,15 +223,15 @@ static void load(struct lq_replica *replica)
 
 static void drop(struct lq_replica *replica)
 {
-    struct lq_receiving *receiving = &replica->snapshots.receiving;
+    struct lq_snapshot_receiving *receiving = &replica->snapshots.receiving;
     lq_effects_put(&replica->effects, &(struct lq_effect){.kind = LQ_EFFECT_SNAPSHOT_DROP,
                                                           .snapshot = receiving->name});
-    *receiving = (struct lq_receiving){0};
+    *receiving = (struct lq_snapshot_receiving){0};
 }
 
 void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct lq_message *chunk)
 {
-    struct lq_receiving *receiving = &replica->snapshots.receiving;
+    struct lq_snapshot_receiving *receiving = &replica->snapshots.receiving;
     if (chunk->term != replica->term || node != replica->leader || node == replica->options.node ||
         receiving->is_finishing || receiving->is_loading ||
         lq_engine_is_installing(replica->engine) || chunk->total > total_max(replica) ||
@@ -249,7 +249,7 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
         if (receiving->is_active) {
             drop(replica);
         }
-        *receiving = (struct lq_receiving){
+        *receiving = (struct lq_snapshot_receiving){
             .is_active = true,
             .name = {.index = chunk->index, .term = chunk->index_term, .is_incoming = true},
             .total = chunk->total,
@@ -277,7 +277,7 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
 static bool accept_restored(struct lq_replica *replica, struct lq_snapshot_load *restored)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
-    const struct lq_receiving *receiving = &snapshots->receiving;
+    const struct lq_snapshot_receiving *receiving = &snapshots->receiving;
     const struct lq_snapfile_head *head = &restored->head;
     if (restored->table == NULL || restored->total != receiving->total ||
         restored->check != receiving->check || head->cluster != replica->options.cluster ||
@@ -297,7 +297,7 @@ static bool accept_restored(struct lq_replica *replica, struct lq_snapshot_load 
 
 void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot_load *restored)
 {
-    struct lq_receiving *receiving = &replica->snapshots.receiving;
+    struct lq_snapshot_receiving *receiving = &replica->snapshots.receiving;
     if (replica->stop != NULL || !receiving->is_loading) {
         return; /* the transfer was abandoned in the meantime */
     }
@@ -328,7 +328,7 @@ void lq_transfer_finished(struct lq_replica *replica)
     if (!snapshots->receiving.is_finishing) {
         return; /* the transfer was abandoned in the meantime */
     }
-    snapshots->receiving = (struct lq_receiving){0};
+    snapshots->receiving = (struct lq_snapshot_receiving){0};
     if (!snapshots->is_marking && lq_engine_install(replica->engine, replica->leader, point,
                                                     &incoming->members, incoming->members_index)) {
         lq_proposer_snapshot_installed(replica);

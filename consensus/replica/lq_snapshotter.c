@@ -240,7 +240,7 @@ static uint64_t keep_from(const struct lq_replica *replica, uint64_t index)
         from--;
     }
     for (size_t i = 0; i < replica->n_peers; i++) {
-        const struct lq_sending *sending = &replica->peers[i].sending;
+        const struct lq_snapshot_sending *sending = &replica->peers[i].sending;
         if (sending->is_active && sending->name.index <= from) {
             from = sending->name.index - 1;
         }
@@ -334,10 +334,10 @@ void lq_snapshotter_durable(struct lq_replica *replica)
     if (snapshots->is_installing) {
         snapshots->is_installing = false;
         lq_engine_installed(replica->engine);
-        lq_effects_note(&replica->effects, LQ_NOTE_INSTALLED, point.index, 0);
+        lq_effects_log_event(&replica->effects, LQ_NOTE_INSTALLED, point.index, 0);
         return;
     }
     lq_engine_snapshot_taken(replica->engine, point, keep_from(replica, point.index),
                              &newest->members, newest->members_index);
-    lq_effects_note(&replica->effects, LQ_NOTE_SNAPSHOT, point.index, 0);
+    lq_effects_log_event(&replica->effects, LQ_NOTE_SNAPSHOT, point.index, 0);
 }

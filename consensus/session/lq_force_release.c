@@ -2,8 +2,8 @@
 
 #include "lq_check.h"
 #include "lq_holder_name.h"
-#include "lq_hub_impl.h"
 #include "lq_mem.h"
+#include "lq_session_hub_impl.h"
 
 #include <string.h>
 

@@ -22,7 +22,7 @@ struct lq_force_release_params {
 };
 
 enum lq_force_release_outcome {
-    LQ_FORCE_RELEASE_OPEN,
+    LQ_FORCE_RELEASE_PENDING,
     LQ_FORCE_RELEASE_RELEASED,
     LQ_FORCE_RELEASE_NOT_HELD,
     LQ_FORCE_RELEASE_REFUSED, /* not executed and never will be */

@@ -275,7 +275,7 @@ static void end_quarantine(struct lq_local *local)
 
 /* Expires one batch of overdue grants, each of which may admit several waiters. Returns true if
  * more may be due. */
-static bool expire_due(struct lq_local *local, enum lq_which which)
+static bool expire_due(struct lq_local *local, enum lq_lease_filter which)
 {
     struct lq_command expire;
     size_t n = 0;
@@ -308,7 +308,7 @@ static void admit(struct lq_local *local)
 static uint64_t sweep_at_ms(const struct lq_local *local)
 {
     bool has_many_holders = lq_table_counts(local->table).sharers > LQ_ITERATION_EXPIRES;
-    return has_many_holders ? lq_table_next_deadline(local->table, LQ_WHICH_ALL)
+    return has_many_holders ? lq_table_next_deadline(local->table, LQ_LEASES_ALL)
                             : local->next_sweep_ms;
 }
 
@@ -322,7 +322,7 @@ static void sweep(struct lq_local *local)
         local->next_sweep_ms =
             now_ms + local->sweep_ms - (now_ms - local->start_ms) % local->sweep_ms;
     }
-    local->is_sweeping = expire_due(local, LQ_WHICH_ALL);
+    local->is_sweeping = expire_due(local, LQ_LEASES_ALL);
 }
 
 /* ---- Backend operations. */
@@ -333,7 +333,7 @@ static void local_begin(struct lq_backend *backend, uint64_t now_ms)
     backend->now_ms = now_ms;
     /* The result can be ignored. If more leases have expired, the backend's `deadline` function
      * requests another event loop iteration. */
-    (void)expire_due(local, LQ_WHICH_CONTENDED);
+    (void)expire_due(local, LQ_LEASES_CONTENDED);
     admit(local);
     end_quarantine(local);
 }
@@ -384,12 +384,12 @@ static bool local_take(struct lq_backend *backend, struct lq_answer *ret_answer)
 static uint64_t local_deadline(const struct lq_backend *backend)
 {
     const struct lq_local *local = LQ_CONTAINER(backend, const struct lq_local, backend);
-    uint64_t deadline = lq_table_next_deadline(local->table, LQ_WHICH_CONTENDED);
+    uint64_t deadline = lq_table_next_deadline(local->table, LQ_LEASES_CONTENDED);
     struct lq_command admit;
     if (local->is_sweeping || lq_table_admit(local->table, &admit)) {
         return 0;
     }
-    if (lq_table_next_deadline(local->table, LQ_WHICH_ALL) != LQ_NEVER) {
+    if (lq_table_next_deadline(local->table, LQ_LEASES_ALL) != LQ_NEVER) {
         deadline = lq_earlier(deadline, sweep_at_ms(local));
     }
     if (!lq_list_is_empty(&local->held)) {

@@ -4,9 +4,9 @@
 
 #include "lq_check.h"
 #include "lq_feature_level.h"
-#include "lq_hub_impl.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_session_hub_impl.h"
 #include "lq_table.h"
 
 #include <string.h>
@@ -103,9 +103,9 @@ static uint8_t command_type(const struct lq_request *request)
     case LQ_OP_RELEASE:
         return request->force == NULL ? LQ_COMMAND_RELEASE : LQ_COMMAND_FORCE_RELEASE;
     case LQ_OP_RENEW:
-        return request->has_invalid_lease ? LQ_COMMAND_LOOK : lq_request_renewal_type(request);
+        return request->has_invalid_lease ? LQ_COMMAND_WHO : lq_request_renewal_type(request);
     case LQ_OP_WHO:
-        return LQ_COMMAND_LOOK;
+        return LQ_COMMAND_WHO;
     default:
         LQ_BUG("request has no corresponding command");
         return 0;
@@ -137,7 +137,7 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
 {
     uint64_t now_ms = lq_table_counts(table).time_ms;
     struct lq_holder holder = {0};
-    struct lq_found *found;
+    struct lq_who_result *found;
     bool exists = lq_table_holder(table, request->key, request->key_len, request->index, &holder);
     /* No holder has this index. Query the first holder, only to get the numbers of holders and
      * waiters. */
@@ -145,7 +145,7 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
         (void)lq_table_holder(table, request->key, request->key_len, 0, &holder);
     }
     found = lq_malloc(sizeof *found + holder.name_len);
-    *found = (struct lq_found){.n_holders = holder.n_holders, .n_waiters = holder.n_waiters};
+    *found = (struct lq_who_result){.n_holders = holder.n_holders, .n_waiters = holder.n_waiters};
     if (exists) {
         bool is_known = holder.granted_ms != LQ_NEVER;
         found->limit = holder.limit;

@@ -19,7 +19,7 @@ struct lq_session;
 struct lq_table;
 
 /* The result of a WHO query, which asks who holds a key. */
-struct lq_found {
+struct lq_who_result {
     uint16_t n_holders, limit;
     uint32_t n_waiters;
     uint32_t left_ms;
@@ -82,7 +82,7 @@ struct lq_request {
     bool is_overdue; /* the backend has reported a timeout, but the outcome may still arrive */
     /* Set on a renewal once the same session has sent a later request for the same token. */
     bool is_followed;
-    struct lq_found *found; /* the result of a WHO query; freed with the request */
+    struct lq_who_result *found; /* the result of a WHO query; freed with the request */
 
     uint8_t key[];
 };

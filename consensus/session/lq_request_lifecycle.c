@@ -4,10 +4,10 @@
  * counts against its connection's limit. A wait can end by grant, timeout or cancel; the backend
  * resolves any race among them and answers exactly once. */
 #include "lq_check.h"
-#include "lq_hub_impl.h"
 #include "lq_limits.h"
 #include "lq_planted_faults.h"
 #include "lq_request.h"
+#include "lq_session_hub_impl.h"
 
 #include <sodium/crypto_shorthash.h>
 #include <string.h>
@@ -205,7 +205,7 @@ static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_a
 
 static void put_found(const struct lq_request *request)
 {
-    const struct lq_found *found = request->found;
+    const struct lq_who_result *found = request->found;
     lq_session_put(request->session, &(struct lq_frame){.op = LQ_OP_WHO,
                                                         .index = request->index,
                                                         .holders = found->n_holders,

@@ -1,9 +1,9 @@
 #include "lq_session.h"
 
 #include "lq_check.h"
-#include "lq_hub_impl.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_session_hub_impl.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* ACL enforcement for client sessions. The node that the client is connected to checks each frame
  * before it becomes a request, so a denied request never reaches the Raft log. */
-#include "lq_hub_impl.h"
 #include "lq_request.h"
+#include "lq_session_hub_impl.h"
 
 void lq_session_set_names(struct lq_session *session, const char *names)
 {

@@ -4,8 +4,8 @@
 #include "lq_backend.h"
 #include "lq_check.h"
 #include "lq_holder_name.h"
-#include "lq_hub_impl.h"
 #include "lq_request.h"
+#include "lq_session_hub_impl.h"
 
 #include <string.h>
 

@@ -19,7 +19,7 @@ static bool is_whole(uint32_t ms)
     return ms % 1000 == 0 && ms <= 1000 * LQ_SECONDS_MAX;
 }
 
-uint16_t lq_deadline_length(uint32_t ms)
+uint16_t lq_deadline_length_class(uint32_t ms)
 {
     uint32_t shift, number;
     LQ_CHECK(ms >= LQ_LEASE_MIN_MS && ms <= LQ_DEADLINE_MAX_MS);

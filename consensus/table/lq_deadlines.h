@@ -27,7 +27,7 @@
 #define LQ_DEADLINE_MAX_MS 87031808
 
 /* A deadline. It is embedded in its owner, which must also store the deadline's duration as a
- * length class (lq_deadline_length). */
+ * length class (lq_deadline_length_class). */
 struct lq_deadline {
     union {
         struct lq_list in_length;
@@ -63,7 +63,7 @@ struct lq_deadlines {
 
 /* Rounds `ms` up to the next supported duration and returns that duration's number, its length
  * class. `ms` must be between LQ_LEASE_MIN_MS and LQ_DEADLINE_MAX_MS. */
-uint16_t lq_deadline_length(uint32_t ms);
+uint16_t lq_deadline_length_class(uint32_t ms);
 
 /* Returns the duration of a length class in milliseconds. */
 static inline uint32_t lq_deadline_ms(uint16_t length)

@@ -31,8 +31,8 @@ static void begin_listing(struct lq_table *table, struct lq_moment now)
     listing->n = 0;
 }
 
-static void copy(const struct lq_table *table, struct lq_lock *lock, struct lq_listing_place place,
-                 struct lq_row *ret_row)
+static void copy(const struct lq_table *table, struct lq_lock *lock,
+                 struct lq_listing_sort_key place, struct lq_row *ret_row)
 {
     ret_row->place = place;
     ret_row->holder = lq_holder_of(table, lq_grant_first(lock));
@@ -46,13 +46,13 @@ static void copy(const struct lq_table *table, struct lq_lock *lock, struct lq_l
 
 /* ---- Listing locks with waiters. */
 
-static bool is_before(struct lq_listing_place a, struct lq_listing_place b)
+static bool is_before(struct lq_listing_sort_key a, struct lq_listing_sort_key b)
 {
     return a.n_waiters != b.n_waiters ? a.n_waiters > b.n_waiters : a.token < b.token;
 }
 
 /* Inserts a lock into the sorted page if it belongs there, evicting the last row of a full page. */
-static void offer(struct lq_table *table, struct lq_lock *lock, struct lq_listing_place place)
+static void offer(struct lq_table *table, struct lq_lock *lock, struct lq_listing_sort_key place)
 {
     struct lq_lister *lister = table->lister;
     struct lq_listing *listing = &lister->listing;
@@ -75,8 +75,9 @@ static void offer(struct lq_table *table, struct lq_lock *lock, struct lq_listin
 void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue)
 {
     const struct lq_query *query = &table->lister->query;
-    struct lq_listing_place place = {.n_waiters = query->kind == LQ_LIST_QUEUES ? queue->count : 0,
-                                     .token = lq_lock_token(queue->lock)};
+    struct lq_listing_sort_key place = {
+        .n_waiters = query->kind == LQ_LIST_BY_QUEUE_LENGTH ? queue->count : 0,
+        .token = lq_lock_token(queue->lock)};
     queue->scan_id = table->scan_id;
     lq_list_remove(&queue->in_queues);
     lq_list_append(&table->queues, &queue->in_queues);
@@ -126,7 +127,7 @@ static bool list_all(struct lq_table *table, const struct lq_query *query, struc
     }
     begin_listing(table, now);
     for (size_t i = 0; i < search->n && i <= query->limit; i++) {
-        struct lq_listing_place place = {.token = lq_lock_token(search->found[i])};
+        struct lq_listing_sort_key place = {.token = lq_lock_token(search->found[i])};
         copy(table, search->found[i], place, &lister->rows[i]);
         lister->listing.rows[lister->listing.n++] = &lister->rows[i];
     }

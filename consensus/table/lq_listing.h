@@ -8,14 +8,15 @@
 #include "lq_table.h"
 
 enum lq_listing_kind {
-    LQ_LIST_ALL,     /* all keys, longest held first */
-    LQ_LIST_WAITING, /* keys with waiters, longest held first */
-    LQ_LIST_QUEUES,  /* keys with waiters, longest queue first */
+    LQ_LIST_ALL,             /* all keys, longest held first */
+    LQ_LIST_WAITING,         /* keys with waiters, longest held first */
+    LQ_LIST_BY_QUEUE_LENGTH, /* keys with waiters, longest queue first */
 };
 
 /* The sort key of a lock in a listing, also used as the pagination cursor. */
-struct lq_listing_place {
-    uint64_t n_waiters; /* 0 unless the listing is sorted by queue length (LQ_LIST_QUEUES) */
+struct lq_listing_sort_key {
+    uint64_t
+        n_waiters; /* 0 unless the listing is sorted by queue length (LQ_LIST_BY_QUEUE_LENGTH) */
     /* The fencing token with which the key was first acquired. As a cursor, 0 comes before all
      * locks. */
     uint64_t token;
@@ -24,7 +25,7 @@ struct lq_listing_place {
 struct lq_query {
     uint64_t number; /* query id; nonzero and different from that of the previous query */
     enum lq_listing_kind kind;
-    struct lq_listing_place after;
+    struct lq_listing_sort_key after;
     size_t limit; /* 1 to LQ_PAGE_MAX */
     size_t prefix_len;
     uint8_t prefix[LQ_KEY_MAX];
@@ -38,7 +39,7 @@ struct lq_moment {
 
 /* A copy of a lock and its oldest holder. */
 struct lq_row {
-    struct lq_listing_place place;
+    struct lq_listing_sort_key place;
     struct lq_holder holder; /* holder.name points to `name` below */
     uint16_t key_len;
     uint8_t name[LQ_NAME_MAX];

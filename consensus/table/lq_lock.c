@@ -155,7 +155,7 @@ static void delete_lock(struct lq_table *table, struct lq_lock *lock)
     lq_free(lock);
 }
 
-void lq_lock_register(struct lq_apply *apply, const struct lq_grantee *grantee)
+void lq_lock_create_and_grant(struct lq_apply *apply, const struct lq_grantee *grantee)
 {
     const struct lq_command *command = apply->command;
     lq_name_hold(apply->table, grantee->name);
@@ -169,7 +169,8 @@ bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit)
            lock->shared->count < lq_heap_first_ms(&lock->shared->limits);
 }
 
-void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee)
+void lq_lock_add_sharer(struct lq_apply *apply, struct lq_lock *lock,
+                        const struct lq_grantee *grantee)
 {
     lq_lock_will_change(apply->table, lock);
     lq_name_hold(apply->table, grantee->name);

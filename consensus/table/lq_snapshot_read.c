@@ -50,7 +50,8 @@ static uint16_t read_length(struct restore *restore)
 {
     uint32_t ms = restore->version == 1 ? 1000 * (uint32_t)lq_read_u8(&restore->reader)
                                         : lq_read_u32(&restore->reader);
-    uint16_t length = ms < LQ_LEASE_MIN_MS || ms > LQ_DEADLINE_MAX_MS ? 0 : lq_deadline_length(ms);
+    uint16_t length =
+        ms < LQ_LEASE_MIN_MS || ms > LQ_DEADLINE_MAX_MS ? 0 : lq_deadline_length_class(ms);
     return lq_deadline_ms(length) == ms ? length : 0;
 }
 

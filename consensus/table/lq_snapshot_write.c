@@ -50,7 +50,7 @@ static void write_instance(const struct lq_instance *instance, struct lq_buffer 
 
 static void write_header(const struct lq_table *table, struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HEADER);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HEADER_LEN);
     uint32_t n_origins = 0;
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         n_origins++;

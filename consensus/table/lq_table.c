@@ -129,13 +129,13 @@ static void acquire_as(struct lq_apply *apply, struct lq_origin *origin,
 {
     struct lq_lock *lock = find_lock(apply);
     if (lock == NULL && has_room_for_key(apply, grantee)) {
-        lq_lock_register(apply, grantee);
+        lq_lock_create_and_grant(apply, grantee);
     } else if (lock == NULL) {
         emit(apply, LQ_OUTCOME_BUSY);
     } else if (can_join(lock, grantee) &&
                has_room(apply,
                         LQ_SHARER_BYTES + lq_name_added_bytes(apply->table, grantee->name))) {
-        lq_lock_join(apply, lock, grantee);
+        lq_lock_add_sharer(apply, lock, grantee);
     } else if (can_join(lock, grantee)) {
         emit(apply, LQ_OUTCOME_BUSY);
     } else if (apply->command->wait_ms == 0) {
@@ -168,7 +168,7 @@ static void acquire(struct lq_apply *apply, struct lq_origin *origin)
                             .seq = command->seq,
                             .owner = command->owner,
                             .name = lq_name_find(apply->table, command->name, command->name_len),
-                            .length = lq_deadline_length(command->lease_ms),
+                            .length = lq_deadline_length_class(command->lease_ms),
                             .limit = command->limit};
     lq_monitor_acquire(apply);
     acquire_as(apply, origin, &grantee);
@@ -201,7 +201,7 @@ static void release(struct lq_apply *apply)
 
 static uint32_t rounded_ms(uint64_t lease_ms)
 {
-    return lq_deadline_ms(lq_deadline_length((uint32_t)lease_ms));
+    return lq_deadline_ms(lq_deadline_length_class((uint32_t)lease_ms));
 }
 
 /* Returns true if a renewal that reuses the grant's current duration exceeds max_lease. This check
@@ -237,7 +237,7 @@ static void renew(struct lq_apply *apply)
         emit(apply, LQ_OUTCOME_NOT_HELD);
         return;
     }
-    length = command->lease_ms == 0 ? grant->length : lq_deadline_length(command->lease_ms);
+    length = command->lease_ms == 0 ? grant->length : lq_deadline_length_class(command->lease_ms);
     if (command->type == LQ_COMMAND_RENEW || LQ_PLANTED(LQ_PLANT_EXTEND_SHORTENS) ||
         lq_deadline_end(apply->stamp->time_ms, length) >= grant->lease.end_ms) {
         lq_lock_renew(apply, lock, grant, length);
@@ -325,7 +325,7 @@ static bool is_quarantined(const struct lq_apply *apply)
 {
     uint8_t type = apply->command->type;
     return apply->table->instance.is_quarantined &&
-           (type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_LOOK || lq_command_is_renewal(type));
+           (type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_WHO || lq_command_is_renewal(type));
 }
 
 /* Applies a client's command exactly once, in the order in which the submitting node numbered it.
@@ -360,7 +360,7 @@ static void apply_from_origin(struct lq_apply *apply)
     case LQ_COMMAND_CANCEL:
         cancel(apply, origin);
         break;
-    case LQ_COMMAND_LOOK:
+    case LQ_COMMAND_WHO:
         emit(apply, LQ_OUTCOME_LOOKED);
         break;
     case LQ_COMMAND_EXPIRE:
@@ -385,7 +385,7 @@ static bool is_well_formed(const struct lq_command *command)
     case LQ_COMMAND_RELEASE:
     case LQ_COMMAND_FORCE_RELEASE:
     case LQ_COMMAND_EXPIRE:
-    case LQ_COMMAND_LOOK:
+    case LQ_COMMAND_WHO:
     case LQ_COMMAND_ADMIT:
         return has_key;
     case LQ_COMMAND_CANCEL:
@@ -416,7 +416,7 @@ void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *comm
     case LQ_COMMAND_EXTEND_ONLY:
     case LQ_COMMAND_CANCEL:
     case LQ_COMMAND_FORCE_RELEASE:
-    case LQ_COMMAND_LOOK:
+    case LQ_COMMAND_WHO:
         apply_from_origin(&apply);
         break;
     case LQ_COMMAND_ADMIT:

@@ -144,18 +144,18 @@ void lq_table_apply_prefetched(struct lq_table *table, const struct lq_prefetch 
 /* Selects the leases of all locks, or only those of locks with waiters. A standalone server expires
  * contended locks on time and sweeps the others periodically. A cluster expires all locks on time.
  */
-enum lq_which {
-    LQ_WHICH_ALL,
-    LQ_WHICH_CONTENDED,
+enum lq_lease_filter {
+    LQ_LEASES_ALL,
+    LQ_LEASES_CONTENDED,
 };
 
 /* Returns the earliest expiry time of the selected leases, or LQ_NEVER. */
-uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_which which);
+uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_lease_filter which);
 
 /* If the earliest of the selected leases has expired at `time_ms`, stores an EXPIRE command for it
  * in `ret_expire` and returns true. The command's key is valid until the next command is applied.
  */
-bool lq_table_due(const struct lq_table *table, enum lq_which which, uint64_t time_ms,
+bool lq_table_due(const struct lq_table *table, enum lq_lease_filter which, uint64_t time_ms,
                   struct lq_command *ret_expire);
 
 /* Like lq_table_due, but for one key. The EXPIRE ends all expired grants of the key, except in a

@@ -3,8 +3,8 @@
 #define LQ_TABLE_IMPL_H
 
 #include "lq_deadlines.h"
+#include "lq_event_history.h"
 #include "lq_heap.h"
-#include "lq_history.h"
 #include "lq_list.h"
 #include "lq_map.h"
 #include "lq_table.h"
@@ -281,14 +281,15 @@ struct lq_grantee {
 };
 
 /* Creates the lock for an ACQUIRE of a free key, grants it and emits GRANTED. */
-void lq_lock_register(struct lq_apply *apply, const struct lq_grantee *grantee);
+void lq_lock_create_and_grant(struct lq_apply *apply, const struct lq_grantee *grantee);
 
 /* Returns true if the lock has room for another holder that allows at most `limit` holders. Ignores
  * the wait queue. */
 bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit);
 
 /* Adds a shared holder and emits GRANTED. lq_lock_fits must be true for the grantee. */
-void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee);
+void lq_lock_add_sharer(struct lq_apply *apply, struct lq_lock *lock,
+                        const struct lq_grantee *grantee);
 
 /* Ends a grant, then grants the lock to the waiters that now have room, as lq_lock_admit does.
  * Deletes the lock if it has no holders or waiters left. */
@@ -384,7 +385,7 @@ void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter);
  * is cheaper than removing them one by one. */
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first);
 
-/* ---- lq_table_read.c */
+/* ---- lq_table_queries.c */
 
 struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_grant *grant);
 

@@ -4,8 +4,8 @@
 #ifndef LQ_TABLE_STATS_H
 #define LQ_TABLE_STATS_H
 
+#include "lq_event_history.h"
 #include "lq_histogram.h"
-#include "lq_history.h"
 #include "lq_hot_keys.h"
 #include "lq_table.h"
 

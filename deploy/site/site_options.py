@@ -51,7 +51,8 @@ def read(root: Path, work: Path) -> list[Option]:
     source = PRINTER.replace("CASES", " ".join(f'case LQ_GROUP_{group}: group = "{group}"; break;' for group in GROUPS))
     layers = ("server", "consensus/replica", "consensus/journal", "consensus/session", "consensus/table", "protocol", "protocol/base")
     folders = [f"-I{folder}" for folder in ("server/config", *layers)]
-    command = ["cc", "-D_GNU_SOURCE", "-Werror=switch", *folders, "-o", str(work / "options"), "server/config/lq_option_table.c", "-xc", "-"]
+    option_table = "server/config/lq_option_table.c"
+    command = ["cc", "-D_GNU_SOURCE", "-Werror=switch", *folders, "-o", str(work / "options"), option_table, "-xc", "-"]
     subprocess.run(command, input=source, cwd=root, check=True, capture_output=True, text=True)
     table = subprocess.run([work / "options"], check=True, capture_output=True, text=True).stdout
     return [

@@ -112,9 +112,9 @@ static enum lq_conf_result scan_number(struct lq_conf *conf)
     if (!is_hex && is_float(end)) {
         end += strspn(end, DIGITS ".eE+-");
     } else if (!is_hex && len > 1 && digits[0] == '0') {
-        return refuse_number(conf, LQ_CONF_ZERO);
+        return refuse_number(conf, LQ_CONF_LEADING_ZERO);
     } else if (*end != 'L' && is_large(digits, len, is_hex ? 16 : 10)) {
-        return refuse_number(conf, LQ_CONF_LARGE);
+        return refuse_number(conf, LQ_CONF_TOO_LARGE);
     }
     advance(conf, (size_t)(end + strspn(end, "L") - conf->at));
     return LQ_CONF_END;
@@ -188,9 +188,9 @@ enum lq_conf_result lq_conf_next(struct lq_conf *conf)
 const char *lq_conf_fault_text(enum lq_conf_result fault)
 {
     switch (fault) {
-    case LQ_CONF_LARGE:
+    case LQ_CONF_TOO_LARGE:
         return "a number above 2147483647 needs an L suffix or quotes: \"8G\", \"8589934592\"";
-    case LQ_CONF_ZERO:
+    case LQ_CONF_LEADING_ZERO:
         return "a number that begins with 0 could be octal or decimal: remove the leading 0";
     case LQ_CONF_OPEN_STRING:
         return "unterminated string: a quote is missing on this line";

@@ -20,8 +20,8 @@ enum lq_conf_result {
     LQ_CONF_INCLUDE, /* an @include, now blanked out; the caller must read `path` */
     /* The remaining values are errors. conf->line is the line of the error or, for a bad number,
      * the line of the number's key. */
-    LQ_CONF_LARGE,        /* an integer that libconfig would truncate */
-    LQ_CONF_ZERO,         /* an integer with a leading 0, which could be read as octal */
+    LQ_CONF_TOO_LARGE,    /* an integer that libconfig would truncate */
+    LQ_CONF_LEADING_ZERO, /* an integer with a leading 0, which could be read as octal */
     LQ_CONF_OPEN_STRING,  /* a string with no closing quote on its line */
     LQ_CONF_OPEN_COMMENT, /* an unterminated comment */
     LQ_CONF_LONG_PATH,    /* an @include path that is too long */

@@ -32,11 +32,11 @@
 #define LQ_ADMIN_H
 
 #include "lq_disk.h"
-#include "lq_hub.h"
 #include "lq_links.h"
 #include "lq_loop_stats.h"
 #include "lq_quarantine.h"
 #include "lq_replica.h"
+#include "lq_session_hub.h"
 #include "lq_snapshot_reader.h"
 #include "lq_table.h"
 

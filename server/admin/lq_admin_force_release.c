@@ -63,7 +63,7 @@ static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_
         return unavailable("the request did not reach a leader");
     case LQ_FORCE_RELEASE_UNKNOWN:
         return lq_admin_force_unknown();
-    case LQ_FORCE_RELEASE_OPEN:
+    case LQ_FORCE_RELEASE_PENDING:
         break;
     }
     return (struct lq_admin_response){0};

@@ -49,7 +49,7 @@ static json_t *event_of(const struct lq_node_view *view, const struct lq_event *
         lq_admin_set_u64_string(object, "token", fields->token);
     }
     lq_admin_set_bytes(object, "name", event->name, fields->name_len);
-    lq_admin_set_origin(object, view, fields->node);
+    lq_admin_set_client_node(object, view, fields->node);
     lq_admin_set_bytes(object, "by", event->by, fields->by_len);
     lq_admin_set_bytes(object, "reason", event->reason, fields->reason_len);
     set_times(object, fields);

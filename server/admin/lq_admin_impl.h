@@ -4,7 +4,7 @@
  *   lq_admin_listen.c         accepting connections
  *   lq_admin_conn.c           tracking connections
  *   lq_admin_tls_tunnel.c     TLS termination in front of libmicrohttpd
- *   lq_admin_access.c         access control
+ *   lq_admin_authorization.c         access control
  *   lq_admin_http.c           libmicrohttpd's request and response callbacks
  *   lq_admin_host_header.c    validation of the Host header
  *   lq_admin_route.c          routing by method and path
@@ -16,7 +16,7 @@
  *
  *   lq_admin_status.c         status, members, health probes, web UI
  *   lq_admin_membership.c     membership changes and leadership transfer
- *   lq_admin_instance.c       cluster creation and quarantine
+ *   lq_admin_cluster_lifecycle.c       cluster creation and quarantine
  *   lq_admin_feature_level.c  reporting and raising the feature level
  *   lq_admin_locks.c, lq_admin_history.c, lq_admin_activity.c
  *                             lock inspection
@@ -75,8 +75,8 @@ struct lq_admin_conn {
     char address[LQ_STREAM_ADDRESS];
     bool has_input; /* input has arrived, and its first byte was checked for the start of TLS */
     bool is_encrypted;
-    struct lq_admin_tunnel *tunnel;   /* if encrypted; NULL once the tunnel is closed */
-    char names[LQ_CERTIFICATE_NAMES]; /* names in the client certificate, or empty */
+    struct lq_admin_tunnel *tunnel;        /* if encrypted; NULL once the tunnel is closed */
+    char names[LQ_CERTIFICATE_NAMES_SIZE]; /* names in the client certificate, or empty */
 };
 
 struct lq_admin {
@@ -225,7 +225,7 @@ struct lq_admin_response {
 /* Routes the request, runs its handler and returns the response. */
 struct lq_admin_response lq_admin_response(const struct lq_admin_request *request);
 
-/* ---- lq_admin_access.c */
+/* ---- lq_admin_authorization.c */
 
 /* The permission that a route requires. The strictest is 0, so a route that omits it fails closed.
  */
@@ -233,9 +233,9 @@ enum lq_admin_access {
     LQ_ACCESS_ADMIN_ALL,
     LQ_ACCESS_ADMIN_KEY, /* admin permission on the `key` parameter */
     LQ_ACCESS_SEE_KEY,
-    LQ_ACCESS_SEE_PREFIX, /* read permission on the `prefix` parameter */
-    LQ_ACCESS_SEE_SOME,   /* read permission on at least one key, for routes that reveal no keys */
-    LQ_ACCESS_OPEN,       /* no permission needed, not even TLS */
+    LQ_ACCESS_SEE_PREFIX,  /* read permission on the `prefix` parameter */
+    LQ_ACCESS_SEE_ANY_KEY, /* read permission on at least one key, for routes that reveal no keys */
+    LQ_ACCESS_OPEN,        /* no permission needed, not even TLS */
 };
 
 /* Returns a response with status 0 if the request is allowed. Otherwise logs and counts the denial
@@ -392,7 +392,7 @@ struct lq_admin_response lq_admin_no_body(const struct lq_admin_request *request
 struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
                                          enum lq_change_result result);
 
-/* ---- lq_admin_instance.c */
+/* ---- lq_admin_cluster_lifecycle.c */
 
 /* Adds the fields about the cluster's identity and creation (such as instance_id, creation and
  * quarantine) to a node's status. */
@@ -425,7 +425,7 @@ void lq_admin_set_node(json_t *object, const char *name, uint32_t node);
 
 /* Sets the "node" field of a holder or waiter to the node that its client used, or to null on a
  * standalone server. */
-void lq_admin_set_origin(json_t *object, const struct lq_node_view *view, uint32_t node);
+void lq_admin_set_client_node(json_t *object, const struct lq_node_view *view, uint32_t node);
 
 /* Sets a key or name, which must be UTF-8, or null if it is empty. */
 void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len);

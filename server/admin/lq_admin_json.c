@@ -42,7 +42,7 @@ void lq_admin_set_node(json_t *object, const char *name, uint32_t node)
     lq_admin_set(object, name, node == 0 ? json_null() : json_integer(node));
 }
 
-void lq_admin_set_origin(json_t *object, const struct lq_node_view *view, uint32_t node)
+void lq_admin_set_client_node(json_t *object, const struct lq_node_view *view, uint32_t node)
 {
     lq_admin_set_node(object, "node", lq_admin_is_standalone(view) ? 0 : node);
 }

@@ -12,7 +12,7 @@ static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder
     json_t *object = json_object();
     lq_admin_set_u64_string(object, "token", holder->token);
     lq_admin_set_bytes(object, "name", holder->name, holder->name_len);
-    lq_admin_set_origin(object, view, holder->node);
+    lq_admin_set_client_node(object, view, holder->node);
     lq_admin_set_since(object, "held_ms", holder->granted_ms, now_ms);
     lq_admin_set_number(object, "lease_ms", holder->lease_ms);
     lq_admin_set_number(object, "left_ms", lq_deadline_left_ms(holder->end_ms, now_ms));
@@ -34,7 +34,7 @@ static void set_lock(json_t *object, const uint8_t *key, size_t key_len,
 
 /* ---- Listing locks. */
 
-static json_t *cursor_of(struct lq_listing_place place)
+static json_t *cursor_of(struct lq_listing_sort_key place)
 {
     return place.n_waiters == 0
                ? json_sprintf("%" PRIu64, place.token)
@@ -51,7 +51,7 @@ static void parse_cursor(struct lq_admin_query *query, struct lq_query *wanted)
     }
     dot = memchr(given->value, '.', given->len);
     at = dot == NULL ? 0 : (size_t)(dot + 1 - given->value);
-    if ((dot != NULL) != (wanted->kind == LQ_LIST_QUEUES) ||
+    if ((dot != NULL) != (wanted->kind == LQ_LIST_BY_QUEUE_LENGTH) ||
         (dot != NULL && !lq_admin_decimal(given->value, at - 1, &wanted->after.n_waiters)) ||
         !lq_admin_decimal(given->value + at, given->len - at, &wanted->after.token)) {
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("after: expected the `next` cursor of the "
@@ -93,7 +93,7 @@ struct lq_admin_response lq_admin_locks(const struct lq_admin_request *request)
     struct lq_admin_query query = {.request = request};
     struct lq_admin_job job = {.step = list};
     bool is_waiting = lq_admin_query_is(&query, "waiting", "false", "true");
-    job.query.kind = lq_admin_query_is(&query, "sort", "age", "waiters") ? LQ_LIST_QUEUES
+    job.query.kind = lq_admin_query_is(&query, "sort", "age", "waiters") ? LQ_LIST_BY_QUEUE_LENGTH
                      : is_waiting                                        ? LQ_LIST_WAITING
                                                                          : LQ_LIST_ALL;
     job.query.prefix_len = lq_admin_query_text(&query, "prefix", job.query.prefix);
@@ -129,7 +129,7 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
         json_t *object = json_object();
         lq_admin_set_number(object, "position", job->range.offset + i + 1);
         lq_admin_set_bytes(object, "name", waiter->name, waiter->name_len);
-        lq_admin_set_origin(object, view, waiter->node);
+        lq_admin_set_client_node(object, view, waiter->node);
         lq_admin_set_since(object, "waited_ms", waiter->queued_ms, now_ms);
         lq_admin_set_since(object, "wait_left_ms",
                            waiter->queued_ms == LQ_NEVER ? LQ_NEVER : now_ms,

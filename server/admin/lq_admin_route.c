@@ -14,19 +14,19 @@ static const struct route {
     enum { ANY, CLUSTER } where;
     enum lq_admin_access access;
 } routes[] = {
-    {"GET", "/", lq_admin_web_ui, ANY, LQ_ACCESS_SEE_SOME},
+    {"GET", "/", lq_admin_web_ui, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"GET", "/livez", lq_admin_livez, ANY, LQ_ACCESS_OPEN},
     {"GET", "/readyz", lq_admin_readyz, ANY, LQ_ACCESS_OPEN},
-    {"GET", "/v1/status", lq_admin_status, ANY, LQ_ACCESS_SEE_SOME},
-    {"GET", "/metrics", lq_admin_metrics, ANY, LQ_ACCESS_SEE_SOME},
+    {"GET", "/v1/status", lq_admin_status, ANY, LQ_ACCESS_SEE_ANY_KEY},
+    {"GET", "/metrics", lq_admin_metrics, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"GET", "/v1/locks", lq_admin_locks, ANY, LQ_ACCESS_SEE_PREFIX},
     {"GET", "/v1/lock", lq_admin_lock, ANY, LQ_ACCESS_SEE_KEY},
     {"GET", "/v1/history", lq_admin_history, ANY, LQ_ACCESS_SEE_KEY},
-    {"GET", "/v1/activity", lq_admin_activity, ANY, LQ_ACCESS_SEE_SOME},
-    {"GET", "/v1/ping", lq_admin_ping, ANY, LQ_ACCESS_SEE_SOME},
+    {"GET", "/v1/activity", lq_admin_activity, ANY, LQ_ACCESS_SEE_ANY_KEY},
+    {"GET", "/v1/ping", lq_admin_ping, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"POST", "/v1/lock/release", lq_admin_force, ANY, LQ_ACCESS_ADMIN_KEY},
     {"GET", "/v1/snapshot", lq_admin_snapshot, CLUSTER, LQ_ACCESS_ADMIN_ALL},
-    {"GET", "/v1/members", lq_admin_members, CLUSTER, LQ_ACCESS_SEE_SOME},
+    {"GET", "/v1/members", lq_admin_members, CLUSTER, LQ_ACCESS_SEE_ANY_KEY},
     {"POST", "/v1/members", lq_admin_add, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/members/#/promote", lq_admin_promote, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/members/#/demote", lq_admin_demote, CLUSTER, LQ_ACCESS_ADMIN_ALL},
@@ -157,7 +157,7 @@ struct lq_admin_response lq_admin_response(const struct lq_admin_request *reques
             }
         }
     }
-    refusal = lq_admin_check_access(request, LQ_ACCESS_SEE_SOME);
+    refusal = lq_admin_check_access(request, LQ_ACCESS_SEE_ANY_KEY);
     if (refusal.status != 0) {
         return refusal;
     }

@@ -49,7 +49,7 @@ uint64_t lq_tokens_begin(const struct lq_tokens *before, uint64_t now_us, uint64
     return is_ahead ? 0 : clock_us - now_us;
 }
 
-uint64_t lq_tokens_ahead(uint64_t last, uint64_t promised, uint64_t step)
+uint64_t lq_tokens_next_bound(uint64_t last, uint64_t promised, uint64_t step)
 {
     return promised + step / 2 < last ? last : promised + step;
 }

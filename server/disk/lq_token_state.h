@@ -47,6 +47,6 @@ uint64_t lq_tokens_begin(const struct lq_tokens *before, uint64_t now_us, uint64
 /* Returns the upper bound on tokens that should be on disk, given that tokens up to `promised` have
  * been or will be issued. This is still the current bound, `last`, as long as `promised` is more
  * than `step` / 2 below it. */
-uint64_t lq_tokens_ahead(uint64_t last, uint64_t promised, uint64_t step);
+uint64_t lq_tokens_next_bound(uint64_t last, uint64_t promised, uint64_t step);
 
 #endif

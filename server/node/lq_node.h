@@ -15,7 +15,7 @@
 
 #include "lq_admin.h"
 #include "lq_config.h"
-#include "lq_hub.h"
+#include "lq_session_hub.h"
 #include "lq_table.h"
 
 #include <stdbool.h>

@@ -196,7 +196,7 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
     case LQ_NOTE_SERVING:
         lq_log(LQ_LOG_INFO, "serves clients", LQ_NUMBER("incarnation", effect->a));
         break;
-    case LQ_NOTE_CLOSED:
+    case LQ_NOTE_ORIGIN_CLOSED:
         log_closed(node, effect->a);
         break;
     case LQ_NOTE_MEMBERS:
@@ -230,7 +230,7 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
         lq_log(LQ_LOG_INFO, "the level of the cluster is raised: earlier releases can't take part",
                LQ_NUMBER("level", effect->a), LQ_NUMBER("last_token", effect->b));
         break;
-    case LQ_NOTE_LEVEL_KEPT:
+    case LQ_NOTE_LEVEL_NOT_RAISED:
         log_level_not_raised(effect);
         break;
     case LQ_NOTE_CREATION_FORBIDDEN:
@@ -240,7 +240,7 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
     case LQ_NOTE_QUARANTINE_SHORT:
         log_quarantine(node, effect);
         break;
-    case LQ_NOTE_CLOCK:
+    case LQ_NOTE_BAD_WALL_CLOCK:
         lq_log(LQ_LOG_WARN,
                "the wall clock is wrong, so tokens do not begin with it: they may repeat those of "
                "an earlier cluster. Set the clock before clusters are made",

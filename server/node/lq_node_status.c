@@ -111,7 +111,7 @@ static const char *why_not_ready(struct lq_node *node, const struct lq_node_view
                                "know this node; see the log",
         [LQ_LINK_NOT_MEMBER] = "this node was removed from the cluster",
         [LQ_LINK_LOST_DISK] = "the disk of this node was lost or emptied; see the log",
-        [LQ_LINK_OLD_DISK] = "this node's data directory was rolled back to an old copy",
+        [LQ_LINK_ROLLED_BACK] = "this node's data directory was rolled back to an old copy",
         [LQ_LINK_OLD_BOOT] = NULL,
         [LQ_LINK_OLD_LEVEL] =
             "this node's release is too old for the cluster's feature level; see the log",

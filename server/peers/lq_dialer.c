@@ -156,7 +156,7 @@ void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why
     } else if (user->level(user->context) > 1) {
         lq_dialer_failed(peer, end, lq_link_handshake_log_too_old(peer, address));
         if (peer->dial.conn == NULL) {
-            lq_dialer_schedule(peer, LQ_OLD_RETRY_MS);
+            lq_dialer_schedule(peer, LQ_OLD_PEER_RETRY_MS);
         }
     } else {
         peer->dial.falls_back = true;

@@ -151,7 +151,7 @@ static bool has_refused(const struct lq_links *links, uint32_t node)
 {
     char key[LQ_LIMITER_KEY];
     refused_by_key(node, key);
-    return lq_limiter_knows(&links->refusals, key, lq_clock_ms());
+    return lq_limiter_is_suppressed(&links->refusals, key, lq_clock_ms());
 }
 
 /* Records which HELLO version the peer supports, based on its reply on `conn`. */
@@ -329,7 +329,7 @@ void lq_link_handshake_first_message(struct lq_conn *conn, const uint8_t *body, 
         conn->hello = hello;
         refuse_or_close(conn, reason);
     } else if (lq_links_are_probes(conn->links)) {
-        lq_instance_probe_finish(conn, body, len);
+        lq_cluster_id_probe_finish(conn, body, len);
     } else if (is_hello && !conn->is_dialled && !report_hello(conn, &hello)) {
         return;
     } else if (conn->probed_node != 0) {

@@ -31,7 +31,7 @@ uint64_t lq_backoff_jitter(uint64_t delay_ms, uint64_t random)
     return delay_ms - random % (delay_ms / 2 + 1);
 }
 
-bool lq_limiter_knows(const struct lq_limiter *limiter, const char *key, uint64_t now_ms)
+bool lq_limiter_is_suppressed(const struct lq_limiter *limiter, const char *key, uint64_t now_ms)
 {
     for (int i = 0; i < LQ_LIMITER_ITEMS; i++) {
         if (limiter->items[i].until_ms > now_ms &&
@@ -51,7 +51,7 @@ bool lq_limiter_allows(struct lq_limiter *limiter, const char *key, uint64_t now
             free_item = i;
         }
     }
-    if (free_item < 0 || lq_limiter_knows(limiter, key, now_ms)) {
+    if (free_item < 0 || lq_limiter_is_suppressed(limiter, key, now_ms)) {
         return false;
     }
     (void)snprintf(limiter->items[free_item].key, LQ_LIMITER_KEY, "%s", key);

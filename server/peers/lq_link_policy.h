@@ -73,6 +73,6 @@ bool lq_limiter_allows(struct lq_limiter *limiter, const char *key, uint64_t now
                        uint64_t period_ms);
 
 /* Returns whether a message with `key` was logged recently enough that a repeat is suppressed. */
-bool lq_limiter_knows(const struct lq_limiter *limiter, const char *key, uint64_t now_ms);
+bool lq_limiter_is_suppressed(const struct lq_limiter *limiter, const char *key, uint64_t now_ms);
 
 #endif

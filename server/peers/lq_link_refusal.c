@@ -14,7 +14,7 @@ static const struct {
 } reasons[] = {
     {LQ_LINK_WRONG_CLUSTER, LQ_REFUSAL_WRONG_CLUSTER}, {LQ_LINK_WRONG_NODE, LQ_REFUSAL_WRONG_NODE},
     {LQ_LINK_NOT_MEMBER, LQ_REFUSAL_NOT_MEMBER},       {LQ_LINK_LOST_DISK, LQ_REFUSAL_LOST_DISK},
-    {LQ_LINK_OLD_DISK, LQ_REFUSAL_OLD_DISK},           {LQ_LINK_OLD_BOOT, LQ_REFUSAL_OLD_BOOT},
+    {LQ_LINK_ROLLED_BACK, LQ_REFUSAL_OLD_DISK},        {LQ_LINK_OLD_BOOT, LQ_REFUSAL_OLD_BOOT},
     {LQ_LINK_OLD_LEVEL, LQ_REFUSAL_OLD_LEVEL},
 };
 
@@ -148,7 +148,7 @@ void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hell
         why(ret_text, "the peer was a member before and came back with an empty data directory");
         advise_lost_disk(ret_text, node, mine->cluster, mine->from);
         break;
-    case LQ_LINK_OLD_DISK:
+    case LQ_LINK_ROLLED_BACK:
         why(ret_text, "the peer's data directory is an old copy: it has no record of one of the "
                       "peer's later boots");
         advise_new_id(ret_text, node, mine->cluster);
@@ -196,7 +196,7 @@ void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello
         why(ret_text, "this node's disk was lost or emptied");
         advise_lost_disk(ret_text, mine->from, mine->cluster, mine->to);
         break;
-    case LQ_LINK_OLD_DISK:
+    case LQ_LINK_ROLLED_BACK:
         why(ret_text, "this node's data directory is a copy, or was restored from a backup");
         advise_new_id(ret_text, mine->from, mine->cluster);
         break;

@@ -25,7 +25,7 @@
 #include "lq_members.h"
 #include "lq_message.h"
 #include "lq_replica.h"
-#include "lq_security.h"
+#include "lq_tls_shared_state.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -63,7 +63,7 @@ struct lq_links_user {
      * false to make the sender retry later. May be NULL. */
     bool (*hello_received)(void *context, const struct lq_hello *hello);
     /* If this callback is set, no links are established. The members are only probed to learn their
-     * cluster (lq_instance_probe.c), and the callbacks from `up` to `hello_received` are unused.
+     * cluster (lq_cluster_id_probe.c), and the callbacks from `up` to `hello_received` are unused.
      * Called when a probe finds a node with a non-empty data directory at `address`. `cluster` is 0
      * if that node did not name its cluster. */
     void (*probed)(void *context, const char *address, uint64_t cluster);

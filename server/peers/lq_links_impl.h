@@ -6,7 +6,7 @@
  *   lq_link_handshake.c   HELLO and REFUSAL, and choosing between two connections
  *   lq_dialer.c           outgoing connection attempts
  *   lq_version_probe.c    checking whether a peer supports version 2 of the HELLO
- *   lq_instance_probe.c   checking which cluster responds at an address, without making a link
+ *   lq_cluster_id_probe.c   checking which cluster responds at an address, without making a link
  *   lq_peer_listener.c    accepting connections
  *   lq_links_tls.c        TLS handshakes and certificate checks
  *
@@ -44,7 +44,7 @@
  * interval would flood the peer with log messages, one per attempt. A much longer one would delay
  * an upgraded node that replaces the peer: with its empty disk, that node does not know whom to
  * dial and has to wait to be dialed. */
-#define LQ_OLD_RETRY_MS 5000
+#define LQ_OLD_PEER_RETRY_MS 5000
 
 /* How often a connection whose HELLO is still unanswered (state HELD) is reconsidered in the
  * absence of other events. */
@@ -297,7 +297,7 @@ void lq_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello)
 /* Responds to a probe from another node. */
 void lq_version_probe_respond(struct lq_conn *conn, const struct lq_hello *hello);
 
-/* ---- lq_instance_probe.c */
+/* ---- lq_cluster_id_probe.c */
 
 static inline bool lq_links_are_probes(const struct lq_links *links)
 {
@@ -306,7 +306,7 @@ static inline bool lq_links_are_probes(const struct lq_links *links)
 
 /* Handles the reply to a probe that asked which cluster runs at an address. May call back into the
  * node. */
-void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t len);
+void lq_cluster_id_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* ---- lq_dialer.c */
 

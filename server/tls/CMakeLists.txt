@@ -1,5 +1,5 @@
 # Certificates, handshakes and encrypted streams, for all three ports.
-add_library(lq_tls STATIC lq_certificate.c lq_handshaker.c lq_handshaker_thread.c lq_pem.c lq_security.c lq_tls.c lq_tls_handshake.c
+add_library(lq_tls STATIC lq_certificate.c lq_handshaker.c lq_handshaker_thread.c lq_pem.c lq_tls_shared_state.c lq_tls.c lq_tls_handshake.c
     lq_trust_store.c lq_trust_store_load.c)
 target_include_directories(lq_tls PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_tls PUBLIC lq_base PkgConfig::GNUTLS Threads::Threads)

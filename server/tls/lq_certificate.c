@@ -40,7 +40,7 @@ bool lq_certificate_ids(gnutls_x509_crt_t cert, struct lq_cert_id ret_ids[2])
     return true;
 }
 
-static void add_name(char names[LQ_CERTIFICATE_NAMES], const uint8_t *name, size_t len)
+static void add_name(char names[LQ_CERTIFICATE_NAMES_SIZE], const uint8_t *name, size_t len)
 {
     char word[3 * NAME_BYTES + 2];
     size_t used = strlen(names), at = 0;
@@ -54,7 +54,7 @@ static void add_name(char names[LQ_CERTIFICATE_NAMES], const uint8_t *name, size
             word[at++] = (char)name[i];
         }
     }
-    if (len > 0 && at < LQ_CERTIFICATE_NAMES - used) {
+    if (len > 0 && at < LQ_CERTIFICATE_NAMES_SIZE - used) {
         memcpy(names + used, word, at);
         names[used + at] = '\0';
     }
@@ -62,7 +62,7 @@ static void add_name(char names[LQ_CERTIFICATE_NAMES], const uint8_t *name, size
 
 /* Adds the URI and DNS subject alternative names. Returns true only if the certificate definitely
  * has none. */
-static bool add_other_names(gnutls_x509_crt_t cert, char names[LQ_CERTIFICATE_NAMES])
+static bool add_other_names(gnutls_x509_crt_t cert, char names[LQ_CERTIFICATE_NAMES_SIZE])
 {
     bool has_none = true;
     for (unsigned i = 0; i < NAMES_MAX; i++) {
@@ -81,7 +81,7 @@ static bool add_other_names(gnutls_x509_crt_t cert, char names[LQ_CERTIFICATE_NA
     return false;
 }
 
-void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_NAMES])
+void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_NAMES_SIZE])
 {
     uint8_t name[NAME_BYTES];
     size_t len = sizeof name, kept = 0;
@@ -133,12 +133,12 @@ bool lq_certificate_matches_host(gnutls_x509_crt_t cert, const char *host)
     return false;
 }
 
-void lq_certificate_date(int64_t time_s, char ret_text[LQ_CERTIFICATE_DATE])
+void lq_certificate_date(int64_t time_s, char ret_text[LQ_CERTIFICATE_DATE_SIZE])
 {
     time_t time = (time_t)time_s;
     struct tm parts;
     if (gmtime_r(&time, &parts) == NULL ||
-        strftime(ret_text, LQ_CERTIFICATE_DATE, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0) {
-        (void)snprintf(ret_text, LQ_CERTIFICATE_DATE, "an invalid time");
+        strftime(ret_text, LQ_CERTIFICATE_DATE_SIZE, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0) {
+        (void)snprintf(ret_text, LQ_CERTIFICATE_DATE_SIZE, "an invalid time");
     }
 }

@@ -7,10 +7,10 @@
 #include <stdint.h>
 
 /* Buffer size for the names of one certificate. Names that do not fit are ignored. */
-#define LQ_CERTIFICATE_NAMES 2048
+#define LQ_CERTIFICATE_NAMES_SIZE 2048
 
 /* Buffer size for a formatted date. */
-#define LQ_CERTIFICATE_DATE 32
+#define LQ_CERTIFICATE_DATE_SIZE 32
 
 /* Identifies a certificate, for example for revocation. This is not a digest of the whole
  * certificate, because anyone can turn an ECDSA signature into a different valid one. */
@@ -29,7 +29,7 @@ struct lq_cert_id lq_certificate_serial_id(const gnutls_datum_t *issuer, const u
 /* Returns the certificate's URI and DNS names, separated by spaces. If it has no such names,
  * returns its CN. Spaces and control bytes within a name are escaped as %XX. A name that does not
  * fit is omitted, because a truncated name could equal another name. */
-void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_NAMES]);
+void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_NAMES_SIZE]);
 
 /* Returns whether the extended key usage includes `purpose` and the key may be used for signing. */
 bool lq_certificate_has_purpose(gnutls_x509_crt_t cert, const char *purpose);
@@ -38,6 +38,6 @@ bool lq_certificate_has_purpose(gnutls_x509_crt_t cert, const char *purpose);
  * it is by the clients. */
 bool lq_certificate_matches_host(gnutls_x509_crt_t cert, const char *host);
 
-void lq_certificate_date(int64_t time_s, char ret_text[LQ_CERTIFICATE_DATE]);
+void lq_certificate_date(int64_t time_s, char ret_text[LQ_CERTIFICATE_DATE_SIZE]);
 
 #endif

@@ -7,7 +7,7 @@
 #ifndef LQ_HANDSHAKER_H
 #define LQ_HANDSHAKER_H
 
-#include "lq_security.h"
+#include "lq_tls_shared_state.h"
 
 struct lq_handshaker;
 

@@ -45,7 +45,7 @@ bool lq_trust_store_check_validity(const struct lq_pem *chain, int64_t *ret_ends
         const char *which = i == 0 ? "the certificate" : "a certificate in the chain";
         int64_t begins_s = gnutls_x509_crt_get_activation_time(chain->certs[i]);
         int64_t ends_s = gnutls_x509_crt_get_expiration_time(chain->certs[i]);
-        char date[LQ_CERTIFICATE_DATE];
+        char date[LQ_CERTIFICATE_DATE_SIZE];
         if (now_s > ends_s) {
             lq_certificate_date(ends_s, date);
             return lq_tls_fail(ret_fault, GNUTLS_A_CERTIFICATE_EXPIRED, "%s expired at %s", which,
@@ -166,12 +166,12 @@ struct lq_identity *lq_trust_store_verify(const struct lq_trust_store *trust,
                                           enum lq_port_kind port, const struct lq_pem *chain,
                                           struct lq_tls_fault *ret_fault)
 {
-    char names[LQ_CERTIFICATE_NAMES];
+    char names[LQ_CERTIFICATE_NAMES_SIZE];
     const struct lq_anchor *anchor;
     struct lq_identity *identity;
     int64_t ends_s = 0;
     lq_certificate_names(chain->certs[0], names);
-    (void)snprintf(ret_fault->names, sizeof ret_fault->names, "%.*s", LQ_TLS_WHY - 1, names);
+    (void)snprintf(ret_fault->names, sizeof ret_fault->names, "%.*s", LQ_TLS_WHY_MAX - 1, names);
     if (!lq_trust_store_check_validity(chain, &ends_s, ret_fault)) {
         return NULL;
     }

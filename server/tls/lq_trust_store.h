@@ -15,7 +15,7 @@
 #define LQ_CHAIN_MAX 8
 
 /* Buffer size for a refusal reason; equal to the size of lq_link_status.text. */
-#define LQ_TLS_WHY 128
+#define LQ_TLS_WHY_MAX 128
 
 enum lq_port_kind {
     LQ_PORT_CLIENT,
@@ -66,8 +66,8 @@ struct lq_identity {
 /* Why a TLS connection was refused. */
 struct lq_tls_fault {
     gnutls_alert_description_t alert;
-    char why[LQ_TLS_WHY];
-    char names[LQ_TLS_WHY]; /* unverified names in the certificate, truncated; may be empty */
+    char why[LQ_TLS_WHY_MAX];
+    char names[LQ_TLS_WHY_MAX]; /* unverified names in the certificate, truncated; may be empty */
 };
 
 /* Loads the files, and checks that others would accept this server's certificate. Returns a trust

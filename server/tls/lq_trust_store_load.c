@@ -25,7 +25,7 @@ struct loading {
     const struct lq_config *config;
     struct lq_trust_store *trust;
     struct lq_pem own;
-    char why[2 * LQ_TLS_WHY];
+    char why[2 * LQ_TLS_WHY_MAX];
 };
 
 /* Parses the contents of one file. Returns NULL, or the reason why the file is invalid. */

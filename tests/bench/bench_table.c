@@ -163,7 +163,7 @@ static void release(struct bench *bench, uint64_t at)
 static void expire(struct bench *bench)
 {
     struct lq_command command;
-    must(lq_table_due(bench->table, LQ_WHICH_ALL, bench->stamp.time_ms, &command),
+    must(lq_table_due(bench->table, LQ_LEASES_ALL, bench->stamp.time_ms, &command),
          "no lock is due to expire");
     bench->outcomes.count = 0;
     lq_table_apply(bench->table, &command, &bench->stamp, &bench->outcomes);

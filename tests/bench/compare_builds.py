@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Server CPU for a pair of acquire and release: one loquetd over another, or the same one with other options.
 
-    tests/upgrade/released.sh --optimised build/baseline
+    tests/upgrade/build_past_releases.sh --optimised build/baseline
     tests/bench/compare_builds.py build/baseline/0.1.0/bin/loquetd build/release/server/loquetd
     tests/bench/compare_builds.py LOQUETD LOQUETD --new-args="--turn-stats"
 

@@ -7,7 +7,7 @@
 #include "load.h"
 
 enum {
-    OP_BYTES = LQ_BENCH_FLOOR_OP_BYTES,
+    OP_BYTES = LQ_BENCH_BASELINE_OP_BYTES,
 };
 
 static int init(struct lq_bench_load *load)

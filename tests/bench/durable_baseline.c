@@ -20,9 +20,9 @@
 #include "options.h"
 
 struct floor {
-    struct lq_bench_floor_fds fds[LQ_BENCH_FLOOR_NODES];
-    pid_t pids[LQ_BENCH_FLOOR_NODES];
-    char addresses[LQ_BENCH_FLOOR_NODES][LQ_BENCH_ADDRESS_SIZE];
+    struct lq_bench_baseline_fds fds[LQ_BENCH_BASELINE_NODES];
+    pid_t pids[LQ_BENCH_BASELINE_NODES];
+    char addresses[LQ_BENCH_BASELINE_NODES][LQ_BENCH_ADDRESS_SIZE];
 };
 
 /* Creates a pair of connected sockets. They use TCP, as nodes on separate machines would. */
@@ -52,14 +52,14 @@ static int make_journal(const char *folder, unsigned number)
         errno = ENAMETOOLONG;
         return -1;
     }
-    return lq_bench_floor_journal_create(path);
+    return lq_bench_baseline_journal_create(path);
 }
 
 static int open_all_fds(struct floor *floor, const char *folder, const char *listen_address)
 {
     char error[256];
-    for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++) {
-        struct lq_bench_floor_fds *fds = &floor->fds[i];
+    for (unsigned i = 0; i < LQ_BENCH_BASELINE_NODES; i++) {
+        struct lq_bench_baseline_fds *fds = &floor->fds[i];
         fds->listener = lq_bench_net_listen(listen_address, error, sizeof error);
         if (fds->listener < 0) {
             (void)fprintf(stderr, "lq_bench: %s\n", error);
@@ -73,8 +73,8 @@ static int open_all_fds(struct floor *floor, const char *folder, const char *lis
             return LQ_BENCH_FAILED;
         }
     }
-    for (unsigned i = 0; i < LQ_BENCH_FLOOR_FOLLOWERS; i++) {
-        struct lq_bench_floor_fds *leader = &floor->fds[0], *follower = &floor->fds[i + 1];
+    for (unsigned i = 0; i < LQ_BENCH_BASELINE_FOLLOWERS; i++) {
+        struct lq_bench_baseline_fds *leader = &floor->fds[0], *follower = &floor->fds[i + 1];
         if (connect_pair(&leader->logs[i], &follower->logs[0]) != 0 ||
             connect_pair(&leader->relays[i], &follower->relays[0]) != 0) {
             (void)fprintf(stderr, "lq_bench: cannot connect the floor nodes: %s\n",
@@ -85,9 +85,9 @@ static int open_all_fds(struct floor *floor, const char *folder, const char *lis
     return 0;
 }
 
-static void close_node_fds(unsigned number, const struct lq_bench_floor_fds *fds)
+static void close_node_fds(unsigned number, const struct lq_bench_baseline_fds *fds)
 {
-    unsigned links = number == 0 ? LQ_BENCH_FLOOR_FOLLOWERS : 1;
+    unsigned links = number == 0 ? LQ_BENCH_BASELINE_FOLLOWERS : 1;
     close(fds->listener);
     close(fds->journal);
     for (unsigned i = 0; i < links; i++) {
@@ -101,17 +101,17 @@ static void run_child(const struct floor *floor, unsigned number, pid_t parent)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
         _exit(LQ_BENCH_FAILED);
-    for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++)
+    for (unsigned i = 0; i < LQ_BENCH_BASELINE_NODES; i++)
         if (i != number)
             close_node_fds(i, &floor->fds[i]);
-    lq_bench_floor_node_run(number, &floor->fds[number]);
+    lq_bench_baseline_node_run(number, &floor->fds[number]);
     _exit(LQ_BENCH_FAILED);
 }
 
 static int start(struct floor *floor)
 {
     pid_t parent = getpid();
-    for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++) {
+    for (unsigned i = 0; i < LQ_BENCH_BASELINE_NODES; i++) {
         floor->pids[i] = fork();
         if (floor->pids[i] < 0) {
             (void)fprintf(stderr, "lq_bench: cannot start a floor node: %s\n", strerror(errno));
@@ -120,7 +120,7 @@ static int start(struct floor *floor)
         if (floor->pids[i] == 0)
             run_child(floor, i, parent);
     }
-    for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++)
+    for (unsigned i = 0; i < LQ_BENCH_BASELINE_NODES; i++)
         close_node_fds(i, &floor->fds[i]);
     (void)fprintf(stderr, "level=info msg=listening address=%s,%s,%s pids=%d,%d,%d\n",
                   floor->addresses[0], floor->addresses[1], floor->addresses[2], floor->pids[0],
@@ -140,7 +140,7 @@ static int wait_for_end(const sigset_t *ends)
 
 static void stop(const struct floor *floor)
 {
-    for (unsigned i = 0; i < LQ_BENCH_FLOOR_NODES; i++) {
+    for (unsigned i = 0; i < LQ_BENCH_BASELINE_NODES; i++) {
         if (floor->pids[i] > 0) {
             (void)kill(floor->pids[i], SIGKILL);
             (void)waitpid(floor->pids[i], NULL, 0);
@@ -148,7 +148,7 @@ static void stop(const struct floor *floor)
     }
 }
 
-int lq_bench_floor_run(const char *folder, const char *listen_address)
+int lq_bench_baseline_run(const char *folder, const char *listen_address)
 {
     static struct floor floor;
     sigset_t ends;

@@ -12,9 +12,9 @@
 #define LQ_BENCH_DURABLE_BASELINE_H
 
 enum {
-    LQ_BENCH_FLOOR_NODES = 3,
-    LQ_BENCH_FLOOR_FOLLOWERS = LQ_BENCH_FLOOR_NODES - 1,
-    LQ_BENCH_FLOOR_OP_BYTES = 64,
+    LQ_BENCH_BASELINE_NODES = 3,
+    LQ_BENCH_BASELINE_FOLLOWERS = LQ_BENCH_BASELINE_NODES - 1,
+    LQ_BENCH_BASELINE_OP_BYTES = 64,
 };
 
 /* Starts the three nodes with their files in `folder`. Each node listens on `listen_address`, which
@@ -22,6 +22,6 @@ enum {
  * stderr, leader first (msg=listening address=A,B,C pids=...). Serves until SIGINT or SIGTERM, or
  * until a node exits, which counts as a failure. Returns an exit status after all nodes have
  * stopped. */
-int lq_bench_floor_run(const char *folder, const char *listen_address);
+int lq_bench_baseline_run(const char *folder, const char *listen_address);
 
 #endif

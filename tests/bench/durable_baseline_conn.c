@@ -8,7 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-void lq_bench_floor_bytes_add(struct lq_bench_floor_bytes *to, const uint8_t *bytes, size_t len)
+void lq_bench_baseline_bytes_add(struct lq_bench_baseline_bytes *to, const uint8_t *bytes,
+                                 size_t len)
 {
     if (len > to->size - to->len) {
         size_t size = 2 * to->size + len;
@@ -24,10 +25,10 @@ void lq_bench_floor_bytes_add(struct lq_bench_floor_bytes *to, const uint8_t *by
     to->len += len;
 }
 
-struct lq_bench_floor_peer *lq_bench_floor_peer_new(enum lq_bench_floor_kind kind, int fd,
-                                                    int epoll)
+struct lq_bench_baseline_peer *lq_bench_baseline_peer_new(enum lq_bench_baseline_kind kind, int fd,
+                                                          int epoll)
 {
-    struct lq_bench_floor_peer *peer = calloc(1, sizeof *peer);
+    struct lq_bench_baseline_peer *peer = calloc(1, sizeof *peer);
     struct epoll_event e = {.events = EPOLLIN, .data.ptr = peer};
     if (peer == NULL)
         return NULL;
@@ -41,7 +42,7 @@ struct lq_bench_floor_peer *lq_bench_floor_peer_new(enum lq_bench_floor_kind kin
     return peer;
 }
 
-void lq_bench_floor_peer_release(struct lq_bench_floor_peer *peer)
+void lq_bench_baseline_peer_release(struct lq_bench_baseline_peer *peer)
 {
     if (peer->fd >= 0 || peer->waiting > 0 || peer->is_dirty)
         return;
@@ -49,13 +50,13 @@ void lq_bench_floor_peer_release(struct lq_bench_floor_peer *peer)
     free(peer);
 }
 
-void lq_bench_floor_peer_close(struct lq_bench_floor_peer *peer)
+void lq_bench_baseline_peer_close(struct lq_bench_baseline_peer *peer)
 {
     close(peer->fd);
     peer->fd = -1;
 }
 
-int lq_bench_floor_peer_receive(struct lq_bench_floor_peer *peer)
+int lq_bench_baseline_peer_receive(struct lq_bench_baseline_peer *peer)
 {
     ssize_t n = recv(peer->fd, peer->in + peer->in_len, sizeof peer->in - peer->in_len, 0);
     if (n < 0)
@@ -64,17 +65,17 @@ int lq_bench_floor_peer_receive(struct lq_bench_floor_peer *peer)
     return n == 0 ? -1 : 0;
 }
 
-void lq_bench_floor_peer_consumed(struct lq_bench_floor_peer *peer, size_t n)
+void lq_bench_baseline_peer_consumed(struct lq_bench_baseline_peer *peer, size_t n)
 {
     peer->in_len -= n;
     if (peer->in_len > 0)
         memmove(peer->in, peer->in + n, peer->in_len);
 }
 
-int lq_bench_floor_peer_flush(struct lq_bench_floor_peer *peer)
+int lq_bench_baseline_peer_flush(struct lq_bench_baseline_peer *peer)
 {
     struct epoll_event e = {.events = EPOLLIN, .data.ptr = peer};
-    struct lq_bench_floor_bytes *out = &peer->out;
+    struct lq_bench_baseline_bytes *out = &peer->out;
     ssize_t n = send(peer->fd, out->bytes, out->len, MSG_NOSIGNAL);
     if (n < 0 && errno != EAGAIN && errno != EINTR)
         return -1;

@@ -11,60 +11,61 @@
 #include <stdint.h>
 
 enum {
-    LQ_BENCH_FLOOR_IN_BYTES = 16384,
+    LQ_BENCH_BASELINE_IN_BYTES = 16384,
 };
 
-enum lq_bench_floor_kind {
-    LQ_BENCH_FLOOR_LISTENER,
+enum lq_bench_baseline_kind {
+    LQ_BENCH_BASELINE_LISTENER,
     /* The peer sends operations. It is a client, or a follower that relays for its clients. */
-    LQ_BENCH_FLOOR_CLIENT,
+    LQ_BENCH_BASELINE_CLIENT,
     /* On a follower: the leader's responses to forwarded operations arrive here. */
-    LQ_BENCH_FLOOR_UPSTREAM,
+    LQ_BENCH_BASELINE_UPSTREAM,
     /* On the leader: a follower reports its count of durable operations here. */
-    LQ_BENCH_FLOOR_FOLLOWER,
-    LQ_BENCH_FLOOR_LEADER, /* On a follower: the operations to append to the log arrive here. */
+    LQ_BENCH_BASELINE_FOLLOWER,
+    LQ_BENCH_BASELINE_LEADER, /* On a follower: the operations to append to the log arrive here. */
 };
 
-struct lq_bench_floor_bytes {
+struct lq_bench_baseline_bytes {
     uint8_t *bytes;
     size_t len, size;
 };
 
-struct lq_bench_floor_peer {
-    enum lq_bench_floor_kind kind;
+struct lq_bench_baseline_peer {
+    enum lq_bench_baseline_kind kind;
     int fd; /* -1 if closed */
     int epoll;
     bool waits_to_write;
     bool is_dirty; /* the peer is on the node's flush list */
-    struct lq_bench_floor_peer *next_dirty;
+    struct lq_bench_baseline_peer *next_dirty;
     uint32_t waiting; /* number of this peer's operations that await a response */
     uint64_t durable; /* for a follower, the number of operations it has synced */
-    struct lq_bench_floor_bytes out;
+    struct lq_bench_baseline_bytes out;
     size_t in_len;
-    uint8_t in[LQ_BENCH_FLOOR_IN_BYTES];
+    uint8_t in[LQ_BENCH_BASELINE_IN_BYTES];
 };
 
 /* Appends bytes to the buffer. Exits the process if out of memory. */
-void lq_bench_floor_bytes_add(struct lq_bench_floor_bytes *to, const uint8_t *bytes, size_t len);
+void lq_bench_baseline_bytes_add(struct lq_bench_baseline_bytes *to, const uint8_t *bytes,
+                                 size_t len);
 
 /* Creates a peer for a socket and registers it with `epoll`. On failure, returns NULL with errno
  * set, and the caller still owns the socket. */
-struct lq_bench_floor_peer *lq_bench_floor_peer_new(enum lq_bench_floor_kind kind, int fd,
-                                                    int epoll);
+struct lq_bench_baseline_peer *lq_bench_baseline_peer_new(enum lq_bench_baseline_kind kind, int fd,
+                                                          int epoll);
 
 /* Frees the peer if it is closed and no longer referenced. */
-void lq_bench_floor_peer_release(struct lq_bench_floor_peer *peer);
+void lq_bench_baseline_peer_release(struct lq_bench_baseline_peer *peer);
 
-void lq_bench_floor_peer_close(struct lq_bench_floor_peer *peer);
+void lq_bench_baseline_peer_close(struct lq_bench_baseline_peer *peer);
 
 /* Reads once and appends to the input buffer. Returns 0, or -1 on EOF or error. */
-int lq_bench_floor_peer_receive(struct lq_bench_floor_peer *peer);
+int lq_bench_baseline_peer_receive(struct lq_bench_baseline_peer *peer);
 
 /* Removes the first `n` bytes from the input buffer. */
-void lq_bench_floor_peer_consumed(struct lq_bench_floor_peer *peer, size_t n);
+void lq_bench_baseline_peer_consumed(struct lq_bench_baseline_peer *peer, size_t n);
 
 /* Writes the output buffer with a single call. Any remainder is sent when the socket becomes
  * writable. Returns 0, or -1 if the socket failed. */
-int lq_bench_floor_peer_flush(struct lq_bench_floor_peer *peer);
+int lq_bench_baseline_peer_flush(struct lq_bench_baseline_peer *peer);
 
 #endif

@@ -25,7 +25,7 @@ static int write_all(int fd, const uint8_t *bytes, size_t len, off_t at)
     return 0;
 }
 
-int lq_bench_floor_journal_create(const char *path)
+int lq_bench_baseline_journal_create(const char *path)
 {
     static const uint8_t zeros[FILL_BYTES];
     int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -44,8 +44,8 @@ int lq_bench_floor_journal_create(const char *path)
     return fd;
 }
 
-int lq_bench_floor_journal_append(struct lq_bench_floor_journal *journal, const uint8_t *bytes,
-                                  size_t len)
+int lq_bench_baseline_journal_append(struct lq_bench_baseline_journal *journal,
+                                     const uint8_t *bytes, size_t len)
 {
     if (len > FILE_BYTES) {
         errno = EFBIG;

@@ -8,17 +8,17 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-struct lq_bench_floor_journal {
+struct lq_bench_baseline_journal {
     int fd;
     off_t at;
 };
 
 /* Creates or truncates `path`, fills it with zeros and syncs it. Returns the file descriptor, or -1
  * with errno set. */
-int lq_bench_floor_journal_create(const char *path);
+int lq_bench_baseline_journal_create(const char *path);
 
 /* Appends the bytes and syncs them. Returns 0, or -1 with errno set. */
-int lq_bench_floor_journal_append(struct lq_bench_floor_journal *journal, const uint8_t *bytes,
-                                  size_t len);
+int lq_bench_baseline_journal_append(struct lq_bench_baseline_journal *journal,
+                                     const uint8_t *bytes, size_t len);
 
 #endif

@@ -5,8 +5,8 @@
 #define LQ_BENCH_IN_MEMORY_CLUSTER_H
 
 #include "lq_buffer.h"
-#include "lq_hub.h"
 #include "lq_replica.h"
+#include "lq_session_hub.h"
 
 #include <stdbool.h>
 #include <stdint.h>

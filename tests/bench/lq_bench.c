@@ -48,7 +48,7 @@ int main(int argc, char **argv)
     if (options.echo_server)
         return lq_bench_echo_server_run(options.listen);
     if (options.floor != NULL)
-        return lq_bench_floor_run(options.floor, options.listen);
+        return lq_bench_baseline_run(options.floor, options.listen);
     load = malloc(sizeof *load);
     if (load == NULL) {
         (void)fprintf(stderr, "lq_bench: out of memory\n");

@@ -1,6 +1,6 @@
 # Tests of the client library against a real loquetd, and of its installed form. Tests of the core are in tests/unit.
 loquet_build_quickly()
-add_library(lq_client_rig STATIC server.c)
+add_library(lq_client_rig STATIC server_process.c)
 target_include_directories(lq_client_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_client_rig PUBLIC lq_test)
 
@@ -16,8 +16,8 @@ endfunction()
 loquet_client_test(blocking loquet_client)
 loquet_client_test(fork loquet_client)
 loquet_client_test(holders loquet_client)
-loquet_client_test(names loquet_client)
-loquet_client_test(uv_names loquet_client_uv)
+loquet_client_test(dns loquet_client)
+loquet_client_test(uv_dns loquet_client_uv)
 loquet_client_test(threads loquet_client)
 loquet_client_test(uv loquet_client_uv)
 loquet_client_test(uv_fork loquet_client_uv)
@@ -39,7 +39,7 @@ endif()
 add_executable(lq_users threaded_workload_main.c threaded_workload_behaviors.c threaded_workload_history.c)
 target_link_libraries(lq_users PRIVATE lq_strict loquet_client Threads::Threads)
 
-# The workload for test_storm.py, in which many clients lose their node at once.
+# The workload for test_reconnect_storm.py, in which many clients lose their node at once.
 add_executable(lq_crowd reconnect_storm_workload.c)
 target_include_directories(lq_crowd PRIVATE ${PROJECT_SOURCE_DIR}/client/c/uv)
 target_link_libraries(lq_crowd PRIVATE lq_strict loquet_client_uv)

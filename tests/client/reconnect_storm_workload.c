@@ -1,5 +1,5 @@
 /* lq_crowd ENDPOINTS COUNT: runs COUNT clients that each hold a lock through the first endpoint
- * (see test_storm.py).
+ * (see test_reconnect_storm.py).
  *
  * It prints "ready" and waits for a line of input. All clients then start a 10 s lease at the same
  * moment, so that they also renew at the same moment, and it prints "kept". After that first lease
@@ -7,7 +7,7 @@
  * number of reported losses, and the smallest remaining lease that it saw, in ms. */
 #include "lq_core_impl.h"
 #include "lq_uv.h"
-#include "options.h"
+#include "open_client.h"
 
 #include <inttypes.h>
 #include <unistd.h>

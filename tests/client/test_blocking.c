@@ -2,8 +2,8 @@
  * lost locks. */
 #include "loquet.h"
 #include "lq_test.h"
-#include "options.h"
-#include "server.h"
+#include "open_client.h"
+#include "server_process.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

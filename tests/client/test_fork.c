@@ -2,8 +2,8 @@
  * whatever other threads were doing at the fork, and the parent is not affected. */
 #include "loquet.h"
 #include "lq_test.h"
-#include "options.h"
-#include "server.h"
+#include "open_client.h"
+#include "server_process.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -2,8 +2,8 @@
  * leases, client names and holder queries. */
 #include "loquet.h"
 #include "lq_test.h"
-#include "options.h"
-#include "server.h"
+#include "open_client.h"
+#include "server_process.h"
 
 #include <errno.h>
 #include <limits.h>

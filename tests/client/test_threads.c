@@ -2,8 +2,8 @@
 #include "loquet.h"
 #include "lq_lock_ticket.h"
 #include "lq_test.h"
-#include "options.h"
-#include "server.h"
+#include "open_client.h"
+#include "server_process.h"
 
 #include <dirent.h>
 #include <pthread.h>

@@ -1,8 +1,8 @@
 /* Tests both clients against a loquetd with mTLS and ACLs. Run it through with_tls.py. */
 #include "loquet_uv.h"
 #include "lq_test.h"
-#include "options.h"
-#include "server.h"
+#include "open_client.h"
+#include "server_process.h"
 
 #include <limits.h>
 #include <poll.h>

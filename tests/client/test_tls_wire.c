@@ -5,7 +5,7 @@
 #include "lq_poll_driver.h"
 #include "lq_test.h"
 #include "lq_time.h"
-#include "options.h"
+#include "open_client.h"
 
 #include <netinet/tcp.h>
 #include <openssl/err.h>
@@ -123,7 +123,7 @@ static void start(const char *file, const char *server_name)
     (void)snprintf(endpoint, sizeof endpoint, "127.0.0.1:%d", peer_start(file));
     ck_assert_msg(lq_client_tls_open(&options, &tls, &why), "%s", why.text);
     lq_driver_init(&driver);
-    lq_cluster_set_tls(&driver.cluster, tls);
+    lq_server_set_use_tls(&driver.cluster, tls);
     ck_assert_int_eq(lq_driver_set_endpoints(&driver, endpoint, &why), LOQUET_ALIVE);
 }
 
@@ -153,7 +153,7 @@ static enum loquet_result next_result(void)
         (void)poll(pollfds, n, 1);
         lq_driver_polled(&driver, 0, n);
     }
-    lq_cluster_explain(&driver.cluster, &outcome, &why);
+    lq_server_set_explain(&driver.cluster, &outcome, &why);
     return outcome.result;
 }
 
@@ -278,7 +278,7 @@ START_TEST(unsent_is_certain)
     flood((int)batch);
     lq_driver_drop(&driver);
     for (int i = 0; i < MANY; i++) {
-        lq_core_shut(driver.cluster.core, lq_time_now_ms());
+        lq_core_shutdown(driver.cluster.core, lq_time_now_ms());
         ck_assert(lq_driver_take(&driver, &outcome));
         n_unknown += outcome.result == LOQUET_INDETERMINATE;
     }

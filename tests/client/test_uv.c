@@ -1,8 +1,8 @@
 /* Tests the libuv client against a real server. */
 #include "loquet_uv.h"
 #include "lq_test.h"
-#include "options.h"
-#include "server.h"
+#include "open_client.h"
+#include "server_process.h"
 
 #include <string.h>
 

@@ -3,8 +3,8 @@
  * not affected. */
 #include "loquet_uv.h"
 #include "lq_test.h"
-#include "options.h"
-#include "server.h"
+#include "open_client.h"
+#include "server_process.h"
 
 #include <stdio.h>
 #include <string.h>

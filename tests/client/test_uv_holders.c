@@ -2,8 +2,8 @@
  * queries. */
 #include "loquet_uv.h"
 #include "lq_test.h"
-#include "options.h"
-#include "server.h"
+#include "open_client.h"
+#include "server_process.h"
 
 #include <string.h>
 

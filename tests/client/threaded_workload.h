@@ -16,7 +16,7 @@ enum lq_user_kind {
     LQ_USER_POLL,    /* tries the contended keys without waiting */
     LQ_USER_LONG,    /* holds a lock with automatic renewal, and sometimes abandons it */
     LQ_USER_RENEW,   /* holds a lock with manual renewal */
-    LQ_USER_GIVE_UP, /* waits, then cancels */
+    LQ_USER_CANCEL,  /* waits, then cancels */
     LQ_USER_FOREIGN, /* releases through a ticket from loquet_ticket_make */
     LQ_USER_KINDS,
 };
@@ -69,13 +69,13 @@ enum loquet_result lq_record_release(struct lq_user *user, struct loquet_ticket 
 enum loquet_result lq_record_renew(struct lq_user *user);
 
 /* Records any automatic renewal of the user's lock since the last check. */
-void lq_record_kept(struct lq_user *user);
+void lq_record_auto_renewal(struct lq_user *user);
 
 /* Records that the library reported this thread's lock as lost. */
 void lq_record_loss(struct lq_user *user);
 
 /* Records that the user abandons an auto-renewed lock, which is left to expire. */
-void lq_record_death(struct lq_user *user);
+void lq_record_abandon(struct lq_user *user);
 
 /* ---- The main function of a workload thread (threaded_workload_behaviors.c). */
 

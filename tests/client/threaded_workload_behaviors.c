@@ -87,7 +87,7 @@ static void hold_kept(struct lq_user *user)
     while (lq_user_now() < until && __atomic_load_n(&user->loss, __ATOMIC_ACQUIRE) == 0 &&
            !user->all->is_over) {
         lq_user_sleep_ms(LOOK_MS);
-        lq_record_kept(user);
+        lq_record_auto_renewal(user);
     }
 }
 
@@ -107,7 +107,7 @@ static void long_hold(struct lq_user *user)
         let_go(user);
     } else if (lq_user_draw(user, 10) == 0) {
         let_go(user); /* simulate a crash while holding the lock */
-        lq_record_death(user);
+        lq_record_abandon(user);
     } else {
         release(user);
     }
@@ -178,7 +178,7 @@ void *lq_user_main(void *argument)
     static void (*const acts[LQ_USER_KINDS])(struct lq_user * user) = {
         [LQ_USER_CHURN] = churn,         [LQ_USER_HOT] = hot,
         [LQ_USER_POLL] = poll_hot,       [LQ_USER_LONG] = long_hold,
-        [LQ_USER_RENEW] = renew_by_hand, [LQ_USER_GIVE_UP] = give_up,
+        [LQ_USER_RENEW] = renew_by_hand, [LQ_USER_CANCEL] = give_up,
         [LQ_USER_FOREIGN] = foreign,
     };
     struct lq_user *user = argument;

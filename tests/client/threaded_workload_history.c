@@ -185,7 +185,7 @@ static uint64_t renewal_sent(const struct lq_user *user)
     return sent > user->asked ? sent : user->asked;
 }
 
-void lq_record_kept(struct lq_user *user)
+void lq_record_auto_renewal(struct lq_user *user)
 {
     uint64_t ends_ms = lease_end(user->ticket);
     if (ends_ms > user->ends_ms + INEXACT_MS) { /* a smaller change is only rounding error */
@@ -211,7 +211,7 @@ void lq_record_loss(struct lq_user *user)
     }
 }
 
-void lq_record_death(struct lq_user *user)
+void lq_record_abandon(struct lq_user *user)
 {
     put_open_renewal(user);
     lq_record_close(user, "own");

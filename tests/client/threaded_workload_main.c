@@ -1,7 +1,7 @@
 /* The main program of lq_users (see threaded_workload.h). It exits cleanly at EOF on stdin.
  *
  *     lq_users --endpoints LIST --out HISTORY [--threads N] [--seed N] [--prefix TEXT] */
-#include "options.h"
+#include "open_client.h"
 #include "threaded_workload.h"
 
 #include <getopt.h>

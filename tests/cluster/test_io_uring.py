@@ -9,7 +9,7 @@ import threading
 
 from layers import LayeredCase
 from lqcluster import Cluster
-from write_paths import RING, THREAD, has_ring
+from journal_write_modes import RING, THREAD, has_ring
 
 import lqcase
 import lqwire

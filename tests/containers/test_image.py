@@ -7,7 +7,7 @@ import unittest
 
 import recovery_drill
 import lqpages
-from engine import Engine
+from fake_docker import Engine
 from lqpages import covers
 from lqshell import LOQUET, LOQUETD, Case, isolated, run
 from runtime import HAS_TOOLS, show_logs

@@ -139,7 +139,7 @@ enum lq_faults_outcome {
     LQ_FAULTS_LOST,    /* the sync failed and dropped the data; a later sync does not restore it */
     LQ_FAULTS_DIRTY,   /* the range was rewritten, so the next sync also writes the lost data */
 };
-void lq_faults_settle(const struct lq_faults_scope *scope, enum lq_faults_outcome outcome);
+void lq_faults_set_outcome(const struct lq_faults_scope *scope, enum lq_faults_outcome outcome);
 
 /* Discards the data and size undo records of a deleted file, because its inode number may be
  * reused. */

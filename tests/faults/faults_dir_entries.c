@@ -66,7 +66,7 @@ static void dirty_parent(const char *path)
     (void)snprintf(dir, sizeof dir, "%.*s", slash == NULL ? 1 : (int)(slash - path),
                    slash == NULL ? "." : path);
     struct lq_faults_scope scope = {.mark = lq_faults_next_seq(), .dir = dir};
-    lq_faults_settle(&scope, LQ_FAULTS_DIRTY);
+    lq_faults_set_outcome(&scope, LQ_FAULTS_DIRTY);
 }
 
 static struct lq_faults_record *record_names(enum lq_faults_kind kind, uint64_t ino, const char *a,

@@ -84,7 +84,7 @@ static struct lq_faults_scope scope_of(uint64_t ino, uint64_t offset, uint64_t l
 static void capture(const struct lq_faults_file *file, uint64_t offset, uint64_t len)
 {
     struct lq_faults_scope scope = scope_of(file->ino, offset, len);
-    lq_faults_settle(&scope, LQ_FAULTS_DIRTY);
+    lq_faults_set_outcome(&scope, LQ_FAULTS_DIRTY);
     for (uint64_t at = scope.first; at < scope.end; at += LQ_FAULTS_PER_RECORD) {
         uint64_t left = scope.end - at;
         capture_some(file, at, left < LQ_FAULTS_PER_RECORD ? left : LQ_FAULTS_PER_RECORD);
@@ -94,7 +94,7 @@ static void capture(const struct lq_faults_file *file, uint64_t offset, uint64_t
 static void capture_size(const struct lq_faults_file *file, off_t size)
 {
     struct lq_faults_scope scope = scope_of(file->ino, 0, 0);
-    lq_faults_settle(&scope, LQ_FAULTS_DIRTY);
+    lq_faults_set_outcome(&scope, LQ_FAULTS_DIRTY);
     struct lq_faults_record *record = lq_faults_append(LQ_FAULTS_SIZE, file->ino, 0);
     record->at = (uint64_t)size;
     record->live = 1;
@@ -190,7 +190,7 @@ static int sync_scope(int fd, bool only_data, const char *path, const struct lq_
         error = errno;
     }
     lq_faults_lock();
-    lq_faults_settle(scope, error == 0 ? LQ_FAULTS_DURABLE : LQ_FAULTS_LOST);
+    lq_faults_set_outcome(scope, error == 0 ? LQ_FAULTS_DURABLE : LQ_FAULTS_LOST);
     lq_faults_unlock();
     return error == 0 ? 0 : fail(error);
 }
@@ -220,7 +220,7 @@ void lq_faults_sync_all(void)
     lq_faults_unlock();
     (void)lq_faults_raw(SYS_sync);
     lq_faults_lock();
-    lq_faults_settle(&scope, LQ_FAULTS_DURABLE);
+    lq_faults_set_outcome(&scope, LQ_FAULTS_DURABLE);
     lq_faults_unlock();
 }
 

@@ -247,7 +247,7 @@ static void settle_one(struct lq_faults_record *record, uint64_t bits,
     }
 }
 
-void lq_faults_settle(const struct lq_faults_scope *scope, enum lq_faults_outcome outcome)
+void lq_faults_set_outcome(const struct lq_faults_scope *scope, enum lq_faults_outcome outcome)
 {
     uint64_t dead = 0;
     bool is_empty = true;

@@ -168,7 +168,7 @@ static void receive(struct wire *wire, const uint8_t *bytes, size_t len)
 {
     while (len > 0 && lq_core_is_open(wire->channel)) {
         size_t cap;
-        uint8_t *space = lq_core_space(core, wire->channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, wire->channel, &cap);
         size_t n = len < cap ? len : cap;
         LQ_CHECK(cap > 0);
         memcpy(space, bytes, n);
@@ -293,13 +293,13 @@ static void submit(struct input *input)
                                      .limit = durations / 8 % 4,
                                      .index = kind / 32,
                                      .holder = kind % 2 > 0 || kind % 5 == 4 ? &call->holder : NULL,
-                                     .deadline_ms = now_ms + LQ_TRANSPORT_MS,
+                                     .deadline_ms = now_ms + LQ_REQUEST_TIMEOUT_MS,
                                      .user = call}};
     if (call->params.goal == LQ_GOAL_PING) {
         call->params.key_len = 0;
     }
     if (kind >= 128) {
-        call->params.redial_until_ms = now_ms + LQ_TRANSPORT_MS;
+        call->params.redial_until_ms = now_ms + LQ_REQUEST_TIMEOUT_MS;
     }
     n_calls++;
     call->request = lq_core_submit(core, &call->params, now_ms);
@@ -314,7 +314,7 @@ static void enable_auto_renewal(struct call *call)
     }
     lock.token = call->token;
     leases[call - calls] = (struct lq_lease){0};
-    lq_core_keep(core, &leases[call - calls], &lock, &known);
+    lq_core_start_auto_renewal(core, &leases[call - calls], &lock, &known);
     call->is_auto_renewed = true;
 }
 
@@ -335,7 +335,8 @@ static void to_due(void)
 
 static enum lq_why why_broken(const struct wire *wire, struct input *input)
 {
-    static const enum lq_why whys[] = {LQ_WHY_BROKEN, LQ_WHY_EOF, LQ_WHY_ALERT, LQ_WHY_UNTRUSTED};
+    static const enum lq_why whys[] = {LQ_WHY_BROKEN, LQ_WHY_EOF, LQ_WHY_TLS_ALERT,
+                                       LQ_WHY_UNTRUSTED};
 
     if (lq_channel_is_secure(wire->channel)) {
         return whys[take(input) % 4];
@@ -351,7 +352,7 @@ static void play_on_wire(enum event event, struct wire *wire, struct input *inpu
     switch (event) {
     case EVENT_ACCEPT:
         if (wire->is_connecting && is_secure && !lq_channel_is_secure(wire->channel)) {
-            lq_core_securing(core, wire->channel, now_ms);
+            lq_core_tls_started(core, wire->channel, now_ms);
         } else if (wire->is_connecting) {
             wire->is_connecting = false;
             lq_core_connected(core, wire->channel, now_ms);
@@ -410,7 +411,7 @@ static void play_event(struct input *input)
         break;
     case EVENT_GIVE_UP:
         if (call != NULL && call->request != NULL) {
-            lq_core_give_up(core, call->request, now_ms);
+            lq_core_cancel(core, call->request, now_ms);
         }
         break;
     case EVENT_TIME:
@@ -427,7 +428,7 @@ static void play_event(struct input *input)
         (void)lq_core_wants_lookup(core);
         break;
     case EVENT_SHUT:
-        lq_core_shut(core, now_ms);
+        lq_core_shutdown(core, now_ms);
         is_shut = true;
         break;
     case EVENT_AUTO_RENEW:
@@ -459,11 +460,11 @@ static void finish(void)
     uint64_t by_ms = now_ms + LQ_CLOSE_MS + LQ_RESPONSE_MARGIN_MS + LATE_MS;
     for (size_t i = 0; i < n_calls; i++) {
         if (calls[i].is_auto_renewed) {
-            lq_core_unkeep(core, &leases[i]);
+            lq_core_stop_auto_renewal(core, &leases[i]);
             calls[i].is_auto_renewed = false;
         }
     }
-    lq_core_shut(core, now_ms);
+    lq_core_shutdown(core, now_ms);
     settle();
     while (now_ms < by_ms && !lq_core_is_idle(core)) {
         uint64_t due_ms = lq_core_due_ms(core);

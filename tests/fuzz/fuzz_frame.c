@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
 static void try(const struct lq_direction *direction, const uint8_t *bytes, size_t len)
 {
-    const char *fault = lq_props_fault(direction, bytes, len);
+    const char *fault = lq_props_check_stream(direction, bytes, len);
 
     if (fault != NULL) {
         (void)fprintf(stderr, "as %s: %s\n", direction->name, fault);

@@ -160,7 +160,7 @@ static void receive(uint32_t peer, const uint8_t *body, size_t len)
     }
     exact = lq_malloc(len > 0 ? len : 1); /* exact size, so that a sanitizer detects overreads */
     memcpy(exact, body, len);
-    if (!lq_replica_receive(self->replica, peer, exact, len, lq_nodes_own_ms(&nodes, SELF))) {
+    if (!lq_replica_receive(self->replica, peer, exact, len, lq_nodes_local_ms(&nodes, SELF))) {
         down(peer, false);
     }
     lq_free(exact);
@@ -218,7 +218,7 @@ static struct lq_message take_head(struct input *input, uint8_t flags)
 {
     return (struct lq_message){.time_ms = take_near(input, before.cluster_ms),
                                .ping_ms = take_near(input, 5000),
-                               .echo_ms = take_near(input, lq_nodes_own_ms(&nodes, SELF)),
+                               .echo_ms = take_near(input, lq_nodes_local_ms(&nodes, SELF)),
                                .term = take_near(input, before.term),
                                .is_pre_vote = (flags & 1) != 0,
                                .is_disrupting = (flags & 2) != 0,
@@ -303,7 +303,7 @@ static void echo(uint32_t peer)
         &(struct lq_message){.kind = LQ_MESSAGE_PING,
                              .ping_ms = nodes.now_ms,
                              .time_ms = before.cluster_ms,
-                             .echo_ms = lq_nodes_own_ms(&nodes, SELF)},
+                             .echo_ms = lq_nodes_local_ms(&nodes, SELF)},
         NULL, NULL);
 }
 
@@ -323,7 +323,7 @@ static void acknowledge(uint32_t peer)
         &(struct lq_message){.kind = LQ_MESSAGE_APPEND_RESULT,
                              .term = before.term,
                              .last_index = before.last_index,
-                             .echo_ms = lq_nodes_own_ms(&nodes, SELF)},
+                             .echo_ms = lq_nodes_local_ms(&nodes, SELF)},
         NULL, NULL);
 }
 
@@ -349,7 +349,7 @@ static void play_event(struct input *input)
     uint32_t peer = 2 + head / 16U % PEERS;
     const uint8_t *bytes;
     size_t n;
-    lq_replica_wake(self->replica, lq_nodes_own_ms(&nodes, SELF));
+    lq_replica_wake(self->replica, lq_nodes_local_ms(&nodes, SELF));
     switch ((enum event)(head % 16 % N_EVENTS)) {
     case EVENT_HELLO:
         hello(input, peer);

@@ -162,7 +162,7 @@ static void play_event(struct play *play)
         check(lq_watch_iterate(play->watch));
         break;
     case EVENT_RUN_UNTIL_IDLE:
-        check(lq_watch_go(play->watch));
+        check(lq_watch_run_until_idle(play->watch));
         break;
     case EVENT_TIME:
         check(lq_watch_advance(play->watch, UINT64_C(20) * take(&play->input)));

@@ -115,7 +115,7 @@ static const char *check_vector(const struct lq_direction *direction,
 {
     const json_t *frame = json_object_get(vector, "frame");
     const json_t *error = json_object_get(vector, "error");
-    const char *fault = lq_props_fault(direction, bytes->at, bytes->len);
+    const char *fault = lq_props_check_stream(direction, bytes->at, bytes->len);
 
     if (fault != NULL) {
         return fault;
@@ -171,7 +171,7 @@ static const char *check_stream(const struct lq_direction *direction, const json
 
         if (json == NULL) {
             enum lq_decoded end = error == NULL ? LQ_DECODED_MORE : LQ_DECODED_BAD;
-            return decoded == end ? lq_props_fault(direction, bytes.at, bytes.len)
+            return decoded == end ? lq_props_check_stream(direction, bytes.at, bytes.len)
                                   : "wrong result at the end of the stream";
         }
         expected = frame_of(json);
@@ -180,7 +180,7 @@ static const char *check_stream(const struct lq_direction *direction, const json
         }
         at += used;
     }
-    return at == bytes.len ? lq_props_fault(direction, bytes.at, bytes.len)
+    return at == bytes.len ? lq_props_check_stream(direction, bytes.at, bytes.len)
                            : "trailing bytes were not decoded";
 }
 

@@ -57,8 +57,8 @@ static uint16_t draw_key(struct lq_rand *rand, size_t lowest, uint8_t ret_key[LQ
 /* The lock holder's name in a generated response to a WHO (W) query. */
 static const char client_name[] = "10.0.0.1 h\xC3\xB4te/4711 deploy";
 
-struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_rand *rand,
-                              uint8_t ret_key[LQ_KEY_MAX])
+struct lq_frame lq_props_random_frame(const struct lq_direction *direction, struct lq_rand *rand,
+                                      uint8_t ret_key[LQ_KEY_MAX])
 {
     uint8_t op = (uint8_t)direction->ops[lq_rand_below(rand, strlen(direction->ops))];
     bool is_request = direction == &lq_requests;
@@ -238,7 +238,8 @@ static const char *bad_fault(const struct lq_direction *direction, const uint8_t
     return prefixes_fault(direction, bytes, first);
 }
 
-const char *lq_props_fault(const struct lq_direction *direction, const uint8_t *bytes, size_t len)
+const char *lq_props_check_stream(const struct lq_direction *direction, const uint8_t *bytes,
+                                  size_t len)
 {
     const char *fault = NULL;
 

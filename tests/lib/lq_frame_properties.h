@@ -24,8 +24,8 @@ extern const struct lq_direction lq_responses;
 
 /* Returns a valid frame for `direction` with random field values, biased toward boundary values and
  * line feed bytes (0x0A). The key is stored in `ret_key`. */
-struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_rand *rand,
-                              uint8_t ret_key[LQ_KEY_MAX]);
+struct lq_frame lq_props_random_frame(const struct lq_direction *direction, struct lq_rand *rand,
+                                      uint8_t ret_key[LQ_KEY_MAX]);
 
 bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b);
 
@@ -37,6 +37,7 @@ bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b);
  *
  * Each prefix is placed at the end of a buffer, so that a sanitizer detects overreads. Returns NULL
  * if all properties hold, or a description of the violation. */
-const char *lq_props_fault(const struct lq_direction *direction, const uint8_t *bytes, size_t len);
+const char *lq_props_check_stream(const struct lq_direction *direction, const uint8_t *bytes,
+                                  size_t len);
 
 #endif

@@ -30,7 +30,7 @@ need() {
 # The unit tests that the quick run executes under sanitizers: those that parse untrusted input or generate random
 # histories.
 quick_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect journal_damage journal_forged
-    links_hostile members message message_hello replica_replace session_random session_unsent snapfile table_model)
+    links_hostile members message message_hello replica_replace session_random session_unsent_grants snapfile table_model)
 
 # packages GROUP...: installs these dependency groups with deploy/install-deps.sh.
 packages() {
@@ -53,7 +53,7 @@ build() {
     dev) options+=(-DLOQUET_BENCH=ON) ;;
     tsan)
         targets=(--target loquetd)
-        for file in blocking fork names threads uv; do
+        for file in blocking fork dns threads uv; do
             targets+=(--target "test_client_$file")
         done
         ;;
@@ -69,7 +69,7 @@ build() {
         for file in tests/unit/replica/test_engine*.c; do # the tests of the code that calls libraft
             targets+=("$(basename "$file" .c)")
         done
-        tests/sim/raft_assertions.sh "$out/raft"
+        tests/sim/build_raft_with_assertions.sh "$out/raft"
         ;;
     esac
     cmake --log-level=WARNING --preset "$1" -S "$root" -B "$out/$1" "${options[@]}"
@@ -145,7 +145,7 @@ unit() {
 client_tsan() {
     local name status=0
     default_to LQ_THREADS 200 1000
-    for name in blocking fork names threads uv; do
+    for name in blocking fork dns threads uv; do
         LOQUETD=$out/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$out/tsan/tests/client/test_client_$name" || status=1
     done
     return $status
@@ -365,7 +365,7 @@ admin() {
 
 # Builds the previous releases for the upgrade tests.
 released() {
-    tests/upgrade/released.sh "$out/released"
+    tests/upgrade/build_past_releases.sh "$out/released"
 }
 
 upgrade() {
@@ -447,7 +447,7 @@ tls_library() {
     ctest_limit=170
     default_to LQ_LIBRARY_SECONDS 12 600
     run_ctest release -R '^unit\.client_(blocking|fork|holders|names|threads|uv|uv_fork|uv_holders)$'
-    library test_storm
+    library test_reconnect_storm
 }
 
 # ---- Clients in other languages, and release artifacts.
@@ -497,7 +497,7 @@ platform() {
 }
 
 without_apt() {
-    tests/platforms/test_dependencies.py
+    tests/platforms/test_install_deps.py
 }
 
 tarball() {

@@ -19,7 +19,7 @@ root=$bare-work
 settings=(LQ_WERROR=ON)
 
 inside() {
-    tests/platforms/enter.sh "$root" "${settings[@]}" "$@"
+    tests/platforms/run_in_rootfs.sh "$root" "${settings[@]}" "$@"
 }
 
 bootstrap() {
@@ -51,7 +51,7 @@ build() {
 
 smoke() {
     inside tests/lib/parts.sh quickstart
-    inside tests/lib/parts.sh integration release test_see test_environment
+    inside tests/lib/parts.sh integration release test_see test_resource_failures
     inside tests/lib/parts.sh cli release test_tls
     inside tests/lib/parts.sh security release test_certificates test_tls_reconfiguration
 }
@@ -59,7 +59,7 @@ smoke() {
 packages() {
     inside deploy/install-deps.sh packages
     inside deploy/packages.sh
-    LQ_PACKAGES=$root/src/build/packages LQ_DEBIAN=$release tests/packages/run.py test_single test_cluster
+    LQ_PACKAGES=$root/src/build/packages LQ_DEBIAN=$release tests/packages/run.py test_single_machine test_cluster
 }
 
 arm64() {

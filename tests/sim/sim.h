@@ -84,10 +84,10 @@ uint64_t sim_end_us(const struct sim *sim);
 uint32_t sim_safe_lease_ms(const struct sim *sim);
 
 /* Returns whether clients should use keys and names of the maximum length. */
-bool sim_is_extreme(const struct sim *sim);
+bool sim_uses_longest_keys(const struct sim *sim);
 
 /* Returns the one-way latency to the distant node, or 0 if this run has no distant node. */
-uint64_t sim_far_us(const struct sim *sim);
+uint64_t sim_distant_latency_us(const struct sim *sim);
 
 struct lq_replica_options;
 
@@ -104,7 +104,7 @@ unsigned sim_load_per_minute(const struct sim *sim);
 
 /* Returns whether the node must serve clients in the fault-free phase: it is up, has its disk, and
  * is a member. A node that lost its disk or was removed may stay down or unusable. */
-bool sim_node_is_expected(const struct sim *sim, uint32_t node);
+bool sim_node_must_serve(const struct sim *sim, uint32_t node);
 
 /* Returns whether the node's state was deliberately corrupted. Such a node must detect the
  * corruption and stop. Until then, the checks must ignore its state. */

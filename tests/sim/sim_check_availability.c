@@ -24,7 +24,7 @@
  * time. */
 #define OUTAGE_US (UINT64_C(4900) * SIM_MS)
 
-bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
+bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
 {
     const struct sim_observed_node *observed = &checks->nodes[node];
     if (observed->replica == NULL || observed->serving_us == 0 || observed->serving_us >= us) {
@@ -91,7 +91,7 @@ static uint64_t tolerated_outage_us(const struct sim_checks *checks,
                                     const struct sim_request *request)
 {
     uint64_t lease_us = request->lease_ms * SIM_MS,
-             most_us = OUTAGE_US - 2 * sim_far_us(checks->sim);
+             most_us = OUTAGE_US - 2 * sim_distant_latency_us(checks->sim);
     if (request->op == LQ_OP_RELEASE) {
         return OUTAGE_US;
     }
@@ -105,7 +105,7 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
                        const uint64_t *open, size_t n_open)
 {
     uint64_t now_us = sim_now(checks->sim), tolerated_us = UINT64_MAX, oldest_us = now_us;
-    if (!sim_service_is_required(checks, node, since_us)) {
+    if (!sim_availability_is_required(checks, node, since_us)) {
         return;
     }
     for (size_t i = 0; i < n_open; i++) {
@@ -154,7 +154,7 @@ static uint64_t paused_since(const struct sim_checks *checks, uint64_t us)
 void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t since_us)
 {
     uint64_t now_us = sim_now(checks->sim);
-    if (now_us > NOT_READY_US && sim_service_is_required(checks, node, since_us) &&
+    if (now_us > NOT_READY_US && sim_availability_is_required(checks, node, since_us) &&
         paused_since(checks, now_us - NOT_READY_US) < ELECTION_US) {
         sim_fail(checks->sim,
                  "service: healthy node %u reports not ready while the cluster is committing",
@@ -182,7 +182,7 @@ void sim_requests_check_overdue(struct sim_checks *checks)
         const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
         uint64_t late_us = request->sent_us + limit_us(request);
         if (now_us <= late_us || request->is_slow_reader ||
-            !sim_service_is_required(checks, request->node, request->connected_us)) {
+            !sim_availability_is_required(checks, request->node, request->connected_us)) {
             continue;
         }
         sim_fail(checks->sim,

@@ -6,7 +6,7 @@
 #ifndef SIM_CHECK_FENCING_H
 #define SIM_CHECK_FENCING_H
 
-#include "sim_client_keys.h"
+#include "sim_client_key_names.h"
 
 #include <stdbool.h>
 #include <stddef.h>

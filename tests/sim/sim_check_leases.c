@@ -89,7 +89,7 @@ void sim_leases_command(struct sim_checks *checks, const struct lq_command *comm
                      "expired holders: %s on key %u at cluster time %" PRIu64
                      " sees the holder with token %" PRIu64 ", whose lease ended at %" PRIu64,
                      command->type == LQ_COMMAND_ACQUIRE ? "an acquire"
-                     : command->type == LQ_COMMAND_LOOK  ? "a WHO query"
+                     : command->type == LQ_COMMAND_WHO   ? "a WHO query"
                                                          : "a release",
                      key, stamp->time_ms, holder->token, holder->end_ms);
             return;

@@ -7,7 +7,7 @@
 
 #include "lq_limits.h"
 #include "lq_table.h"
-#include "sim_client_keys.h"
+#include "sim_client_key_names.h"
 
 #define SIM_MODEL_NODES 64 /* exclusive upper bound on node ids */
 

@@ -22,9 +22,9 @@
 static void check_leader(struct sim_observed_node *node, const struct lq_replica_status *status)
 {
     struct sim_checks *checks = node->checks;
-    uint32_t other = sim_index_get(&checks->leaders, status->term);
-    if (other == SIM_INDEX_NONE) {
-        sim_index_put(&checks->leaders, status->term, node->node);
+    uint32_t other = sim_hash_table_get(&checks->leaders, status->term);
+    if (other == SIM_HASH_TABLE_NONE) {
+        sim_hash_table_put(&checks->leaders, status->term, node->node);
     } else if (other != node->node) {
         sim_fail(checks->sim, "nodes: %u and %u both lead in term %" PRIu64, other, node->node,
                  status->term);

@@ -20,21 +20,21 @@ struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
 /* Returns the acquire request with this owner id, or NULL. */
 static struct sim_request *find_owner(struct sim_checks *checks, uint64_t owner)
 {
-    uint32_t at = sim_index_get(&checks->by_owner, owner);
-    return at == SIM_INDEX_NONE ? NULL : &checks->requests[at];
+    uint32_t at = sim_hash_table_get(&checks->by_owner, owner);
+    return at == SIM_HASH_TABLE_NONE ? NULL : &checks->requests[at];
 }
 
 struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token)
 {
-    uint32_t at = sim_index_get(&checks->by_token, token);
-    if (at == SIM_INDEX_NONE) {
+    uint32_t at = sim_hash_table_get(&checks->by_token, token);
+    if (at == SIM_HASH_TABLE_NONE) {
         if (checks->n_grants == checks->cap_grants) {
             checks->cap_grants = 2 * checks->cap_grants + 256;
             checks->grants = lq_realloc(checks->grants, checks->cap_grants, sizeof *checks->grants);
         }
         at = (uint32_t)checks->n_grants++;
         checks->grants[at] = (struct sim_grant){.token = token};
-        sim_index_put(&checks->by_token, token, at);
+        sim_hash_table_put(&checks->by_token, token, at);
     }
     return &checks->grants[at];
 }
@@ -131,7 +131,7 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
  * short lease. */
 static bool had_time(const struct sim_checks *checks, const struct sim_grant *grant)
 {
-    return sim_far_us(checks->sim) == 0 || checks->disturbed_us < grant->upper_us;
+    return sim_distant_latency_us(checks->sim) == 0 || checks->disturbed_us < grant->upper_us;
 }
 
 static void fact_of_end(struct sim_checks *checks, const struct sim_fact *fact)
@@ -149,7 +149,7 @@ static void fact_of_end(struct sim_checks *checks, const struct sim_fact *fact)
     if (fact->kind == SIM_FACT_EXPIRED && grant->is_unwanted) {
         const struct sim_request *request = sim_requests_at(checks, grant->acquire);
         if (had_time(checks, grant) &&
-            sim_service_is_required(checks, request->node, request->sent_us)) {
+            sim_availability_is_required(checks, request->node, request->sent_us)) {
             sim_fail(checks->sim,
                      "dead holders: key %u was kept for a whole lease by owner %" PRIu64
                      ", whose client had closed its connection",
@@ -213,7 +213,7 @@ uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *re
     stored->sent_us = sim_now(checks->sim);
     if (stored->op == LQ_OP_ACQUIRE) {
         LQ_CHECK(find_owner(checks, stored->owner) == NULL);
-        sim_index_put(&checks->by_owner, stored->owner, (uint32_t)(stored->id - 1));
+        sim_hash_table_put(&checks->by_owner, stored->owner, (uint32_t)(stored->id - 1));
     } else if (stored->op == LQ_OP_RELEASE) {
         struct sim_grant *grant = sim_requests_grant(checks, stored->token);
         grant->release_us = grant->n_releases++ == 0 ? stored->sent_us : grant->release_us;

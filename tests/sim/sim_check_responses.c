@@ -49,7 +49,7 @@ static uint64_t leader_cluster_ms(const struct sim_checks *checks)
  * the limit grows to three round trips to that node, but at most three quarters of the lease. */
 static uint64_t fresh_us(const struct sim_checks *checks, uint32_t lease_ms)
 {
-    uint64_t far_us = 6 * sim_far_us(checks->sim), most_us = (uint64_t)lease_ms * 750;
+    uint64_t far_us = 6 * sim_distant_latency_us(checks->sim), most_us = (uint64_t)lease_ms * 750;
     far_us = (far_us < most_us ? far_us : most_us) + FRESH_SLACK_US;
     return far_us > FRESH_US(lease_ms) ? far_us : FRESH_US(lease_ms);
 }

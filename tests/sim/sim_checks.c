@@ -34,9 +34,9 @@ void sim_checks_free(struct sim_checks *checks)
     lq_free(checks->queries);
     sim_store_done(&checks->store);
     sim_holders_done(checks);
-    sim_index_done(&checks->by_owner);
-    sim_index_done(&checks->by_token);
-    sim_index_done(&checks->leaders);
+    sim_hash_table_done(&checks->by_owner);
+    sim_hash_table_done(&checks->by_token);
+    sim_hash_table_done(&checks->leaders);
     lq_free(checks);
 }
 
@@ -106,7 +106,7 @@ void sim_checks_node_iterated(struct sim_checks *checks, uint32_t node)
 
 bool sim_checks_must_serve(const struct sim_checks *checks, uint32_t node)
 {
-    return checks->nodes[node].replica != NULL && sim_node_is_expected(checks->sim, node);
+    return checks->nodes[node].replica != NULL && sim_node_must_serve(checks->sim, node);
 }
 
 void sim_checks_probe_failed(struct sim_checks *checks, uint32_t node, const char *what)

@@ -54,7 +54,7 @@ void sim_checks_snapshot(struct sim_checks *checks, uint32_t node, const uint8_t
 /* Runs the final checks, after the fault-free phase. */
 void sim_checks_end(struct sim_checks *checks);
 
-/* ---- Called by the clients. Keys are numbers here; sim_client_keys.h maps them to names. */
+/* ---- Called by the clients. Keys are numbers here; sim_client_key_names.h maps them to names. */
 
 /* A client request. The client fills in all fields except `id` and the fields marked "set by the
  * checker". */

@@ -140,14 +140,14 @@ struct sim_checks {
     struct sim_request *requests;
     struct sim_acquire *acquires; /* parallel to `requests` */
     size_t n_requests, cap_requests;
-    struct sim_index by_owner;
+    struct sim_hash_table by_owner;
     struct sim_grant *grants; /* indexed through `by_token` */
     size_t n_grants, cap_grants;
-    struct sim_index by_token;
+    struct sim_hash_table by_token;
     uint64_t *open; /* ids of outstanding requests */
     size_t n_open, cap_open;
 
-    struct sim_who_query *queries; /* used by sim_check_who.c */
+    struct sim_who_query *queries; /* used by sim_check_holder_queries.c */
     size_t n_queries, cap_queries;
 
     struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* used by sim_check_holders.c */
@@ -164,8 +164,8 @@ struct sim_checks {
     uint64_t batch_cluster_ms;
 
     /* ---- sim_check_nodes.c */
-    struct sim_index leaders; /* maps each term to its leader */
-    uint64_t term;            /* highest term that had a leader */
+    struct sim_hash_table leaders; /* maps each term to its leader */
+    uint64_t term;                 /* highest term that had a leader */
     /* The cluster time from which the leader of `term` can expire leases: the timestamp of the
      * leader's first entry or, until that entry is applied, the time of its election. */
     uint64_t term_cluster_ms;
@@ -185,7 +185,7 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
 static inline bool sim_depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
-           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_LOOK;
+           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO;
 }
 
 /* Checks that an entry does not grant a key to a waiter that the same entry then cancels. Call this
@@ -263,6 +263,6 @@ void sim_nodes_committed(struct sim_observed_node *node, uint64_t index);
 
 /* Returns whether the availability checks apply to a client that connected to `node` at time `us`.
  * They apply if the node was already serving at that time and has had no recent fault. */
-bool sim_service_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us);
+bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us);
 
 #endif

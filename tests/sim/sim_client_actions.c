@@ -54,7 +54,7 @@ static void resume_reading(struct sim_client *client)
 {
     if (client->resume_us != 0) {
         client->resume_us = 0;
-        sim_link_window(client->link, UINT64_MAX);
+        sim_link_limit_reading(client->link, UINT64_MAX);
     }
 }
 
@@ -86,8 +86,8 @@ struct sim_link *sim_client_link(struct sim_client *client)
             sim_link_probe(client->link, LQ_PROBE_3_NONCE);
         }
         sim_link_probe(client->link, LQ_PROBE_NONCE);
-        if (!client->is_basic && chance(client, sim_is_extreme(clients->sim) ? 80 : 10)) {
-            sim_link_name(client->link, sim_is_extreme(clients->sim) ? LQ_KEY_MAX : 12);
+        if (!client->is_basic && chance(client, sim_uses_longest_keys(clients->sim) ? 80 : 10)) {
+            sim_link_name(client->link, sim_uses_longest_keys(clients->sim) ? LQ_KEY_MAX : 12);
         }
     }
     lq_list_append(&client->links, &client->link->in_list);
@@ -105,7 +105,7 @@ _Static_assert(SIM_LONGEST_FIRST + SIM_LONGEST_KEYS <= SIM_KEYS - SIM_PROBE_KEYS
 
 static uint32_t cold_key(struct sim_client *client)
 {
-    if (sim_is_extreme(client->clients->sim) && chance(client, 30)) {
+    if (sim_uses_longest_keys(client->clients->sim) && chance(client, 30)) {
         return (uint32_t)(SIM_LONGEST_FIRST + below(client, SIM_LONGEST_KEYS));
     }
     return (uint32_t)(SIM_HOT_KEYS + below(client, SIM_LONGEST_FIRST - SIM_HOT_KEYS));
@@ -218,7 +218,7 @@ static void half_close(struct sim_client *client)
 static void stop_reading(struct sim_client *client)
 {
     client->resume_us = sim_now(client->clients->sim) + 500 * SIM_MS + below(client, 8 * SIM_S);
-    sim_link_window(client->link, chance(client, 50) ? 0 : below(client, 200));
+    sim_link_limit_reading(client->link, chance(client, 50) ? 0 : below(client, 200));
 }
 
 static void send_garbage(struct sim_client *client)

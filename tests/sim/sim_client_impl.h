@@ -2,7 +2,7 @@
 #ifndef SIM_CLIENT_IMPL_H
 #define SIM_CLIENT_IMPL_H
 
-#include "sim_client_keys.h"
+#include "sim_client_key_names.h"
 #include "sim_client_link.h"
 #include "sim_clients.h"
 
@@ -139,7 +139,7 @@ void sim_client_request_failed(struct sim_client *client, const struct sim_pendi
  * the time at which the next one is due. */
 uint64_t sim_client_service_holds(struct sim_client *client, bool is_last);
 
-/* ---- sim_client_probe.c: liveness probes, which check that nodes serve clients after faults stop.
+/* ---- sim_liveness_probe.c: liveness probes, which check that nodes serve clients after faults stop.
  */
 void sim_clients_probe(struct sim *sim, void *of_clients);
 void sim_clients_end_probes(struct sim_clients *clients);

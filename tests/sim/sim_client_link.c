@@ -4,7 +4,7 @@
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "sim_client_keys.h"
+#include "sim_client_key_names.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -380,7 +380,7 @@ void sim_link_half_close(struct sim_link *link)
     sim_conn_send_eof(link->conn);
 }
 
-void sim_link_window(struct sim_link *link, uint64_t bytes)
+void sim_link_limit_reading(struct sim_link *link, uint64_t bytes)
 {
     if (bytes != UINT64_MAX) {
         link->is_slow = true;

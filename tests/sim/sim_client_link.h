@@ -93,7 +93,7 @@ void sim_link_flush(struct sim_link *link);
 void sim_link_half_close(struct sim_link *link);
 
 /* Pauses reading, with buffer space for `bytes` more bytes. UINT64_MAX resumes reading. */
-void sim_link_window(struct sim_link *link, uint64_t bytes);
+void sim_link_limit_reading(struct sim_link *link, uint64_t bytes);
 
 /* sim_link_close aborts the connection, and sim_link_vanish simulates the loss of the client's
  * host. Both free the link. */

@@ -67,7 +67,7 @@ uint32_t sim_safe_lease_ms(const struct sim *sim)
     return sim->config.varies_max_lease ? LOW_MAX_LEASE_MS : LQ_LEASE_DEFAULT_MS;
 }
 
-bool sim_is_extreme(const struct sim *sim)
+bool sim_uses_longest_keys(const struct sim *sim)
 {
     return sim->config.is_extreme;
 }

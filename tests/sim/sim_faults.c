@@ -405,23 +405,23 @@ static const struct {
 } kinds[SIM_N_FAULTS] = {
     [SIM_FAULT_CRASH] = {"crash", inject_crash, 4000},
     [SIM_FAULT_POWER] = {"power", inject_power, 8000},
-    [SIM_FAULT_VOTER] = {"voter", inject_voter, 4000},
-    [SIM_FAULT_ALL] = {"all", inject_all, 15000},
+    [SIM_FAULT_CRASH_AFTER_VOTE] = {"voter", inject_voter, 4000},
+    [SIM_FAULT_CRASH_ALL] = {"all", inject_all, 15000},
     [SIM_FAULT_PAUSE] = {"pause", inject_pause, 5000},
     [SIM_FAULT_PARTITION] = {"partition", inject_partition, 8000},
     [SIM_FAULT_ONE_WAY] = {"oneway", inject_one_way, 8000},
     [SIM_FAULT_FLAKY] = {"flaky", inject_flaky, 500},
-    [SIM_FAULT_STALL] = {"stall", inject_stall, 5000},
-    [SIM_FAULT_FULL] = {"full", inject_full, 8000},
-    [SIM_FAULT_LOST] = {"lost", inject_lost, 15000},
-    [SIM_FAULT_FLIP] = {"flip", inject_flip, 15000},
+    [SIM_FAULT_DISK_STALL] = {"stall", inject_stall, 5000},
+    [SIM_FAULT_DISK_FULL] = {"full", inject_full, 8000},
+    [SIM_FAULT_DISK_LOST] = {"lost", inject_lost, 15000},
+    [SIM_FAULT_BIT_FLIP] = {"flip", inject_flip, 15000},
     [SIM_FAULT_CORRUPT_STATE] = {"rot", inject_corrupt_state, 15000},
     [SIM_FAULT_MEMBERS] = {"members", inject_members, 5000},
     [SIM_FAULT_TRANSFER] = {"transfer", inject_transfer, 3000},
-    [SIM_FAULT_LEAVE] = {"leave", inject_leave, 8000},
-    [SIM_FAULT_FAR] = {"far", inject_crash, 8000},
-    [SIM_FAULT_LOOP] = {"loop", sim_restarts_inject, 15000},
-    [SIM_FAULT_FALLBACK] = {"fallback", sim_restarts_inject_fallback, 1500},
+    [SIM_FAULT_GRACEFUL_STOP] = {"leave", inject_leave, 8000},
+    [SIM_FAULT_HIGH_LATENCY] = {"far", inject_crash, 8000},
+    [SIM_FAULT_RESTART_LOOP] = {"loop", sim_restarts_inject, 15000},
+    [SIM_FAULT_HELLO_FALLBACK] = {"fallback", sim_restarts_inject_fallback, 1500},
     [SIM_FAULT_ROLLBACK] = {"copy", sim_rollback_inject, 8000},
     [SIM_FAULT_BOOTSTRAP] = {"founders", sim_bootstrap_inject, 8000},
 };
@@ -451,7 +451,7 @@ static void enable(struct sim *sim, unsigned kind)
     sim_trace(sim, "    profile: %s", kinds[kind].name);
     if (kind == SIM_FAULT_FLAKY) {
         begin_flaky(sim);
-    } else if (kind == SIM_FAULT_FAR) {
+    } else if (kind == SIM_FAULT_HIGH_LATENCY) {
         begin_far(sim);
     }
 }
@@ -463,8 +463,9 @@ static void enable_mix(struct sim *sim)
         /* Two kinds of fault are never mixed with others, so use crashes instead. A corrupted state
          * could win a majority or spread through a snapshot while other nodes are down. A
          * high-latency node changes all timeouts. */
-        enable(sim,
-               kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_FAR ? SIM_FAULT_CRASH : kind);
+        enable(sim, kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_HIGH_LATENCY
+                        ? SIM_FAULT_CRASH
+                        : kind);
     }
 }
 

@@ -359,7 +359,7 @@ static void send_refusal(struct sim *sim, uint32_t node, const struct sim_input 
     struct sim_input *input = new_input(SIM_INPUT_REFUSAL, node, hello->peer, hello->connection);
     input->number = verdict;
     sim_network_transmit(sim, input, true);
-    if (verdict == LQ_LINK_OLD_DISK) {
+    if (verdict == LQ_LINK_ROLLED_BACK) {
         sim_rollback_check_refusal(sim, node, &hello->hello);
     }
 }

@@ -83,7 +83,7 @@ void sim_node_init(struct sim_node *node, struct sim *sim, uint32_t id)
     sim_disk_init(&node->disk, node);
     node->rate_ppm = (int64_t)sim_between(sim, 0, 20000) - 10000;
     node->clock_offset_us = sim_between(sim, 1, 100000) * SIM_S;
-    node->next_level = sim_upgrade_draw(sim, id > sim->n_initial);
+    node->next_level = sim_upgrade_pick_level(sim, id > sim->n_initial);
     node->loop_us = sim_between(sim, 0, 3) * 50;
     node->serves_first = sim_percent(sim, 50);
     node->disk.latency_us =

@@ -4,8 +4,8 @@
 #ifndef SIM_NODE_H
 #define SIM_NODE_H
 
-#include "lq_hub.h"
 #include "lq_list.h"
+#include "lq_session_hub.h"
 #include "sim.h"
 #include "sim_disk.h"
 
@@ -42,7 +42,7 @@ enum sim_zone {
     SIM_ZONE_MAIN,
     /* holds a node whose disk was rolled back, together with a peer that cannot detect the rollback
      */
-    SIM_ZONE_APART,
+    SIM_ZONE_ROLLED_BACK,
     SIM_ZONE_ALONE, /* isolated from all other nodes */
 };
 

@@ -171,7 +171,7 @@ static void trace_note(struct sim_node *node, const struct lq_effect *effect)
         [LQ_NOTE_CANDIDATE] = {"candidate in term", true},
         [LQ_NOTE_LEADER] = {"LEADER in term", true},
         [LQ_NOTE_SERVING] = {"serves clients, incarnation", true},
-        [LQ_NOTE_CLOSED] = {"its own origin is closed, incarnation", true},
+        [LQ_NOTE_ORIGIN_CLOSED] = {"its own origin is closed, incarnation", true},
         [LQ_NOTE_MEMBERS] = {"membership changed at entry", true},
         [LQ_NOTE_SNAPSHOT] = {"snapshot taken at entry", true},
         [LQ_NOTE_INSTALLED] = {"snapshot installed at entry", true},

@@ -27,7 +27,7 @@ uint32_t sim_leader(struct sim *sim)
     return leader;
 }
 
-bool sim_node_is_expected(const struct sim *sim, uint32_t node)
+bool sim_node_must_serve(const struct sim *sim, uint32_t node)
 {
     const struct sim_node *state = &sim->nodes[node];
     const struct lq_members *members = NULL;

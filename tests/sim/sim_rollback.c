@@ -55,7 +55,7 @@ static void finish(struct sim *sim)
 {
     struct sim_node *node = &sim->nodes[sim->scenarios.rollback.node];
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
-        if (sim->nodes[id].zone == SIM_ZONE_APART) {
+        if (sim->nodes[id].zone == SIM_ZONE_ROLLED_BACK) {
             sim_network_set_zone(sim, id, SIM_ZONE_MAIN);
         }
     }
@@ -73,7 +73,7 @@ static void set_one_apart(struct sim *sim, const struct sim_node *node, size_t n
 {
     struct sim_node *other = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
     if (n_voters >= 5 && other != node && other->zone == SIM_ZONE_MAIN) {
-        sim_network_set_zone(sim, other->id, SIM_ZONE_APART);
+        sim_network_set_zone(sim, other->id, SIM_ZONE_ROLLED_BACK);
     }
 }
 
@@ -116,7 +116,7 @@ static bool is_later_start_known(struct sim *sim, const struct sim_node *node)
     }
     for (size_t i = 0; i < members->n; i++) {
         const struct sim_node *other = &sim->nodes[members->items[i].node];
-        if (members->items[i].role == LQ_ROLE_VOTER && other->zone != SIM_ZONE_APART &&
+        if (members->items[i].role == LQ_ROLE_VOTER && other->zone != SIM_ZONE_ROLLED_BACK &&
             !has_index(other, rollback->open_index, status.durable_index)) {
             return false;
         }
@@ -135,7 +135,7 @@ static void roll_back(struct sim *sim, struct sim_node *node)
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         node->detected_by[id] = has_index(&sim->nodes[id], rollback->open_index, 0);
     }
-    sim_network_set_zone(sim, node->id, SIM_ZONE_APART);
+    sim_network_set_zone(sim, node->id, SIM_ZONE_ROLLED_BACK);
     /* Usually restart the node so many times that its HELLO, which describes only recent boots, no
      * longer covers the boot that the rollback erased. */
     if (sim_percent(sim, 70)) {

@@ -16,7 +16,7 @@
 /* Chance that a node added during the run has the earlier release. */
 #define LATE_PERCENT 15
 
-uint8_t sim_upgrade_draw(struct sim *sim, bool is_added)
+uint8_t sim_upgrade_pick_level(struct sim *sim, bool is_added)
 {
     if (!sim->upgrade.is_mixed) {
         return LQ_LEVEL_MAX;

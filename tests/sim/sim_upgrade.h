@@ -20,7 +20,7 @@ void sim_upgrade_init(struct sim *sim);
 
 /* Picks the highest feature level that a new node supports. `is_added` is false for initial
  * members. */
-uint8_t sim_upgrade_draw(struct sim *sim, bool is_added);
+uint8_t sim_upgrade_pick_level(struct sim *sim, bool is_added);
 
 /* Fails the run if node `to` is too old to read the message. */
 void sim_upgrade_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,

@@ -71,7 +71,7 @@ const struct lq_replica_options *sim_replica_options(const struct sim *sim)
     return &sim->replica;
 }
 
-uint64_t sim_far_us(const struct sim *sim)
+uint64_t sim_distant_latency_us(const struct sim *sim)
 {
     return sim->network.far_us;
 }

@@ -8,7 +8,7 @@
 #define N_NODES     4 /* node ids are 1 to 4 */
 #define WAITERS_MAX 60
 
-/* The keys to use, by their numbers in sim_client_keys.h. Some of their names share a prefix, and
+/* The keys to use, by their numbers in sim_client_key_names.h. Some of their names share a prefix, and
  * some are long. */
 static const uint32_t keys[TABLE_GEN_KEYS] = {1, 2, 10, 100, 101, 7, 15, 255};
 
@@ -145,7 +145,7 @@ static enum lq_command_type draw_type(struct table_gen *gen)
     static const uint8_t shares[] = {
         [LQ_COMMAND_ACQUIRE] = 44,     [LQ_COMMAND_RELEASE] = 17,      [LQ_COMMAND_RENEW] = 9,
         [LQ_COMMAND_CANCEL] = 8,       [LQ_COMMAND_EXPIRE] = 12,       [LQ_COMMAND_ORIGIN_OPEN] = 6,
-        [LQ_COMMAND_ORIGIN_CLOSE] = 1, [LQ_COMMAND_FORCE_RELEASE] = 3, [LQ_COMMAND_LOOK] = 1,
+        [LQ_COMMAND_ORIGIN_CLOSE] = 1, [LQ_COMMAND_FORCE_RELEASE] = 3, [LQ_COMMAND_WHO] = 1,
         [LQ_COMMAND_ADMIT] = 9,        [LQ_COMMAND_EXTEND_ONLY] = 8};
     uint64_t what = below(gen, gen->model.is_level_3 ? 118 : gen->model.is_level_2 ? 110 : 100);
     size_t type = LQ_COMMAND_ACQUIRE;

@@ -98,7 +98,7 @@ END_TEST
 
 START_TEST(detects_command_on_expired_holder)
 {
-    static const uint8_t types[] = {LQ_COMMAND_ACQUIRE, LQ_COMMAND_RELEASE, LQ_COMMAND_LOOK};
+    static const uint8_t types[] = {LQ_COMMAND_ACQUIRE, LQ_COMMAND_RELEASE, LQ_COMMAND_WHO};
     (void)hold(1);
     sim.now_us += 10001 * SIM_MS;
     (void)send(_i == 0 ? LQ_OP_ACQUIRE : LQ_OP_RELEASE, 2, 1);

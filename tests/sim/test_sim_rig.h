@@ -68,7 +68,7 @@ const struct lq_replica_options *sim_replica_options(const struct sim *sim)
     return &options;
 }
 
-uint64_t sim_far_us(const struct sim *sim)
+uint64_t sim_distant_latency_us(const struct sim *sim)
 {
     (void)sim;
     return 0;
@@ -87,7 +87,7 @@ bool sim_node_is_corrupted(const struct sim *sim, uint32_t node)
     return false;
 }
 
-bool sim_node_is_expected(const struct sim *sim, uint32_t node)
+bool sim_node_must_serve(const struct sim *sim, uint32_t node)
 {
     (void)sim;
     (void)node;

@@ -90,9 +90,10 @@ static size_t key_at(const struct run *run, const struct lq_command *command)
 }
 
 /* Checks that the lease that the table would expire next has the earliest deadline. */
-static void check_due(const struct run *run, const struct lq_table *table, enum lq_which which)
+static void check_due(const struct run *run, const struct lq_table *table,
+                      enum lq_lease_filter which)
 {
-    uint64_t next_ms = table_gen_deadline(&run->gen, which == LQ_WHICH_CONTENDED);
+    uint64_t next_ms = table_gen_deadline(&run->gen, which == LQ_LEASES_CONTENDED);
     const struct sim_model_lock *lock;
     const struct sim_model_holder *holder;
     struct lq_command expire;
@@ -105,7 +106,7 @@ static void check_due(const struct run *run, const struct lq_table *table, enum 
     holder = sim_model_find(lock, expire.token);
     LQ_FAST_ASSERT(holder != NULL && holder->end_ms == next_ms);
     LQ_FAST_ASSERT(next_ms <= run->gen.stamp.time_ms);
-    LQ_FAST_ASSERT(lock->n_waiters > 0 || which == LQ_WHICH_ALL);
+    LQ_FAST_ASSERT(lock->n_waiters > 0 || which == LQ_LEASES_ALL);
 }
 
 /* The number of expired grants and the sum of their tokens. */
@@ -216,8 +217,8 @@ static void check_all(const struct run *run, size_t key, uint64_t op)
     for (int i = 0; i < 2; i++) {
         check_outcomes(run, &run->outcomes[i]);
         check_counts(run, run->tables[i]);
-        check_due(run, run->tables[i], LQ_WHICH_ALL);
-        check_due(run, run->tables[i], LQ_WHICH_CONTENDED);
+        check_due(run, run->tables[i], LQ_LEASES_ALL);
+        check_due(run, run->tables[i], LQ_LEASES_CONTENDED);
         check_key_due(run, run->tables[i], key);
         check_holders(run, run->tables[i], key);
         check_admit(run, run->tables[i]);

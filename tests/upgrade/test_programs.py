@@ -6,8 +6,8 @@ import os
 import tempfile
 import time
 
-from outcomes import LATE_GRANT, LOST, UNKNOWN, blamed_fault, failures
-from programs import DriverLoad, ThreadLoad, drivers
+from unknown_outcomes import LATE_GRANT, LOST, UNKNOWN, blamed_fault, failures
+from client_workloads import DriverLoad, ThreadLoad, drivers
 from upgradecase import LATE_MS, LONG, RELEASES, SINCE_0_2_0, TODAY, V0_1_0, V0_2_0, for_releases, verdict
 
 # A node closes its connections before it exits. All that outlasts its restart is a reconnect backoff of at most 1 s.

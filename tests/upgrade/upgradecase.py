@@ -1,6 +1,6 @@
 """The ground of the tests in which a released version and this one meet.
 
-The environment variable LQ_RELEASED names the folder that released.sh has made, LOQUETD and LOQUET the programs of today.
+The environment variable LQ_RELEASED names the folder that build_past_releases.sh has made, LOQUETD and LOQUET the programs of today.
 A node of a cluster here can be started as either: `self.become(node, self.release)`, `self.become(node, TODAY)`.
 """
 

@@ -255,7 +255,7 @@ static void keep_fixed(struct lq_channel *channel)
     channel->out_len = channel->out_fixed;
 }
 
-bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame)
+bool lq_channel_put_control(struct lq_channel *channel, const struct lq_frame *frame)
 {
     /* Every frame except a PING must leave room for one more frame, so that a PING still fits. */
     size_t spare = frame->op == LQ_OP_PING ? 0 : LQ_FRAME_MAX;
@@ -328,7 +328,7 @@ bool lq_channel_has_output(const struct lq_channel *channel)
 
 /* ---- Input. */
 
-uint8_t *lq_channel_space(struct lq_channel *channel, size_t *ret_cap)
+uint8_t *lq_channel_input_buffer(struct lq_channel *channel, size_t *ret_cap)
 {
     memmove(channel->in, channel->in + channel->in_used, channel->in_len - channel->in_used);
     channel->in_len -= channel->in_used;
@@ -363,8 +363,8 @@ void lq_channel_send_probes(struct lq_channel *channel)
     struct lq_frame probe = {.op = LQ_OP_PING, .owner = LQ_PROBE_NONCE};
     struct lq_frame probe_3 = {.op = LQ_OP_PING, .owner = LQ_PROBE_3_NONCE};
 
-    LQ_CHECK(lq_channel_put(channel, &probe_3)); /* the buffer is empty, so both fit */
-    LQ_CHECK(lq_channel_put(channel, &probe));
+    LQ_CHECK(lq_channel_put_control(channel, &probe_3)); /* the buffer is empty, so both fit */
+    LQ_CHECK(lq_channel_put_control(channel, &probe));
 }
 
 void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request)
@@ -374,7 +374,7 @@ void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *r
 
     channel->is_probed = channel->is_inquiring = true;
     /* The frame always fits: only the handshake PINGs and the client's name were queued before. */
-    LQ_CHECK(lq_channel_put(channel, &inquiry));
+    LQ_CHECK(lq_channel_put_control(channel, &inquiry));
 }
 
 void lq_channel_send_name(struct lq_channel *channel, const char *name)
@@ -383,7 +383,7 @@ void lq_channel_send_name(struct lq_channel *channel, const char *name)
         .op = LQ_OP_INFO, .key = (const uint8_t *)name, .key_len = (uint16_t)strlen(name)};
 
     /* The frame always fits: only the handshake PINGs were queued before. */
-    LQ_CHECK(lq_channel_put(channel, &info));
+    LQ_CHECK(lq_channel_put_control(channel, &info));
 }
 
 void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
@@ -396,7 +396,7 @@ void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t 
         channel->ping_pending = true;
         channel->pinged_ms = now_ms;
         /* If the buffer is full, the connection is stalled and the PING timeout will close it. */
-        (void)lq_channel_put(channel, &ping);
+        (void)lq_channel_put_control(channel, &ping);
     }
 }
 

@@ -148,7 +148,7 @@ size_t lq_channel_room(const struct lq_channel *channel);
 
 /* Appends a control frame, such as CANCEL, PING or INFO, to the output. It precedes the frames of
  * queued requests. Returns false if it does not fit. */
-bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame);
+bool lq_channel_put_control(struct lq_channel *channel, const struct lq_frame *frame);
 
 /* Discards the encoded frames of queued requests, so that they can be encoded again. */
 void lq_channel_begin_output(struct lq_channel *channel);
@@ -167,9 +167,9 @@ bool lq_channel_has_output(const struct lq_channel *channel);
 
 /* Returns the buffer for received bytes, and its size in `ret_cap`. The size is at least 1,
  * provided that all complete frames were consumed with lq_channel_next. */
-uint8_t *lq_channel_space(struct lq_channel *channel, size_t *ret_cap);
+uint8_t *lq_channel_input_buffer(struct lq_channel *channel, size_t *ret_cap);
 
-/* Records that `len` bytes were received into the buffer from lq_channel_space. */
+/* Records that `len` bytes were received into the buffer from lq_channel_input_buffer. */
 void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms);
 
 /* Decodes the next response. The frame's key points into the channel's buffer until the

@@ -28,7 +28,7 @@ static bool record_address_failure(struct lq_core *core, struct lq_channel *chan
     }
     if (channel->is_parked) {
         lq_dial_failed_at(&core->dial, channel->address);
-        core->wants_lookup |= why == LQ_WHY_SILENT;
+        core->wants_lookup |= why == LQ_WHY_PING_TIMEOUT;
         return true;
     }
     if (channel->attempt != core->dial.attempt) {
@@ -204,7 +204,8 @@ static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint6
 {
     if (now_ms >= lq_channel_silence_ms(channel)) {
         if (channel->ping_pending) {
-            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
+            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT},
+                                 now_ms);
             return;
         }
         lq_channel_ping(core, channel, now_ms);
@@ -216,12 +217,12 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
 {
     if (lq_channel_is_dialing(channel)) {
         bool reached = channel->phase == LQ_CHANNEL_PROBING || lq_channel_is_secure(channel);
-        struct lq_fault fault = {.why = reached ? LQ_WHY_SILENT : LQ_WHY_DIAL};
+        struct lq_fault fault = {.why = reached ? LQ_WHY_PING_TIMEOUT : LQ_WHY_DIAL};
         if (!lq_tls_handshake_park(core, channel, now_ms)) {
             lq_channel_pool_lose(core, channel, fault, now_ms);
         }
     } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
     } else if (channel->is_idle) {
         lq_channel_pool_drop(core, channel, now_ms);
     } else {

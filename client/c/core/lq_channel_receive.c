@@ -28,7 +28,7 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
         lq_tls_handshake_progress(core, channel, now_ms);
     } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
         channel->phase = LQ_CHANNEL_PROBING;
-        channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_TRANSPORT_MS);
+        channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_REQUEST_TIMEOUT_MS);
     } else {
         open_channel(core, channel);
     }
@@ -100,7 +100,7 @@ static enum lq_why why_not_done(uint8_t reason)
     case LQ_REASON_RANGE:
         return LQ_WHY_RANGE;
     case LQ_REASON_LEVEL:
-        return LQ_WHY_LEVEL;
+        return LQ_WHY_FEATURE_LEVEL;
     case LQ_REASON_NO_LEADER:
         return LQ_WHY_NO_LEADER;
     case LQ_REASON_STOPPING:

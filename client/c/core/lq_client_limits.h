@@ -6,7 +6,7 @@
 
 /* Timeout for releases, renewals, pings and acquires without a wait (the "one attempt without a
  * wait" rule in docs/protocol.md). */
-#define LQ_TRANSPORT_MS 5000
+#define LQ_REQUEST_TIMEOUT_MS 5000
 
 /* When a waiting acquire reaches its deadline, the client sends CANCEL and waits this long for the
  * response (the "cancel at the deadline" rule in docs/protocol.md). */
@@ -32,7 +32,7 @@
 
 /* If two connections report different cluster instance IDs, the client pings both servers, and each
  * must respond within this time. This allows for several lost packets, and is well within
- * LQ_TRANSPORT_MS. */
+ * LQ_REQUEST_TIMEOUT_MS. */
 #define LQ_INSTANCE_CHECK_MS 2000
 
 /* The maximum number of waiting acquires per connection. If one of them has to be aborted by
@@ -61,7 +61,7 @@
 /* Timeout for the handshake PING on a new connection, if there are other addresses to try. A live
  * server responds in milliseconds, and the timeout allows for two TCP retransmissions, after 200 ms
  * and a further 400 ms. A non-waiting acquire can still try four frozen servers within
- * LQ_TRANSPORT_MS. */
+ * LQ_REQUEST_TIMEOUT_MS. */
 #define LQ_PROBE_TIMEOUT_MS 1000
 
 /* An unanswered release or renewal moves to another connection after a third of its timeout, but
@@ -103,7 +103,7 @@
 /* How many bytes of a key are shown in a message. This is enough to recognize the key. */
 #define LQ_KEY_SHOWN_MAX 60
 
-/* ---- TLS (lq_tls_policy.h). */
+/* ---- TLS (lq_tls_backoff.h). */
 
 /* Timeout for the TLS handshake and the protocol handshake together. It matches what
  * servers allow. */
@@ -111,7 +111,7 @@
 
 /* How long the client waits for a server to verify its certificate before it tries another address.
  * A server that got this far in the handshake is busy rather than frozen. The value is half of
- * LQ_TRANSPORT_MS, which leaves a non-waiting acquire the other half for the next server. */
+ * LQ_REQUEST_TIMEOUT_MS, which leaves a non-waiting acquire the other half for the next server. */
 #define LQ_TLS_VERIFY_MS 2500
 
 /* Backoff before redialing an address after a certificate was rejected, with 25% jitter. */
@@ -129,8 +129,8 @@
 /* The longest lease that an acquire requests directly. If a grant is lost in transit, the lock
  * stays blocked until its lease expires. A longer lease is therefore first acquired for
  * LQ_LEASE_FIRST_MS, and extended once the grant has arrived. */
-#define LQ_LEASE_AT_ONCE_MS 255000
-#define LQ_LEASE_FIRST_MS   60000
+#define LQ_LEASE_DIRECT_MAX_MS 255000
+#define LQ_LEASE_FIRST_MS      60000
 
 /* The longest interval between automatic renewals, and the longest backoff after a failed renewal.
  * The interval bounds how long a holder can be unaware that it has lost its lock. */

@@ -114,15 +114,15 @@ struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_reques
     return lq_operation_begin(core, params, LQ_OPERATION_CALLER, now_ms);
 }
 
-void lq_core_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+void lq_core_cancel(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    lq_operation_give_up(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
+    lq_operation_cancel(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
 }
 
-void lq_core_give_up_by(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                        uint64_t until_ms)
+void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                       uint64_t until_ms)
 {
-    lq_operation_give_up(core, request, now_ms, until_ms);
+    lq_operation_cancel(core, request, now_ms, until_ms);
 }
 
 void lq_core_last_error(const struct lq_operation *request,
@@ -148,7 +148,7 @@ bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_out
     return true;
 }
 
-void lq_core_shut(struct lq_core *core, uint64_t now_ms)
+void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
 {
     struct lq_list *at;
 
@@ -165,7 +165,7 @@ void lq_core_shut(struct lq_core *core, uint64_t now_ms)
         bool is_cleanup = request->role == LQ_OPERATION_CLEANUP;
         at = at->next;
         if (request->goal == LQ_GOAL_ACQUIRE) {
-            lq_operation_give_up(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
+            lq_operation_cancel(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
         } else {
             lq_operation_limit_deadline(
                 core, request, now_ms + (is_cleanup ? LQ_CLEANUP_RELEASE_MS : LQ_CANCEL_MARGIN_MS));
@@ -274,10 +274,10 @@ bool lq_core_is_full(const struct lq_channel *channel)
     return lq_channel_is_connected(channel) && channel->is_full;
 }
 
-uint8_t *lq_core_space(struct lq_core *core, struct lq_channel *channel, size_t *ret_cap)
+uint8_t *lq_core_input_buffer(struct lq_core *core, struct lq_channel *channel, size_t *ret_cap)
 {
     (void)core;
-    return lq_channel_space(channel, ret_cap);
+    return lq_channel_input_buffer(channel, ret_cap);
 }
 
 bool lq_core_is_open(const struct lq_channel *channel)

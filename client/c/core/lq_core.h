@@ -70,37 +70,37 @@ enum lq_goal { LQ_GOAL_ACQUIRE, LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING, LQ
 /* The most recent error of a request. lq_error_text.h turns it into a message. */
 enum lq_why {
     LQ_WHY_NOTHING,
-    LQ_WHY_DIAL,          /* could not connect */
-    LQ_WHY_EOF,           /* the server closed the connection */
-    LQ_WHY_BROKEN,        /* reading or writing failed */
-    LQ_WHY_GARBAGE,       /* the server sent bytes that are not a valid response */
-    LQ_WHY_UNSOLICITED,   /* a response matched no request */
-    LQ_WHY_ERROR_FRAME,   /* the server sent an ERROR frame; see `error_code` */
-    LQ_WHY_SILENT,        /* the server did not respond to a PING */
-    LQ_WHY_SLOW,          /* the response did not arrive in time */
-    LQ_WHY_LATE,          /* a grant arrived after its deadline and is being released */
-    LQ_WHY_LEASE_OVER,    /* a grant's lease expired before it could be confirmed */
-    LQ_WHY_NOT_SENT,      /* the deadline passed before a connection was available */
-    LQ_WHY_GIVEN_UP,      /* the caller canceled the request */
-    LQ_WHY_SHUT,          /* the client is closing */
-    LQ_WHY_HELD,          /* TIMEOUT response: another client holds the lock */
-    LQ_WHY_FULL,          /* BUSY response: the server has reached a limit */
-    LQ_WHY_NOT_HELD,      /* NOT_HELD response: the token does not hold the key */
-    LQ_WHY_NO_LEADER,     /* the server is not ready */
-    LQ_WHY_STOPPING,      /* the server is shutting down */
-    LQ_WHY_REFUSED,       /* FAILED response with a reason unknown to this client; see `code` */
-    LQ_WHY_RANGE,         /* a duration or number exceeds what the servers allow */
-    LQ_WHY_LEVEL,         /* the request needs a higher feature level */
-    LQ_WHY_OLD,           /* the server is too old for the request, so it was not sent */
-    LQ_WHY_NO_PERMISSION, /* permission denied; see `denied` */
-    LQ_WHY_UNTRUSTED,     /* the server's certificate is invalid; `code` is the X509_V_ERR value */
-    LQ_WHY_ALERT,     /* the server rejected our certificate or handshake; `code` is its alert */
+    LQ_WHY_DIAL,             /* could not connect */
+    LQ_WHY_EOF,              /* the server closed the connection */
+    LQ_WHY_BROKEN,           /* reading or writing failed */
+    LQ_WHY_GARBAGE,          /* the server sent bytes that are not a valid response */
+    LQ_WHY_UNSOLICITED,      /* a response matched no request */
+    LQ_WHY_ERROR_FRAME,      /* the server sent an ERROR frame; see `error_code` */
+    LQ_WHY_PING_TIMEOUT,     /* the server did not respond to a PING */
+    LQ_WHY_RESPONSE_TIMEOUT, /* the response did not arrive in time */
+    LQ_WHY_LATE_GRANT,       /* a grant arrived after its deadline and is being released */
+    LQ_WHY_LEASE_OVER,       /* a grant's lease expired before it could be confirmed */
+    LQ_WHY_NOT_SENT,         /* the deadline passed before a connection was available */
+    LQ_WHY_CANCELED,         /* the caller canceled the request */
+    LQ_WHY_CLIENT_CLOSING,   /* the client is closing */
+    LQ_WHY_HELD,             /* TIMEOUT response: another client holds the lock */
+    LQ_WHY_FULL,             /* BUSY response: the server has reached a limit */
+    LQ_WHY_NOT_HELD,         /* NOT_HELD response: the token does not hold the key */
+    LQ_WHY_NO_LEADER,        /* the server is not ready */
+    LQ_WHY_STOPPING,         /* the server is shutting down */
+    LQ_WHY_REFUSED,          /* FAILED response with a reason unknown to this client; see `code` */
+    LQ_WHY_RANGE,            /* a duration or number exceeds what the servers allow */
+    LQ_WHY_FEATURE_LEVEL,    /* the request needs a higher feature level */
+    LQ_WHY_SERVER_TOO_OLD,   /* the server is too old for the request, so it was not sent */
+    LQ_WHY_NO_PERMISSION,    /* permission denied; see `denied` */
+    LQ_WHY_UNTRUSTED, /* the server's certificate is invalid; `code` is the X509_V_ERR value */
+    LQ_WHY_TLS_ALERT, /* the server rejected our certificate or handshake; `code` is its alert */
     LQ_WHY_NO_TLS,    /* the client uses TLS but the server does not */
     LQ_WHY_NEEDS_TLS, /* the server requires TLS but the client does not use it */
     LQ_WHY_CERT_WITHDRAWN, /* the server no longer accepts this connection's certificate */
     LQ_WHY_QUARANTINE,     /* after a restart or restore, servers accept only releases */
     LQ_WHY_TWO_INSTANCES,  /* servers report different cluster instance IDs; see `conflict` */
-    LQ_WHY_STRAY,          /* renewed, but an unanswered renewal may still shorten the lease */
+    LQ_WHY_STRAY_RENEWAL,  /* renewed, but an unanswered renewal may still shorten the lease */
 };
 
 /* One holder of a lock, as reported by a server. */
@@ -180,7 +180,7 @@ struct lq_operation_outcome {
 struct lq_core *lq_core_new(size_t n_addresses, uint64_t random);
 
 /* Frees a core and all requests in progress. Its channels must be closed (by lq_core_next_closed
- * after lq_core_shut, or by lq_core_drop_all), and automatic renewal must be stopped for all
+ * after lq_core_shutdown, or by lq_core_drop_all), and automatic renewal must be stopped for all
  * leases. `core` may be NULL. */
 void lq_core_free(struct lq_core *core);
 
@@ -209,11 +209,11 @@ struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_reques
 
 /* Cancels an acquire, as if its deadline had just passed. Its outcome is still delivered, and other
  * requests on its channel are not affected. Does nothing for other kinds of request. */
-void lq_core_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+void lq_core_cancel(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* Like lq_core_give_up, but waits until `until_ms` for the server to respond to the CANCEL. */
-void lq_core_give_up_by(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                        uint64_t until_ms);
+/* Like lq_core_cancel, but waits until `until_ms` for the server to respond to the CANCEL. */
+void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                       uint64_t until_ms);
 
 /* Reports the most recent error of a request in progress. Sets only `why`, `error_code`, `code`,
  * `address`, `denied` and `n_stray` in `ret_outcome`. */
@@ -226,7 +226,7 @@ void lq_core_last_error(const struct lq_operation *request,
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
 /* Releases, in the background, a grant that must not reach the caller. The release is normally
- * retried for LQ_TRANSPORT_MS. That time is LQ_LEASE_FIRST_MS for a long lease, and
+ * retried for LQ_REQUEST_TIMEOUT_MS. That time is LQ_LEASE_FIRST_MS for a long lease, and
  * LQ_CLEANUP_RELEASE_MS while the client is closing. It never exceeds the lease. */
 void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
                            uint64_t token, uint64_t now_ms);
@@ -234,7 +234,7 @@ void lq_core_release_grant(struct lq_core *core, const struct lq_request_params 
 /* Starts shutting down. Acquires are canceled, new requests fail with CLOSED, other requests get
  * LQ_CANCEL_MARGIN_MS to finish, and automatic renewal stops. Background releases of unwanted
  * grants may still finish. This function is idempotent. */
-void lq_core_shut(struct lq_core *core, uint64_t now_ms);
+void lq_core_shutdown(struct lq_core *core, uint64_t now_ms);
 
 /* Returns whether the core has no requests, background releases or auto-renewed leases. */
 bool lq_core_is_idle(const struct lq_core *core);
@@ -250,7 +250,7 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
 
 /* Reports that the TCP connection is established and a TLS handshake is starting. The driver calls
  * lq_core_connected when the handshake completes. */
-void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+void lq_core_tls_started(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* Reports that the connection is established, which starts the protocol handshake. Does nothing if
  * the core has already closed the channel. */
@@ -284,7 +284,7 @@ bool lq_core_is_full(const struct lq_channel *channel);
 /* Returns the buffer for received bytes of an open channel, which has room for at least one byte.
  * After reading, call lq_core_received with the byte count. That call may close the channel, so
  * check lq_core_is_open afterwards. */
-uint8_t *lq_core_space(struct lq_core *core, struct lq_channel *channel, size_t *ret_cap);
+uint8_t *lq_core_input_buffer(struct lq_core *core, struct lq_channel *channel, size_t *ret_cap);
 void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t len,
                       uint64_t now_ms);
 bool lq_core_is_open(const struct lq_channel *channel);
@@ -329,8 +329,9 @@ struct lq_lease_info {
 };
 
 /* Starts renewing a lock automatically. The key is copied. */
-void lq_core_keep(struct lq_core *core, struct lq_lease *lease,
-                  const struct lq_request_params *lock, const struct lq_lease_info *known);
+void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
+                                const struct lq_request_params *lock,
+                                const struct lq_lease_info *known);
 
 /* Pauses automatic renewal while the caller renews the lock manually, possibly for a shorter lease.
  * The lock counts as lost at `lost_ms` at the latest. Pass LQ_NEVER as `lost_ms` to resume
@@ -338,7 +339,7 @@ void lq_core_keep(struct lq_core *core, struct lq_lease *lease,
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms);
 
 /* Stops automatic renewal. Does nothing if the lock is not being renewed. */
-void lq_core_unkeep(struct lq_core *core, struct lq_lease *lease);
+void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease);
 
 /* Returns the next lost lease, or NULL. The core no longer renews that lease. */
 struct lq_lease *lq_core_take_lost(struct lq_core *core, uint64_t now_ms,

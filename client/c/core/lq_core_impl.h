@@ -16,7 +16,7 @@
  *   Mechanism
  *     lq_operation_submit.c    creation of requests, and queueing of their steps
  *     lq_channel_pool.c        assignment of requests to channels, and dialing
- *     lq_tls_policy.c          backoff after TLS rejections, and reconnect jitter
+ *     lq_tls_backoff.c          backoff after TLS rejections, and reconnect jitter
  *     lq_channel.c             the buffers and sent requests of one connection
  *     lq_operation.c           the timer and phases of one request, and the `done` list
  *     lq_operation_encode.c    encoding of steps as frames
@@ -32,7 +32,7 @@
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_operation.h"
-#include "lq_tls_policy.h"
+#include "lq_tls_backoff.h"
 
 struct lq_core {
     struct lq_heap operations; /* requests, ordered by their next timer */

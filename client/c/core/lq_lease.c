@@ -43,7 +43,7 @@ static uint32_t certain_ms(const struct lq_lease *lease)
 /* Stops automatic renewal and frees its resources. */
 static void stop(struct lq_core *core, struct lq_lease *lease)
 {
-    LQ_CHECK(lease->state == LQ_LEASE_KEPT);
+    LQ_CHECK(lease->state == LQ_LEASE_AUTO_RENEWED);
     lq_heap_remove(&core->leases, &lease->timer);
     if (lease->renewal != NULL) {
         record_stray(lease, &lease->renewal->outcome);
@@ -63,8 +63,9 @@ static void lose(struct lq_core *core, struct lq_lease *lease, enum loquet_loss 
     lq_list_append(&core->lost, &lease->link);
 }
 
-void lq_core_keep(struct lq_core *core, struct lq_lease *lease,
-                  const struct lq_request_params *lock, const struct lq_lease_info *known)
+void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
+                                const struct lq_request_params *lock,
+                                const struct lq_lease_info *known)
 {
     LQ_CHECK(lease->state == LQ_LEASE_FREE && lock->lease_ms >= LQ_LEASE_MIN_MS);
     if (core->is_shut) {
@@ -77,7 +78,7 @@ void lq_core_keep(struct lq_core *core, struct lq_lease *lease,
                                .lease_ms = lock->lease_ms,
                                .stray_ms = known->stray_ms,
                                .lost_ms = LQ_NEVER,
-                               .state = LQ_LEASE_KEPT};
+                               .state = LQ_LEASE_AUTO_RENEWED};
     memcpy(lease->key, lock->key, lock->key_len);
     lq_list_init(&lease->link);
     lq_renewal_plan_init(&lease->plan, certain_ms(lease), known->sent_ms, known->ends_ms);
@@ -86,7 +87,7 @@ void lq_core_keep(struct lq_core *core, struct lq_lease *lease,
 
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms)
 {
-    if (lease->state == LQ_LEASE_KEPT) {
+    if (lease->state == LQ_LEASE_AUTO_RENEWED) {
         lease->lost_ms = lost_ms;
         lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
     }
@@ -97,7 +98,7 @@ void lq_lease_end(struct lq_core *core, struct lq_lease *lease)
     switch (lease->state) {
     case LQ_LEASE_FREE:
         break;
-    case LQ_LEASE_KEPT:
+    case LQ_LEASE_AUTO_RENEWED:
         stop(core, lease);
         break;
     case LQ_LEASE_LOST:
@@ -107,14 +108,14 @@ void lq_lease_end(struct lq_core *core, struct lq_lease *lease)
     }
 }
 
-void lq_core_unkeep(struct lq_core *core, struct lq_lease *lease)
+void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease)
 {
     lq_lease_end(core, lease);
 }
 
 static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
 {
-    uint64_t until_ms = lq_earlier(now_ms + LQ_TRANSPORT_MS, kill_ms(lease));
+    uint64_t until_ms = lq_earlier(now_ms + LQ_REQUEST_TIMEOUT_MS, kill_ms(lease));
     struct lq_request_params params = {.goal = LQ_GOAL_RENEW,
                                        .key = lease->key,
                                        .key_len = lease->key_len,

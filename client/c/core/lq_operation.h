@@ -183,11 +183,12 @@ void lq_operation_query_holder(struct lq_core *core, struct lq_operation *reques
                                struct lq_channel *channel, uint64_t now_ms);
 
 /* Returns whether the request is an acquire that has timed out and is now querying the holder. */
-bool lq_operation_is_refused(const struct lq_operation *request);
+bool lq_operation_is_querying_holder(const struct lq_operation *request);
 
 /* Completes an acquire that is querying the holder. The result is TIMEOUT, whether or not the query
  * was answered. */
-void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+void lq_operation_end_holder_query(struct lq_core *core, struct lq_operation *request,
+                                   uint64_t now_ms);
 
 /* ---- Retries (lq_retry.c). */
 
@@ -227,9 +228,9 @@ void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fau
 
 /* ---- Deadlines and cancellation (lq_operation_deadline.c). */
 
-/* Cancels an acquire. See lq_core_give_up_by. */
-void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                          uint64_t until_ms);
+/* Cancels an acquire. See lq_core_cancel_by. */
+void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                         uint64_t until_ms);
 
 /* Shortens the request's current deadline to `by_ms`, because the client is closing. Must not be
  * called for acquires. */

@@ -30,9 +30,9 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
     if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CANCEL)) {
         /* Ignore a full output buffer: the connection is then stalled, so the CANCEL would get no
          * response anyway. */
-        (void)lq_channel_put(request->channel, &frame);
+        (void)lq_channel_put_control(request->channel, &frame);
     }
-    request->outcome.why = LQ_WHY_SLOW;
+    request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
     request->phase = LQ_PHASE_CANCELING;
     request->step_by_ms = until_ms;
     lq_operation_set_timer(core, request);
@@ -43,12 +43,12 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
  * already answered. The request must not be in any queue or channel. */
 static void end_given_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    if (lq_operation_is_refused(request)) {
-        lq_operation_end_refused(core, request, now_ms);
+    if (lq_operation_is_querying_holder(request)) {
+        lq_operation_end_holder_query(core, request, now_ms);
     } else if (request->step == LQ_OP_RENEW) {
         lq_operation_reject_late_grant(core, request, now_ms);
     } else {
-        request->outcome.why = core->is_shut ? LQ_WHY_SHUT : LQ_WHY_GIVEN_UP;
+        request->outcome.why = core->is_shut ? LQ_WHY_CLIENT_CLOSING : LQ_WHY_CANCELED;
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
     }
 }
@@ -59,8 +59,8 @@ static void give_up_queued(struct lq_core *core, struct lq_operation *request, u
     end_given_up(core, request, now_ms);
 }
 
-void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                          uint64_t until_ms)
+void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                         uint64_t until_ms)
 {
     if (request->goal != LQ_GOAL_ACQUIRE || request->is_given_up) {
         return;
@@ -117,7 +117,8 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
         }
         lq_operation_fail(core, request, now_ms);
     } else {
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT},
+                             now_ms);
     }
 }
 
@@ -131,7 +132,7 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     if (core->dial.n > 1) {
         lq_channel_leave_placeholder(request);
         request->phase = LQ_PHASE_QUEUED;
-        request->outcome.why = LQ_WHY_SLOW;
+        request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         request->failures_seen = core->dial.failures;
         lq_operation_set_timer(core, request);
         lq_channel_pool_avoid(core, channel);
@@ -141,7 +142,7 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     }
     if (channel->received_ms <= request->encoded_ms && channel->ping_pending &&
         now_ms >= channel->pinged_ms + LQ_RESPONSE_MIN_MS) {
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
         return;
     }
     lq_channel_ping(core, channel, now_ms);
@@ -156,18 +157,19 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
     struct lq_channel *channel = request->channel;
 
     if (request->step == LQ_OP_ACQUIRE && LQ_PLANTED(LQ_PLANT_CLIENT_SURE_TIMEOUT)) {
-        request->outcome.why = LQ_WHY_SLOW;
+        request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         abandon(core, request, now_ms);
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
     } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
         cancel(core, request, now_ms + LQ_RESPONSE_MARGIN_MS);
     } else if (request->step == LQ_OP_ACQUIRE) {
         /* An acquire that does not wait for the lock got no timely response, so disconnect. */
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT},
+                             now_ms);
     } else {
         /* The server counts as slow only if it had enough time to respond. */
         bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_MIN_MS;
-        request->outcome.why = LQ_WHY_SLOW;
+        request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         abandon(core, request, now_ms);
         if (is_slow) {
             lq_channel_pool_avoid(core, channel);

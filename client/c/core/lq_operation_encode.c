@@ -74,7 +74,7 @@ static uint8_t in_seconds(uint64_t left_ms)
  * extends it after the grant. */
 static uint32_t lease_to_request(const struct lq_operation *request)
 {
-    bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_AT_ONCE_MS;
+    bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_DIRECT_MAX_MS;
 
     if (request->is_capped && request->op != LQ_OP_EXTEND_ONLY) {
         /* The servers' max_lease is now below this lease. Request a lease of 0, which means "keep

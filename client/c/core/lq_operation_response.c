@@ -40,8 +40,8 @@ void lq_core_release_grant(struct lq_core *core, const struct lq_request_params 
 {
     /* An unreleased long lease could block other clients for hours, so its release is retried for
      * longer. */
-    bool is_long = acquire->lease_ms > LQ_LEASE_AT_ONCE_MS;
-    uint64_t max_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_TRANSPORT_MS;
+    bool is_long = acquire->lease_ms > LQ_LEASE_DIRECT_MAX_MS;
+    uint64_t max_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_REQUEST_TIMEOUT_MS;
     uint64_t until_ms =
         now_ms + lq_earlier(acquire->lease_ms, core->is_shut ? LQ_CLEANUP_RELEASE_MS : max_ms);
     struct lq_request_params params = {.goal = LQ_GOAL_RELEASE,
@@ -69,14 +69,14 @@ void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *r
                                     uint64_t now_ms)
 {
     release_grant(core, request, request->outcome.token, now_ms);
-    request->outcome.why = LQ_WHY_LATE;
+    request->outcome.why = LQ_WHY_LATE_GRANT;
     lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
 }
 
 /* Returns whether the lease is so long that it is first acquired for a minute and then extended. */
 static bool is_long(const struct lq_operation *request)
 {
-    return request->lease_ms > LQ_LEASE_AT_ONCE_MS;
+    return request->lease_ms > LQ_LEASE_DIRECT_MAX_MS;
 }
 
 /* Returns whether a grant may still be returned to the caller: neither the request's deadline nor
@@ -119,7 +119,7 @@ static void granted(struct lq_core *core, struct lq_operation *request, uint64_t
         lq_operation_reject_late_grant(core, request, now_ms);
     } else if (request->lease_ms > request->requested_ms &&
                !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
-        renew_grant(core, request, LQ_TRANSPORT_MS, now_ms);
+        renew_grant(core, request, LQ_REQUEST_TIMEOUT_MS, now_ms);
     } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
         /* After a long wait, the lease may have started at any time since the request was sent. A
          * renewal restarts it at a known time. */
@@ -133,8 +133,8 @@ void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request
 {
     if (!is_in_time(request, now_ms)) {
         lq_operation_reject_late_grant(core, request, now_ms);
-        /* the initial one-minute lease was not extended, and is too short */
     } else if (is_long(request)) {
+        /* The initial one-minute lease was not extended, and is too short. */
         release_grant(core, request, request->outcome.token, now_ms);
         lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
     } else {
@@ -148,7 +148,7 @@ void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint6
     if (request->phase == LQ_PHASE_GRANTED) {
         bool in_time = is_in_time(request, now_ms) || LQ_PLANTED(LQ_PLANT_CLIENT_NO_GATE);
         request->outcome.result = in_time ? LOQUET_ACQUIRED : LOQUET_INDETERMINATE;
-        request->outcome.why = in_time ? LQ_WHY_NOTHING : LQ_WHY_LATE;
+        request->outcome.why = in_time ? LQ_WHY_NOTHING : LQ_WHY_LATE_GRANT;
         if (!in_time) { /* a grant that is too late for the caller must be released */
             release_grant(core, request, request->outcome.token, now_ms);
             request->outcome.ends_ms = 0;
@@ -177,12 +177,13 @@ void lq_operation_query_holder(struct lq_core *core, struct lq_operation *reques
     lq_channel_queue(channel, request);
 }
 
-bool lq_operation_is_refused(const struct lq_operation *request)
+bool lq_operation_is_querying_holder(const struct lq_operation *request)
 {
     return request->goal == LQ_GOAL_ACQUIRE && request->step == LQ_OP_WHO;
 }
 
-void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+void lq_operation_end_holder_query(struct lq_core *core, struct lq_operation *request,
+                                   uint64_t now_ms)
 {
     request->outcome.why = LQ_WHY_HELD;
     request->outcome.address = request->refused_by;
@@ -216,7 +217,7 @@ static void not_granted(struct lq_core *core, struct lq_operation *request, uint
         result = LOQUET_INDETERMINATE;
     }
     if (request->is_given_up) {
-        request->outcome.why = LQ_WHY_GIVEN_UP;
+        request->outcome.why = LQ_WHY_CANCELED;
     } else {
         request->outcome.why = op == LQ_OP_TIMEOUT ? LQ_WHY_HELD : LQ_WHY_FULL;
     }
@@ -274,8 +275,8 @@ static void handle_holder(struct lq_core *core, struct lq_operation *request,
     if (request->holder != NULL) {
         record_holder(request->holder, frame);
     }
-    if (lq_operation_is_refused(request)) {
-        lq_operation_end_refused(core, request, now_ms);
+    if (lq_operation_is_querying_holder(request)) {
+        lq_operation_end_holder_query(core, request, now_ms);
     } else {
         request->outcome.why = LQ_WHY_NOTHING;
         lq_operation_finish(core, request, LOQUET_ALIVE, now_ms);

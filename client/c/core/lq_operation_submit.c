@@ -15,7 +15,7 @@ static enum lq_op first_step(const struct lq_request_params *params)
 {
     switch (params->goal) {
     case LQ_GOAL_ACQUIRE:
-        return params->lease_ms > LQ_LEASE_AT_ONCE_MS ? LQ_OP_EXTEND : LQ_OP_ACQUIRE;
+        return params->lease_ms > LQ_LEASE_DIRECT_MAX_MS ? LQ_OP_EXTEND : LQ_OP_ACQUIRE;
     case LQ_GOAL_RELEASE:
         return LQ_OP_RELEASE;
     case LQ_GOAL_RENEW:
@@ -54,7 +54,7 @@ struct lq_operation *lq_operation_begin(struct lq_core *core,
                                         enum lq_operation_role role, uint64_t now_ms)
 {
     bool acquire = params->goal == LQ_GOAL_ACQUIRE;
-    uint32_t limit_ms = params->wait_ms == 0 ? LQ_TRANSPORT_MS : params->wait_ms;
+    uint32_t limit_ms = params->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : params->wait_ms;
     struct lq_operation *request = lq_malloc(sizeof *request + params->key_len);
 
     LQ_CHECK(params->key_len <= LQ_KEY_MAX && params->wait_ms <= LQ_WAIT_MAX_MS);
@@ -96,7 +96,7 @@ struct lq_operation *lq_operation_begin(struct lq_core *core,
         *params->holder = (struct lq_holder){.is_known = false};
     }
     if (core->is_shut && role == LQ_OPERATION_CALLER) {
-        request->outcome.why = LQ_WHY_SHUT;
+        request->outcome.why = LQ_WHY_CLIENT_CLOSING;
         lq_operation_deliver(core, request, LOQUET_CLOSED);
     } else {
         lq_operation_start(core, request, first_step(params), request->deadline_ms);

@@ -11,7 +11,7 @@
 /* Returns whether the rejection is permanent, so that retrying on another server is pointless. */
 static bool is_refusal(enum lq_why why)
 {
-    return why == LQ_WHY_RANGE || why == LQ_WHY_LEVEL || why == LQ_WHY_OLD ||
+    return why == LQ_WHY_RANGE || why == LQ_WHY_FEATURE_LEVEL || why == LQ_WHY_SERVER_TOO_OLD ||
            why == LQ_WHY_NO_PERMISSION;
 }
 
@@ -47,8 +47,8 @@ static enum loquet_result unanswered(const struct lq_operation *request, uint64_
 
 void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    if (lq_operation_is_refused(request)) {
-        lq_operation_end_refused(core, request, now_ms);
+    if (lq_operation_is_querying_holder(request)) {
+        lq_operation_end_holder_query(core, request, now_ms);
     } else if (request->goal == LQ_GOAL_ACQUIRE && request->step == LQ_OP_RENEW) {
         lq_operation_unconfirmed(core, request, now_ms);
     } else {
@@ -105,7 +105,7 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
     record_fault(request, fault);
     /* An acquire may already have been executed, so it fails instead of being sent again (the
      * "never resend an acquire" rule). */
-    if (!again || lq_operation_is_refused(request) || now_ms >= request->step_by_ms) {
+    if (!again || lq_operation_is_querying_holder(request) || now_ms >= request->step_by_ms) {
         lq_operation_fail(core, request, now_ms);
         return;
     }
@@ -131,7 +131,7 @@ bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_wh
 static bool is_last_try(const struct lq_core *core, const struct lq_operation *request,
                         uint64_t now_ms)
 {
-    return lq_operation_is_single_attempt(request) || lq_operation_is_refused(request) ||
+    return lq_operation_is_single_attempt(request) || lq_operation_is_querying_holder(request) ||
            is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELING ||
            now_ms >= request->step_by_ms || request->n_refused >= core->dial.n;
 }
@@ -149,7 +149,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
     request->n_refused += lq_operation_tries_each_once(request, fault->why);
     if (is_last_try(core, request, now_ms)) {
         if (request->is_given_up) {
-            request->outcome.why = LQ_WHY_GIVEN_UP;
+            request->outcome.why = LQ_WHY_CANCELED;
         }
         lq_operation_fail(core, request, now_ms);
         return;
@@ -165,7 +165,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
 
 void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    const struct lq_fault fault = {.why = LQ_WHY_OLD, .address = core->dial.at};
+    const struct lq_fault fault = {.why = LQ_WHY_SERVER_TOO_OLD, .address = core->dial.at};
 
     record_fault(request, &fault);
     lq_channel_pool_withdraw(core, request, now_ms);
@@ -196,7 +196,7 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
     bool is_acquired = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
     bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_policy_all_refuse(core);
 
-    if (lq_operation_is_refused(request)) {
+    if (lq_operation_is_querying_holder(request)) {
         return; /* already refused; its follow-up query for the holder has its own short deadline */
     }
     if (!explains_less(request, fault)) {

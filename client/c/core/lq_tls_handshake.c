@@ -14,7 +14,7 @@ static void extend_deadline(struct lq_core *core, struct lq_channel *channel, ui
     lq_channel_pool_refresh(core, channel);
 }
 
-void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_core_tls_started(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (channel->phase == LQ_CHANNEL_DIALING && !lq_channel_is_secure(channel)) {
         lq_dial_choose_direction(&core->dial);
@@ -65,7 +65,7 @@ static void switch_address(struct lq_core *core, size_t address, uint64_t now_ms
 
 bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    const struct lq_fault silence = {.why = LQ_WHY_SILENT, .address = channel->address};
+    const struct lq_fault silence = {.why = LQ_WHY_PING_TIMEOUT, .address = channel->address};
 
     if (now_ms >= channel->handshake_by_ms) {
         return false;

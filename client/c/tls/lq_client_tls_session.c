@@ -78,7 +78,7 @@ static void handle_ssl_error(struct lq_client_tls_session *session, int result)
         lose(session, LQ_WHY_UNTRUSTED, (int)verify_result);
     } else if (!session->has_content && alert > 0 && alert <= UINT8_MAX &&
                alert != SSL_AD_INTERNAL_ERROR && alert != SSL_AD_BAD_RECORD_MAC) {
-        lose(session, LQ_WHY_ALERT, alert);
+        lose(session, LQ_WHY_TLS_ALERT, alert);
     } else {
         lose(session, LQ_WHY_BROKEN, EPROTO);
     }
@@ -102,7 +102,7 @@ static void decrypt(struct lq_client_tls_session *session)
     while (lq_core_is_open(session->channel) &&
            (BIO_pending(session->in) > 0 || SSL_has_pending(session->ssl) == 1)) {
         size_t cap;
-        uint8_t *space = lq_core_space(session->core, session->channel, &cap);
+        uint8_t *space = lq_core_input_buffer(session->core, session->channel, &cap);
         int n = SSL_read(session->ssl, space, (int)cap);
         if (n <= 0) {
             handle_ssl_error(session, n);
@@ -230,7 +230,7 @@ struct lq_client_tls_session *lq_client_tls_session_begin(SSL_CTX *context, stru
     struct lq_client_tls_session *session = lq_malloc(sizeof *session);
 
     *session = (struct lq_client_tls_session){.core = core, .channel = channel, .fd = fd};
-    lq_core_securing(core, channel, lq_time_now_ms());
+    lq_core_tls_started(core, channel, lq_time_now_ms());
     lq_client_tls_enter();
     if (set_up(session, context, host)) {
         continue_handshake(session);

@@ -314,7 +314,7 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
         return NULL;
     }
     client = make(loop);
-    lq_cluster_set_tls(&client->driver.cluster, tls);
+    lq_server_set_use_tls(&client->driver.cluster, tls);
     if (!open_alarm(client)) {
         (void)snprintf(why->text, sizeof why->text, "out of file descriptors");
         lq_driver_done(&client->driver);
@@ -323,7 +323,7 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
     }
     n_names = lq_endpoints_resolve_numeric(&parsed);
     lq_driver_resolved(&client->driver, &parsed);
-    lq_cluster_set_name(&client->driver.cluster, options->name);
+    lq_server_set_use_name(&client->driver.cluster, options->name);
     if (n_names > 0) {
         lq_uv_lookup_start(client);
     }
@@ -349,8 +349,8 @@ void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, v
     client->close_by_ms = lq_time_now_ms() + LQ_CLOSE_MS;
     for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
         struct loquet_uv_ticket *ticket = LQ_CONTAINER(at, struct loquet_uv_ticket, in_client);
-        lq_lock_state_unkeep(&ticket->lock_state, client->driver.cluster.core);
+        lq_lock_state_stop_auto_renew(&ticket->lock_state, client->driver.cluster.core);
     }
-    lq_core_shut(client->driver.cluster.core, lq_time_now_ms());
+    lq_core_shutdown(client->driver.cluster.core, lq_time_now_ms());
     lq_uv_wake(client);
 }

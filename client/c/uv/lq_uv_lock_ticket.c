@@ -23,7 +23,8 @@ bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost,
     struct loquet_uv *client = ticket->client;
 
     if (client->closing || lq_uv_is_inherited(client) ||
-        !lq_lock_state_keep(&ticket->lock_state, client->driver.cluster.core, lq_time_now_ms())) {
+        !lq_lock_state_start_auto_renew(&ticket->lock_state, client->driver.cluster.core,
+                                        lq_time_now_ms())) {
         return false;
     }
     ticket->on_lost = on_lost;
@@ -61,7 +62,7 @@ void loquet_uv_ticket_free(struct loquet_uv_ticket *ticket)
         return;
     }
     if (ticket->client != NULL) {
-        lq_lock_state_unkeep(&ticket->lock_state, ticket->client->driver.cluster.core);
+        lq_lock_state_stop_auto_renew(&ticket->lock_state, ticket->client->driver.cluster.core);
         lq_list_remove(&ticket->in_client);
     }
     while ((member = lq_list_take(&ticket->waits)) != NULL) {

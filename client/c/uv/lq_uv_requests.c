@@ -92,7 +92,7 @@ void loquet_uv_give_up(struct loquet_uv_wait *wait)
     struct loquet_uv *client = wait->client;
 
     if (wait->request != NULL) {
-        lq_core_give_up(client->driver.cluster.core, wait->request, lq_time_now_ms());
+        lq_core_cancel(client->driver.cluster.core, wait->request, lq_time_now_ms());
         lq_uv_wake(client);
     }
 }
@@ -110,7 +110,7 @@ void loquet_uv_release(struct loquet_uv_ticket *ticket, loquet_uv_done_fn *on_do
 {
     struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RELEASE, context);
     struct lq_request_params params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
-                                                           wait->began_ms + LQ_TRANSPORT_MS);
+                                                           wait->began_ms + LQ_REQUEST_TIMEOUT_MS);
 
     wait->on_done = on_done;
     wait->is_legacy = true;
@@ -122,8 +122,8 @@ static struct loquet_uv_wait *renew(struct loquet_uv_ticket *ticket, uint32_t le
                                     const char *problem, loquet_uv_done_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RENEW, context);
-    struct lq_request_params params =
-        lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RENEW, wait->began_ms + LQ_TRANSPORT_MS);
+    struct lq_request_params params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RENEW,
+                                                           wait->began_ms + LQ_REQUEST_TIMEOUT_MS);
 
     wait->on_done = on_done;
     if (lease_ms > 0) {
@@ -167,7 +167,7 @@ void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, ui
 static void submit_ping(struct loquet_uv_wait *wait)
 {
     struct lq_request_params params = {.goal = LQ_GOAL_PING,
-                                       .deadline_ms = wait->began_ms + LQ_TRANSPORT_MS};
+                                       .deadline_ms = wait->began_ms + LQ_REQUEST_TIMEOUT_MS};
 
     wait->began_us = lq_time_now_us();
     submit(wait, &params, NULL);
@@ -241,7 +241,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
         /* in a forked child, the response goes only to the parent process */
         outcome->result = LOQUET_INDETERMINATE;
     } else if (wait->request != NULL) {
-        lq_cluster_explain(&wait->client->driver.cluster, outcome, &wait->why);
+        lq_server_set_explain(&wait->client->driver.cluster, outcome, &wait->why);
     }
     switch (wait->goal) {
     case LQ_GOAL_ACQUIRE:
@@ -256,8 +256,8 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
         if (wait->ticket != NULL && wait->request != NULL) {
             lq_lock_state_end_renewal(&wait->ticket->lock_state, wait->client->driver.cluster.core,
                                       wait->lease_ms, wait->began_ms, outcome);
-            if (outcome->why == LQ_WHY_STRAY) {
-                lq_cluster_explain(&wait->client->driver.cluster, outcome, &wait->why);
+            if (outcome->why == LQ_WHY_STRAY_RENEWAL) {
+                lq_server_set_explain(&wait->client->driver.cluster, outcome, &wait->why);
             }
             lq_uv_wake(wait->client);
         }

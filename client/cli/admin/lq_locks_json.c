@@ -143,7 +143,7 @@ bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page)
             .is_exclusive = json_integer_value(json_object_get(lock, "limit")) == 1,
             .holder = holder_of(&ok, json_object_get(lock, "holder"))};
     }
-    return ok && strlen(ret_page->next) <= LQ_LOCKS_JSON_NEXT_MAX;
+    return ok && strlen(ret_page->next) <= LQ_LOCKS_JSON_CURSOR_MAX;
 }
 
 bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)

@@ -20,7 +20,7 @@
 #define LQ_LOCKS_JSON_BOUNDS_MAX 64
 
 /* Maximum length of a pagination cursor in bytes. Real cursors consist of one or two numbers. */
-#define LQ_LOCKS_JSON_NEXT_MAX 200
+#define LQ_LOCKS_JSON_CURSOR_MAX 200
 
 /* The holder limit that denotes a shared (read) lock. */
 #define LQ_LOCKS_JSON_SHARED 65535

@@ -3,13 +3,13 @@
  * the others get a limited time, which is shorter if that response is likely to be up to date.
  *
  * The caller may require that each admin address belongs to a server in --endpoints. That is
- * verified before the first query (lq_server_nonce.h). Nodes that failed are verified again
+ * verified before the first query (lq_admin_port_match.h). Nodes that failed are verified again
  * periodically, because a node may have restarted or a different server may have taken its port. */
 #include "lq_node_selector.h"
 
+#include "lq_admin_port_match.h"
 #include "lq_safe_text.h"
 #include "lq_server_addresses.h"
-#include "lq_server_nonce.h"
 #include "lq_time.h"
 
 #include <inttypes.h>
@@ -59,7 +59,7 @@ static void begin(struct lq_http *http, struct lq_source *source, const char *pa
     lq_http_done(&source->call);
     source->call = (struct lq_http_call){.timeout_ms = timeout_ms, .user = source};
     lq_http_begin(http, source->address, path, &source->call);
-    source->state = LQ_SOURCE_LATE;
+    source->state = LQ_SOURCE_ABANDONED;
 }
 
 void lq_node_selector_record_failure(struct lq_source *source)
@@ -73,7 +73,8 @@ void lq_node_selector_record_failure(struct lq_source *source)
         source->state = LQ_SOURCE_FAILED;
         source->matches_endpoints = false;
     } else if (call->status == 404 && lq_locks_json_field_is(call->json, "error", "not_found")) {
-        set_state(source, LQ_SOURCE_OLD, "runs release 0.1.0, which cannot report on locks");
+        set_state(source, LQ_SOURCE_UNSUPPORTED,
+                  "runs release 0.1.0, which cannot report on locks");
     } else if (call->status == 200 || message == NULL) {
         set_state(source, LQ_SOURCE_FAILED, "unexpected response: is this a loquetd admin port?");
     } else {
@@ -121,7 +122,7 @@ static void handle_nonce_response(struct lq_source *source, const struct lq_serv
     } else if (json_is_true(seen)) {
         source->matches_endpoints = true;
     } else {
-        set_state(source, probe->n_pending > 0 ? LQ_SOURCE_LATE : LQ_SOURCE_FOREIGN,
+        set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
                   "is not one of the endpoints that responded");
     }
 }

@@ -10,12 +10,12 @@
 enum lq_source_state {
     LQ_SOURCE_UNASKED,
     LQ_SOURCE_ANSWERED,
-    LQ_SOURCE_LATE,    /* abandoned after other nodes had responded */
-    LQ_SOURCE_FAILED,  /* no response, or an invalid one */
-    LQ_SOURCE_FOREIGN, /* this admin address does not belong to a server in --endpoints */
-    LQ_SOURCE_OLD,     /* the server's release does not support the query */
-    LQ_SOURCE_DENIED,  /* ACL or certificate error */
-    LQ_SOURCE_INVALID, /* the server rejected the query as invalid */
+    LQ_SOURCE_ABANDONED,   /* abandoned after other nodes had responded */
+    LQ_SOURCE_FAILED,      /* no response, or an invalid one */
+    LQ_SOURCE_FOREIGN,     /* this admin address does not belong to a server in --endpoints */
+    LQ_SOURCE_UNSUPPORTED, /* the server's release does not support the query */
+    LQ_SOURCE_DENIED,      /* ACL or certificate error */
+    LQ_SOURCE_INVALID,     /* the server rejected the query as invalid */
 };
 
 struct lq_source {

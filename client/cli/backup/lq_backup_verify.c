@@ -10,7 +10,8 @@
 #include <xxhash.h>
 
 #define STATE_HEAD_LEN                                                                             \
-    (LQ_SNAPSHOT_HEADER + 16U) /* 16 bytes for the instance ID and max_lease (feature level 3) */
+    (LQ_SNAPSHOT_HEADER_LEN +                                                                      \
+     16U) /* 16 bytes for the instance ID and max_lease (feature level 3) */
 #define CHUNK_LEN ((size_t)256 * 1024)
 
 #define TOO_NEW   "is damaged, or was written by a later release than this program"

@@ -9,7 +9,7 @@
  * An interrupted command leaves some nodes with the ID but no cluster. Running it again resumes
  * with that ID. */
 #include "lq_check.h"
-#include "lq_init_plan.h"
+#include "lq_init_preflight.h"
 #include "lq_member_change.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"

@@ -6,7 +6,7 @@
  * this process is killed, and also if the command closes inherited descriptors, as ssh and sudo do.
  */
 #include "lq_check.h"
-#include "lq_fence.h"
+#include "lq_fence_file.h"
 #include "lq_number.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"

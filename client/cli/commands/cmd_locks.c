@@ -19,7 +19,7 @@ struct listing {
     struct lq_node_selector selector;
     struct lq_source *source;
     struct lq_locks_json_page page;
-    char after[LQ_LOCKS_JSON_NEXT_MAX + 1];
+    char after[LQ_LOCKS_JSON_CURSOR_MAX + 1];
     size_t widths[LQ_COLUMNS_MAX];
     uint64_t n_pages, n_locks;
     uint64_t first_index, first_time_ms, first_keys; /* values from the first page */

@@ -72,7 +72,7 @@ static bool renew(struct lq_driver *driver, struct lq_held_lock *held,
                   struct lq_single_request_response *ret_response)
 {
     struct lq_request_params params =
-        lq_blocking_params(LQ_GOAL_RENEW, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
+        lq_blocking_params(LQ_GOAL_RENEW, held, lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
 
     if (!lq_single_request_send(driver, &params, ret_response)) {
         return false;
@@ -82,7 +82,7 @@ static bool renew(struct lq_driver *driver, struct lq_held_lock *held,
         /* An unanswered copy of the renewal may still shorten the lease. The next command that uses
          * the token could not know that, so do not report success. */
         ret_response->outcome.result = LOQUET_INDETERMINATE;
-        ret_response->outcome.why = LQ_WHY_STRAY;
+        ret_response->outcome.why = LQ_WHY_STRAY_RENEWAL;
     }
     return true;
 }
@@ -101,8 +101,8 @@ static bool renew_same_length(const struct lq_cli *cli, struct lq_driver *driver
     }
     if (ret_response->outcome.result == LOQUET_RENEWED) {
         learn_lease(driver, held, ret_response->outcome.sent_ms);
-    } else if (ret_response->outcome.why == LQ_WHY_LEVEL ||
-               ret_response->outcome.why == LQ_WHY_OLD) {
+    } else if (ret_response->outcome.why == LQ_WHY_FEATURE_LEVEL ||
+               ret_response->outcome.why == LQ_WHY_SERVER_TOO_OLD) {
         held->lease_ms = cli->lease_ms;
         lq_duration_text(lease, sizeof lease, held->lease_ms);
         lq_out_note(cli, "loquet: %s. Until then the lease is %s unless --lease is given",

@@ -27,9 +27,9 @@ static const char *result_code(const struct lq_run_report *report)
         return "killed";
     case LQ_RUN_NOT_FOUND:
         return "not_found";
-    case LQ_RUN_NO_EXEC:
+    case LQ_RUN_EXEC_FAILED:
         return "not_executable";
-    case LQ_RUN_NO_PROCESS:
+    case LQ_RUN_FORK_FAILED:
         return "system";
     case LQ_RUN_INTERRUPTED:
         return "interrupted";
@@ -58,11 +58,11 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     case LQ_RUN_NOT_FOUND:
         (void)snprintf(ret_text, cap, "'%s' was not found: check its name and PATH", command);
         break;
-    case LQ_RUN_NO_EXEC:
+    case LQ_RUN_EXEC_FAILED:
         (void)snprintf(ret_text, cap, "'%s' cannot be executed: %s", command,
                        strerrordesc_np(report->number));
         break;
-    case LQ_RUN_NO_PROCESS:
+    case LQ_RUN_FORK_FAILED:
         (void)snprintf(ret_text, cap, "'%s' was not started: cannot create a process: %s", command,
                        strerrordesc_np(report->number));
         break;

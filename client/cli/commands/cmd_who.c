@@ -90,7 +90,7 @@ static bool query_holders(const struct lq_cli *cli, struct lq_driver *driver,
     for (uint16_t i = 0; i < HOLDERS_MAX && i < holders; i++) {
         struct lq_holder *holder = &ret_holders->items[i];
         struct lq_request_params params =
-            lq_blocking_params(LQ_GOAL_WHO, &key, lq_time_now_ms() + LQ_TRANSPORT_MS);
+            lq_blocking_params(LQ_GOAL_WHO, &key, lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
         params.index = i;
         params.holder = holder;
         if (!lq_single_request_send(driver, &params, ret_response)) {

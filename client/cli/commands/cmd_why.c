@@ -110,7 +110,7 @@ static bool inquire(struct inquiry *inquiry)
 static bool has_late_node(const struct lq_node_selector *selector)
 {
     for (size_t i = 0; i < selector->n; i++) {
-        if (selector->items[i].state == LQ_SOURCE_LATE) {
+        if (selector->items[i].state == LQ_SOURCE_ABANDONED) {
             return true;
         }
     }

@@ -37,7 +37,7 @@ static bool can_commit(const struct lq_driver *driver, const char *key, size_t a
     endpoints.n_addresses = 1;
     lq_driver_init(&other);
     lq_driver_resolved(&other, &endpoints);
-    lq_cluster_set_tls(&other.cluster, driver->cluster.tls);
+    lq_server_set_use_tls(&other.cluster, driver->cluster.tls);
     outcome = lq_blocking_release(&other, &probe_lock, DECISION_MS);
     lq_driver_drop(&other);
     other.cluster.tls = NULL; /* the TLS settings belong to `driver`, so do not free them here */
@@ -69,7 +69,7 @@ enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_
                         outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES;
     struct loquet_why why;
 
-    lq_cluster_explain(&driver->cluster, outcome, &why);
+    lq_server_set_explain(&driver->cluster, outcome, &why);
     if (lq_error_text_is_tls(outcome)) {
         return lq_cli_tls_deny(cli, what, why.text);
     }
@@ -90,10 +90,11 @@ enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struc
                                            const struct lq_operation_outcome *outcome,
                                            const char *what)
 {
-    bool needs_upgrade = outcome->why == LQ_WHY_LEVEL || outcome->why == LQ_WHY_OLD;
+    bool needs_upgrade =
+        outcome->why == LQ_WHY_FEATURE_LEVEL || outcome->why == LQ_WHY_SERVER_TOO_OLD;
     struct loquet_why why;
 
-    lq_cluster_explain(&driver->cluster, outcome, &why);
+    lq_server_set_explain(&driver->cluster, outcome, &why);
     if (outcome->why == LQ_WHY_NO_PERMISSION) {
         return lq_cli_tls_deny(cli, what, why.text);
     }
@@ -178,7 +179,7 @@ static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_dri
     struct loquet_why why;
 
     lq_duration_text(lease, sizeof lease, lease_ms);
-    lq_cluster_explain(&driver->cluster, outcome, &why);
+    lq_server_set_explain(&driver->cluster, outcome, &why);
     return lq_out_fail(
         cli, "indeterminate", LQ_EXIT_UNKNOWN,
         "it is unknown whether '%s' was acquired: %s. If it was, it will be free again within %s",

@@ -57,7 +57,7 @@ struct lq_report_failure lq_report_explain(const struct lq_node_selector *select
                "endpoints %.300s. Point --admin and --endpoints at the same server; its log shows "
                "both addresses",
                worst->address, endpoints);
-    } else if (worst->state == LQ_SOURCE_OLD) {
+    } else if (worst->state == LQ_SOURCE_UNSUPPORTED) {
         failure.result = "unsupported";
         APPEND(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);
     } else if (worst->state == LQ_SOURCE_INVALID) {

@@ -49,9 +49,9 @@ enum lq_exit lq_run_exit_code(const struct lq_run_report *report)
         return LQ_EXIT_SIGNAL + (enum lq_exit)report->number;
     case LQ_RUN_NOT_FOUND:
         return LQ_EXIT_NOT_FOUND;
-    case LQ_RUN_NO_EXEC:
+    case LQ_RUN_EXEC_FAILED:
         return LQ_EXIT_NOT_EXECUTABLE;
-    case LQ_RUN_NO_PROCESS:
+    case LQ_RUN_FORK_FAILED:
         return LQ_EXIT_SYSTEM;
     case LQ_RUN_NOT_STARTED:
         return LQ_EXIT_NOT_HELD;

@@ -47,8 +47,8 @@ enum lq_run_end {
     LQ_RUN_EXITED,      /* `number` is the exit status */
     LQ_RUN_KILLED,      /* `number` is the signal */
     LQ_RUN_NOT_FOUND,   /* the command does not exist; `number` is the errno of exec */
-    LQ_RUN_NO_EXEC,     /* exec failed for another reason; `number` is its errno */
-    LQ_RUN_NO_PROCESS,  /* `number` is the errno of fork */
+    LQ_RUN_EXEC_FAILED, /* exec failed for another reason; `number` is its errno */
+    LQ_RUN_FORK_FAILED, /* `number` is the errno of fork */
     LQ_RUN_INTERRUPTED, /* signal `number` arrived before the command started */
     LQ_RUN_NOT_STARTED, /* the lock was lost before the command started */
 };

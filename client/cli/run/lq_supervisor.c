@@ -75,7 +75,7 @@ static void handle_signal(struct lq_supervisor *supervisor, int number)
         supervisor->report.end = LQ_RUN_INTERRUPTED;
         supervisor->report.number = number;
     } else if (supervisor->state == LQ_SUPERVISOR_RELEASING && is_ending) {
-        lq_core_shut(supervisor->run->driver->cluster.core, lq_time_now_ms());
+        lq_core_shutdown(supervisor->run->driver->cluster.core, lq_time_now_ms());
     } else {
         supervisor->term_passed_on |= number == SIGTERM;
         lq_process_group_signal(&supervisor->group, number);
@@ -113,7 +113,7 @@ static void start(struct lq_supervisor *supervisor)
         lq_supervisor_mark_lost(supervisor,
                                 "its lease expired before the command could be started");
     } else if (!lq_process_group_start(&supervisor->group, supervisor->run)) {
-        supervisor->report.end = LQ_RUN_NO_PROCESS;
+        supervisor->report.end = LQ_RUN_FORK_FAILED;
         supervisor->report.number = errno;
     } else {
         lq_supervisor_notify(supervisor, LQ_RUN_STARTED, supervisor->group.id);
@@ -124,7 +124,7 @@ static void handle_leader_exit(struct lq_supervisor *supervisor)
 {
     int wait_status = supervisor->group.wait_status;
     bool exec_failed =
-        supervisor->report.end == LQ_RUN_NOT_FOUND || supervisor->report.end == LQ_RUN_NO_EXEC;
+        supervisor->report.end == LQ_RUN_NOT_FOUND || supervisor->report.end == LQ_RUN_EXEC_FAILED;
 
     supervisor->ending_leftover = true;
     lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), LEFTOVER_WAIT_MS, LEFTOVER_GRACE_MS);
@@ -149,7 +149,7 @@ static void check_children(struct lq_supervisor *supervisor)
     lq_process_group_reap(group);
     code = lq_process_group_exec_error(group);
     if (code > 0) {
-        supervisor->report.end = code == ENOENT ? LQ_RUN_NOT_FOUND : LQ_RUN_NO_EXEC;
+        supervisor->report.end = code == ENOENT ? LQ_RUN_NOT_FOUND : LQ_RUN_EXEC_FAILED;
         supervisor->report.number = code;
     }
     if (group->stopped_by != 0) {

@@ -54,7 +54,8 @@ const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor)
     }
     if (supervisor->renewal != NULL) {
         lq_core_last_error(supervisor->renewal, &outcome);
-        lq_cluster_explain(&supervisor->run->driver->cluster, &outcome, &supervisor->renewal_error);
+        lq_server_set_explain(&supervisor->run->driver->cluster, &outcome,
+                              &supervisor->renewal_error);
     }
     return supervisor->renewal_error.text[0] != '\0' ? supervisor->renewal_error.text
                                                      : "no renewal was confirmed in time";
@@ -82,7 +83,7 @@ static void handle_renewal(struct lq_supervisor *supervisor,
     uint32_t lease_ms = supervisor->run->held.lease_ms;
     uint64_t now_ms = lq_time_now_ms();
 
-    lq_cluster_explain(&supervisor->run->driver->cluster, outcome, &supervisor->renewal_error);
+    lq_server_set_explain(&supervisor->run->driver->cluster, outcome, &supervisor->renewal_error);
     if (outcome->result == LOQUET_RENEWED) {
         uint32_t certain_ms =
             lq_min_hold_certain_ms(&supervisor->run->min_hold, lease_ms, outcome->sent_ms);
@@ -106,7 +107,7 @@ static void handle_renewal(struct lq_supervisor *supervisor,
 /* Returns the deadline for the final release or renewal. */
 static uint64_t last_by_ms(const struct lq_supervisor *supervisor, uint64_t now_ms)
 {
-    uint64_t by_ms = now_ms + LQ_TRANSPORT_MS, ends_ms = supervisor->plan.ends_ms;
+    uint64_t by_ms = now_ms + LQ_REQUEST_TIMEOUT_MS, ends_ms = supervisor->plan.ends_ms;
 
     if (supervisor->report.lost) {
         return now_ms + LOST_RELEASE_MS;
@@ -181,7 +182,7 @@ static void handle_release(struct lq_supervisor *supervisor,
             supervisor, "on release, the server reported that this client no longer held it");
     } else if (outcome->why != LQ_WHY_NOTHING) {
         struct loquet_why why;
-        lq_cluster_explain(&supervisor->run->driver->cluster, outcome, &why);
+        lq_server_set_explain(&supervisor->run->driver->cluster, outcome, &why);
         set_why(supervisor, why.text);
     }
 }

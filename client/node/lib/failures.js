@@ -46,7 +46,7 @@ const quarantine = (server) => ({
   quarantined: true,
 });
 
-/** @type {Failure} for an acquire withheld because of conflicting instance IDs; see instances.js */
+/** @type {Failure} for an acquire withheld because of conflicting instance IDs; see instance-conflict.js */
 const INSTANCE_CONFLICT = { ...unreachable('connected to two different cluster instances'), unsent: true };
 
 /** @type {(server: string) => Failure} */

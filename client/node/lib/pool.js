@@ -8,7 +8,7 @@
 const { Connection } = require('./connection');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
-const { conflict } = require('./instances');
+const { conflict } = require('./instance-conflict');
 const limits = require('./limits');
 const { Servers } = require('./server-selection');
 const { Alarm, now, onAbort } = require('./time');

@@ -188,7 +188,7 @@ START_TEST(cancel_leaves_other_requests_alone)
     (void)acquire(60000, 30, 1000);
     neighbour = written(channel, 1000);
 
-    lq_core_give_up(core, first, 1100);
+    lq_core_cancel(core, first, 1100);
     ck_assert_int_eq(written(channel, 1100).op, 'C');
     lq_core_tick(core, 1100 + LQ_CANCEL_MARGIN_MS);
     expect(LOQUET_INDETERMINATE, 1600);
@@ -215,15 +215,15 @@ START_TEST(caller_gives_up)
     struct lq_operation *request = acquire(5000, 30, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
-    lq_core_give_up(core, request, 1000);
+    lq_core_cancel(core, request, 1000);
     expect(LOQUET_TIMEOUT, 1000);
-    ck_assert_int_eq(outcome.why, LQ_WHY_GIVEN_UP);
+    ck_assert_int_eq(outcome.why, LQ_WHY_CANCELED);
 
     request = acquire(5000, 30, 2000);
     channel = connect_now(2000);
     frame = written(channel, 2000);
-    lq_core_give_up(core, request, 2100);
-    lq_core_give_up(core, request, 2200);
+    lq_core_cancel(core, request, 2100);
+    lq_core_cancel(core, request, 2200);
     ck_assert_int_eq(written(channel, 2100).op, 'C');
     answer(channel, frame, answers[_i], 2300);
     if (answers[_i] == 'T') {
@@ -235,7 +235,7 @@ START_TEST(caller_gives_up)
     request = acquire(5000, 30, 3000);
     frame = written(channel, 3000);
     answer(channel, frame, 'A', 3001);
-    lq_core_give_up(core, request, 3002);
+    lq_core_cancel(core, request, 3002);
     expect(LOQUET_INDETERMINATE, 3002);
 }
 END_TEST
@@ -247,7 +247,7 @@ START_TEST(caller_gives_up_and_has_time)
     struct lq_operation *request = acquire(5000, 30, 1000);
     struct lq_channel *channel = connect_now(1000);
     struct lq_frame frame = written(channel, 1000);
-    lq_core_give_up_by(core, request, 1100, 2350);
+    lq_core_cancel_by(core, request, 1100, 2350);
     ck_assert_int_eq(written(channel, 1100).op, 'C');
     lq_core_tick(core, 2349);
     expect_nothing(2349);
@@ -281,7 +281,7 @@ START_TEST(silent_server_is_pinged_then_abandoned)
     expect_nothing(13999);
     lq_core_tick(core, 14000); /* 7 s after the last byte */
     expect(LOQUET_INDETERMINATE, 14000);
-    ck_assert_int_eq(outcome.why, LQ_WHY_SILENT);
+    ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
     ck_assert(!lq_core_is_open(channel));
 }
 END_TEST

@@ -17,7 +17,7 @@ static const char *explain(struct lq_operation_outcome outcome)
 
 START_TEST(every_error_has_a_message)
 {
-    for (int why = LQ_WHY_NOTHING + 1; why <= LQ_WHY_STRAY; why++) {
+    for (int why = LQ_WHY_NOTHING + 1; why <= LQ_WHY_STRAY_RENEWAL; why++) {
         ck_assert_str_ne(explain((struct lq_operation_outcome){.why = (enum lq_why)why}), "");
         ck_assert_uint_lt(strlen(text), sizeof text - 1);
     }
@@ -37,11 +37,11 @@ END_TEST
 
 START_TEST(outages_differ_from_decisions)
 {
-    static const enum lq_why outages[] = {LQ_WHY_DIAL,     LQ_WHY_EOF,       LQ_WHY_SILENT,
+    static const enum lq_why outages[] = {LQ_WHY_DIAL,     LQ_WHY_EOF,       LQ_WHY_PING_TIMEOUT,
                                           LQ_WHY_NOT_SENT, LQ_WHY_NO_LEADER, LQ_WHY_STOPPING};
-    static const enum lq_why decisions[] = {LQ_WHY_HELD,     LQ_WHY_FULL,  LQ_WHY_NOT_HELD,
-                                            LQ_WHY_GIVEN_UP, LQ_WHY_RANGE, LQ_WHY_LEVEL,
-                                            LQ_WHY_OLD};
+    static const enum lq_why decisions[] = {
+        LQ_WHY_HELD,  LQ_WHY_FULL,          LQ_WHY_NOT_HELD,      LQ_WHY_CANCELED,
+        LQ_WHY_RANGE, LQ_WHY_FEATURE_LEVEL, LQ_WHY_SERVER_TOO_OLD};
 
     for (size_t i = 0; i < sizeof outages / sizeof *outages; i++) {
         ck_assert(lq_error_text_is_outage(&(struct lq_operation_outcome){.why = outages[i]}));

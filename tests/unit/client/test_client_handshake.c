@@ -69,9 +69,9 @@ START_TEST(silent_server_is_abandoned)
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_eq(frame.owner, last_owner);
     ck_assert_int_eq(frame.wait_s, 0);
-    lq_core_tick(core, 999 + LQ_TRANSPORT_MS); /* all attempts share one deadline */
+    lq_core_tick(core, 999 + LQ_REQUEST_TIMEOUT_MS); /* all attempts share one deadline */
     expect_nothing(5999);
-    lq_core_tick(core, 1000 + LQ_TRANSPORT_MS);
+    lq_core_tick(core, 1000 + LQ_REQUEST_TIMEOUT_MS);
     expect(LOQUET_INDETERMINATE, 6000);
 }
 END_TEST
@@ -93,7 +93,7 @@ START_TEST(all_are_silent)
         lq_core_tick(core, now_ms);
     }
     expect(LOQUET_CLOSED, now_ms);
-    ck_assert_int_eq(outcome.why, LQ_WHY_SILENT);
+    ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
     ck_assert(!outcome.maybe_sent);
     ck_assert(lq_core_wants_lookup(core));
     ck_assert_uint_gt(core->dial.not_before_ms, now_ms);
@@ -148,9 +148,9 @@ START_TEST(canceled_while_probing)
     struct lq_operation *request = acquire(60000, 30, 1000);
     struct lq_channel *channel = connect_probing(1000);
     struct lq_frame ping = expect_ping(channel, 1000);
-    lq_core_give_up(core, request, 1100);
+    lq_core_cancel(core, request, 1100);
     expect(LOQUET_TIMEOUT, 1100);
-    ck_assert_int_eq(outcome.why, LQ_WHY_GIVEN_UP);
+    ck_assert_int_eq(outcome.why, LQ_WHY_CANCELED);
     ck_assert(!outcome.maybe_sent);
     answer(channel, ping, 'P', 1200); /* the channel is idle from now on */
     expect_silence(channel, 1200);
@@ -175,7 +175,7 @@ START_TEST(closed_while_probing)
 {
     (void)acquire(60000, 30, 1000);
     (void)expect_ping(connect_probing(1000), 1000);
-    lq_core_shut(core, 1100);
+    lq_core_shutdown(core, 1100);
     expect(LOQUET_TIMEOUT, 1100);
     ck_assert_uint_eq(lq_core_due_ms(core), 0);
     ck_assert_uint_eq(closed(), 1);
@@ -220,7 +220,7 @@ START_TEST(waits_do_not_dial_too_many)
 }
 END_TEST
 
-/* With no other address to try, the handshake may take the full LQ_TRANSPORT_MS. */
+/* With no other address to try, the handshake may take the full LQ_REQUEST_TIMEOUT_MS. */
 START_TEST(the_only_address_has_more_time)
 {
     struct lq_channel *channel;
@@ -229,7 +229,7 @@ START_TEST(the_only_address_has_more_time)
     (void)acquire(60000, 30, 1000);
     channel = connect_probing(1000);
     ping = expect_ping(channel, 1000);
-    lq_core_tick(core, 999 + LQ_TRANSPORT_MS);
+    lq_core_tick(core, 999 + LQ_REQUEST_TIMEOUT_MS);
     ck_assert(lq_core_is_open(channel));
     if (_i == 0) {
         answer(channel, ping, 'P', 5999);
@@ -237,7 +237,7 @@ START_TEST(the_only_address_has_more_time)
         ck_assert_int_eq(frame.op, 'A');
         answer(channel, ping, 'P', 6000); /* the repeated response is a protocol error */
     } else {
-        lq_core_tick(core, 1000 + LQ_TRANSPORT_MS);
+        lq_core_tick(core, 1000 + LQ_REQUEST_TIMEOUT_MS);
     }
     ck_assert(!lq_core_is_open(channel));
 }

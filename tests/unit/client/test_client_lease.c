@@ -13,7 +13,7 @@ static void setup_lease(void)
 
 static void teardown_lease(void)
 {
-    lq_core_unkeep(core, &lease);
+    lq_core_stop_auto_renewal(core, &lease);
     teardown();
 }
 
@@ -68,7 +68,7 @@ START_TEST(unanswered_is_indeterminate)
     (void)written(channel, 5000);
     lq_core_tick(core, 8000);
     expect(goals[_i] == LQ_GOAL_PING ? LOQUET_CLOSED : LOQUET_INDETERMINATE, 8000);
-    ck_assert_int_eq(outcome.why, LQ_WHY_SLOW);
+    ck_assert_int_eq(outcome.why, LQ_WHY_RESPONSE_TIMEOUT);
     ck_assert(lq_core_is_idle(core));
     ck_assert(!lq_core_is_open(channel)); /* the slow connection is closed */
 }
@@ -185,7 +185,7 @@ START_TEST(given_up_while_being_confirmed)
     answer(channel, frame, 'A', 17000);
     common = connect_now(17000);
     frame = written(common, 17000);
-    lq_core_give_up(core, request, 17001);
+    lq_core_cancel(core, request, 17001);
     expect(LOQUET_INDETERMINATE, 17001);
     answer(common, frame, 'K', 17001);
     expect_cleanup_release(common, 17002);
@@ -198,8 +198,9 @@ static void keep(uint32_t lease_s, uint64_t sent_ms)
 {
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, sent_ms);
     lock.lease_ms = lease_s * 1000;
-    lq_core_keep(core, &lease, &lock,
-                 &(struct lq_lease_info){sent_ms, sent_ms + (uint64_t)lease_s * 980, UINT32_MAX});
+    lq_core_start_auto_renewal(
+        core, &lease, &lock,
+        &(struct lq_lease_info){sent_ms, sent_ms + (uint64_t)lease_s * 980, UINT32_MAX});
 }
 
 static void expect_loss(enum loquet_loss loss, uint64_t now_ms)
@@ -239,7 +240,7 @@ START_TEST(auto_renewal_repeats)
     }
     expect_no_loss(now_ms);
     ck_assert(!lq_core_is_idle(core));
-    lq_core_unkeep(core, &lease);
+    lq_core_stop_auto_renewal(core, &lease);
     ck_assert(lq_core_is_idle(core));
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
 }
@@ -298,14 +299,14 @@ START_TEST(auto_renewal_stopped_during_renewal)
     struct lq_frame renewal, release;
     keep(30, 1000);
     lq_core_tick(core, 11000); /* the renewal is queued */
-    lq_core_unkeep(core, &lease);
+    lq_core_stop_auto_renewal(core, &lease);
     ck_assert(lq_core_is_idle(core));
     keep(30, 1000);
     lq_core_tick(core, 11000);
     channel = connect_now(11000);
     renewal = written(channel, 11000); /* the renewal is sent */
-    lq_core_unkeep(core, &lease);
-    lq_core_unkeep(core, &lease);
+    lq_core_stop_auto_renewal(core, &lease);
+    lq_core_stop_auto_renewal(core, &lease);
     ck_assert(lq_core_is_idle(core));
     (void)submit(LQ_GOAL_RELEASE, 11001);
     release = written(channel, 11001);
@@ -321,7 +322,7 @@ START_TEST(auto_renewal_stopped_before_loss_is_reported)
 {
     keep(30, 1000);
     lq_core_tick(core, 1000 + 28400);
-    lq_core_unkeep(core, &lease);
+    lq_core_stop_auto_renewal(core, &lease);
     expect_no_loss(1000 + 28400);
     ck_assert(lq_core_is_idle(core));
 }
@@ -341,13 +342,13 @@ START_TEST(shut_ends_everything)
     (void)submit(LQ_GOAL_RENEW, 1000); /* still unsent at the shutdown */
     (void)acquire(60000, 30, 1000);    /* still unsent at the shutdown */
     keep(30, 1000);
-    lq_core_shut(core, 2000);
-    lq_core_shut(core, 2001);
+    lq_core_shutdown(core, 2000);
+    lq_core_shutdown(core, 2001);
     expect(LOQUET_TIMEOUT, 2000);
-    ck_assert_int_eq(outcome.why, LQ_WHY_SHUT);
+    ck_assert_int_eq(outcome.why, LQ_WHY_CLIENT_CLOSING);
     (void)submit(LQ_GOAL_RELEASE, 2001);
     expect(LOQUET_CLOSED, 2001);
-    ck_assert_int_eq(outcome.why, LQ_WHY_SHUT);
+    ck_assert_int_eq(outcome.why, LQ_WHY_CLIENT_CLOSING);
     ck_assert_int_eq(written(channel, 2002).op, 'C');
     answer(channel, waiting, 'A', 2003);
     expect(LOQUET_INDETERMINATE, 2003);

@@ -17,7 +17,7 @@ static void setup_hold(void)
 
 static void teardown_hold(void)
 {
-    lq_lock_state_unkeep(&state, core);
+    lq_lock_state_stop_auto_renew(&state, core);
     lq_lock_state_done(&state);
     teardown();
 }
@@ -26,7 +26,7 @@ static void teardown_hold(void)
 static void begin(uint32_t lease_s, uint64_t now_ms)
 {
     struct lq_request_params params =
-        lq_lock_state_params(&state, LQ_GOAL_RENEW, now_ms + LQ_TRANSPORT_MS);
+        lq_lock_state_params(&state, LQ_GOAL_RENEW, now_ms + LQ_REQUEST_TIMEOUT_MS);
 
     params.lease_ms = lease_s * 1000;
     params.user = &state;
@@ -156,7 +156,7 @@ START_TEST(bare_token_reports_its_stray)
     answer(channel, written(channel, 2200), 'K', 2300);
     end(LOQUET_RENEWED, 5, 2000, 2300);
     ck_assert_int_eq(outcome.result, LOQUET_INDETERMINATE);
-    ck_assert_int_eq(outcome.why, LQ_WHY_STRAY);
+    ck_assert_int_eq(outcome.why, LQ_WHY_STRAY_RENEWAL);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2200 + 4900);
 }
 END_TEST
@@ -220,7 +220,7 @@ START_TEST(not_held_is_final)
      * must stay lost. */
     lq_lock_state_end_renewal(&state, core, 30000, 2000, &renewed);
     ck_assert(!lq_lock_state_is_certain(&state, 2100));
-    ck_assert(!lq_lock_state_keep(&state, core, 2100));
+    ck_assert(!lq_lock_state_start_auto_renew(&state, core, 2100));
 }
 END_TEST
 
@@ -231,7 +231,7 @@ START_TEST(manual_renewal_pauses_auto_renewal)
     struct lq_channel *channel;
     struct lq_frame frame;
 
-    ck_assert(lq_lock_state_keep(&state, core, 1000));
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     begin(60, 10900);
     channel = connect_now(10900);
     frame = written(channel, 10900);
@@ -255,7 +255,7 @@ START_TEST(auto_renewal_resumes_after_failed_manual_one)
     struct lq_channel *channel;
     uint64_t now_ms;
 
-    ck_assert(lq_lock_state_keep(&state, core, 1000));
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     begin(60, 10000);
     lq_core_tick(core, 15000);
     end(LOQUET_CLOSED, 60, 10000, 15000);
@@ -272,7 +272,7 @@ START_TEST(answered_auto_renewal_is_harmless)
     struct lq_channel *channel;
     struct lq_frame own;
 
-    ck_assert(lq_lock_state_keep(&state, core, 1000));
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     lq_core_tick(core, 11000);
     channel = connect_now(11000);
     own = written(channel, 11000);
@@ -288,7 +288,7 @@ END_TEST
  * seconds, so the work must stop by then. */
 START_TEST(lost_when_shorter_renewal_may_expire)
 {
-    ck_assert(lq_lock_state_keep(&state, core, 1000));
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     begin(2, 2000);
     expect_no_loss(2000 + 1960 - 201);
     expect_loss(LOQUET_LOSS_POSSIBLE, 2000 + 1960 - 200);
@@ -302,7 +302,7 @@ START_TEST(stray_auto_renewal_is_remembered)
 {
     struct lq_channel *channel;
 
-    ck_assert(lq_lock_state_keep(&state, core, 1000));
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     lq_core_tick(core, 11000);
     channel = connect_now(11000);
     (void)written(channel, 11000);
@@ -340,7 +340,7 @@ START_TEST(grant_is_released_during_shutdown)
     struct lq_channel *channel;
     struct lq_frame frame;
 
-    lq_core_shut(core, 1000);
+    lq_core_shutdown(core, 1000);
     lq_core_release_grant(core, &acquire_params, TOKEN, 1000);
     ck_assert(!lq_core_is_idle(core));
     channel = connect_now(1000);

@@ -1,8 +1,8 @@
-/* A randomized simulation of the client core against a model of the servers (client_model.h), in
+/* A randomized simulation of the client core against a model of the servers (client_fake_servers.h), in
  * virtual time. Requests are random, and the servers and connections delay, reorder, drop, break,
  * freeze and send garbage.
  *
- * The invariants (client_rules.h) are:
+ * The invariants (client_invariants.h) are:
  * - ACQUIRED is returned before the deadline and within that token's lease, by the server's clock.
  *   The expiry reported to the caller is also within the lease.
  * - An acquire that ends with TIMEOUT, BUSY or CLOSED was not granted, and never will be.
@@ -54,8 +54,9 @@ static void hold(struct call *call, const struct lq_operation_outcome *outcome)
     if (chance(3) && !shut) {
         struct lq_request_params lock = call->params;
         lock.token = call->token;
-        lq_core_keep(core, &call->lease, &lock,
-                     &(struct lq_lease_info){outcome->sent_ms, outcome->ends_ms, UINT32_MAX});
+        lq_core_start_auto_renewal(
+            core, &call->lease, &lock,
+            &(struct lq_lease_info){outcome->sent_ms, outcome->ends_ms, UINT32_MAX});
         call->next_ms += below(4000);
     }
 }
@@ -127,7 +128,7 @@ static void turn(void)
     for (size_t i = 0; i < model.n_calls; i++) {
         const struct call *call = &model.calls[i];
         MUST(call->done || model.now_ms <= call->by_ms, "no outcome in time");
-        if (call->lease.state == LQ_LEASE_KEPT) {
+        if (call->lease.state == LQ_LEASE_AUTO_RENEWED) {
             MUST(call->lease.plan.ends_ms <= call->ends_ms, "the client overestimates a lease");
             MUST(model.now_ms < call->ends_ms, "a lease expired without a reported loss");
         }
@@ -174,7 +175,7 @@ static void begin_acquire(void)
     }
     call->params.holder = chance(2) ? &call->holder : NULL;
     call->deadline_ms =
-        model.now_ms + (call->params.wait_ms == 0 ? LQ_TRANSPORT_MS : call->params.wait_ms);
+        model.now_ms + (call->params.wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : call->params.wait_ms);
     call->params.redial_until_ms = call->params.wait_ms == 0 ? 0 : call->deadline_ms;
     submit(call);
 }
@@ -195,7 +196,7 @@ static void begin_other(enum lq_goal goal, struct call *of)
             begin_renewal(of, call->params.lease_ms);
         }
     }
-    call->deadline_ms = call->params.deadline_ms = model.now_ms + LQ_TRANSPORT_MS;
+    call->deadline_ms = call->params.deadline_ms = model.now_ms + LQ_REQUEST_TIMEOUT_MS;
     call->params.redial_until_ms = chance(2) ? 0 : call->deadline_ms;
     submit(call);
 }
@@ -206,7 +207,7 @@ static void give_up(struct call *call)
     call->given_up = true;
     call->by_ms = call->by_ms < by_ms ? call->by_ms : by_ms;
     call->deadline_ms = call->deadline_ms < model.now_ms ? call->deadline_ms : model.now_ms;
-    lq_core_give_up(core, call->request, model.now_ms);
+    lq_core_cancel(core, call->request, model.now_ms);
 }
 
 static void act(void)
@@ -226,7 +227,7 @@ static void act(void)
             call->next_ms =
                 release ? UINT64_MAX : model.now_ms + below(model.is_renewing ? 400 : 2000);
             if (release) {
-                lq_core_unkeep(core, &call->lease);
+                lq_core_stop_auto_renewal(core, &call->lease);
             }
             if (release || (call->lease.state == LQ_LEASE_FREE && !call->is_renewing)) {
                 begin_other(release     ? LQ_GOAL_RELEASE
@@ -258,7 +259,7 @@ static void shut_down(void)
 {
     shut = true;
     shut_ms = model.now_ms;
-    lq_core_shut(core, model.now_ms);
+    lq_core_shutdown(core, model.now_ms);
     for (size_t i = 0; i < model.n_calls; i++) {
         uint64_t by_ms = model.now_ms + LQ_CANCEL_MARGIN_MS + LATE_MS;
         struct call *call = &model.calls[i];

@@ -1,5 +1,5 @@
 /* Tests the client core against the first seven client rules of docs/protocol.md, without sockets.
- * test_client_ready.c covers the "prefer a ready server" rule. */
+ * test_client_server_readiness.c covers the "prefer a ready server" rule. */
 #include "support/client_rig.h"
 
 /* ---- The "one deadline" rule: a retried acquire keeps its deadline and its owner id. */
@@ -167,7 +167,7 @@ START_TEST(margin_over_closes_the_session)
     expect_nothing(4249);
     lq_core_tick(core, 3000 + LQ_RESPONSE_MARGIN_MS);
     expect(LOQUET_INDETERMINATE, 4250);
-    ck_assert_int_eq(outcome.why, LQ_WHY_SLOW);
+    ck_assert_int_eq(outcome.why, LQ_WHY_RESPONSE_TIMEOUT);
     ck_assert(!lq_core_is_open(channel));
     ck_assert_uint_eq(closed(), 1);
 }

@@ -114,7 +114,7 @@ END_TEST
 START_TEST(refused_permanently)
 {
     static const uint8_t reasons[] = {LQ_REASON_RANGE, LQ_REASON_LEVEL};
-    static const enum lq_why whys[] = {LQ_WHY_RANGE, LQ_WHY_LEVEL};
+    static const enum lq_why whys[] = {LQ_WHY_RANGE, LQ_WHY_FEATURE_LEVEL};
     struct lq_channel *channel;
     use_addresses(3);
     (void)want(_i < 2 ? 0 : 60000, 30000, 3, 1000);
@@ -166,7 +166,7 @@ START_TEST(all_servers_are_old)
     }
     ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
     expect(LOQUET_INVALID, 1000);
-    ck_assert_int_eq(outcome.why, LQ_WHY_OLD);
+    ck_assert_int_eq(outcome.why, LQ_WHY_SERVER_TOO_OLD);
     ck_assert(!outcome.maybe_sent && !holder.is_known);
 }
 END_TEST
@@ -182,7 +182,8 @@ START_TEST(no_futile_search_for_newer_server)
     size_t address;
     use_addresses(2);
     if (_i == 0) {
-        lq_core_keep(core, &lease, &lock, &(struct lq_lease_info){1000, 30000, UINT32_MAX});
+        lq_core_start_auto_renewal(core, &lease, &lock,
+                                   &(struct lq_lease_info){1000, 30000, UINT32_MAX});
     }
     (void)want(0, 30000, 3, 1000);
     for (int i = 0; i < 1 + _i; i++) {
@@ -197,7 +198,7 @@ START_TEST(no_futile_search_for_newer_server)
     ck_assert_ptr_null(lq_core_next_dial(core, 1002, &address));
     expect(LOQUET_INVALID, 1002);
     ck_assert(lq_core_is_open(channel));
-    lq_core_unkeep(core, &lease);
+    lq_core_stop_auto_renewal(core, &lease);
     /* the server may have been upgraded by now */
     (void)want(0, 30000, 3, 1003 + LQ_OLD_SERVER_TTL_MS);
     ck_assert_ptr_nonnull(lq_core_next_dial(core, 1003 + LQ_OLD_SERVER_TTL_MS, &address));
@@ -229,7 +230,7 @@ START_TEST(the_only_server_is_old)
     expect_silence(connect_now(1000), 1000);
     ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
     expect(LOQUET_INVALID, 1000);
-    ck_assert_int_eq(outcome.why, LQ_WHY_OLD);
+    ck_assert_int_eq(outcome.why, LQ_WHY_SERVER_TOO_OLD);
     (void)acquire(60000, 30, 1001); /* the old server supports this acquire */
     ck_assert_ptr_null(lq_core_next_dial(core, 1001, &address));
     ck_assert_int_eq(written(lq_core_next_output(core), 1001).op, 'A');
@@ -324,9 +325,9 @@ START_TEST(long_lease_given_up)
             (void)written(channel, 1000);
         }
     }
-    lq_core_give_up(core, request, 1100);
+    lq_core_cancel(core, request, 1100);
     expect(LOQUET_TIMEOUT, 1100);
-    ck_assert_int_eq(outcome.why, LQ_WHY_GIVEN_UP);
+    ck_assert_int_eq(outcome.why, LQ_WHY_CANCELED);
     ck_assert(lq_core_is_idle(core));
 }
 END_TEST
@@ -341,7 +342,7 @@ START_TEST(long_lease_given_up_in_the_last_step)
     answer(channel, written(channel, 1000), 'A', 1000);
     frame = written(channel, 1000);
     ck_assert_int_eq(frame.op, 'L');
-    lq_core_give_up(core, request, 1100);
+    lq_core_cancel(core, request, 1100);
     expect(LOQUET_INDETERMINATE, 1100);
     answer(channel, frame, 'K', 1101);
     expect_cleanup_release(channel, 1101);
@@ -375,7 +376,8 @@ START_TEST(long_lease_is_renewed_every_minute)
     struct lq_frame frame;
     enum loquet_loss loss;
     lock.lease_ms = 2 * HOUR_MS;
-    lq_core_keep(core, &lease, &lock, &(struct lq_lease_info){1000, 1000 + HOUR_MS, UINT32_MAX});
+    lq_core_start_auto_renewal(core, &lease, &lock,
+                               &(struct lq_lease_info){1000, 1000 + HOUR_MS, UINT32_MAX});
     ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_RENEW_MAX_MS);
     lq_core_tick(core, 61000);
     channel = connect_extended(61000);
@@ -395,7 +397,7 @@ START_TEST(long_lease_is_renewed_every_minute)
     ck_assert_uint_eq(frame.lease_ms, 0);
     answer(channel, frame, 'K', 61002);
     ck_assert_uint_eq(lease.plan.ends_ms, 61001 + 2 * HOUR_MS / 100 * 98);
-    lq_core_unkeep(core, &lease);
+    lq_core_stop_auto_renewal(core, &lease);
 }
 END_TEST
 
@@ -505,9 +507,9 @@ START_TEST(refused_acquire_with_failed_holder_query)
         } else if (_i == 2) {
             refuse(channel, frame, LQ_REASON_LEVEL, now_ms);
         } else if (_i == 3) {
-            lq_core_give_up(core, request, now_ms);
+            lq_core_cancel(core, request, now_ms);
         } else if (_i == 4) {
-            lq_core_shut(core, now_ms);
+            lq_core_shutdown(core, now_ms);
         }
     }
     if (_i == 0 || _i == 5) {
@@ -535,7 +537,7 @@ START_TEST(holder_query_is_skipped)
     channel = _i == 0 ? connect_now(1000) : connect_extended(1000);
     frame = written(channel, 1000);
     if (_i == 1) {
-        lq_core_give_up(core, request, 1005);
+        lq_core_cancel(core, request, 1005);
         (void)written(channel, 1005);
     }
     answer(channel, frame, 'T', 1010);

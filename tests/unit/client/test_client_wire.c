@@ -44,7 +44,7 @@ START_TEST(cancel_precedes_unstarted_frames)
     struct lq_channel *channel = connect_now(1000);
     (void)acquire(60000, 30, 1000);
     write_some(channel, 1000, 5);
-    lq_core_give_up(core, first, 1001);
+    lq_core_cancel(core, first, 1001);
     write_some(channel, 1001, 11 + 4 - 5);
     ck_assert_int_eq(written(channel, 1001).op, 'C');
     ck_assert_int_eq(written(channel, 1001).op, 'A');
@@ -101,7 +101,7 @@ START_TEST(nobody_reads)
     }
     lq_core_full(core, channel);
     for (int i = 0; i < 40; i++) {
-        lq_core_give_up(core, requests[i], 1001);
+        lq_core_cancel(core, requests[i], 1001);
     }
     lq_core_tick(core, 1001 + LQ_CANCEL_MARGIN_MS);
     for (int i = 0; i < 40; i++) {
@@ -135,7 +135,7 @@ START_TEST(room_for_the_next_piece)
     }
     while (at < len) {
         size_t cap, n;
-        uint8_t *space = lq_core_space(core, channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, channel, &cap);
         ck_assert_uint_gt(cap, 0);
         n = cap < 700 ? cap : 700;
         n = n < len - at ? n : len - at;

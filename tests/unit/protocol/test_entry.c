@@ -19,7 +19,7 @@ static const struct lq_origin_id no_origin = {0};
 
 static const uint8_t origin_types[] = {LQ_COMMAND_ACQUIRE,       LQ_COMMAND_RELEASE,
                                        LQ_COMMAND_RENEW,         LQ_COMMAND_CANCEL,
-                                       LQ_COMMAND_FORCE_RELEASE, LQ_COMMAND_LOOK};
+                                       LQ_COMMAND_FORCE_RELEASE, LQ_COMMAND_WHO};
 static const uint8_t leader_types[] = {LQ_COMMAND_EXPIRE, LQ_COMMAND_ORIGIN_OPEN,
                                        LQ_COMMAND_ORIGIN_CLOSE, LQ_COMMAND_ADMIT};
 
@@ -65,7 +65,7 @@ static struct lq_command draw(struct lq_rand *rand, uint8_t type, uint8_t key[LQ
         type == LQ_COMMAND_FORCE_RELEASE) {
         command.token = lq_rand_next(rand);
     }
-    if (type == LQ_COMMAND_LOOK) {
+    if (type == LQ_COMMAND_WHO) {
         command.index = (uint16_t)lq_rand_next(rand);
     }
     if (is_named(type) && lq_rand_below(rand, 2) == 0) {

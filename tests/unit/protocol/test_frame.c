@@ -141,7 +141,7 @@ START_TEST(decodes_and_encodes_example)
     ck_assert_uint_eq(used, example->len);
     ck_assert(lq_props_equal(&frame, &example->frame));
     ck_assert_ptr_eq(frame.key, example->bytes + example->len - 1 - frame.key_len);
-    ck_assert_ptr_null(lq_props_fault(example->direction, example->bytes, example->len));
+    ck_assert_ptr_null(lq_props_check_stream(example->direction, example->bytes, example->len));
     encode_into_every_buffer_size(example);
 }
 END_TEST
@@ -220,7 +220,7 @@ START_TEST(reports_fault_with_its_byte)
 
     expect_bad(fault->direction, fault->bytes, fault->len, fault->code);
     expect_more(fault->direction, fault->bytes, fault->len - 1);
-    ck_assert_ptr_null(lq_props_fault(fault->direction, fault->bytes, fault->len));
+    ck_assert_ptr_null(lq_props_check_stream(fault->direction, fault->bytes, fault->len));
 }
 END_TEST
 

@@ -22,7 +22,7 @@ static void draw_stream(struct stream *stream, const struct lq_direction *direct
 {
     stream->len = 0;
     for (int i = 0; i < FRAMES; i++) {
-        stream->frames[i] = lq_props_draw(direction, rand, stream->keys[i]);
+        stream->frames[i] = lq_props_random_frame(direction, rand, stream->keys[i]);
         stream->len +=
             direction->encode(&stream->frames[i], stream->bytes + stream->len, LQ_FRAME_MAX);
     }
@@ -80,9 +80,9 @@ START_TEST(random_frames_have_all_properties)
     for (uint64_t round = 0; round < rounds; round++) {
         const struct lq_direction *direction = directions[round % N_DIRECTIONS];
         uint8_t key[LQ_KEY_MAX], bytes[LQ_FRAME_MAX];
-        struct lq_frame frame = lq_props_draw(direction, &rand, key);
+        struct lq_frame frame = lq_props_random_frame(direction, &rand, key);
         size_t len = direction->encode(&frame, bytes, sizeof bytes);
-        const char *fault = lq_props_fault(direction, bytes, len);
+        const char *fault = lq_props_check_stream(direction, bytes, len);
 
         ck_assert_uint_gt(len, 0);
         ck_assert_msg(fault == NULL, "%s %c: %s", direction->name, frame.op, fault);
@@ -99,7 +99,7 @@ START_TEST(damaged_streams_have_all_properties)
     for (uint64_t round = 0; round < rounds; round++) {
         const struct lq_direction *direction = directions[round % N_DIRECTIONS];
         uint8_t key[LQ_KEY_MAX], bytes[2 * LQ_FRAME_MAX];
-        struct lq_frame frame = lq_props_draw(direction, &rand, key);
+        struct lq_frame frame = lq_props_random_frame(direction, &rand, key);
         size_t len = direction->encode(&frame, bytes, LQ_FRAME_MAX);
         const char *fault;
 
@@ -108,7 +108,7 @@ START_TEST(damaged_streams_have_all_properties)
         for (int i = 0; i < 3; i++) {
             bytes[lq_rand_below(&rand, len < 24 ? len : 24)] = (uint8_t)lq_rand_next(&rand);
         }
-        fault = lq_props_fault(direction, bytes, len);
+        fault = lq_props_check_stream(direction, bytes, len);
         ck_assert_msg(fault == NULL, "%s: %s", direction->name, fault);
     }
 }

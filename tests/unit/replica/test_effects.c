@@ -45,7 +45,8 @@ START_TEST(bytes_are_copied_and_stay_until_the_next_is_taken)
     ck_assert_uint_eq(effects.bytes, 5);
     ck_assert(lq_effects_take(&effects, &effect));
     ck_assert_uint_eq(effects.bytes, 0);
-    lq_effects_note(&effects, LQ_NOTE_DISK_FULL, 1, 2); /* must not invalidate `effect.bytes` */
+    lq_effects_log_event(&effects, LQ_NOTE_DISK_FULL, 1,
+                         2); /* must not invalidate `effect.bytes` */
     ck_assert_uint_eq(effect.len, 5);
     ck_assert_mem_eq(effect.bytes, "hello", 5);
     ck_assert(lq_effects_take(&effects, &effect));

@@ -35,7 +35,7 @@ static void follow(void)
                                          .commit = 6,
                                          .count = 7},
                     entries);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 6);
 }
 
@@ -76,7 +76,7 @@ static void check_ignored(uint32_t from, const struct lq_message *message,
 {
     struct state before = state_of(), after;
     lq_engines_feed(&engines, 1, from, message, entries);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     after = state_of();
     ck_assert_ptr_null(lq_engine_fault(one->engine));
     ck_assert_uint_eq(before.term, after.term);

@@ -87,7 +87,7 @@ END_TEST
 START_TEST(the_commit_index_never_falls)
 {
     append(2, 2, 2, 1, 6, 5);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 5);
     append(2, 2, 2, 1, 1, 7); /* a delayed message that ends at index 2 */
     ck_assert_uint_eq(lq_engine_commit(one->engine), 5);
@@ -131,7 +131,7 @@ START_TEST(entries_of_older_terms_are_not_committed_by_counting)
     struct lq_message result = {
         .kind = LQ_MESSAGE_APPEND_RESULT, .term = 3, .rejected = 0, .last_index = 3};
     append(2, 2, 2, 1, 2, 1);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert(lq_engine_skip_timeout(one->engine));
     lq_engines_feed(
         &engines, 1, 3,
@@ -142,7 +142,7 @@ START_TEST(entries_of_older_terms_are_not_committed_by_counting)
         &engines, 1, 3,
         &(struct lq_message){.kind = LQ_MESSAGE_VOTE_RESULT, .term = 3, .is_granted = true}, NULL);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_eq(lq_raftlog_last(&one->log).index, 4); /* libraft's no-op entry */
     lq_engines_feed(&engines, 1, 3, &result, NULL);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 1);
@@ -155,7 +155,7 @@ END_TEST
 START_TEST(entries_loaded_at_startup_count_as_durable)
 {
     append(2, 2, 2, 1, 5, 4);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     lq_engines_stop(&engines, 1);
     lq_engines_start(&engines, 1);
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);

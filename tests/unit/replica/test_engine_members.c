@@ -149,7 +149,7 @@ static void feed_change_in_the_middle(uint64_t commit)
                                          .count = 4},
                     entries);
     lq_buffer_done(&bytes);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_eq(lq_raftlog_last(&one->log).index, 5);
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 5);
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 4);
@@ -167,7 +167,7 @@ static void replace_from(uint64_t index)
                                          .commit = 1,
                                          .count = 1},
                     &entry);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_eq(lq_raftlog_last(&one->log).index, index);
     ck_assert_uint_eq(lq_raftlog_last(&one->log).term, 3);
 }
@@ -231,7 +231,7 @@ START_TEST(a_roll_back_finds_the_members_of_the_change_before)
                     entries);
     lq_buffer_done(&first);
     lq_buffer_done(&second);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 5);
     replace_from(4);
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 4);
@@ -269,7 +269,7 @@ START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
     for (size_t i = 0; i < 3; i++) {
         lq_buffer_done(&bytes[i]);
     }
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_eq(lq_members_n_voters(lq_engine_members(engine)), 4);
     replace_from(4);
     ck_assert_uint_eq(lq_engine_members(engine)->n, 5);
@@ -329,7 +329,7 @@ START_TEST(a_change_that_replaces_a_change_is_noticed)
                                              .count = 1},
                         &entry);
         lq_buffer_done(&bytes);
-        lq_engines_settle(&engines);
+        lq_engines_run_until_idle(&engines);
         ck_assert_uint_eq(lq_engine_members(one->engine)->n, 4);
         ck_assert_uint_eq(lq_engine_members(one->engine)->items[3].node, node);
     }

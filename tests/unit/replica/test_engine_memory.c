@@ -128,7 +128,7 @@ static void restart(void)
 {
     lq_engines_stop(&engines, 3);
     submit();
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     lq_engines_start(&engines, 3);
 }
 

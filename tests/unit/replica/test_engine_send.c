@@ -55,7 +55,7 @@ START_TEST(entries_are_filled_from_the_log_and_cut_by_bytes)
         memset(text, 'a' + i % 26, 5000);
         text[i == 20 ? 5000 : 700] = '\0'; /* one entry exceeds the message size limit */
         ck_assert(lq_engines_submit(&engines, 1, text));
-        lq_engines_settle(&engines);
+        lq_engines_run_until_idle(&engines);
         text[700] = 'x';
     }
     lq_engines_advance(&engines, 100); /* the leader falls back to probing */
@@ -150,7 +150,7 @@ START_TEST(a_frozen_peer_is_not_flooded)
                                         "some hundred bytes of commands in one entry: "
                                         "as many as a small batch has, no more"));
             submitted += 83 + 21;
-            lq_engines_settle(&engines);
+            lq_engines_run_until_idle(&engines);
             bytes += bytes_to(3, since);
         }
         {
@@ -196,7 +196,7 @@ START_TEST(lost_entries_are_resent)
 {
     engines.is_cut[1][3] = true;
     ck_assert(lq_engines_submit(&engines, 1, "lost"));
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     engines.is_cut[1][3] = false;
     lq_engines_advance(&engines, 2 * LQ_ENGINES_HEARTBEAT_MS + 2);
     ck_assert_uint_eq(lq_raftlog_last(&engines.nodes[3].log).index,
@@ -210,7 +210,7 @@ START_TEST(many_entries_behind_are_caught_up_quickly)
     lq_engines_stop(&engines, 3);
     for (int i = 0; i < 3000; i++) {
         ck_assert(lq_engines_submit(&engines, 1, "while it was away"));
-        lq_engines_settle(&engines);
+        lq_engines_run_until_idle(&engines);
     }
     lq_engines_start(&engines, 3);
     since = engines.now_ms;
@@ -246,12 +246,12 @@ START_TEST(a_new_link_resumes_after_the_match_index)
     for (int i = 0; i < 10; i++) {
         ck_assert(lq_engines_submit(&engines, 1, "lost"));
     }
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     lq_engine_peer_linked(one->engine, 3, false);
     engines.is_cut[1][3] = false;
     since = engines.now_ms;
     lq_engine_peer_linked(one->engine, 3, true);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_eq(engines.now_ms, since);
     ck_assert_uint_eq(lq_raftlog_last(&engines.nodes[3].log).index,
                       lq_raftlog_last(&one->log).index);
@@ -264,7 +264,7 @@ START_TEST(a_transfer_waits_for_the_whole_log)
 {
     engines.is_cut[1][2] = true;
     ck_assert(lq_engines_submit(&engines, 1, "not there yet"));
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_lt(lq_engine_match(one->engine, 2), lq_raftlog_last(&one->log).index);
     ck_assert(!lq_engine_transfer(one->engine, 2));
     ck_assert(!lq_engine_is_transferring(one->engine));

@@ -33,7 +33,7 @@ static void lead_far(uint64_t last)
     lq_engines_elect_node(&engines, 1);
     while (lq_raftlog_last(&one->log).index < last) {
         ck_assert(lq_engines_submit(&engines, 1, "command"));
-        lq_engines_settle(&engines);
+        lq_engines_run_until_idle(&engines);
         if (lq_raftlog_last(&one->log).index == last / 2) {
             lq_engines_stop(&engines, 3);
         }
@@ -164,7 +164,7 @@ START_TEST(a_write_that_completes_during_an_installation_is_dropped)
     ck_assert_uint_eq(lq_engine_last_stored(three->engine), 35);
     lq_engine_stored(three->engine, 20); /* a write that began before the snapshot completes late */
     ck_assert_uint_eq(lq_engine_last_stored(three->engine), 35);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert_uint_le(lq_engine_match(one->engine, 3), 35);
 }
 END_TEST
@@ -211,7 +211,7 @@ START_TEST(a_snapshot_whose_last_entry_is_in_the_log_is_refused)
                                          .commit = 1,
                                          .count = 3},
                     entries);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert(!lq_engine_install(one->engine, 2, (struct lq_raftlog_point){3, 2}, &members, 1));
     ck_assert_uint_eq(one->n_installs, 0);
     ck_assert_uint_eq(lq_raftlog_last(&one->log).index, 4);

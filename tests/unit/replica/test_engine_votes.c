@@ -235,7 +235,7 @@ START_TEST(the_sole_voter_gets_a_new_term_in_a_fast_election)
     heartbeat(2, 6);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
     (void)lq_engine_skip_timeout(one->engine);
-    lq_engines_settle(&engines);
+    lq_engines_run_until_idle(&engines);
     ck_assert(lq_engine_role(one->engine) != LQ_ENGINE_LEADER || lq_engine_term(one->engine) > 6);
 }
 END_TEST
@@ -270,7 +270,7 @@ static uint32_t elect_successor(uint32_t dead)
                 return id;
             }
             if ((engines.now_ms - since) % (10 + 7 * id) == 2 * id &&
-                lq_engine_may_skip(engine, dead)) {
+                lq_engine_may_skip_timeout(engine, dead)) {
                 (void)lq_engine_skip_timeout(engines.nodes[id].engine);
             }
         }
@@ -292,9 +292,9 @@ START_TEST(no_fast_election_against_a_live_leader)
 {
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 3);
-    ck_assert(!lq_engine_may_skip(one->engine, 2));
-    ck_assert(!lq_engine_may_skip(engines.nodes[3].engine, 3));
-    ck_assert(lq_engine_may_skip(one->engine, 3));
+    ck_assert(!lq_engine_may_skip_timeout(one->engine, 2));
+    ck_assert(!lq_engine_may_skip_timeout(engines.nodes[3].engine, 3));
+    ck_assert(lq_engine_may_skip_timeout(one->engine, 3));
 }
 END_TEST
 
@@ -303,16 +303,16 @@ START_TEST(no_fast_election_during_a_real_election)
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
     heartbeat(3, 2);
-    ck_assert(lq_engine_may_skip(one->engine, 3));
+    ck_assert(lq_engine_may_skip_timeout(one->engine, 3));
     ck_assert(lq_engine_skip_timeout(one->engine));
-    ck_assert(lq_engine_may_skip(one->engine, 3)); /* a pre-vote may be repeated */
+    ck_assert(lq_engine_may_skip_timeout(one->engine, 3)); /* a pre-vote may be repeated */
     engines.now_ms += 20;
     lq_engine_set_time(one->engine, engines.now_ms);
     ck_assert(lq_engine_skip_timeout(one->engine));
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
     give_vote(2, 3, true);
     ck_assert_uint_eq(lq_engine_term(one->engine), 3);
-    ck_assert(!lq_engine_may_skip(one->engine, 3)); /* the real election is in progress */
+    ck_assert(!lq_engine_may_skip_timeout(one->engine, 3)); /* the real election is in progress */
 }
 END_TEST
 
@@ -329,7 +329,7 @@ START_TEST(no_fast_election_after_voting_for_another_node)
                                          .is_disrupting = true},
                     NULL);
     ck_assert_uint_eq(one->start.vote, 2);
-    ck_assert(!lq_engine_may_skip(one->engine, 3));
+    ck_assert(!lq_engine_may_skip_timeout(one->engine, 3));
 }
 END_TEST
 
@@ -389,7 +389,7 @@ START_TEST(a_standby_never_becomes_a_candidate)
     lq_engines_elect_node(&engines, 1);
     lq_engines_stop(&engines, 1);
     lq_engines_stop(&engines, 2);
-    ck_assert(!lq_engine_may_skip(engines.nodes[3].engine, 1));
+    ck_assert(!lq_engine_may_skip_timeout(engines.nodes[3].engine, 1));
     (void)lq_engine_skip_timeout(engines.nodes[3].engine);
     lq_engines_advance(&engines, 2000);
     ck_assert_int_eq(lq_engine_role(engines.nodes[3].engine), LQ_ENGINE_FOLLOWER);

@@ -256,7 +256,7 @@ END_TEST
 START_TEST(numbered_acquires_stay_open_and_are_closed_five_seconds_after_their_wait)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     lq_rig_send_text(client, "A 2 5 7 key");
     lq_nodes_advance(&nodes, 5);
     ck_assert_uint_gt(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
@@ -272,7 +272,7 @@ END_TEST
 START_TEST(numbered_acquires_that_do_not_wait_are_closed_after_five_seconds)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     lq_rig_send_text(client, "A 0 5 7 key");
     lq_nodes_advance(&nodes, 4900);
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
@@ -286,11 +286,11 @@ END_TEST
 START_TEST(a_grant_after_its_session_was_closed_is_released)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 4800);
     lq_nodes_advance(&nodes, 100);
-    lq_nodes_cut(&nodes, 2, false);
+    lq_nodes_partition(&nodes, 2, false);
     lq_nodes_break(&nodes, client);
     lq_nodes_advance(&nodes, 1500);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
@@ -301,11 +301,11 @@ END_TEST
 START_TEST(a_numbered_request_is_answered_once_the_leader_is_reached)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     lq_rig_send_text(client, "A 20 60 7 key; A 0 60 8 key");
     lq_nodes_advance(&nodes, 1500);
     LQ_RECEIVES(client, "");
-    lq_nodes_cut(&nodes, 2, false);
+    lq_nodes_partition(&nodes, 2, false);
     lq_nodes_advance(&nodes, 1000);
     LQ_RECEIVES(client, "A 1 7 key; T 8 key");
 }

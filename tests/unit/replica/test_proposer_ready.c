@@ -105,7 +105,7 @@ START_TEST(an_election_does_not_change_readiness)
         if (i % 2 == 0) {
             lq_nodes_kill(&nodes, leader);
         } else {
-            lq_nodes_cut(&nodes, leader, true); /* the leader goes silent */
+            lq_nodes_partition(&nodes, leader, true); /* the leader goes silent */
         }
         lq_rig_send_text(prober, "A 0 5 1 key; R %d key", i + 1);
         lq_nodes_advance(&nodes, 2000);
@@ -113,7 +113,7 @@ START_TEST(an_election_does_not_change_readiness)
         if (i % 2 == 0) {
             lq_nodes_start(&nodes, leader);
         } else {
-            lq_nodes_cut(&nodes, leader, false);
+            lq_nodes_partition(&nodes, leader, false);
         }
         lq_nodes_advance(&nodes, 2000);
         LQ_RECEIVES(prober, "");
@@ -123,10 +123,10 @@ END_TEST
 
 START_TEST(a_partitioned_node_is_not_ready)
 {
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     lq_nodes_advance(&nodes, LONG_MS);
     LQ_RECEIVES(prober, "I 2 0 ");
-    lq_nodes_cut(&nodes, 2, false);
+    lq_nodes_partition(&nodes, 2, false);
     lq_nodes_advance(&nodes, LONG_MS);
     LQ_RECEIVES(prober, "I 2 1 ");
 }
@@ -181,7 +181,7 @@ END_TEST
  * for a token stay in order. */
 START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 {
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     lq_rig_send_text(prober, "K 5 1 key; R 2 key; A 9 5 1 free");
     lq_nodes_advance(&nodes, 1000);
     lq_rig_send_text(prober, "R 1 key; K 5 2 key; K 5 2 key; R 3 key; A 9 5 2 key");
@@ -190,7 +190,7 @@ START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
     lq_rig_send_text(prober, "R 2 key; R 4 key");
     lq_nodes_advance(&nodes, 5);
     LQ_RECEIVES(prober, "F R 4 4 key");
-    lq_nodes_cut(&nodes, 2, false);
+    lq_nodes_partition(&nodes, 2, false);
     lq_nodes_advance(&nodes, 2000);
     LQ_RECEIVES(prober, "I 2 1 ; N 1 key; N 2 key; A 1 1 free; N 1 key; N 2 key; N 2 key; N 2 key");
 }
@@ -244,7 +244,7 @@ START_TEST(an_unknown_outcome_gets_no_response)
     lq_nodes_advance(&nodes, 20);
     lq_rig_send_text(prober, "A 60 5 1 key");
     lq_nodes_advance(&nodes, 20);
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     lq_hub_stop(nodes.nodes[2].hub);
     lq_nodes_advance(&nodes, 2000);
     LQ_RECEIVES(prober, "I 2 0 ");

@@ -254,7 +254,7 @@ START_TEST(a_closed_origin_loses_only_numbered_requests)
     lq_nodes_advance(&nodes, 1000);
     LQ_RECEIVES(waiter, "");
     ck_assert_int_eq(waiter->end, LQ_RIG_ABORTED);
-    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_CLOSED], 1);
+    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_ORIGIN_CLOSED], 1);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).incarnation, incarnation + 1);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
     LQ_RECEIVES(held, "A 2 9 other");
@@ -386,12 +386,12 @@ START_TEST(commands_missing_from_a_snapshot_are_resent)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     lq_rig_send_text(client, "A 60 60 1 key; A 60 60 2 key2; R 1 key3");
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_gt(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
     log_much(other);
-    lq_nodes_cut(&nodes, 2, false);
+    lq_nodes_partition(&nodes, 2, false);
     heal_with_a_snapshot();
     ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 2);
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
@@ -416,11 +416,11 @@ static enum lq_nodes_fate lose_chunks(uint32_t from, uint32_t to, const struct l
 START_TEST(a_transfer_survives_losses_and_is_not_begun_again_and_again)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     log_much(other);
     nodes.filter = lose_chunks;
     n_chunks = 0;
-    lq_nodes_cut(&nodes, 2, false);
+    lq_nodes_partition(&nodes, 2, false);
     lq_nodes_advance(&nodes, 4000);
     ck_assert_uint_ge(nodes.nodes[2].notes[LQ_NOTE_INSTALLED], 1);
     ck_assert_uint_le(n_chunks, 60);

@@ -23,10 +23,10 @@ START_TEST(a_message_read_late_is_timed_when_it_is_read)
     struct lq_replica_status status;
     struct lq_message ping = {.kind = LQ_MESSAGE_APPEND};
     struct lq_buffer bytes;
-    uint64_t began_ms = lq_nodes_own_ms(&nodes, id), read_ms = began_ms + 1000;
+    uint64_t began_ms = lq_nodes_local_ms(&nodes, id), read_ms = began_ms + 1000;
 
     lq_nodes_advance(&nodes, 200);
-    began_ms = lq_nodes_own_ms(&nodes, id);
+    began_ms = lq_nodes_local_ms(&nodes, id);
     read_ms = began_ms + 1000;
     status = lq_nodes_status(&nodes, leader);
     ping.term = status.term;

@@ -51,7 +51,7 @@ static struct lq_hello survivor(uint64_t cluster, uint32_t to)
 
 static bool observe_hello(uint32_t id, struct lq_hello hello)
 {
-    lq_replica_wake(replica_of(id), lq_nodes_own_ms(&nodes, id));
+    lq_replica_wake(replica_of(id), lq_nodes_local_ms(&nodes, id));
     return lq_replica_observe_hello(replica_of(id), &hello);
 }
 
@@ -65,7 +65,7 @@ START_TEST(empty_nodes_wait_for_init_and_write_nothing)
     for (uint32_t id = 1; id <= 3; id++) {
         ck_assert_int_eq(state_of(id), LQ_CREATION_AWAITS_INIT);
         ck_assert_ptr_null(nodes.nodes[id].segments[1]);
-        lq_replica_wake(replica_of(id), lq_nodes_own_ms(&nodes, id));
+        lq_replica_wake(replica_of(id), lq_nodes_local_ms(&nodes, id));
         lq_replica_init(replica_of(id), CREATED, 5000);
         lq_rig_send_text(lq_nodes_connect(&nodes, id), "P 1"); /* triggers an iteration */
     }
@@ -170,12 +170,12 @@ END_TEST
  * cluster, it would send the same HELLO and only then refuse the link. */
 START_TEST(hellos_alone_create_no_cluster)
 {
-    lq_nodes_cut(&nodes, 3, true); /* links come up, but messages are dropped */
+    lq_nodes_partition(&nodes, 3, true); /* links come up, but messages are dropped */
     start_all();
     lq_nodes_advance(&nodes, 1000);
     ck_assert_int_eq(state_of(1), LQ_CREATION_FORMING);
     ck_assert_int_eq(state_of(2), LQ_CREATION_FORMING);
-    lq_nodes_cut(&nodes, 3, false);
+    lq_nodes_partition(&nodes, 3, false);
     lq_nodes_advance(&nodes, 2000);
     for (uint32_t id = 1; id <= 3; id++) {
         ck_assert(lq_nodes_status(&nodes, id).is_serving);
@@ -208,7 +208,7 @@ START_TEST(a_partitioned_initial_member_still_joins)
         ck_assert_int_eq(link_again(id, lq_replica_hello(replica_of(3), id)), LQ_LINK_OK);
     }
     ck_assert_int_eq(link_again(3, lq_replica_hello(replica_of(1), 3)), LQ_LINK_OK);
-    lq_nodes_cut(&nodes, 3, false);
+    lq_nodes_partition(&nodes, 3, false);
     lq_nodes_advance(&nodes, 2000);
     ck_assert(lq_nodes_status(&nodes, 3).is_serving);
 }
@@ -229,7 +229,7 @@ END_TEST
 START_TEST(state_in_another_process_does_not_prove_creation)
 {
     struct lq_hello hello;
-    lq_nodes_cut(&nodes, 3, true);
+    lq_nodes_partition(&nodes, 3, true);
     start_all();
     lq_nodes_advance(&nodes, 100);
     hello = lq_replica_hello(replica_of(1), 3);

@@ -79,7 +79,8 @@ START_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
     /* Only the leader logs that the level stays at 1. Node 3 runs the earlier release, which has no
      * such message. */
     for (uint32_t id = 1; id <= 2; id++) {
-        ck_assert_uint_eq(nodes.nodes[id].notes[LQ_NOTE_LEVEL_KEPT], lq_nodes_leader(&nodes) == id);
+        ck_assert_uint_eq(nodes.nodes[id].notes[LQ_NOTE_LEVEL_NOT_RAISED],
+                          lq_nodes_leader(&nodes) == id);
     }
 }
 END_TEST
@@ -108,7 +109,7 @@ START_TEST(an_unseen_member_does_not_block_a_new_cluster)
     lq_nodes_advance(&nodes, 3000);
     ck_assert(lq_nodes_status(&nodes, 1).is_serving && lq_nodes_status(&nodes, 2).is_serving);
     ck_assert(all_at(1));
-    ck_assert_uint_eq(nodes.nodes[lq_nodes_leader(&nodes)].notes[LQ_NOTE_LEVEL_KEPT], 1);
+    ck_assert_uint_eq(nodes.nodes[lq_nodes_leader(&nodes)].notes[LQ_NOTE_LEVEL_NOT_RAISED], 1);
     ck_assert_uint_eq(first_token(1), 1);
 }
 END_TEST
@@ -128,7 +129,7 @@ START_TEST(a_wrong_clock_does_not_advance_tokens)
     }
     lq_nodes_advance(&nodes, 3000);
     ck_assert(all_at(LQ_LEVEL_MAX));
-    ck_assert_uint_eq(nodes.nodes[lq_nodes_leader(&nodes)].notes[LQ_NOTE_CLOCK], _i != 2);
+    ck_assert_uint_eq(nodes.nodes[lq_nodes_leader(&nodes)].notes[LQ_NOTE_BAD_WALL_CLOCK], _i != 2);
     ck_assert_uint_eq(first_token(3), _i == 2 ? LQ_NODES_WALL_US + 1 : 1);
 }
 END_TEST
@@ -259,11 +260,11 @@ START_TEST(an_uncommitted_level_is_rolled_back)
         install(id, 0);
     }
     old = lq_nodes_leader(&nodes);
-    lq_nodes_cut(&nodes, old, true);
+    lq_nodes_partition(&nodes, old, true);
     ck_assert_int_eq(lq_replica_raise_level(nodes.nodes[old].replica), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 3000);
     ck_assert_uint_ne(lq_nodes_leader(&nodes), old);
-    lq_nodes_cut(&nodes, old, false);
+    lq_nodes_partition(&nodes, old, false);
     lq_nodes_advance(&nodes, 3000);
     ck_assert(all_at(1));
     lq_nodes_lead(&nodes, old);
@@ -308,7 +309,7 @@ START_TEST(a_leader_takes_no_commands_ahead_of_the_level)
                                         .len = segment.len},
                    NULL, NULL);
     ck_assert(!lq_replica_receive(leader(), 3, body.bytes + LQ_MESSAGE_LEN_BYTES,
-                                  body.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_own_ms(&nodes, 1)));
+                                  body.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 1)));
     lq_buffer_done(&segment);
     lq_buffer_done(&body);
 }

@@ -75,11 +75,11 @@ static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t beh
 {
     struct lq_peer *peer = lq_peer_find(leader, node);
     peer->rtt.ms = 0;
-    peer->lag = (struct lq_peer_rtt){.is_keeping_up = true,
-                                     .match = lq_engine_match(leader->engine, node),
-                                     .moved_ms = leader->now_ms - still_ms,
-                                     .mark = lq_raftlog_last(&leader->log).index,
-                                     .mark_ms = leader->now_ms - behind_ms};
+    peer->lag = (struct lq_follower_lag){.is_keeping_up = true,
+                                         .match = lq_engine_match(leader->engine, node),
+                                         .moved_ms = leader->now_ms - still_ms,
+                                         .mark = lq_raftlog_last(&leader->log).index,
+                                         .mark_ms = leader->now_ms - behind_ms};
     lq_peer_rtt_iterate(leader);
     return leader->lead.pause_ms;
 }
@@ -182,8 +182,8 @@ START_TEST(delays_do_not_make_a_stale_grant_fresh)
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 450);
     estimate = _i == 0 ? &lq_peer_find(follower, 1)->rtt : &follower->proposer.apply_rtt;
-    lq_rtt_record(estimate, 400, lq_nodes_own_ms(&nodes, 2) - 400);
-    lq_rtt_record(estimate, 400, lq_nodes_own_ms(&nodes, 2));
+    lq_rtt_record(estimate, 400, lq_nodes_local_ms(&nodes, 2) - 400);
+    lq_rtt_record(estimate, 400, lq_nodes_local_ms(&nodes, 2));
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 10);
     LQ_RECEIVES(client, "A 1 7 key");

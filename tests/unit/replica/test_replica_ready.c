@@ -1,7 +1,7 @@
 /* Tests when a node reports that it is ready, and the reason it gives when it is not. */
 #include "lq_test.h"
 #include "replica_rig.h"
-#include "session_text.h"
+#include "session_frame_notation.h"
 
 #include <string.h>
 
@@ -71,18 +71,18 @@ START_TEST(not_ready_when_partitioned)
     uint32_t leader = lq_nodes_form(&nodes, 3);
     uint32_t follower = leader % 3 + 1, third = other_than(leader, follower);
     lq_nodes_advance(&nodes, 1000);
-    lq_nodes_cut(&nodes, follower, true);
+    lq_nodes_partition(&nodes, follower, true);
     lq_nodes_advance(&nodes, nodes.options.election_ms + 200);
     is_not_ready(follower, "");
     is_ready(leader);
     is_ready(third);
-    lq_nodes_cut(&nodes, third, true);
+    lq_nodes_partition(&nodes, third, true);
     lq_nodes_advance(&nodes, 2000);
     for (uint32_t id = 1; id <= 3; id++) {
         is_not_ready(id, "");
     }
-    lq_nodes_cut(&nodes, follower, false);
-    lq_nodes_cut(&nodes, third, false);
+    lq_nodes_partition(&nodes, follower, false);
+    lq_nodes_partition(&nodes, third, false);
     lq_nodes_advance(&nodes, 5000);
     for (uint32_t id = 1; id <= 3; id++) {
         is_ready(id);
@@ -146,7 +146,7 @@ START_TEST(not_ready_after_removal)
     lq_buffer_init(&bytes);
     lq_message_put(&bytes, &removed, NULL, NULL);
     ck_assert(lq_replica_receive(node->replica, leader, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
-                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_own_ms(&nodes, id)));
+                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, id)));
     lq_buffer_done(&bytes);
     lq_replica_wake(node->replica, later_ms);
     lq_replica_iterate(node->replica);

@@ -274,7 +274,7 @@ static void open_later_boot_of_node_4(void)
         lq_message_unframe(buffer.bytes, buffer.len, LQ_MESSAGE_MAX, &body, &len, &used),
         LQ_FRAMED_ONE);
     ck_assert(lq_replica_receive(leader(), 4, body, len,
-                                 lq_nodes_own_ms(&nodes, lq_nodes_leader(&nodes))));
+                                 lq_nodes_local_ms(&nodes, lq_nodes_leader(&nodes))));
     lq_buffer_done(&buffer);
 }
 
@@ -365,14 +365,14 @@ START_TEST(a_failed_promotion_is_logged)
     uint64_t *n_failed = &nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED];
     add_four();
     *n_failed = 0;
-    lq_nodes_cut(&nodes, 4, true);
+    lq_nodes_partition(&nodes, 4, true);
     ck_assert_int_eq(lq_replica_change(leader(), LQ_CHANGE_PROMOTE, 4, NULL), LQ_CHANGE_STARTED);
     for (int i = 0; i < 10000 && *n_failed == 0; i++) {
         lq_nodes_advance(&nodes, 1);
     }
     ck_assert_uint_eq(*n_failed, 1);
     ck_assert(!lq_members_is_voter(lq_replica_members(leader()), 4));
-    lq_nodes_cut(&nodes, 4, false);
+    lq_nodes_partition(&nodes, 4, false);
     change_and_wait(LQ_CHANGE_PROMOTE, 4, NULL);
     ck_assert_uint_eq(*n_failed, 1);
 }
@@ -382,7 +382,7 @@ START_TEST(a_failed_transfer_is_logged)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     uint64_t *n_failed = &nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED];
-    lq_nodes_cut(&nodes, 2, true);
+    lq_nodes_partition(&nodes, 2, true);
     ck_assert_int_eq(lq_replica_change(leader(), LQ_CHANGE_TRANSFER, 2, NULL), LQ_CHANGE_STARTED);
     ck_assert_int_eq(lq_replica_change(leader(), LQ_CHANGE_TRANSFER, 3, NULL), LQ_CHANGE_BUSY);
     lq_nodes_advance(&nodes, 900);
@@ -393,7 +393,7 @@ START_TEST(a_failed_transfer_is_logged)
     lq_nodes_advance(&nodes, 500);
     LQ_RECEIVES(client, "A 1 7 key");
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
-    lq_nodes_cut(&nodes, 2, false);
+    lq_nodes_partition(&nodes, 2, false);
     lq_nodes_advance(&nodes, 500);
     ck_assert_uint_eq(*n_failed, 1);
     lq_nodes_lead(&nodes, 2);
@@ -415,14 +415,14 @@ START_TEST(an_uncommitted_change_is_not_reported_done)
         const char *address;
     } rows[] = {
         {LQ_CHANGE_REMOVE, 3, NULL}, {LQ_CHANGE_DEMOTE, 3, NULL}, {LQ_CHANGE_ADD, 4, "node4:1"}};
-    lq_nodes_cut(&nodes, 1, true);
+    lq_nodes_partition(&nodes, 1, true);
     ck_assert_int_eq(change(rows[_i].kind, rows[_i].node, rows[_i].address), LQ_CHANGE_STARTED);
     for (int i = 0; i < 100; i++) {
         ck_assert_int_eq(change(rows[_i].kind, rows[_i].node, rows[_i].address), LQ_CHANGE_STARTED);
         lq_nodes_advance(&nodes, 1);
     }
     lq_nodes_advance(&nodes, 2000); /* the others elect a leader that lacks the change */
-    lq_nodes_cut(&nodes, 1, false);
+    lq_nodes_partition(&nodes, 1, false);
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_eq(lq_replica_members(leader())->n, 3);
     ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 3);

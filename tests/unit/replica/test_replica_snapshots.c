@@ -251,7 +251,7 @@ START_TEST(no_snapshot_is_taken_below_a_lost_one)
             node->files[i] = (struct lq_nodes_file){0};
         }
     }
-    lq_nodes_cut(&nodes, 3, true);
+    lq_nodes_partition(&nodes, 3, true);
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 10);
     append.term = append.prev_term = lq_nodes_status(&nodes, 1).term;
@@ -262,7 +262,7 @@ START_TEST(no_snapshot_is_taken_below_a_lost_one)
     ck_assert(!lq_replica_want_snapshot(node->replica, append.commit, &name));
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).snapshot_index, oldest);
-    lq_nodes_cut(&nodes, 3, false);
+    lq_nodes_partition(&nodes, 3, false);
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_ge(lq_nodes_status(&nodes, 3).snapshot_index, newest);
 }

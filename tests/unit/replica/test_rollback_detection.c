@@ -217,7 +217,7 @@ START_TEST(a_copy_with_the_logged_boot_number_stops)
     lq_buffer_init(&bytes);
     lq_message_put(&bytes, &message, NULL, NULL);
     ck_assert(lq_replica_receive(nodes.nodes[2].replica, 1, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
-                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_own_ms(&nodes, 2)));
+                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 2)));
     lq_buffer_done(&bytes);
     ck_assert(lq_replica_next_effect(nodes.nodes[2].replica, &effect));
     ck_assert(effect.kind == LQ_EFFECT_STOP && effect.is_rolled_back);
@@ -286,7 +286,7 @@ START_TEST(a_fallback_to_the_first_form_is_accepted)
      * detected. */
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
     hello.since = hello.boot;
-    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OLD_DISK);
+    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_ROLLED_BACK);
 }
 END_TEST
 

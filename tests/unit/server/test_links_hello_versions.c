@@ -181,7 +181,7 @@ START_TEST(a_refused_first_form_is_repeated_in_the_second)
     ck_assert_uint_eq(a->events[2].refusals, 0);
     refuse_as_copy(fd);
     RUN_UNTIL(&rig, a->events[2].refusals == 1);
-    ck_assert_int_eq(a->events[2].refusal, LQ_LINK_OLD_DISK);
+    ck_assert_int_eq(a->events[2].refusal, LQ_LINK_ROLLED_BACK);
 }
 END_TEST
 
@@ -193,7 +193,7 @@ START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
     close(take_hello(&hello));
     refuse_as_copy(take_hello(&hello));
     RUN_UNTIL(&rig, a->events[2].refusals == 1);
-    ck_assert_int_eq(a->events[2].refusal, LQ_LINK_OLD_DISK);
+    ck_assert_int_eq(a->events[2].refusal, LQ_LINK_ROLLED_BACK);
 }
 END_TEST
 

@@ -286,7 +286,7 @@ static const struct {
     {LQ_LINK_WRONG_NODE, "an unexpected id"},
     {LQ_LINK_NOT_MEMBER, "this node was removed"},
     {LQ_LINK_LOST_DISK, "this node's disk was lost"},
-    {LQ_LINK_OLD_DISK, "a copy"},
+    {LQ_LINK_ROLLED_BACK, "a copy"},
     {LQ_LINK_OLD_BOOT, "remote node has already seen a later boot"},
 };
 

@@ -59,7 +59,7 @@ START_TEST(disks)
     refuse(LQ_LINK_LOST_DISK, false, true);
     assert_text("came back with an empty data directory", "loquet member replace 2 NEW");
     assert_text("", "node 1 still has the old data");
-    refuse(LQ_LINK_OLD_DISK, false, false);
+    refuse(LQ_LINK_ROLLED_BACK, false, false);
     assert_text("old copy", "loquet member replace 2 NEW");
 }
 END_TEST

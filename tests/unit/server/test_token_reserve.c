@@ -5,7 +5,7 @@
 #include "lq_token_reserve.h"
 #include "lq_tokenfile.h"
 #include "support/datadir_rig.h"
-#include "support/local_rig.h"
+#include "support/standalone_backend_rig.h"
 
 #include <stdatomic.h>
 #include <string.h>

@@ -65,11 +65,11 @@ END_TEST
 
 START_TEST(limit_is_raised_in_advance)
 {
-    uint64_t last = lq_tokens_ahead(0, NOW, STEP);
+    uint64_t last = lq_tokens_next_bound(0, NOW, STEP);
     ck_assert_uint_eq(last, NOW + STEP);
-    ck_assert_uint_eq(lq_tokens_ahead(last, NOW + 1, STEP), last);
-    ck_assert_uint_eq(lq_tokens_ahead(last, NOW + STEP / 2, STEP), NOW + STEP / 2 + STEP);
-    ck_assert_uint_gt(lq_tokens_ahead(last, last, STEP), last);
+    ck_assert_uint_eq(lq_tokens_next_bound(last, NOW + 1, STEP), last);
+    ck_assert_uint_eq(lq_tokens_next_bound(last, NOW + STEP / 2, STEP), NOW + STEP / 2 + STEP);
+    ck_assert_uint_gt(lq_tokens_next_bound(last, last, STEP), last);
 }
 END_TEST
 

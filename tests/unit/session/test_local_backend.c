@@ -2,7 +2,7 @@
  * test_session_waits.c covers the same from a client's point of view. */
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/local_rig.h"
+#include "support/standalone_backend_rig.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* Tests each request and its responses from a client's point of view, using the standalone backend.
- * support/session_text.h describes the frame notation. test_session_*.c cover specific topics. */
+ * support/session_frame_notation.h describes the frame notation. test_session_*.c cover specific topics. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_three_clients.h"
@@ -11,7 +11,7 @@
 START_TEST(a_free_key_is_granted)
 {
     lq_rig_send_text(a, "A 0 5 7 k; A 255 255 8 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 7 k; A 2 8 j");
     LQ_RECEIVES(b, "");
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
@@ -22,7 +22,7 @@ START_TEST(wait_0_on_a_held_key_is_one_attempt)
 {
     lq_rig_send_text(a, "A 0 5 7 k; A 0 5 8 k");
     lq_rig_send_text(b, "A 0 5 9 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 7 k; T 8 k");
     LQ_RECEIVES(b, "T 9 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
@@ -32,7 +32,7 @@ END_TEST
 START_TEST(release_needs_the_token)
 {
     lq_rig_send_text(a, "A 0 5 7 k; R 2 k; R 1 j; R 1 k; R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 7 k; N 2 k; N 1 j; R 1 k; N 1 k");
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
 }
@@ -41,10 +41,10 @@ END_TEST
 START_TEST(any_connection_may_release)
 {
     lq_rig_send_text(a, "A 0 5 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "R 1 k");
     lq_rig_send_text(c, "A 0 5 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 7 k");
     LQ_RECEIVES(b, "R 1 k");
     LQ_RECEIVES(c, "A 2 7 k");
@@ -56,14 +56,14 @@ START_TEST(release_grants_to_waiters_in_order)
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k");
     lq_rig_send_text(b, "A 9 5 3 k; A 9 5 4 k");
     lq_rig_send_text(c, "A 9 5 5 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k");
     lq_rig_send_text(c, "A 0 5 6 k; R 1 k; A 0 5 6 k"); /* c must not jump the queue */
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 2 2 k");
     LQ_RECEIVES(c, "T 6 k; R 1 k; T 6 k");
     lq_rig_send_text(a, "R 2 k; R 3 k; R 4 k; R 5 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "R 2 k; R 3 k; R 4 k; R 5 k");
     LQ_RECEIVES(b, "A 3 3 k; A 4 4 k");
     LQ_RECEIVES(c, "A 5 5 k");
@@ -74,7 +74,7 @@ START_TEST(a_hundred_waiters_are_served_in_order)
 {
     struct lq_rig_client *waiters[100];
     lq_rig_send_text(a, "A 0 5 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k");
     for (uint64_t i = 0; i < 100; i++) {
         waiters[i] = lq_rig_connect(rig);
@@ -84,7 +84,7 @@ START_TEST(a_hundred_waiters_are_served_in_order)
     for (uint64_t i = 0; i < 100; i++) {
         struct lq_frame answer;
         lq_rig_send_text(a, "R %llu k", 1 + (unsigned long long)i);
-        lq_rig_go(rig);
+        lq_rig_run_until_idle(rig);
         ck_assert(lq_rig_next(waiters[i], &answer));
         ck_assert_uint_eq(answer.op, LQ_OP_ACQUIRE);
         ck_assert_uint_eq(answer.owner, 1000 - i);
@@ -98,10 +98,10 @@ START_TEST(the_same_owner_gets_no_special_treatment)
 {
     lq_rig_send_text(a, "A 0 5 7 k; A 0 5 7 k; A 9 5 7 k; A 9 5 7 k");
     lq_rig_send_text(b, "A 9 5 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 7 k; T 7 k");
     lq_rig_send_text(c, "R 1 k; R 2 k; R 3 k; R 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "R 1 k; R 2 k; R 3 k; R 4 k");
     LQ_RECEIVES(a, "A 2 7 k; A 3 7 k");
     LQ_RECEIVES(b, "A 4 7 k");
@@ -125,7 +125,7 @@ START_TEST(ten_thousand_requests_in_one_write)
         lq_rig_send_text(a, "A 0 5 %u key-%u", i, i % 5000);
     }
     lq_rig_send_eof(a);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     for (unsigned i = 0; i < 10000; i++) {
         ck_assert(lq_rig_next(a, &answer));
         ck_assert_uint_eq(answer.op, i < 5000 ? LQ_OP_ACQUIRE : LQ_OP_TIMEOUT);
@@ -146,7 +146,7 @@ START_TEST(keys_of_every_length)
         struct lq_frame answer;
         lq_rig_send_text(a, "A 9 5 1 %.*s", (int)len, key);
         lq_rig_send_text(b, "A 9 5 2 %.*s; C 2 %.*s", (int)len, key, (int)len, key);
-        lq_rig_go(rig);
+        lq_rig_run_until_idle(rig);
         ck_assert(lq_rig_next(a, &answer));
         ck_assert_uint_eq(answer.token, len);
         ck_assert_uint_eq(answer.key_len, len);
@@ -164,15 +164,15 @@ END_TEST
 START_TEST(renew_keeps_token_and_lock)
 {
     lq_rig_send_text(a, "A 0 2 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     for (int i = 0; i < 5; i++) {
         lq_rig_advance(rig, 1500);
         lq_rig_send_text(b, "K 2 1 k");
-        lq_rig_go(rig);
+        lq_rig_run_until_idle(rig);
         LQ_RECEIVES(b, "K 1 k");
     }
     lq_rig_send_text(c, "A 0 5 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "T 7 k");
 }
 END_TEST
@@ -180,15 +180,15 @@ END_TEST
 START_TEST(renew_is_refused_without_the_grant)
 {
     lq_rig_send_text(a, "A 0 2 7 k; K 5 2 k; K 5 1 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 7 k; N 2 k; N 1 j");
     lq_rig_advance(rig, 2000);
     lq_rig_send_text(a, "K 2 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "K 1 k");
     lq_rig_advance(rig, 2001);
     lq_rig_send_text(a, "K 2 1 k"); /* the lease has expired, but the lock is still in the table */
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "N 1 k");
 }
 END_TEST
@@ -199,13 +199,13 @@ START_TEST(cancel_removes_a_waiting_acquire)
 {
     lq_rig_send_text(a, "A 0 5 1 k");
     lq_rig_send_text(b, "A 9 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "C 2 k; C 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "T 2 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
 }
 END_TEST
@@ -213,10 +213,10 @@ END_TEST
 START_TEST(cancel_in_the_same_read)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; C 2 k; A 9 5 3 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; T 2 k");
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "R 1 k; A 2 3 k");
 }
 END_TEST
@@ -224,10 +224,10 @@ END_TEST
 START_TEST(cancel_of_a_completed_acquire_is_ignored)
 {
     lq_rig_send_text(a, "C 1 k; A 0 5 1 k; C 1 k; A 0 5 2 k; C 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; T 2 k");
     lq_rig_send_text(a, "C 1 k; C 2 k; C 3 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "");
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
 }
@@ -239,16 +239,16 @@ START_TEST(cancel_hits_only_what_it_names)
     lq_rig_send_text(a, "A 0 5 1 k; A 0 5 2 j");
     lq_rig_send_text(b, "A 9 5 7 k; A 9 5 7 j; A 9 5 8 k");
     lq_rig_send_text(c, "A 9 5 7 k; A 9 5 9 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(a, "C 7 k; C 7 j");
     lq_rig_send_text(b, "C 9 k; C 8 j; C 7 kk");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 5);
     lq_rig_send_text(c, "C 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "T 7 k");
     lq_rig_send_text(b, "C 7 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "T 7 j");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 3);
 }
@@ -258,16 +258,16 @@ END_TEST
 START_TEST(cancel_of_duplicates_takes_the_oldest)
 {
     lq_rig_send_text(a, "A 0 1 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; A 9 5 8 k; C 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; T 7 k");
     lq_rig_send_text(a, "R 1 k"); /* grants the oldest remaining waiter; the others keep waiting */
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "R 1 k; A 2 7 k");
     lq_rig_send_text(a, "C 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "T 7 k");
     lq_rig_send_text(a, "C 7 k; R 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "R 2 k; A 3 8 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
@@ -278,7 +278,7 @@ END_TEST
 START_TEST(second_cancel_takes_the_next_oldest)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; C 7 k; C 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; T 7 k; T 7 k");
     lq_rig_advance(rig, 30000);
     LQ_RECEIVES(a, "");
@@ -294,17 +294,17 @@ START_TEST(cancel_of_many_duplicates)
     for (unsigned i = 0; i < 100; i++) {
         lq_rig_send_text(a, "A %u 5 7 k", 101 + i % 3);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k");
     lq_rig_advance(rig, 101001); /* every third acquire times out */
     ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_TIMEOUT), 34);
     for (unsigned i = 0; i < 66; i++) {
         lq_rig_send_text(a, "C 7 k");
-        lq_rig_go(rig);
+        lq_rig_run_until_idle(rig);
         LQ_RECEIVES(a, "T 7 k");
     }
     lq_rig_send_text(a, "C 7 k; A 9 5 7 k; C 7 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "T 7 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
@@ -332,9 +332,9 @@ START_TEST(counters_are_updated)
     lq_rig_send_text(a, "A 0 5 1 k; A 0 5 2 k; A 9 5 3 k; R 1 k; K 5 2 k; P 1; C 9 k");
     lq_rig_send_text(b, "A 9 5 4 k");
     lq_rig_send(c, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_break(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     counters = lq_hub_counters(rig->hub);
     ck_assert_uint_eq(counters.requests, 8);
     ck_assert_uint_eq(counters.granted, 2);

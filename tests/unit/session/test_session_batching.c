@@ -11,7 +11,7 @@ static void queue_many(struct lq_rig_client *client)
     for (unsigned i = 0; i < N_WAITERS; i++) {
         lq_rig_send_text(client, "A 255 5 %u k%u", i, i % 4);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, N_WAITERS);
 }
 
@@ -29,14 +29,14 @@ static void check_batches(void)
         n_iterations++;
     }
     ck_assert_uint_ge(n_iterations, N_WAITERS / LQ_ITERATION_CLOSE_WORK / 2);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_trio_check_idle(2);
 }
 
 static void hold_four(void)
 {
     lq_rig_send_text(a, "A 0 255 1 k0; A 0 255 1 k1; A 0 255 1 k2; A 0 255 1 k3");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
 }
 
 START_TEST(eof_with_many_waiters)
@@ -58,10 +58,10 @@ START_TEST(a_stop_with_many_clients)
     for (int i = 0; i < N_CLIENTS; i++) {
         lq_rig_send_text(lq_rig_connect(rig), "A 0 255 %d k%d", i, i);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_stop(rig);
     ck_assert(!lq_hub_has_stopped(rig->hub));
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(lq_hub_has_stopped(rig->hub));
     for (size_t i = 0; i < rig->n_clients; i++) {
         ck_assert_int_eq(rig->clients[i]->end, LQ_RIG_CLOSED);
@@ -121,7 +121,7 @@ START_TEST(stop_with_many_waiters)
         lq_rig_iterate(rig);
         ck_assert_uint_le(before - lq_rig_counts(rig).waiters, LQ_ITERATION_CLOSE_WORK);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "E 6");
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_BUSY), N_WAITERS);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
@@ -137,7 +137,7 @@ START_TEST(broken_with_many_unsent_grants)
     for (unsigned i = 0; i < N_WAITERS; i++) {
         lq_rig_send_text(b, "A 0 255 %u key-%u", i, i);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, N_WAITERS);
     lq_rig_break(b);
     while (lq_rig_counts(rig).keys > 0) {

@@ -52,14 +52,14 @@ START_TEST(eof_cancels_waiting_acquires)
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "A 9 5 5 k; A 0 5 6 j");
     lq_rig_send_eof(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "A 2 6 j; T 2 k; T 3 k; T 2 k; T 5 k");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "A 3 4 k"); /* c is now first in the queue */
 }
 END_TEST
@@ -71,10 +71,10 @@ START_TEST(eof_in_the_iteration_of_its_grant)
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_eof(b);
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "T 2 k");
     LQ_RECEIVES(c, "A 2 4 k");
     lq_trio_check_idle(2);
@@ -84,15 +84,15 @@ END_TEST
 START_TEST(eof_in_the_iteration_of_an_expiry)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "A 9 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     rig->now_ms += 2001;
     lq_rig_send_eof(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "T 2 k");
     lq_rig_send_text(c, "A 0 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "A 2 4 k");
     lq_trio_check_idle(2);
 }
@@ -104,14 +104,14 @@ START_TEST(acquire_eof_and_release_in_one_iteration)
 {
     static const uint8_t acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x02k\n";
     lq_rig_send_text(b, "A 0 5 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_session_input(a->session, acquire, sizeof acquire - 1);
     lq_session_eof(a->session);
     lq_rig_send_text(b, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "T 2 k");
     lq_rig_send_text(c, "A 0 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_trio_check_idle(2);
 }
@@ -125,10 +125,10 @@ START_TEST(eof_with_many_waiters_during_a_release)
     for (int i = 0; i < 3 * LQ_ITERATION_CLOSE_WORK; i++) {
         lq_rig_send_text(b, "A 9 5 2 k");
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_eof(b);
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), 3 * LQ_ITERATION_CLOSE_WORK);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     lq_trio_check_idle(2);
@@ -141,7 +141,7 @@ START_TEST(eof_closes_after_the_last_answer)
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "A 0 5 7 k; P 1");
     lq_rig_send_eof(a);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
     ck_assert_int_eq(lq_session_action(a->session), LQ_SESSION_ACTION_CLOSE);
     ck_assert(!lq_session_wants_input(a->session));
@@ -163,10 +163,10 @@ START_TEST(nothing_comes_after_the_end)
     lq_rig_set_window(b, 0);
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send_eof(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_session_input(b->session, (const uint8_t *)"P", 1);
     lq_session_eof(b->session);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_set_window(b, LQ_RIG_OPEN_WINDOW);
     LQ_RECEIVES(b, "T 2 k");
     lq_trio_check_idle(2);
@@ -180,12 +180,12 @@ START_TEST(error_cancels_waiting_acquires_silently)
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 0 5 3 j");
     lq_rig_send_text(c, "A 9 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "A 2 3 j");
     lq_rig_send_text(b, "A 9 5 5 k; A 0 5 6 k; P 1");
     lq_rig_send(b, "?", 1);
     lq_rig_send_text(b, "P 2; R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     /* only acquire 6, which has no wait time, gets TIMEOUT (T) */
     LQ_RECEIVES(b, "P 1; T 6 k; E 1");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
@@ -224,7 +224,7 @@ START_TEST(broken_before_the_iteration)
     lq_session_input(b->session, bytes.at, bytes.len);
     free(bytes.at);
     lq_rig_break(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     lq_trio_check_idle(2);
 }
@@ -235,7 +235,7 @@ START_TEST(broken_while_waiting)
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_break(b);
     lq_rig_iterate(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 1);
@@ -253,10 +253,10 @@ START_TEST(broken_in_the_iteration_of_its_grant)
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_break(b);
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_trio_check_idle(2);
 }
@@ -267,13 +267,13 @@ END_TEST
 START_TEST(broken_in_the_iteration_of_an_expiry)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     rig->now_ms += 2001;
     lq_rig_break(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_trio_check_idle(2);
 }
@@ -285,10 +285,10 @@ START_TEST(broken_while_ending)
     lq_rig_set_window(b, 0);
     lq_rig_send_text(b, "A 9 5 2 k; A 0 5 3 j");
     lq_rig_send_eof(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_int_eq(lq_session_action(b->session), LQ_SESSION_ACTION_CLOSE);
     lq_rig_break(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     /* the undelivered grant of key "j" was released */
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_trio_check_idle(2);
@@ -305,10 +305,10 @@ START_TEST(broken_with_input_held_back)
     b = lq_rig_connect(rig);
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k; R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(!lq_session_wants_input(b->session));
     lq_rig_break(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_trio_check_idle(1);
 }
 END_TEST
@@ -320,14 +320,14 @@ START_TEST(stop_notifies_all_clients)
     lq_trio_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send(c, "A\x09", 2);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "P 1");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_hub_stop(rig->hub);
     lq_rig_send_text(b, "P 2");
     ck_assert(!lq_session_wants_input(b->session));
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "B 2 k; E 6"); /* the waiting acquire gets BUSY */
     LQ_RECEIVES(c, "E 6");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
@@ -349,7 +349,7 @@ START_TEST(stop_after_requests)
     free(bytes.at);
     lq_session_eof(c->session);
     lq_hub_stop(rig->hub);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "A 2 3 j; R 1 k; A 3 2 k; N 7 k; E 6");
     LQ_RECEIVES(c, ""); /* client `c` sent EOF before the shutdown, so it gets no ERROR */
     lq_trio_check_idle(0);
@@ -365,7 +365,7 @@ START_TEST(freed_in_the_middle)
     lq_rig_set_window(b, 0);
     lq_rig_send_text(b, "A 9 5 2 k; A 9 5 2 k; A 0 5 3 j");
     lq_rig_send(b, "A", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_break(b);
     lq_rig_encode(&bytes, "A 9 5 2 k; A 0 5 3 i; C 2 k; R 1 k; P 1; K 9 5 k");
     lq_session_input(c->session, bytes.at, bytes.len);

@@ -2,7 +2,7 @@
  * gets its error code after the responses to earlier requests, and nothing after it is executed. */
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_text.h"
+#include "support/session_frame_notation.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,7 +69,7 @@ static char *answers_to(const struct lq_rig_bytes *bytes, const uint8_t *cut,
         }
     }
     lq_rig_send_eof(client);
-    lq_rig_go(fresh);
+    lq_rig_run_until_idle(fresh);
     answers = strdup(lq_rig_recv_text(client));
     lq_rig_free(fresh);
     return answers;
@@ -150,14 +150,14 @@ END_TEST
 START_TEST(half_a_frame_waits_for_its_rest)
 {
     lq_rig_send(a, "A\0\x05\0\0\0\0\0\0\0\x07ke", 13);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "A 0 5 1 other");
     lq_rig_advance(rig, 1000000);
     LQ_RECEIVES(a, "");
     LQ_RECEIVES(b, "A 1 1 other");
     ck_assert(lq_session_wants_input(a->session));
     lq_rig_send(a, "y\n", 2);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 2 7 key");
 }
 END_TEST
@@ -217,7 +217,7 @@ START_TEST(bad_frame_gets_its_error_code)
             }
         }
         lq_rig_send_text(client, "R %d k%d; A 0 5 8 never", i + 1, i);
-        lq_rig_go(rig);
+        lq_rig_run_until_idle(rig);
         ck_assert_str_eq(lq_rig_recv_text(client) + strlen("A 1 7 k0; "), fault->answer);
         ck_assert_int_eq(client->end, LQ_RIG_CLOSED);
     }
@@ -235,11 +235,11 @@ START_TEST(a_key_is_too_long_at_1025)
     lq_rig_send(a, key, LQ_KEY_MAX);
     lq_rig_send(b, "R" NUMBER, 9);
     lq_rig_send(b, key, LQ_KEY_MAX);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "");
     lq_rig_send(a, "k", 1);
     lq_rig_send(b, "\n", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "E 3");
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_NOT_HELD), 1);
 }
@@ -250,7 +250,7 @@ START_TEST(an_error_has_a_text)
 {
     struct lq_frame answer;
     lq_rig_send(a, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(lq_rig_next(a, &answer));
     ck_assert_uint_eq(answer.code, LQ_WIRE_UNKNOWN_OP);
     ck_assert_uint_gt(answer.key_len, 10);
@@ -263,7 +263,7 @@ START_TEST(a_cancel_before_a_bad_frame_is_answered)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; C 2 k");
     lq_rig_send(a, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; T 2 k; E 1");
 }
 END_TEST
@@ -274,7 +274,7 @@ START_TEST(a_grant_before_a_bad_frame_is_answered)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; R 1 k");
     lq_rig_send(a, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; R 1 k; A 2 2 k; E 1");
     ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 2);
 }
@@ -285,10 +285,10 @@ START_TEST(input_after_a_bad_frame_is_ignored)
 {
     lq_rig_set_window(a, 0);
     lq_rig_send(a, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(!lq_session_wants_input(a->session));
     lq_session_input(a->session, (const uint8_t *)"P" NUMBER "\n", 10);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
     LQ_RECEIVES(a, "E 1");
 }

@@ -24,9 +24,9 @@ static void begin_with_unread_max(uint64_t unread_max, uint64_t unread_total_max
 static void hold(void)
 {
     lq_rig_send_text(a, "A 0 255 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(a, "A 0 255 1 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 1 j");
 }
 
@@ -37,13 +37,13 @@ START_TEST(acquire_over_the_limit_is_busy)
     begin_with_requests_max(2);
     hold();
     lq_rig_send_text(b, "A 9 5 1 k; A 9 5 2 k; A 9 5 3 k; A 0 5 4 k; A 0 5 5 free");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "B 3 k; B 4 k; B 5 free"); /* busy even if the key is free */
     lq_rig_send_text(b, "A 0 5 6 free; P 1; C 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "B 6 free; P 1; T 1 k");
     lq_rig_send_text(b, "A 0 5 7 free");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "A 3 7 free");
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 4);
 }
@@ -66,10 +66,10 @@ START_TEST(a_cancel_does_not_count)
 {
     begin_with_requests_max(1);
     lq_rig_send_text(a, "C 7 k; C 8 k; A 0 5 7 k; C 7 k; C 8 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 7 k");
     lq_rig_send_text(b, "A 9 5 1 k; C 1 k; C 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "T 1 k");
 }
 END_TEST
@@ -81,12 +81,12 @@ START_TEST(releases_over_the_limit_are_held_back)
     begin_with_requests_max(1);
     hold();
     lq_rig_send_text(b, "A 2 5 1 k; R 2 j; P 1; A 0 5 2 j; A 0 5 3 j; K 5 9 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "");
     ck_assert(!lq_session_wants_input(b->session));
     ck_assert_uint_eq(lq_rig_holder(rig, "j", 1), 2);
     lq_rig_send_text(b, "P 2");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 2001);
     LQ_RECEIVES(b, "T 1 k; P 1; B 2 j; B 3 j; R 2 j; P 2; N 9 j");
@@ -104,7 +104,7 @@ START_TEST(held_back_input_resumes_incrementally)
         lq_rig_send_text(a, "R %u some-key-of-middling-length", i);
     }
     lq_rig_send_eof(a);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     for (unsigned i = 0; i < 3000; i++) {
         ck_assert(lq_rig_next(a, &answer));
         ck_assert_uint_eq(answer.op, LQ_OP_NOT_HELD);
@@ -120,7 +120,7 @@ START_TEST(bad_frame_after_held_back_input)
     hold();
     lq_rig_send_text(b, "A 2 5 1 k; R 2 j; R 9 j");
     lq_rig_send(b, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 2001);
     LQ_RECEIVES(b, "T 1 k; R 2 j; N 9 j; E 1");
@@ -136,7 +136,7 @@ START_TEST(bad_frame_after_a_held_back_acquire)
     hold();
     lq_rig_send_text(b, "A 2 5 1 k; A 2 5 2 k; A 2 5 3 k; R 9 j; A 200 5 4 k");
     lq_rig_send(b, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 2001);
     LQ_RECEIVES(b, "T 1 k; T 2 k; T 3 k; N 9 j; E 1");
@@ -153,7 +153,7 @@ START_TEST(eof_after_held_back_input)
     hold();
     lq_rig_send_text(b, "A 2 5 1 k; R 2 j; R 9 j");
     lq_rig_send_eof(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 2001);
     LQ_RECEIVES(b, "T 1 k; R 2 j; N 9 j");
@@ -166,9 +166,9 @@ START_TEST(stop_with_input_held_back)
     begin_with_requests_max(1);
     hold();
     lq_rig_send_text(b, "A 9 5 1 k; R 2 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_hub_stop(rig->hub);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "B 1 k; E 6");
     ck_assert_uint_eq(lq_rig_holder(rig, "j", 1), 2);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 0);
@@ -182,17 +182,17 @@ START_TEST(reading_pauses_while_answers_pile_up)
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "P 1; P 2");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(lq_session_wants_input(a->session));
     lq_rig_send_text(a, "P 3");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(!lq_session_wants_input(a->session));
     lq_rig_send_text(a, "A 0 5 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     lq_rig_set_window(a, 1);
     ck_assert(lq_session_wants_input(a->session));
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
     LQ_RECEIVES(a, "P 1; P 2; P 3; A 1 1 k");
@@ -206,12 +206,12 @@ START_TEST(a_client_that_does_not_read_is_aborted)
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "P 1; P 2; A 0 200 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 29999);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
     lq_rig_advance(rig, 1);
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 2);
 }
@@ -226,12 +226,12 @@ START_TEST(stall_timer_runs_while_over_the_limit)
     lq_rig_set_window(b, 0);
     lq_rig_send_text(a, "P 1; P 2; P 3");
     lq_rig_send_text(b, "P 1; P 2; P 3; P 4; P 5");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 20000);
     lq_rig_set_window(a, 1);
     lq_rig_set_window(b, 10);
     lq_rig_send_text(a, "P 4");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 9999);
     ck_assert_int_eq(b->end, LQ_RIG_CONNECTED);
     lq_rig_advance(rig, 1);
@@ -249,10 +249,10 @@ START_TEST(the_stall_time_counts_from_now)
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "P 1; P 2");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     rig->now_ms += 100000; /* time passes while the server is idle */
     lq_rig_send_text(a, "P 3");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
     lq_rig_advance(rig, 29999);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
@@ -272,10 +272,10 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
     lq_rig_send_text(b, "P 1; P 2");
     lq_rig_send_eof(a);
     lq_rig_send_eof(b);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     rig->now_ms += 29000; /* time passes while the server is idle */
     lq_rig_set_window(b, 5);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 999);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
     lq_rig_advance(rig, 1);
@@ -285,7 +285,7 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
     lq_rig_set_window(b, 15);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     LQ_RECEIVES(b, "P 1; P 2");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_NEVER);
 }
 END_TEST
@@ -300,21 +300,21 @@ START_TEST(total_unread_limit_pauses_slow_clients)
     lq_rig_set_window(b, 0);
     lq_rig_send_text(a, "P 1; P 2; P 3");
     lq_rig_send_text(b, "P 1; P 2");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(!lq_session_wants_input(a->session));
     ck_assert(!lq_session_wants_input(b->session));
     lq_rig_send_text(c, "P 1; A 0 5 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "P 1; A 1 1 k");
     lq_rig_set_window(b, 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(lq_session_wants_input(a->session));
     ck_assert(lq_session_wants_input(b->session));
     lq_rig_send_text(b, "P 3");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(!lq_session_wants_input(a->session));
     lq_rig_break(a);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(lq_session_wants_input(b->session));
 }
 END_TEST
@@ -326,12 +326,12 @@ START_TEST(total_unread_limit_aborts_slow_clients)
     begin_with_unread_max(1000, 30);
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "P 1; P 2; P 3");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 29999);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
     lq_rig_advance(rig, 1);
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_NEVER);
 }
 END_TEST
@@ -348,7 +348,7 @@ START_TEST(table_limits_give_busy)
     lq_rig_send_text(b,
                      "A 9 5 1 i; A 0 5 2 i; A 9 5 3 k; A 9 5 4 k; A 9 5 5 k; A 0 5 6 k; A 9 5 7 j");
     lq_rig_send_text(c, "A 9 5 8 j; A 0 5 9 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "B 1 i; B 2 i; B 5 k; T 6 k");
     LQ_RECEIVES(c, "B 8 j; T 9 j");
 }
@@ -361,10 +361,10 @@ START_TEST(expired_key_is_taken_over_at_the_limit)
     options.local.limits.keys = 1;
     lq_trio_begin(&options);
     lq_rig_send_text(a, "A 0 1 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 1001);
     lq_rig_send_text(a, "A 0 5 2 k; A 0 5 3 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 2 k; B 3 j");
 }
 END_TEST

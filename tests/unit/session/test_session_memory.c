@@ -3,7 +3,7 @@
  * are not counted. */
 #include "lq_mem.h"
 #include "lq_test.h"
-#include "support/session_text.h"
+#include "support/session_frame_notation.h"
 
 #define N_CLIENTS 16u
 #define DEPTH     16u
@@ -33,7 +33,7 @@ static void play(send_fn *send_requests, unsigned round)
     for (unsigned i = 0; i < N_CLIENTS; i++) {
         send_requests(clients[i], i, round);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
 }
 
 /* Warms up for ROUNDS rounds, then returns the number of allocations in another ROUNDS.
@@ -102,7 +102,7 @@ START_TEST(other_requests_allocate_nothing)
 {
     struct lq_hub_counters counters;
     lq_rig_send_text(clients[0], "A 0 255 1 held");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(count_allocations(send_small, &counters), 0);
     ck_assert_uint_eq(counters.requests, 7 * ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_eq(counters.timeouts, ROUNDS * N_CLIENTS * DEPTH);
@@ -163,7 +163,7 @@ START_TEST(a_cancelled_waiter_allocates_twice_at_most)
     struct lq_hub_counters counters;
     uint64_t allocations;
     lq_rig_send_text(clients[0], "A 0 255 1 held");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     allocations = count_allocations(send_cancelled, &counters);
     ck_assert_uint_eq(counters.timeouts, 2 * ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_le(allocations, 2 * counters.timeouts);

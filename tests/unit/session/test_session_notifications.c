@@ -9,7 +9,7 @@
 static void become_ready(bool is_ready)
 {
     lq_script.backend.is_ready = is_ready;
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
 }
 
 /* ---- The probe: a PING with which a client opts in to notifications. */
@@ -17,7 +17,7 @@ static void become_ready(bool is_ready)
 START_TEST(probe_gets_info_then_pong)
 {
     lq_rig_send_text(a, "I somebody; P 7; P probe; P 8");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "P 7; I 2 1 ; P probe; P 8");
     ck_assert_uint_eq(lq_script.n_submitted, 0);
 }
@@ -30,7 +30,7 @@ START_TEST(the_server_has_a_name)
     lq_script_teardown();
     lq_trio_begin(&options);
     lq_rig_send_text(a, "P probe");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "I 2 1 node1; P probe");
 }
 END_TEST
@@ -39,14 +39,14 @@ START_TEST(only_probing_clients_get_notifications)
 {
     struct lq_rig_client *other = lq_rig_connect(rig);
     lq_rig_send_text(a, "P probe");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "I 2 1 ; P probe");
     become_ready(true);
     LQ_RECEIVES(a, "");
     become_ready(false);
     LQ_RECEIVES(a, "I 2 0 ");
     lq_rig_send_text(a, "P probe");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "I 2 0 ; P probe");
     become_ready(true);
     LQ_RECEIVES(a, "I 2 1 ");
@@ -64,11 +64,11 @@ START_TEST(client_reports_its_name)
     lq_rig_send(a, name, LQ_KEY_MAX);
     lq_rig_send(a, "\nP", 2);
     lq_rig_send(a, "\0\0\0\0\0\0\0\x05\n", 9);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "P 5");
     lq_rig_send(a, "I", 1);
     lq_rig_send(a, name, LQ_KEY_MAX + 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "E 3");
 }
 END_TEST
@@ -78,7 +78,7 @@ END_TEST
 START_TEST(probing_clients_get_failed_with_a_reason)
 {
     lq_rig_send_text(a, "P probe");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "I 2 1 ; P probe");
     lq_script_begin("A 0 5 1 k; A 9 5 2 k; R 3 k; K 5 4 j; K 5 4 j");
     become_ready(false);
@@ -134,7 +134,7 @@ END_TEST
 START_TEST(shutdown_is_announced)
 {
     lq_rig_send_text(a, "P probe");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     (void)lq_rig_recv_text(a);
     lq_hub_announce_shutdown(rig->hub);
     lq_hub_announce_shutdown(rig->hub);
@@ -150,11 +150,11 @@ END_TEST
 START_TEST(stop_cancels_waiting_acquires)
 {
     lq_rig_send_text(a, "P probe");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     (void)lq_rig_recv_text(a);
     lq_script_begin("A 9 5 1 k; A 9 5 2 k; A 0 5 3 j; R 4 i; A 9 5 5 h");
     lq_rig_send_text(a, "C 5 h");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_stop(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 3);
     LQ_RECEIVES(a, "I 2 0 ");
@@ -162,7 +162,7 @@ START_TEST(stop_cancels_waiting_acquires)
     lq_script_give(1, LQ_ANSWER_GRANTED, 7); /* the grant won the race with the cancel */
     lq_script_give(2, LQ_ANSWER_TIMEOUT, 0);
     lq_script_give(4, LQ_ANSWER_CANCELLED, 0); /* the client itself canceled this one */
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "F A 5 1 k; A 7 2 k; T 3 j; T 5 h");
     lq_script_answer(3, LQ_ANSWER_RELEASED, 0);
     LQ_RECEIVES(a, "R 4 i; E 6");
@@ -181,7 +181,7 @@ START_TEST(stop_releases_undelivered_grants)
     lq_script_answer(0, LQ_ANSWER_GRANTED, 7);
     ck_assert(lq_hub_has_stopped(rig->hub));
     lq_rig_break(a);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert(!lq_hub_is_empty(rig->hub));
     ck_assert_uint_eq(lq_script.n_submitted, 2);
     ck_assert_int_eq(lq_script.submitted[1]->op, LQ_OP_RELEASE);

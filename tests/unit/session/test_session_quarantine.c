@@ -2,7 +2,7 @@
  * have expired. */
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_text.h"
+#include "support/session_frame_notation.h"
 
 static struct lq_rig *rig;
 static struct lq_rig_client *a, *b, *c;
@@ -33,7 +33,7 @@ START_TEST(quarantine_grants_nothing)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 1 5 2 k; A 9 5 3 k; R 1 k; K 5 1 k; P 1");
     lq_rig_send_text(b, "A 9 5 4 k; A 2 5 5 j; A 9 5 6 i");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "P 1; T 1 k; N 1 k; N 1 k");
     lq_rig_advance(rig, 1001);
     LQ_RECEIVES(a, "T 2 k");
@@ -47,7 +47,7 @@ START_TEST(quarantine_grants_nothing)
     LQ_RECEIVES(a, "A 1 3 k");
     LQ_RECEIVES(b, "A 2 6 i");
     lq_rig_send_text(c, "R 1 k; A 0 5 1 h");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "R 1 k; A 4 1 h");
     LQ_RECEIVES(b, "A 3 4 k");
 }
@@ -58,13 +58,13 @@ END_TEST
 START_TEST(quarantine_does_not_lengthen_waits)
 {
     lq_rig_send_text(a, "A 9 50 1 k; A 4 5 2 k; A 9 5 3 k; A 5 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 4000);
     LQ_RECEIVES(a, "A 1 1 k");
     lq_rig_advance(rig, 1);
     LQ_RECEIVES(a, "T 2 k");
     lq_rig_send_text(a, "C 3 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "T 3 k");
     lq_rig_advance(rig, 1000);
     LQ_RECEIVES(a, "T 4 k");
@@ -78,7 +78,7 @@ START_TEST(quarantined_acquires_can_be_cancelled)
     lq_rig_send_text(b, "A 9 5 3 k");
     lq_rig_send_eof(b);
     lq_rig_send_text(c, "A 9 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "T 1 k");
     LQ_RECEIVES(b, "T 3 k");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
@@ -86,7 +86,7 @@ START_TEST(quarantined_acquires_can_be_cancelled)
     lq_rig_advance(rig, 3001);
     LQ_RECEIVES(a, "A 1 2 k");
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 1);
 }
@@ -97,15 +97,15 @@ START_TEST(quarantine_enforces_the_waiter_limit)
     teardown();
     begin(2);
     lq_rig_send_text(a, "A 9 5 1 k; A 9 5 2 k; A 9 5 3 k; A 0 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "B 3 k; T 4 k");
     lq_rig_send_text(a, "C 1 k; A 9 5 5 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "T 1 k");
     lq_rig_advance(rig, 3001);
     LQ_RECEIVES(a, "A 1 2 k");
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "R 1 k; A 2 5 k");
 }
 END_TEST
@@ -121,12 +121,12 @@ START_TEST(many_leave_quarantine_in_order)
     for (unsigned i = 0; i < n; i++) {
         lq_rig_send_text(a, "A 255 5 %u key-%u", i, i);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     rig->now_ms += 3001;
     lq_rig_send_text(b, "A 9 5 1 key-%u", n - 1);
     lq_rig_iterate(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, LQ_ITERATION_EXPIRES);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     for (unsigned i = 0; i < n; i++) {
         ck_assert(lq_rig_next(a, &answer));
         ck_assert_uint_eq(answer.op, LQ_OP_ACQUIRE);

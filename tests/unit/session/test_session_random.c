@@ -222,7 +222,7 @@ static void act(struct run *run)
     } else if (draw < 80) {
         pass_time(run);
     } else if (draw < 90) {
-        check(run, lq_watch_go(run->watch));
+        check(run, lq_watch_run_until_idle(run->watch));
     } else {
         check(run, lq_watch_iterate(run->watch));
     }

@@ -67,7 +67,7 @@ END_TEST
 START_TEST(overdue_while_it_is_not_open)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
     check_aborted("");
     ck_assert_uint_eq(lq_script.n_cancelled, 0);
@@ -112,7 +112,7 @@ START_TEST(overdue_while_the_client_cancels)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k");
     lq_rig_send_text(a, "C 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
     check_aborted("");
@@ -145,7 +145,7 @@ START_TEST(all_are_lost)
     for (size_t i = 0; i < 5; i++) {
         lq_script_give(i, LQ_ANSWER_LOST, 0);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     check_aborted("");
     ck_assert_uint_eq(lq_script.n_submitted, 5);
     ck_assert_uint_eq(lq_script.n_cancelled, 0);
@@ -165,7 +165,7 @@ START_TEST(lost_after_eof)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
     lq_rig_send_eof(a);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_CANCELLED, 0);
     lq_script_answer(1, LQ_ANSWER_LOST, 0);
@@ -177,7 +177,7 @@ START_TEST(lost_after_a_bad_frame)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
     lq_rig_send(a, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_LOST, 0);
     check_aborted(""); /* no ERROR, which would imply that all earlier requests were resolved */
@@ -257,7 +257,7 @@ START_TEST(responses_before_the_abort_stay_in_order)
     lq_script_give(2, LQ_ANSWER_OVERDUE, 0);
     lq_script_give(3, LQ_ANSWER_RELEASED, 0);
     lq_rig_send_text(a, "P 1");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     check_aborted("P 1; N 2 k; R 1 k");
     lq_script_answer(2, LQ_ANSWER_CANCELLED, 0);
 }
@@ -283,7 +283,7 @@ START_TEST(aborted_session_ignores_all_events)
     lq_script_begin("A 9 5 1 k; R 9 j");
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "P 1");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_script_give(0, LQ_ANSWER_OVERDUE, 0);
     lq_hub_iterate(rig->hub, rig->now_ms);
     ck_assert_ptr_eq(lq_hub_take_touched(rig->hub), a->session);
@@ -297,7 +297,7 @@ START_TEST(aborted_session_ignores_all_events)
     ck_assert_int_eq(lq_session_action(a->session), LQ_SESSION_ACTION_ABORT);
     lq_rig_set_window(a, 1); /* one more byte is written, then the connection closes */
     check_aborted("...");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_script_answer(0, LQ_ANSWER_CANCELLED, 0);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 0);
@@ -337,7 +337,7 @@ static void grant_after_eof(void)
     lq_script_begin("A 9 5 1 k");
     lq_script.submitted[0]->was_queued = true;
     lq_rig_send_eof(a);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_GRANTED, 7);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
@@ -384,7 +384,7 @@ START_TEST(connection_breaks_during_the_release_of_a_crossed_grant)
 {
     grant_after_eof();
     lq_rig_break(a);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     check_released(2, 7);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
 }

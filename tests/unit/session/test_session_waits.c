@@ -12,7 +12,7 @@
 START_TEST(a_wait_ends_in_time)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 255 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k");
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), rig->now_ms + 1001);
     lq_rig_advance(rig, 1000);
@@ -24,7 +24,7 @@ START_TEST(a_wait_ends_in_time)
     lq_rig_advance(rig, 1);
     LQ_RECEIVES(a, "T 3 k");
     lq_rig_send_text(a, "K 255 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "K 1 k");
     lq_rig_advance(rig, 252999);
     LQ_RECEIVES(a, "");
@@ -38,10 +38,10 @@ END_TEST
 START_TEST(a_wait_counts_from_its_request)
 {
     lq_rig_send_text(a, "A 0 255 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 7777);
     lq_rig_send_text(b, "A 3 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 3000);
     LQ_RECEIVES(b, "");
     lq_rig_advance(rig, 1);
@@ -53,7 +53,7 @@ END_TEST
 START_TEST(late_iteration_times_out_all_expired_waits)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 30 5 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k");
     rig->now_ms += 10000;
     lq_rig_iterate(rig);
@@ -71,7 +71,7 @@ START_TEST(many_waits_time_out_in_batches)
     for (unsigned i = 0; i < n; i++) {
         lq_rig_send_text(a, "A 1 5 %u k", i + 2);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k");
     rig->now_ms += 1001;
     do {
@@ -90,18 +90,18 @@ END_TEST
 START_TEST(an_expired_key_is_taken_over)
 {
     lq_rig_send_text(a, "A 0 1 1 k; A 0 1 1 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 1 j");
     rig->now_ms += 1000;
     lq_rig_send_text(b, "A 0 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "T 2 k");
     rig->now_ms += 1;
     lq_rig_send_text(b, "A 0 5 2 k; A 9 5 3 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "A 3 2 k; A 4 3 j");
     lq_rig_send_text(a, "R 1 k; K 9 2 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "N 1 k; N 2 j");
 }
 END_TEST
@@ -111,12 +111,12 @@ END_TEST
 START_TEST(expiry_grants_to_waiters_in_order)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "A 9 1 2 k");
     lq_rig_send_text(c, "A 9 1 3 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "A 9 1 4 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_RIG_START_MS + 2001);
     lq_rig_advance(rig, 2000);
     LQ_RECEIVES(b, "");
@@ -136,18 +136,18 @@ END_TEST
 START_TEST(a_lease_counts_from_its_grant)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 3 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 4000);
     lq_rig_send_text(b, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 2 k");
     lq_rig_advance(rig, 3000);
     lq_rig_send_text(b, "A 0 1 3 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "R 1 k; T 3 k");
     lq_rig_advance(rig, 1);
     lq_rig_send_text(b, "A 0 1 3 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "A 3 3 k");
 }
 END_TEST
@@ -157,10 +157,10 @@ START_TEST(a_renewal_holds_waiters_off)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_send_text(b, "A 3 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 1500);
     lq_rig_send_text(a, "K 2 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; K 1 k");
     lq_rig_advance(rig, 1501);
     LQ_RECEIVES(b, "T 2 k");
@@ -175,14 +175,14 @@ START_TEST(many_locks_expire_in_batches)
         lq_rig_send_text(a, "A 0 1 %u key-%u", i, i);
         lq_rig_send_text(b, "A 9 9 %u key-%u", i, i);
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_ACQUIRE), n);
     rig->now_ms += 1001;
     lq_rig_iterate(rig);
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), LQ_ITERATION_EXPIRES);
     ck_assert_uint_le(lq_hub_deadline(rig->hub), rig->now_ms);
     lq_rig_send_text(c, "A 0 5 1 key-%u; A 0 5 1 key-0", n - 1);
-    lq_rig_go(rig); /* client c must not get a lock ahead of b's remaining waiters */
+    lq_rig_run_until_idle(rig); /* client c must not get a lock ahead of b's remaining waiters */
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_TIMEOUT), 2);
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), n - LQ_ITERATION_EXPIRES);
 }
@@ -194,7 +194,7 @@ END_TEST
 START_TEST(a_grant_wins_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 2 1 k; A 2 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 2001);
     LQ_RECEIVES(a, "A 1 1 k; A 2 2 k");
 }
@@ -206,7 +206,7 @@ START_TEST(a_release_wins_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 9 1 k");
     lq_rig_send_text(b, "A 2 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     rig->now_ms += 2001;
     lq_rig_send_text(a, "R 1 k");
     lq_rig_iterate(rig);
@@ -220,10 +220,10 @@ START_TEST(an_ending_wins_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 9 1 k");
     lq_rig_send_text(b, "A 2 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     rig->now_ms += 2001;
     lq_rig_send(b, "?", 1);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "E 1");
 }
 END_TEST
@@ -234,7 +234,7 @@ START_TEST(expiry_goes_ahead_of_requests)
 {
     lq_rig_send_text(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");
     lq_rig_send_text(b, "A 9 5 2 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 1 j; A 3 1 i");
     rig->now_ms += 2001;
     /* The lease on key "i" has expired, but the lock is still in the table, so its release
@@ -254,7 +254,7 @@ START_TEST(the_sweep_removes_what_has_expired)
 {
     lq_rig_advance(rig, 1000);
     lq_rig_send_text(a, "A 0 1 1 k; A 0 9 2 j");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 2 j");
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_RIG_START_MS + LQ_SWEEP_MS_DEFAULT);
     lq_rig_advance(rig, 3999);
@@ -262,7 +262,7 @@ START_TEST(the_sweep_removes_what_has_expired)
     lq_rig_advance(rig, 1);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "N 1 k");
     /* Key "j" expires 1 ms after a sweep, so it stays in the table until the next sweep. */
     lq_rig_advance(rig, 9999);
@@ -276,10 +276,10 @@ END_TEST
 START_TEST(release_succeeds_until_the_sweep)
 {
     lq_rig_send_text(a, "A 0 1 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 4000);
     lq_rig_send_text(a, "R 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; R 1 k");
 }
 END_TEST

@@ -176,7 +176,7 @@ static void read_in(struct conn *conn, int index)
     arrive(conn);
     while (conn->in_len > 0 && lq_core_is_open(conn->channel)) {
         size_t cap, n;
-        uint8_t *space = lq_core_space(core, conn->channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, conn->channel, &cap);
         n = chance(2) ? 1 + below(conn->in_len) : conn->in_len;
         n = n < cap ? n : cap;
         memcpy(space, conn->in, n);
@@ -218,7 +218,7 @@ void notice(int index)
         } else if (model.now_ms >= conn->ready_ms) {
             conn->open = true;
             if (model.is_secure) {
-                lq_core_securing(core, conn->channel, model.now_ms);
+                lq_core_tls_started(core, conn->channel, model.now_ms);
             }
             lq_core_connected(core, conn->channel, model.now_ms);
         }

@@ -3,7 +3,7 @@
 #ifndef CLIENT_NETWORK_H
 #define CLIENT_NETWORK_H
 
-#include "client_rules.h"
+#include "client_invariants.h"
 
 extern struct lq_core *core;
 

@@ -7,7 +7,7 @@ uint64_t last_owner;
 void use_addresses(size_t n)
 {
     if (core != NULL) {
-        lq_core_shut(core, 0);
+        lq_core_shutdown(core, 0);
         lq_core_drop_all(core, 0);
         lq_core_free(core);
     }
@@ -22,7 +22,7 @@ void setup(void)
 
 void teardown(void)
 {
-    lq_core_shut(core, 0);
+    lq_core_shutdown(core, 0);
     lq_core_drop_all(core, 0);
     lq_core_free(core);
     core = NULL;
@@ -149,7 +149,7 @@ void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len,
 {
     for (size_t i = 0; i < len && lq_core_is_open(channel); i++) { /* one byte at a time */
         size_t cap;
-        uint8_t *space = lq_core_space(core, channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, channel, &cap);
         ck_assert_uint_gt(cap, 0);
         *space = bytes[i];
         lq_core_received(core, channel, 1, now_ms);
@@ -261,7 +261,7 @@ void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms)
 void expect_late(uint64_t now_ms)
 {
     expect(LOQUET_INDETERMINATE, now_ms);
-    ck_assert_int_eq(outcome.why, LQ_WHY_LATE);
+    ck_assert_int_eq(outcome.why, LQ_WHY_LATE_GRANT);
     ck_assert_uint_eq(outcome.ends_ms, 0);
     expect_cleanup_release(NULL, now_ms);
 }

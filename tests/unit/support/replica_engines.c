@@ -241,7 +241,7 @@ static void work(struct lq_engines_node *node)
     node->commit_seen = lq_engine_commit(node->engine);
 }
 
-void lq_engines_settle(struct lq_engines *engines)
+void lq_engines_run_until_idle(struct lq_engines *engines)
 {
     unsigned rounds = 0;
     do {
@@ -263,7 +263,7 @@ void lq_engines_advance(struct lq_engines *engines, uint64_t ms)
                 lq_engine_tick(engine);
             }
         }
-        lq_engines_settle(engines);
+        lq_engines_run_until_idle(engines);
     }
 }
 
@@ -295,7 +295,7 @@ uint32_t lq_engines_elect(struct lq_engines *engines)
 void lq_engines_elect_node(struct lq_engines *engines, uint32_t id)
 {
     ck_assert(lq_engine_skip_timeout(engines->nodes[id].engine));
-    lq_engines_settle(engines);
+    lq_engines_run_until_idle(engines);
     ck_assert_uint_eq(lq_engines_elect(engines), id);
 }
 

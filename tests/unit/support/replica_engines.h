@@ -63,7 +63,7 @@ void lq_engines_stop(struct lq_engines *engines, uint32_t id);
 
 /* Delivers messages, persists and applies entries until nothing is left to do at the current time.
  */
-void lq_engines_settle(struct lq_engines *engines);
+void lq_engines_run_until_idle(struct lq_engines *engines);
 void lq_engines_advance(struct lq_engines *engines, uint64_t ms);
 
 /* Advances time until all running nodes follow one leader, and returns its id. */

@@ -32,7 +32,7 @@ struct input {
 static const uint8_t secret[16] = "hashed like this";
 
 /* Each node's clock has a different offset. */
-uint64_t lq_nodes_own_ms(const struct lq_nodes *nodes, uint32_t id)
+uint64_t lq_nodes_local_ms(const struct lq_nodes *nodes, uint32_t id)
 {
     return nodes->now_ms + UINT64_C(100000) * id;
 }
@@ -201,7 +201,7 @@ static void handshake(struct lq_nodes *nodes, struct lq_nodes_node *node, const 
     enum lq_link_verdict verdict = lq_replica_link_up(node->replica, &input->hello);
     struct lq_nodes_node *other = &nodes->nodes[input->from];
     if (verdict != LQ_LINK_OK) {
-        LQ_FAST_ASSERT(verdict == LQ_LINK_OLD_DISK && other->may_stop);
+        LQ_FAST_ASSERT(verdict == LQ_LINK_ROLLED_BACK && other->may_stop);
         put_input(other,
                   (struct input){.kind = INPUT_REFUSED, .from = node->id, .verdict = verdict},
                   NULL);
@@ -222,7 +222,7 @@ static void act_on(struct lq_nodes *nodes, struct lq_nodes_node *node, const str
         break;
     case INPUT_MESSAGE:
         LQ_FAST_ASSERT(lq_replica_receive(node->replica, input->from, input->bytes, input->len,
-                                          lq_nodes_own_ms(nodes, node->id)));
+                                          lq_nodes_local_ms(nodes, node->id)));
         break;
     }
 }
@@ -362,7 +362,7 @@ void lq_nodes_start(struct lq_nodes *nodes, uint32_t id)
     if (lq_members_find(&options.bootstrap, id) == NULL) {
         options.bootstrap.n = 0; /* not an initial member, so it waits to be added to the cluster */
     }
-    node->replica = lq_replica_new(&options, recovery, lq_nodes_own_ms(nodes, id));
+    node->replica = lq_replica_new(&options, recovery, lq_nodes_local_ms(nodes, id));
     lq_recovery_free(recovery);
     node->hub = lq_hub_new(&rig.hub, lq_replica_backend(node->replica));
     take_effects(nodes, node);
@@ -371,7 +371,7 @@ void lq_nodes_start(struct lq_nodes *nodes, uint32_t id)
 static void run_iteration(struct lq_nodes *nodes, struct lq_nodes_node *node)
 {
     struct lq_session *session;
-    lq_replica_wake(node->replica, lq_nodes_own_ms(nodes, node->id));
+    lq_replica_wake(node->replica, lq_nodes_local_ms(nodes, node->id));
     lq_replica_set_wall_clock(node->replica, nodes->wall_us);
     if (!node->holds_disk) {
         lq_nodes_run_disk(nodes, node);
@@ -379,7 +379,7 @@ static void run_iteration(struct lq_nodes *nodes, struct lq_nodes_node *node)
     act_on_all(nodes, node);
     (void)read_clients(nodes, node->id);
     lq_replica_iterate(node->replica);
-    lq_hub_iterate(node->hub, lq_nodes_own_ms(nodes, node->id));
+    lq_hub_iterate(node->hub, lq_nodes_local_ms(nodes, node->id));
     while ((session = lq_hub_take_touched(node->hub)) != NULL) {
         serve(lq_session_link(session));
     }
@@ -391,7 +391,7 @@ static bool is_due(const struct lq_nodes *nodes, const struct lq_nodes_node *nod
 {
     return node->replica != NULL && !node->is_paused &&
            (has_input(nodes, node) || has_client_input(nodes, node->id) ||
-            lq_hub_deadline(node->hub) <= lq_nodes_own_ms(nodes, node->id));
+            lq_hub_deadline(node->hub) <= lq_nodes_local_ms(nodes, node->id));
 }
 
 /* Runs iterations until nothing is left to do at the current time. */
@@ -480,7 +480,7 @@ void lq_nodes_lead(struct lq_nodes *nodes, uint32_t id)
     lq_nodes_advance(nodes, 100);
 }
 
-void lq_nodes_cut(struct lq_nodes *nodes, uint32_t id, bool is_cut)
+void lq_nodes_partition(struct lq_nodes *nodes, uint32_t id, bool is_cut)
 {
     for (uint32_t other = 1; other <= LQ_NODES_MAX; other++) {
         nodes->is_cut[id][other] = nodes->is_cut[other][id] = is_cut;

@@ -1,15 +1,15 @@
 /* A test fixture of complete in-memory nodes. Each has a replica, client sessions managed by an
  * lq_hub, and an I/O layer that executes the replica's I/O requests (effects) immediately unless a
- * test stalls it. Clients use the text notation of session_text.h. The nodes' clocks differ by
+ * test stalls it. Clients use the text notation of session_frame_notation.h. The nodes' clocks differ by
  * fixed offsets. The fixture itself only checks that links are accepted and that nodes do not stop
  * unexpectedly. */
 #ifndef LQ_REPLICA_RIG_H
 #define LQ_REPLICA_RIG_H
 
-#include "lq_hub.h"
 #include "lq_list.h"
 #include "lq_replica.h"
-#include "session_text.h"
+#include "lq_session_hub.h"
+#include "session_frame_notation.h"
 
 #define LQ_NODES_MAX      5
 #define LQ_NODES_CLIENTS  64
@@ -99,13 +99,13 @@ void lq_nodes_lead(struct lq_nodes *nodes, uint32_t id);
 
 /* Partitions node `id` from all others, or heals the partition. Links stay up but drop all
  * messages. */
-void lq_nodes_cut(struct lq_nodes *nodes, uint32_t id, bool is_cut);
+void lq_nodes_partition(struct lq_nodes *nodes, uint32_t id, bool is_cut);
 
 struct lq_rig_client *lq_nodes_connect(struct lq_nodes *nodes, uint32_t id);
 void lq_nodes_break(struct lq_nodes *nodes, struct lq_rig_client *client);
 
 /* Returns the local clock of node `id`. */
-uint64_t lq_nodes_own_ms(const struct lq_nodes *nodes, uint32_t id);
+uint64_t lq_nodes_local_ms(const struct lq_nodes *nodes, uint32_t id);
 
 struct lq_replica_status lq_nodes_status(const struct lq_nodes *nodes, uint32_t id);
 

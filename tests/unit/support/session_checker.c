@@ -3,7 +3,7 @@
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
-#include "session_grants.h"
+#include "session_lock_invariants.h"
 #include "session_requests.h"
 
 #include <stdlib.h>
@@ -348,7 +348,7 @@ static const char *check_quiet(const struct lq_watch *watch)
     return NULL;
 }
 
-const char *lq_watch_go(struct lq_watch *watch)
+const char *lq_watch_run_until_idle(struct lq_watch *watch)
 {
     const char *fault;
     int n_iterations = 0;
@@ -368,10 +368,10 @@ const char *lq_watch_advance(struct lq_watch *watch, uint64_t ms)
     const char *fault = NULL;
     while (fault == NULL && (deadline_ms = lq_hub_deadline(rig->hub)) <= until_ms) {
         rig->now_ms = deadline_ms > rig->now_ms ? deadline_ms : rig->now_ms;
-        fault = lq_watch_go(watch);
+        fault = lq_watch_run_until_idle(watch);
     }
     rig->now_ms = until_ms;
-    return fault == NULL ? lq_watch_go(watch) : fault;
+    return fault == NULL ? lq_watch_run_until_idle(watch) : fault;
 }
 
 /* Checks a closed connection. After a clean close, every request must have a response. After an

@@ -5,7 +5,7 @@
  * - Releases and renewals of one token get their responses in order.
  * - Wait queues are FIFO.
  * - ERROR is the last frame and has a cause.
- * - The lock invariants of session_grants.h hold. */
+ * - The lock invariants of session_lock_invariants.h hold. */
 #ifndef LQ_SESSION_CHECKER_H
 #define LQ_SESSION_CHECKER_H
 
@@ -23,7 +23,7 @@ void lq_watch_free(struct lq_watch *watch);
 const char *lq_watch_iterate(struct lq_watch *watch);
 
 /* Runs event loop iterations until the server is idle, then checks that no response is overdue. */
-const char *lq_watch_go(struct lq_watch *watch);
+const char *lq_watch_run_until_idle(struct lq_watch *watch);
 
 /* Advances time by `ms`, and runs an event loop iteration at each of the server's deadlines. */
 const char *lq_watch_advance(struct lq_watch *watch, uint64_t ms);

@@ -245,7 +245,7 @@ bool lq_rig_is_busy(const struct lq_rig *rig)
     return lq_hub_deadline(rig->hub) <= rig->now_ms;
 }
 
-void lq_rig_go(struct lq_rig *rig)
+void lq_rig_run_until_idle(struct lq_rig *rig)
 {
     int n_iterations = 0;
     do {
@@ -259,10 +259,10 @@ void lq_rig_advance(struct lq_rig *rig, uint64_t ms)
     uint64_t until_ms = rig->now_ms + ms, deadline_ms;
     while ((deadline_ms = lq_hub_deadline(rig->hub)) <= until_ms) {
         rig->now_ms = deadline_ms > rig->now_ms ? deadline_ms : rig->now_ms;
-        lq_rig_go(rig);
+        lq_rig_run_until_idle(rig);
     }
     rig->now_ms = until_ms;
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
 }
 
 /* ---- Inspecting the table. */

@@ -1,12 +1,12 @@
 /* A test fixture that runs a hub and the standalone backend with virtual time and in-memory
  * connections. A client's input is delivered when its session wants input, and its responses drain
- * as a simulated send window allows. The fixture checks nothing itself: see session_text.h for
+ * as a simulated send window allows. The fixture checks nothing itself: see session_frame_notation.h for
  * scripted tests and session_checker.h for randomized ones. */
 #ifndef LQ_SESSION_RIG_H
 #define LQ_SESSION_RIG_H
 
-#include "lq_hub.h"
 #include "lq_local_backend.h"
+#include "lq_session_hub.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -48,7 +48,7 @@ struct lq_rig_client {
     size_t delivered;             /* bytes of `answers` that the simulated kernel accepted */
     size_t consumed;              /* bytes of `answers` that the test has consumed */
     uint64_t window;              /* bytes that the simulated kernel will still accept */
-    struct lq_rig_bytes text;     /* responses as text; see session_text.h */
+    struct lq_rig_bytes text;     /* responses as text; see session_frame_notation.h */
     uint64_t token_base;          /* tokens in the text format are relative to this */
 };
 
@@ -92,7 +92,7 @@ void lq_rig_iterate(struct lq_rig *rig);
 bool lq_rig_is_busy(const struct lq_rig *rig);
 
 /* Runs event loop iterations, without advancing time, until no work is left. */
-void lq_rig_go(struct lq_rig *rig);
+void lq_rig_run_until_idle(struct lq_rig *rig);
 
 /* Advances time by `ms`, running iterations only at the hub's deadlines, and then finishes all work
  * due at the new time. */

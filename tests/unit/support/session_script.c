@@ -88,18 +88,18 @@ void lq_script_give(size_t at, enum lq_answer_kind kind, uint64_t token)
 void lq_script_answer(size_t at, enum lq_answer_kind kind, uint64_t token)
 {
     lq_script_give(at, kind, token);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
 }
 
 void lq_script_begin(const char *script)
 {
     lq_rig_send_text(a, "%s", script);
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     for (size_t i = 0; i < lq_script.n_submitted; i++) {
         if (lq_script.submitted[i]->op == LQ_OP_ACQUIRE && lq_script.submitted[i]->wait_ms > 0) {
             lq_script_give(i, LQ_ANSWER_OPEN, 0);
         }
     }
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
 }

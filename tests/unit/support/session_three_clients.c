@@ -24,13 +24,13 @@ void lq_trio_teardown(void)
 void lq_trio_hold(void)
 {
     lq_rig_send_text(a, "A 0 200 1 k");
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k");
 }
 
 void lq_trio_check_idle(uint64_t n)
 {
-    lq_rig_go(rig);
+    lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), n);
     ck_assert_uint_eq(lq_hub_input_work(rig->hub), 0);

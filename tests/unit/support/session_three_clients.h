@@ -2,7 +2,7 @@
 #ifndef LQ_SESSION_THREE_CLIENTS_H
 #define LQ_SESSION_THREE_CLIENTS_H
 
-#include "session_text.h"
+#include "session_frame_notation.h"
 
 extern struct lq_rig *rig;
 extern struct lq_rig_client *a, *b, *c;

@@ -84,7 +84,7 @@ static void numbers(const char **at, char letter, struct lq_command *command)
     if (strchr("RKLXG", letter) != NULL) {
         command->token = lq_words_number(at);
     }
-    if (command->type == LQ_COMMAND_LOOK) {
+    if (command->type == LQ_COMMAND_WHO) {
         command->index = (uint16_t)lq_words_number(at);
     }
 }
@@ -189,7 +189,7 @@ const char *lq_table_rig_after(struct lq_table_rig *rig, uint64_t ms, const char
     return lq_table_rig_do(rig, script);
 }
 
-const char *lq_table_rig_due(struct lq_table_rig *rig, enum lq_which which)
+const char *lq_table_rig_due(struct lq_table_rig *rig, enum lq_lease_filter which)
 {
     struct lq_command expire;
     rig->text[0] = '\0';

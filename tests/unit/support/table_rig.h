@@ -59,6 +59,6 @@ const char *lq_table_rig_after(struct lq_table_rig *rig, uint64_t ms, const char
 
 /* Returns "token key" for the earliest expired lease among those selected, or "" if none has
  * expired. */
-const char *lq_table_rig_due(struct lq_table_rig *rig, enum lq_which which);
+const char *lq_table_rig_due(struct lq_table_rig *rig, enum lq_lease_filter which);
 
 #endif

@@ -100,16 +100,17 @@ END_TEST
 START_TEST(lengths_are_rounded_up)
 {
     for (uint32_t ms = LQ_LEASE_MIN_MS; ms <= LQ_LEASE_MAX_MS; ms += 1 + ms / 3000) {
-        uint16_t length = lq_deadline_length(ms);
+        uint16_t length = lq_deadline_length_class(ms);
         uint32_t is_ms = lq_deadline_ms(length);
         LQ_FAST_ASSERT(length < LQ_DEADLINE_CLASSES && is_ms >= ms && 64 * (is_ms - ms) < ms);
-        LQ_FAST_ASSERT(lq_deadline_length(is_ms) == length);
+        LQ_FAST_ASSERT(lq_deadline_length_class(is_ms) == length);
     }
     for (uint32_t seconds = 1; seconds <= LQ_SECONDS_MAX; seconds++) {
-        ck_assert_uint_eq(lq_deadline_length(1000 * seconds), seconds);
+        ck_assert_uint_eq(lq_deadline_length_class(1000 * seconds), seconds);
         ck_assert_uint_eq(lq_deadline_ms((uint16_t)seconds), 1000 * seconds);
     }
-    ck_assert_uint_eq(lq_deadline_ms(lq_deadline_length(LQ_LEASE_MAX_MS)), LQ_DEADLINE_MAX_MS);
+    ck_assert_uint_eq(lq_deadline_ms(lq_deadline_length_class(LQ_LEASE_MAX_MS)),
+                      LQ_DEADLINE_MAX_MS);
 }
 END_TEST
 
@@ -122,10 +123,10 @@ static void begin_some(struct checked_queue *checked, size_t at, struct lq_rand 
         begin_exact(checked, at, ms - (uint32_t)lq_rand_below(rand, 1000));
         break;
     case 1:
-        begin(checked, at, lq_deadline_length(ms + (uint32_t)lq_rand_below(rand, 1000)));
+        begin(checked, at, lq_deadline_length_class(ms + (uint32_t)lq_rand_below(rand, 1000)));
         break;
     default:
-        begin(checked, at, lq_deadline_length(ms));
+        begin(checked, at, lq_deadline_length_class(ms));
     }
 }
 
@@ -190,7 +191,7 @@ START_TEST(expired_deadlines_are_visited_round_robin)
     checked_init(&checked, 7);
     for (size_t i = 0; i < 7; i++) {
         checked.now_ms++;
-        begin(&checked, i, lq_deadline_length(lengths_ms[i]));
+        begin(&checked, i, lq_deadline_length_class(lengths_ms[i]));
     }
     ck_assert_uint_eq(
         lq_deadlines_each_expired(&checked.deadlines, 100 + 1001, 9, record_expired, &next), 0);

@@ -149,7 +149,7 @@ static void apply_own(struct bench *bench, struct lq_command command)
 static void expire_or_admit(struct bench *bench)
 {
     struct lq_command command;
-    if (lq_table_due(bench->tables[0], LQ_WHICH_ALL, bench->stamp.time_ms, &command)) {
+    if (lq_table_due(bench->tables[0], LQ_LEASES_ALL, bench->stamp.time_ms, &command)) {
         apply_own(bench, command);
     }
     if (lq_table_admit(bench->tables[0], &command)) {

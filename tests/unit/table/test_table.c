@@ -147,7 +147,7 @@ START_TEST(renew_counts_from_now)
     DO("A 1 0 5 7 k", "1/1 granted 1");
     AFTER(4000, "K 2 2 1 k", "2/1 renewed"); /* expiry moves from 6001 to 7001 */
     AFTER(2000, "X 1 k", "stale");
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_ALL), 7001);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_ALL), 7001);
     AFTER(1, "X 1 k", "expired");
 }
 END_TEST
@@ -155,7 +155,7 @@ END_TEST
 START_TEST(renew_may_shorten)
 {
     DO("A 1 0 255 7 k; K 1 1 1 k", "1/1 granted 1; 1/2 renewed");
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_ALL), 2001);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_ALL), 2001);
 }
 END_TEST
 
@@ -175,7 +175,7 @@ START_TEST(renew_postpones_the_grant_to_waiters)
     DO("A 1 0 1 7 k; A 1 9 1 8 k", "1/1 granted 1; 1/2 queued");
     AFTER(1000, "K 1 9 1 k", "1/3 renewed");
     AFTER(1000, "X 1 k", "stale");
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_CONTENDED), 11001);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), 11001);
 }
 END_TEST
 
@@ -229,34 +229,34 @@ START_TEST(expire_hands_over_in_order)
 {
     DO("A 1 0 1 1 k; A 1 9 2 2 k; A 1 9 3 3 k", "1/1 granted 1; 1/2 queued; 1/3 queued");
     AFTER(1001, "X 1 k", "expired; 1/2 granted 2");
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_CONTENDED), 1000 + 1001 + 2001);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), 1000 + 1001 + 2001);
     AFTER(2001, "X 2 k", "expired; 1/3 granted 3");
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_CONTENDED), LQ_NEVER);
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_ALL), 1000 + 1001 + 2001 + 3001);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), LQ_NEVER);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_ALL), 1000 + 1001 + 2001 + 3001);
 }
 END_TEST
 
-/* Expired leases are reported earliest first and never early. LQ_WHICH_ALL includes contended
+/* Expired leases are reported earliest first and never early. LQ_LEASES_ALL includes contended
  * locks. */
 START_TEST(expired_locks_are_reported_on_time)
 {
     DO("A 1 0 3 1 a; A 1 0 2 2 b; A 1 0 1 3 c; A 1 9 1 4 b",
        "1/1 granted 1; 1/2 granted 2; 1/3 granted 3; 1/4 queued");
     rig.stamp.time_ms = 2000;
-    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_WHICH_ALL), "");
+    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_ALL), "");
     rig.stamp.time_ms = 2001;
-    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_WHICH_ALL), "3 c");
+    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_ALL), "3 c");
     rig.stamp.time_ms = 9000;
-    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_WHICH_CONTENDED), "2 b");
+    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_CONTENDED), "2 b");
     DO("X 3 c", "expired");
-    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_WHICH_ALL), "2 b");
+    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_ALL), "2 b");
     DO("C 1 4", "1/4 cancelled");
-    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_WHICH_CONTENDED), "");
-    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_WHICH_ALL), "2 b");
+    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_CONTENDED), "");
+    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_ALL), "2 b");
     DO("X 2 b", "expired");
-    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_WHICH_ALL), "1 a");
+    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_ALL), "1 a");
     DO("X 1 a", "expired");
-    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_WHICH_ALL), "");
+    ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_ALL), "");
 }
 END_TEST
 

@@ -123,7 +123,7 @@ START_TEST(random_leases)
     all = (struct expiries){.table = rig.table, .time_ms = rig.stamp.time_ms};
     ck_assert_uint_eq(lq_table_due_all(rig.table, all.time_ms, SIZE_MAX, check_expiry, &all),
                       all.n);
-    while (lq_table_due(rig.table, LQ_WHICH_ALL, rig.stamp.time_ms, &expire)) {
+    while (lq_table_due(rig.table, LQ_LEASES_ALL, rig.stamp.time_ms, &expire)) {
         lq_table_apply(rig.table, &expire, &rig.stamp, &rig.outcomes);
         n++;
     }

@@ -19,7 +19,7 @@ static uint64_t seed;
 struct seen {
     char key[8];
     struct lq_holder holder;
-    struct lq_listing_place place;
+    struct lq_listing_sort_key place;
 };
 static struct seen present[KEYS];
 
@@ -73,8 +73,8 @@ static void change(struct lq_rand *rand)
 
 static int compare(const void *a, const void *b)
 {
-    struct lq_listing_place left = ((const struct seen *)a)->place,
-                            right = ((const struct seen *)b)->place;
+    struct lq_listing_sort_key left = ((const struct seen *)a)->place,
+                               right = ((const struct seen *)b)->place;
     if (left.n_waiters != right.n_waiters) {
         return left.n_waiters > right.n_waiters ? -1 : 1;
     }
@@ -87,7 +87,7 @@ static size_t expect(const struct seen *then, const struct lq_query *query, stru
     size_t n = 0;
     for (size_t i = 0; i < KEYS; i++) {
         struct seen row = then[i];
-        row.place.n_waiters = query->kind == LQ_LIST_QUEUES ? row.holder.n_waiters : 0;
+        row.place.n_waiters = query->kind == LQ_LIST_BY_QUEUE_LENGTH ? row.holder.n_waiters : 0;
         if (row.holder.n_holders > 0 && (query->kind == LQ_LIST_ALL || row.holder.n_waiters > 0) &&
             memcmp(row.key, query->prefix, query->prefix_len) == 0 &&
             (after.place.token == 0 || compare(&after, &row) < 0)) {
@@ -127,7 +127,7 @@ static struct lq_query draw_query(struct lq_rand *rand, uint64_t number)
     memcpy(query.prefix, like->key, query.prefix_len);
     if (lq_rand_below(rand, 3) == 0) {
         query.after.token = like->place.token;
-        query.after.n_waiters = query.kind == LQ_LIST_QUEUES ? like->holder.n_waiters : 0;
+        query.after.n_waiters = query.kind == LQ_LIST_BY_QUEUE_LENGTH ? like->holder.n_waiters : 0;
     }
     return query;
 }

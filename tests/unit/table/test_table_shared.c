@@ -119,12 +119,12 @@ START_TEST(each_holder_has_its_own_lease)
     struct lq_command expire;
     DO("S 1 0 9000 9 1 k; S 1 0 2500 9 2 k; S 1 0 4000 9 3 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 granted 3");
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_ALL), holder(1).end_ms);
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_CONTENDED), LQ_NEVER);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_ALL), holder(1).end_ms);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), LQ_NEVER);
     DO("A 1 9 5 4 k", "1/4 queued");
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_CONTENDED), holder(1).end_ms);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), holder(1).end_ms);
     DO("L 1 8000 2 k", "1/5 renewed");
-    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_CONTENDED), holder(2).end_ms);
+    ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), holder(2).end_ms);
     AFTER(8001, "L 1 8000 2 k", "1/6 not held"); /* expired, although no EXPIRE was applied yet */
     ck_assert(lq_table_key_due(rig.table, (const uint8_t *)"k", 1, rig.stamp.time_ms, &expire));
     lq_table_apply(rig.table, &expire, &rig.stamp, &rig.outcomes);

@@ -15,7 +15,7 @@ from . import _wire as wire
 from ._clock import now
 from ._errors import Denied, Invalid, Unavailable, Unknown
 from ._holder import printable, quoted
-from ._instances import INSTANCE_CONFLICT, conflict
+from ._instance_conflict import INSTANCE_CONFLICT, conflict
 from ._request import Failure, RetryPolicy, Request
 from ._server_selection import Address, Server
 from ._tls import refusal

@@ -15,7 +15,7 @@ from ._clock import now
 from ._idempotent import IdempotentRequest
 from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
 from ._holder import Holder, Status, quoted, parse_status
-from ._instances import INSTANCE_CONFLICT, check_instances
+from ._instance_conflict import INSTANCE_CONFLICT, check_instances
 from ._lease import Lease, fits_basic_frame
 from ._pool import Pool
 from ._request import RetryPolicy, Request

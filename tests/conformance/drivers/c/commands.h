@@ -2,7 +2,7 @@
 #ifndef LQ_COMMANDS_H
 #define LQ_COMMANDS_H
 
-#include "line.h"
+#include "line_protocol.h"
 #include "loquet.h"
 
 #include <stdatomic.h>

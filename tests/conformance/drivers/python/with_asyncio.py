@@ -6,7 +6,7 @@ import os
 import sys
 import time
 
-import lines
+import line_protocol
 import loquet
 
 clients, locks, calls, bodies = {}, {}, {}, {}
@@ -19,11 +19,11 @@ async def work(name, lock, done):
             await done.wait()
     except loquet.Lost as error:
         if not done.is_set():
-            lines.write("*", "lost", lock=name, text=error)
+            line_protocol.write("*", "lost", lock=name, text=error)
 
 
 async def take(client, word, fields):
-    method, arguments = lines.acquire_call(client, word, fields)
+    method, arguments = line_protocol.acquire_call(client, word, fields)
     lock = locks[fields["lock"]] = await method(**arguments)
     if lock is None:
         return "none", {"text": "None"}
@@ -50,13 +50,13 @@ async def do(word, fields):
     if word in ("acquire", "try", "adopt"):
         return await take(client, word, fields)
     if word == "check":
-        return "ok", lines.check_fields(lock)
+        return "ok", line_protocol.check_fields(lock)
     if word == "who":
-        return "ok", lines.status_fields(await client.status(fields["key"]))
+        return "ok", line_protocol.status_fields(await client.status(fields["key"]))
     if word == "pairs":
         return "ok", {"pairs": await pairs(client, fields)}
     if word == "open":
-        clients[fields["client"]] = loquet.AsyncClient(**lines.settings(fields))
+        clients[fields["client"]] = loquet.AsyncClient(**line_protocol.settings(fields))
     elif word == "close":
         await client.aclose()
     elif word == "renew":
@@ -76,18 +76,18 @@ def report(number, task):
     del calls[number]
     try:
         result, values = task.result()
-        lines.write(number, result, **values)
+        line_protocol.write(number, result, **values)
     except asyncio.CancelledError:
-        lines.write(number, "cancelled", text="CancelledError")
+        line_protocol.write(number, "cancelled", text="CancelledError")
     except loquet.LoquetError as error:
-        lines.write_error(number, error)
+        line_protocol.write_error(number, error)
 
 
 async def main():
     reader = asyncio.StreamReader()
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     async for line in reader:
-        number, word, fields = lines.parse(line)
+        number, word, fields = line_protocol.parse(line)
         calls[number] = asyncio.create_task(do(word, fields))
         calls[number].add_done_callback(functools.partial(report, number))
     os._exit(0)

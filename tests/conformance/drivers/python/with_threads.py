@@ -6,7 +6,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import lines
+import line_protocol
 import loquet
 
 clients, locks = {}, {}
@@ -28,20 +28,20 @@ def pairs(client, fields):
 def do(word, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
     if word in ("acquire", "try", "adopt"):
-        method, arguments = lines.acquire_call(client, word, fields)
+        method, arguments = line_protocol.acquire_call(client, word, fields)
         if arguments["renew"]:
-            arguments["on_lost"] = lambda error: lines.write("*", "lost", lock=fields["lock"], text=error)
+            arguments["on_lost"] = lambda error: line_protocol.write("*", "lost", lock=fields["lock"], text=error)
         lock = locks[fields["lock"]] = method(**arguments)
         return ("ok", {"token": lock.token}) if lock else ("none", {"text": "None"})
     if word == "cancel":
         return "unsupported", {"text": "only a signal interrupts a blocking call"}
     return "ok", {
-        "open": lambda: clients.update({fields["client"]: loquet.Client(**lines.settings(fields))}),
+        "open": lambda: clients.update({fields["client"]: loquet.Client(**line_protocol.settings(fields))}),
         "close": lambda: client.close(),
         "release": lambda: lock.release(),
         "renew": lambda: lock.renew(int(fields["lease"]) / 1000),
-        "check": lambda: lines.check_fields(lock),
-        "who": lambda: lines.status_fields(client.status(fields["key"])),
+        "check": lambda: line_protocol.check_fields(lock),
+        "who": lambda: line_protocol.status_fields(client.status(fields["key"])),
         "pairs": lambda: {"pairs": pairs(client, fields)},
     }[word]() or {}
 
@@ -49,11 +49,11 @@ def do(word, fields):
 def run(number, word, fields):
     try:
         result, values = do(word, fields)
-        lines.write(number, result, **values)
+        line_protocol.write(number, result, **values)
     except loquet.LoquetError as error:
-        lines.write_error(number, error)
+        line_protocol.write_error(number, error)
 
 
 for line in sys.stdin.buffer:
-    threading.Thread(target=run, args=lines.parse(line), daemon=True).start()
+    threading.Thread(target=run, args=line_protocol.parse(line), daemon=True).start()
 os._exit(0)

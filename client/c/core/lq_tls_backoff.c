@@ -1,0 +1,92 @@
+#include "lq_tls_backoff.h"
+
+#include "lq_check.h"
+#include "lq_core_impl.h"
+
+void lq_tls_policy_reset(struct lq_core *core)
+{
+    for (size_t i = 0; i < LQ_ADDRESSES_MAX; i++) {
+        core->addresses[i] = (struct lq_tls_policy_address){.endpoint = i};
+    }
+}
+
+void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
+{
+    LQ_CHECK(address < core->dial.n && endpoint < LQ_ADDRESSES_MAX);
+    core->addresses[address].endpoint = endpoint;
+}
+
+/* ---- Backoff after a TLS rejection. */
+
+bool lq_tls_policy_is_refusal(enum lq_why why)
+{
+    return why == LQ_WHY_UNTRUSTED || why == LQ_WHY_TLS_ALERT || why == LQ_WHY_NO_TLS ||
+           why == LQ_WHY_NEEDS_TLS;
+}
+
+void lq_tls_policy_record(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
+{
+    struct lq_tls_policy_address *address;
+
+    if (fault->address == SIZE_MAX) {
+        return;
+    }
+    address = &core->addresses[fault->address];
+    *address = (struct lq_tls_policy_address){.endpoint = address->endpoint};
+    if (lq_tls_policy_is_refusal(fault->why)) {
+        address->refusal = *fault;
+        address->backoff_until_ms = now_ms + LQ_TLS_BACKOFF_MS * 3 / 4 +
+                                    lq_dial_random(&core->dial) % (LQ_TLS_BACKOFF_MS / 2);
+    }
+}
+
+bool lq_tls_policy_all_refuse(const struct lq_core *core)
+{
+    uint64_t all = 0, refusing = 0;
+
+    _Static_assert(LQ_ADDRESSES_MAX <= 64, "a bit for each endpoint");
+    for (size_t i = 0; i < core->dial.n; i++) {
+        uint64_t bit = UINT64_C(1) << core->addresses[i].endpoint;
+        all |= bit;
+        refusing |= core->addresses[i].refusal.why != LQ_WHY_NOTHING ? bit : 0;
+    }
+    return refusing == all;
+}
+
+/* ---- Delaying reconnects to spread out TLS handshakes. */
+
+void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
+                              uint64_t now_ms)
+{
+    bool was_used = channel->phase == LQ_CHANNEL_OPEN && !channel->is_suspended;
+
+    if (lq_channel_is_secure(channel) && was_used && core->n_queued_waits == 0) {
+        core->waits_from_ms = now_ms + lq_dial_random(&core->dial) % LQ_JITTER_MS;
+    }
+}
+
+void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_dial *dial = &core->dial;
+    const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
+
+    if (dial->n == 1 || !lq_dial_all_failed(dial, dial->failures - dial->n)) {
+        /* Do not lengthen the backoff, because another attempt may succeed: a sole address may be a
+         * load balancer for several servers, and otherwise some address has not failed yet. */
+        return;
+    }
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->is_suspended && lq_channel_is_secure(channel)) {
+            dial->not_before_ms = now_ms + half_ms + lq_dial_random(dial) % half_ms;
+            return;
+        }
+    }
+}
+
+void lq_tls_policy_limit_jitter(struct lq_core *core, const struct lq_operation *request)
+{
+    if (request->deadline_ms < core->waits_from_ms + LQ_DIAL_MS) {
+        core->waits_from_ms = 0;
+    }
+}

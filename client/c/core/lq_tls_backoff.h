@@ -1,0 +1,53 @@
+/* Limits how often the client starts TLS handshakes. A handshake costs the server about a
+ * millisecond of CPU time, and a rejection usually persists. It does no I/O.
+ *
+ * Rejections: if either side rejects the other, the address is backed off for about a second.
+ * During that time, an attempt to dial it fails with the same error without connecting.
+ *
+ * Jitter: after a connection is lost, redialing for waiting acquires is delayed at random, so that
+ * all clients' renewals reach the servers first. */
+#ifndef LQ_TLS_BACKOFF_H
+#define LQ_TLS_BACKOFF_H
+
+#include "lq_channel.h"
+#include "lq_operation.h"
+
+struct lq_tls_policy_address {
+    size_t endpoint; /* index of the endpoint that the address belongs to */
+    /* why the last connection was rejected; LQ_WHY_NOTHING if it was not */
+    struct lq_fault refusal;
+    uint64_t backoff_until_ms;
+};
+
+/* Forgets all recorded TLS rejections. Until lq_core_set_endpoint is called, address i is assumed
+ * to belong to endpoint i. */
+void lq_tls_policy_reset(struct lq_core *core);
+
+/* ---- Backoff after a TLS rejection. */
+
+/* Returns whether the error is a TLS rejection, which persists until the configuration changes. */
+bool lq_tls_policy_is_refusal(enum lq_why why);
+
+/* Records the result of dialing `fault->address`. LQ_WHY_NOTHING means success. */
+void lq_tls_policy_record(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms);
+
+/* Returns whether every endpoint has an address whose last connection was rejected. */
+bool lq_tls_policy_all_refuse(const struct lq_core *core);
+
+/* ---- Delaying reconnects to spread out TLS handshakes. */
+
+/* Delays redialing for waiting acquires after a channel is lost or suspended, because many other
+ * clients are probably reconnecting too. */
+void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
+                              uint64_t now_ms);
+
+/* Lengthens the reconnect backoff during a leader election. This applies if all addresses have
+ * failed but the client still has a TLS connection to a server that is not ready. That server will
+ * report when the election is over, and more handshakes would only delay the election. */
+void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms);
+
+/* Cancels the random reconnect delay if it would leave a newly queued acquire too little time to
+ * connect. */
+void lq_tls_policy_limit_jitter(struct lq_core *core, const struct lq_operation *request);
+
+#endif

@@ -1,0 +1,44 @@
+/* Identifies the admin ports that belong to the configured endpoints. Each endpoint receives a ping
+ * with the same random nonce, over a connection that stays open. An admin port that reports having
+ * seen the nonce belongs to one of those servers. See docs/locks-api.md. */
+#ifndef LQ_ADMIN_PORT_MATCH_H
+#define LQ_ADMIN_PORT_MATCH_H
+
+#include "lq_cli_tls.h"
+#include "lq_endpoints.h"
+#include "lq_interrupt.h"
+
+#include <stdint.h>
+
+#define LQ_SERVER_NONCE_BYTES 10 /* size of a ping, and of its identical response */
+
+struct lq_server_nonce {
+    uint64_t nonce;
+    size_t n_confirmed, n_pending;
+    const char *reason; /* reason for the most recent connection failure; a static string */
+    const struct lq_handshake *denial; /* a rejected TLS handshake, or NULL */
+    /* The remaining fields are private to this module. */
+    uint8_t ping[LQ_SERVER_NONCE_BYTES];
+    size_t n;
+    struct lq_server_nonce_link {
+        int fd;   /* -1 after a failure */
+        SSL *ssl; /* NULL without TLS */
+        struct lq_handshake handshake;
+        short events; /* the poll events to wait for */
+        bool is_sent;
+        size_t n_echoed;
+    } links[LQ_ADDRESSES_MAX];
+};
+
+/* Starts connecting to every address of `endpoints`, which must already be resolved. */
+void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoints *endpoints);
+
+/* Waits until one more server has echoed the nonce. Returns false if no connection is pending,
+ * `until_ms` is reached, or `interrupt` (may be NULL) aborts the wait. */
+bool lq_server_nonce_next(struct lq_server_nonce *probe, uint64_t until_ms,
+                          const struct lq_interrupt *interrupt);
+
+/* Closes the connections, after which the servers no longer report the nonce. */
+void lq_server_nonce_done(struct lq_server_nonce *probe);
+
+#endif

@@ -1,0 +1,198 @@
+#include "lq_init_preflight.h"
+
+#include "lq_locks_json.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define START_OVER "stop all nodes and empty their data directories"
+
+__attribute__((format(printf, 3, 4))) static bool
+set_verdict(struct lq_init_plan *plan, enum lq_init_verdict verdict, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(plan->why, sizeof plan->why, format, arguments);
+    va_end(arguments);
+    plan->verdict = verdict;
+    return false;
+}
+
+static const json_t *creation_of(const struct lq_health_node *node)
+{
+    return json_object_get(node->json, "creation");
+}
+
+static uint64_t number_of(const json_t *object, const char *name)
+{
+    json_int_t number = json_integer_value(json_object_get(object, name));
+    return number < 0 ? 0 : (uint64_t)number;
+}
+
+/* Returns true if an earlier init reached this node but was interrupted before the
+ * cluster formed. */
+static bool is_initialized(const struct lq_health_node *node)
+{
+    return lq_locks_json_field_is(creation_of(node), "state", "forming") &&
+           json_is_true(json_object_get(creation_of(node), "initialized"));
+}
+
+/* ---- No node may already belong to a cluster. */
+
+static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *plan)
+{
+    const struct lq_reply_status *status = &node->status;
+    const char *existing =
+        json_string_value(json_object_get(creation_of(node), "existing_cluster"));
+    if (status->is_standalone) {
+        return set_verdict(
+            plan, LQ_INIT_REFUSE,
+            "%s is a standalone server: configure node_id, peer, data_dir and initial_cluster",
+            node->admin);
+    }
+    if (strcmp(status->role, "waiting") != 0) {
+        return set_verdict(
+            plan, LQ_INIT_REFUSE,
+            "node %" PRIu32
+            " at %s already belongs to cluster %s. Replace a node that lost its disk with loquet "
+            "member replace; after losing quorum, see loquetd --recover",
+            status->node, node->admin, status->cluster_id);
+    }
+    if (existing != NULL) {
+        return set_verdict(plan, LQ_INIT_REFUSE,
+                           "a running node of cluster %s is contacting node %" PRIu32
+                           ", so that cluster still "
+                           "has state. Recover it with loquetd --recover, or stop all its nodes",
+                           existing, status->node);
+    }
+    if (!is_initialized(node) &&
+        !lq_locks_json_field_is(creation_of(node), "state", "awaits_init")) {
+        return set_verdict(
+            plan, LQ_INIT_REFUSE,
+            "node %" PRIu32 " at %s was started with bootstrap or cluster_id, and is bound "
+            "to cluster %s. Remove that option, empty its data directory and start it again",
+            status->node, node->admin, status->cluster_id);
+    }
+    return true;
+}
+
+static bool check_same_members(const struct lq_health_node *first,
+                               const struct lq_health_node *node, struct lq_init_plan *plan)
+{
+    return json_equal(json_object_get(creation_of(first), "members_hash"),
+                      json_object_get(creation_of(node), "members_hash")) ||
+           set_verdict(plan, LQ_INIT_REFUSE,
+                       "initial_cluster or cluster_name differs between node %" PRIu32
+                       " at %s and node "
+                       "%" PRIu32 " at %s",
+                       first->status.node, first->admin, node->status.node, node->admin);
+}
+
+/* ---- All initial members must respond. */
+
+static bool find_member(const struct lq_health_node *nodes, size_t n,
+                        const struct lq_reply_member *member, struct lq_init_plan *plan)
+{
+    const struct lq_health_node *silent = NULL;
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && nodes[i].status.node == member->node) {
+            plan->members[plan->n_members++] = i;
+            return true;
+        }
+        silent = silent == NULL && nodes[i].json == NULL ? &nodes[i] : silent;
+    }
+    if (silent != NULL) {
+        return set_verdict(plan, LQ_INIT_WAIT, "node %" PRIu32 " has not responded (%s: %s)",
+                           member->node, silent->admin, silent->reason);
+    }
+    return set_verdict(plan, LQ_INIT_REFUSE,
+                       "node %" PRIu32 " (peer address %s) is also an initial member: pass the "
+                       "admin addresses of all nodes with --admin or LOQUET_ADMIN",
+                       member->node, member->address);
+}
+
+/* Locates every initial member among `nodes`. Servers list them by ascending node ID. */
+static bool find_members(const struct lq_health_node *nodes, size_t n,
+                         const struct lq_health_node *first, struct lq_init_plan *plan)
+{
+    static struct lq_reply_members members;
+    if (!lq_reply_members(first->json, &members) || members.n == 0) {
+        return set_verdict(plan, LQ_INIT_REFUSE, "%s lists no initial members", first->admin);
+    }
+    for (size_t i = 0; i < members.n; i++) {
+        if (!find_member(nodes, n, &members.items[i], plan)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- Choosing the cluster ID and the quarantine. */
+
+static bool check_resumable(const struct lq_health_node *node, struct lq_init_plan *plan)
+{
+    if (plan->cluster_id[0] != '\0' && strcmp(plan->cluster_id, node->status.cluster_id) != 0) {
+        return set_verdict(plan, LQ_INIT_REFUSE,
+                           "the nodes were initialized for different clusters: " START_OVER);
+    }
+    if (number_of(creation_of(node), "quarantine_ms") < plan->quarantine_ms) {
+        return set_verdict(plan, LQ_INIT_REFUSE,
+                           "node %" PRIu32 " was initialized with a shorter quarantine. To change "
+                           "it, " START_OVER,
+                           node->status.node);
+    }
+    (void)snprintf(plan->cluster_id, sizeof plan->cluster_id, "%s", node->status.cluster_id);
+    return true;
+}
+
+static void finish_plan(const struct lq_health_node *nodes, struct lq_init_plan *plan)
+{
+    for (size_t i = 0; i < plan->n_members; i++) {
+        uint64_t wanted_ms = number_of(creation_of(&nodes[plan->members[i]]), "quarantine_ms");
+        plan->quarantine_ms = wanted_ms > plan->quarantine_ms ? wanted_ms : plan->quarantine_ms;
+    }
+    for (size_t i = 0; i < plan->n_members && plan->verdict != LQ_INIT_REFUSE; i++) {
+        const struct lq_health_node *node = &nodes[plan->members[i]];
+        if (is_initialized(node)) {
+            (void)check_resumable(node, plan);
+        } else if (number_of(creation_of(node), "listen_left_ms") > 0) {
+            (void)set_verdict(plan, LQ_INIT_WAIT,
+                              "node %" PRIu32 " is still listening for an existing cluster",
+                              node->status.node);
+        }
+    }
+}
+
+void lq_init_plan(const struct lq_health_node *nodes, size_t n, uint64_t quarantine_ms,
+                  struct lq_init_plan *ret_plan)
+{
+    const struct lq_health_node *first = NULL;
+    *ret_plan = (struct lq_init_plan){.verdict = LQ_INIT_GO, .quarantine_ms = quarantine_ms};
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && !check_empty(&nodes[i], ret_plan)) {
+            return;
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        first = first == NULL && nodes[i].json != NULL ? &nodes[i] : first;
+        if (nodes[i].json != NULL && !check_same_members(first, &nodes[i], ret_plan)) {
+            return;
+        }
+    }
+    if (first == NULL) {
+        (void)set_verdict(ret_plan, LQ_INIT_WAIT,
+                          "no node responded (%s: %s). Check --admin or LOQUET_ADMIN",
+                          nodes[0].admin, nodes[0].reason);
+    } else if (find_members(nodes, n, first, ret_plan)) {
+        finish_plan(nodes, ret_plan);
+    }
+}
+
+bool lq_init_is_running(const struct lq_health_node *node, const char *cluster_id)
+{
+    const json_t *quarantine = json_object_get(node->json, "quarantine");
+    return node->json != NULL && strcmp(node->status.instance_id, cluster_id) == 0 &&
+           (node->status.is_ready || json_is_true(json_object_get(quarantine, "active")));
+}

@@ -1,0 +1,253 @@
+/* The steps of one iteration, and why they are in this order:
+ *
+ * 1. Cancel the waits of ended sessions, so that no lock is granted to a disconnected client.
+ * 2. Run the backend's due work. Expiry comes before requests, so that no request sees an expired
+ *    holder.
+ * 3. Submit the last requests of ended sessions, then cancel their waits again. These requests and
+ *    the disconnect may have arrived before a release that happened to be read first.
+ * 4. Submit the other requests in arrival order, and advance the ending sessions.
+ * 5. Time out expired waits. This comes late, so that a grant at the same instant wins.
+ * 6. Run background work.
+ *
+ * Every step is bounded. If work is left over, lq_hub_deadline requests another iteration
+ * immediately. */
+#include "lq_session_hub.h"
+
+#include "lq_check.h"
+#include "lq_limits.h"
+#include "lq_mem.h"
+#include "lq_request.h"
+#include "lq_session_hub_impl.h"
+
+/* Number of free objects that each pool caches. This is enough for the requests of a busy event
+ * loop iteration, and for one response on each of a few hundred connections. */
+#define KEEP_REQUESTS 8192
+#define KEEP_CHUNKS   512
+#define KEEP_CARRIES  512
+
+/* The maximum key length for each size class of requests. The lengths double, so at most half of a
+ * long key's space is wasted. */
+static const size_t request_key_len[REQUEST_SIZES] = {64, 128, 256, 512, LQ_KEY_MAX};
+
+struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend)
+{
+    struct lq_hub *hub = lq_calloc(1, sizeof *hub);
+    LQ_CHECK(options->requests_max >= 1);
+    hub->options = *options;
+    hub->backend = backend;
+    hub->is_ready = backend->is_ready;
+    hub->level = backend->level;
+    hub->instance = backend->instance;
+    lq_list_init(&hub->sessions);
+    lq_list_init(&hub->touched);
+    lq_list_init(&hub->progress);
+    lq_list_init(&hub->unsubmitted);
+    lq_list_init(&hub->orphans);
+    lq_list_init(&hub->stalled);
+    lq_map_init(&hub->by_owner, lq_request_owner_hash, hub);
+    lq_deadlines_init(&hub->waits);
+    lq_heap_init(&hub->stalls);
+    for (int i = 0; i < REQUEST_SIZES; i++) {
+        lq_pool_init(&hub->requests[i], offsetof(struct lq_request, key) + request_key_len[i],
+                     KEEP_REQUESTS >> i);
+    }
+    lq_outbuf_pool_init(&hub->chunks, KEEP_CHUNKS);
+    lq_pool_init(&hub->carries, LQ_FRAME_MAX, KEEP_CARRIES);
+    return hub;
+}
+
+static void free_requests(struct lq_hub *hub, struct lq_list *requests)
+{
+    struct lq_list *member;
+    while ((member = lq_list_take(requests)) != NULL) {
+        lq_request_free(hub, LQ_CONTAINER(member, struct lq_request, in_session));
+    }
+}
+
+/* Frees the queued cancels, which are only in the `unsubmitted` list. All other requests are freed
+ * through their session's lists. */
+static void free_unsubmitted_cancels(struct lq_hub *hub)
+{
+    struct lq_list *member;
+    while ((member = lq_list_take(&hub->unsubmitted)) != NULL) {
+        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_unsubmitted);
+        if (lq_list_is_empty(&request->in_session)) {
+            lq_request_free(hub, request);
+        }
+    }
+}
+
+static void free_sessions(struct lq_hub *hub)
+{
+    while (!lq_list_is_empty(&hub->sessions)) {
+        struct lq_session *session = LQ_CONTAINER(hub->sessions.next, struct lq_session, in_hub);
+        free_requests(hub, &session->requests);
+        free_requests(hub, &session->cancelling);
+        lq_session_free(session);
+    }
+}
+
+void lq_hub_free(struct lq_hub *hub)
+{
+    if (hub == NULL) {
+        return;
+    }
+    free_unsubmitted_cancels(hub);
+    free_requests(hub, &hub->orphans);
+    free_sessions(hub);
+    lq_map_done(&hub->by_owner);
+    lq_deadlines_done(&hub->waits);
+    lq_heap_done(&hub->stalls);
+    for (int i = 0; i < REQUEST_SIZES; i++) {
+        lq_pool_done(&hub->requests[i]);
+    }
+    lq_pool_done(&hub->chunks);
+    lq_pool_done(&hub->carries);
+    lq_free(hub);
+}
+
+/* Cancels up to `budget` waiting requests of ended sessions and returns the remaining budget. Only
+ * requests count against the budget. If sessions counted too, thousands of sessions ending together
+ * would leave nothing for the cancels. */
+static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
+{
+    for (struct lq_list *at = hub->progress.next; at != &hub->progress && budget > 0;
+         at = at->next) {
+        struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_progress);
+        if (lq_session_is_drained(session)) {
+            budget = lq_requests_cancel_all(session, budget);
+        }
+    }
+    return budget;
+}
+
+static void progress_sessions(struct lq_hub *hub, uint64_t budget)
+{
+    struct lq_list *member;
+    while (budget > 0 && hub->n_unsubmitted < LQ_ITERATION_CLOSE_WORK &&
+           (member = lq_list_take(&hub->progress)) != NULL) {
+        budget = lq_session_progress(LQ_CONTAINER(member, struct lq_session, in_progress), budget);
+    }
+}
+
+/* Rechecks every session when the total of unsent responses crosses its limit in either direction,
+ * because some sessions must then pause or may resume. */
+static void check_unread_total(struct lq_hub *hub)
+{
+    bool is_over = hub->unread_total >= hub->options.unread_total_max;
+    if (is_over == hub->is_over_total) {
+        return;
+    }
+    hub->is_over_total = is_over;
+    for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
+        struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
+        lq_session_update_stall_timer(session);
+        if (session->out.unread > 0) {
+            lq_session_touch(session); /* so that the I/O layer stops or resumes reading */
+        }
+    }
+}
+
+static void start_stall_timers(struct lq_hub *hub)
+{
+    struct lq_list *member;
+    while ((member = lq_list_take(&hub->stalled)) != NULL) {
+        lq_heap_insert(&hub->stalls, &LQ_CONTAINER(member, struct lq_session, in_stalled)->by_stall,
+                       hub->now_ms + hub->options.unread_timeout_ms);
+    }
+}
+
+static void abort_stalled(struct lq_hub *hub)
+{
+    for (int i = 0; i < LQ_ITERATION_CLOSE_WORK && lq_heap_first_ms(&hub->stalls) <= hub->now_ms;
+         i++) {
+        lq_session_abort(LQ_CONTAINER(lq_heap_first(&hub->stalls), struct lq_session, by_stall));
+    }
+}
+
+void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
+{
+    uint64_t budget;
+    LQ_CHECK(now_ms >= hub->now_ms);
+    hub->now_ms = hub->backend->now_ms = now_ms;
+    hub->input_work = 0;
+    budget = cancel_ended_waits(hub, LQ_ITERATION_CLOSE_WORK);
+    hub->backend->ops->begin(hub->backend, now_ms);
+    lq_hub_notify_status(hub);
+    lq_requests_take_answers(hub);
+    if (!lq_list_is_empty(&hub->progress)) {
+        lq_requests_submit_ended(hub);
+        budget = cancel_ended_waits(hub, budget);
+    }
+    lq_requests_submit(hub);
+    progress_sessions(hub, budget);
+    lq_requests_time_out(hub);
+    hub->backend->ops->end(hub->backend);
+    lq_requests_take_answers(hub);
+    check_unread_total(hub);
+    start_stall_timers(hub);
+    abort_stalled(hub);
+}
+
+struct lq_session *lq_hub_take_touched(struct lq_hub *hub)
+{
+    struct lq_list *member = lq_list_take(&hub->touched);
+    return member == NULL ? NULL : LQ_CONTAINER(member, struct lq_session, in_touched);
+}
+
+uint64_t lq_hub_input_work(const struct lq_hub *hub)
+{
+    return hub->input_work;
+}
+
+uint64_t lq_hub_deadline(const struct lq_hub *hub)
+{
+    uint64_t deadline = hub->backend->ops->deadline(hub->backend);
+    if (hub->n_unsubmitted > 0 || !lq_list_is_empty(&hub->progress) ||
+        !lq_list_is_empty(&hub->stalled) || !lq_list_is_empty(&hub->touched)) {
+        return 0;
+    }
+    deadline = lq_earlier(deadline, lq_deadlines_first_ms(&hub->waits));
+    return lq_earlier(deadline, lq_heap_first_ms(&hub->stalls));
+}
+
+void lq_hub_stop(struct lq_hub *hub)
+{
+    lq_hub_announce_shutdown(hub);
+    for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
+        lq_session_end(LQ_CONTAINER(at, struct lq_session, in_hub), LQ_WIRE_SHUTTING_DOWN);
+    }
+}
+
+bool lq_hub_has_stopped(const struct lq_hub *hub)
+{
+    return hub->n_responsive == 0;
+}
+
+bool lq_hub_is_empty(const struct lq_hub *hub)
+{
+    return lq_list_is_empty(&hub->sessions) && lq_list_is_empty(&hub->orphans) &&
+           hub->n_unsubmitted == 0;
+}
+
+uint64_t lq_hub_n_sessions(const struct lq_hub *hub)
+{
+    return hub->n_sessions;
+}
+
+bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce)
+{
+    const struct lq_list *at = hub->sessions.prev;
+    for (int i = 0; i < LQ_ITERATION_SEARCHED && at != &hub->sessions; i++, at = at->prev) {
+        const struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
+        if (session->state == LQ_SESSION_OPEN && session->last_nonce == nonce) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct lq_hub_counters lq_hub_counters(const struct lq_hub *hub)
+{
+    return hub->counters;
+}

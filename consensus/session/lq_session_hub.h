@@ -1,0 +1,100 @@
+/* The hub manages all client sessions of a server and passes their requests to the backend (the
+ * local lock table, or the Raft replica). Connection events are queued as they arrive and processed
+ * once per event loop iteration: first scheduled work such as lease expiry, then the requests in
+ * arrival order, then closing sessions and timeouts. */
+#ifndef LQ_SESSION_HUB_H
+#define LQ_SESSION_HUB_H
+
+#include "lq_acl.h"
+#include "lq_backend.h"
+#include "lq_histogram.h"
+#include "lq_session.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct lq_hub_options {
+    uint64_t requests_max; /* pending requests per connection; at least 1 */
+    uint64_t unread_max;   /* unsent response bytes at which reading from a client pauses */
+    /* Limit on the unsent response bytes of all connections together. At this limit, the server
+     * stops reading from every connection that has unsent responses. */
+    uint64_t unread_total_max;
+    uint64_t unread_timeout_ms; /* a connection is aborted once reading has been paused this long */
+    uint8_t secret[16];         /* hash key for the `by_owner` map */
+    /* The server's display name, or NULL. At most LQ_KEY_MAX bytes; owned by the caller. */
+    const char *name;
+    /* Optional callback for a session that is closed because of a malformed frame. `caller` may be
+     * NULL; `error` is the code of the ERROR frame. */
+    void (*on_bad_frame)(void *context, const struct lq_caller *caller, uint8_t error);
+    void *context;
+    /* Optional callback for a request that the ACL denies. `link` is the pointer that was passed to
+     * lq_session_new. */
+    void (*on_denied)(void *link, const struct lq_need *need);
+};
+
+/* Statistics since the hub was created. */
+struct lq_hub_counters {
+    uint64_t requests;   /* frames decoded, of any kind */
+    uint64_t granted;    /* grant responses */
+    uint64_t timeouts;   /* TIMEOUT responses */
+    uint64_t busy;       /* BUSY responses, plus FAILED responses to an acquire */
+    uint64_t errors;     /* ERROR frames caused by a malformed frame */
+    uint64_t taken_back; /* grants released because they could not be delivered */
+    uint64_t overdue;    /* requests whose outcome was still unknown at the timeout */
+    uint64_t lost; /* requests whose outcome will never be known, unless counted in `overdue` */
+    struct lq_histogram until_granted, until_not_granted; /* acquire latency, by outcome */
+};
+
+/* Creates a hub. The caller keeps ownership of `backend`, which must outlive the hub. */
+struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend);
+
+/* Frees the hub with all its sessions and requests, without sending responses or releasing locks.
+ * Accepts NULL. */
+void lq_hub_free(struct lq_hub *hub);
+
+/* Replaces the ACL, which the caller continues to own. NULL allows everything. Waiting acquires
+ * that the new ACL denies are canceled over the next event loop iterations. */
+void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl);
+
+/* Runs the hub's part of an event loop iteration at `now_ms`, which must never decrease. The caller
+ * must then call lq_hub_take_touched until it returns NULL. */
+void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms);
+
+/* Returns the next session that has output to write or whose lq_session_action may have changed, or
+ * NULL if none is left. */
+struct lq_session *lq_hub_take_touched(struct lq_hub *hub);
+
+/* Returns the amount of input, measured in frames, received since the last lq_hub_iterate. When
+ * this approaches LQ_ITERATION_WORK, the I/O layer stops reading and calls lq_hub_iterate. */
+uint64_t lq_hub_input_work(const struct lq_hub *hub);
+
+/* Returns the time in ms at which lq_hub_iterate must be called even if no event arrives. 0 means
+ * immediately, and LQ_NEVER means that nothing is scheduled. */
+uint64_t lq_hub_deadline(const struct lq_hub *hub);
+
+/* Notifies clients that the server is about to stop, so that they switch to another server.
+ * Requests are still served. */
+void lq_hub_announce_shutdown(struct lq_hub *hub);
+
+/* Starts the shutdown: sessions accept no more input, and the next iterations cancel waiting
+ * acquires. Each session ends with LQ_WIRE_SHUTTING_DOWN once all its requests have a response. If
+ * some never get one, the I/O layer must close the connection. Idempotent. */
+void lq_hub_stop(struct lq_hub *hub);
+
+/* Returns true once every session has queued its last response. */
+bool lq_hub_has_stopped(const struct lq_hub *hub);
+
+/* Returns true once all sessions are closed and all undelivered grants have been released. */
+bool lq_hub_is_empty(const struct lq_hub *hub);
+
+/* Returns the number of sessions whose connection is still open. */
+uint64_t lq_hub_n_sessions(const struct lq_hub *hub);
+
+/* Returns true if the latest PING on some open session carried `nonce`. Only the newest
+ * LQ_ITERATION_SEARCHED sessions are searched. */
+bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce);
+
+struct lq_hub_counters lq_hub_counters(const struct lq_hub *hub);
+
+#endif

@@ -1,0 +1,240 @@
+/* Internals of the hub, which manages all client sessions of a server. Private to
+ * consensus/session. */
+#ifndef LQ_SESSION_HUB_IMPL_H
+#define LQ_SESSION_HUB_IMPL_H
+
+#include "lq_caller_name.h"
+#include "lq_limits.h"
+#include "lq_session_hub.h"
+
+/* Size of the buffer in which leftover input is joined with new input. */
+#define LQ_SCRATCH_BYTES (2 * (LQ_READ_BYTES + LQ_FRAME_MAX))
+
+/* Number of size classes for requests. The class depends on the key length, so that supporting long
+ * keys does not make every request large. */
+#define REQUEST_SIZES 5
+
+enum lq_session_state {
+    LQ_SESSION_OPEN,
+    LQ_SESSION_ENDING,   /* accepts no more input; pending requests are completing */
+    LQ_SESSION_FINISHED, /* all responses are in `out` */
+    LQ_SESSION_ABORTED,  /* sends no more responses; the I/O layer must close the connection */
+    LQ_SESSION_GONE,     /* connection closed; freed once undelivered grants are released */
+};
+
+struct lq_session {
+    struct lq_hub *hub;
+    void *link;
+    uint64_t id;
+    enum lq_session_state state;
+    uint8_t error;         /* in LQ_SESSION_ENDING: code of the final ERROR frame, or 0 for none */
+    bool has_probed;       /* the client sent a PING that opts in to INFO frames */
+    bool supports_level_3; /* the client also opted in to INSTANCE frames */
+    /* The client understands FAILED frames. It has shown this with an opt-in PING or with a request
+     * of feature level 2. */
+    bool supports_failed;
+    /* Decoding is paused. The next frame stays in the input buffer (`carry`) until the session is
+     * below its request limit, or until earlier requests complete. */
+    bool is_held_back;
+    struct lq_list in_hub;
+    struct lq_list in_touched;
+    /* Links the session into `hub->progress` while it has deferred work, or its state is ENDING or
+     * GONE. */
+    struct lq_list in_progress;
+    struct lq_list requests;   /* pending requests, in arrival order */
+    struct lq_list cancelling; /* pending requests that are being canceled or are not cancelable */
+    uint64_t n_pending;        /* length of `requests` plus `cancelling`; excludes CANCEL frames */
+    uint64_t n_changes;        /* how many of `n_pending` are releases and renewals */
+    /* upper bound on the pending requests that have yet to be checked against a reloaded ACL */
+    uint64_t n_unchecked;
+    uint64_t n_unsubmitted;       /* requests not yet submitted to the backend */
+    struct lq_list in_stalled;    /* in hub->stalled if the client just stopped reading */
+    struct lq_heap_node by_stall; /* deadline by which a stalled client must read its responses */
+    uint8_t *carry; /* undecoded input: a partial frame, or frames that are held back */
+    size_t carry_len;
+    struct lq_caller *caller; /* the client's name, or NULL if unknown */
+    const char *names;        /* names in the client's certificate, or NULL without one */
+    struct lq_outbuf out;
+    uint64_t last_nonce; /* nonce of the latest PING; 0 before the first */
+};
+
+struct lq_hub {
+    struct lq_hub_options options;
+    struct lq_backend *backend;
+    const struct lq_acl *acl; /* NULL allows everything */
+    uint64_t now_ms;          /* time of the latest iteration */
+    uint64_t last_session_id;
+    uint64_t n_sessions;
+    uint64_t n_responsive; /* sessions that can still send responses */
+    bool is_ready;         /* readiness last reported to clients */
+    uint8_t level;         /* feature level last reported to clients */
+    bool is_shutting_down; /* set by lq_hub_announce_shutdown */
+    uint64_t instance;     /* instance ID last reported to clients */
+    uint64_t unread_total;
+    /* In the latest event loop iteration, the responses that clients have not read yet
+     * (`unread_total`) had reached their size limit. */
+    bool is_over_total;
+    struct lq_hub_counters counters;
+    struct lq_list sessions; /* all sessions, including those whose connection is closed */
+    struct lq_list touched;
+    struct lq_list progress;
+    struct lq_list unsubmitted; /* requests for the next event loop iteration, in arrival order */
+    /* Release requests that belong to no session: forced releases, and releases of locks whose
+     * grant could not be delivered. */
+    struct lq_list orphans;
+    uint64_t n_unsubmitted;
+    /* amount of input since the last event loop iteration, measured in frames */
+    uint64_t input_work;
+    struct lq_map by_owner;
+    struct lq_deadlines waits;
+    /* newly stalled sessions, whose abort timeout is not running yet */
+    struct lq_list stalled;
+    struct lq_heap stalls;
+    struct lq_pool requests[REQUEST_SIZES];
+    struct lq_pool chunks;
+    struct lq_pool carries; /* input buffers of LQ_FRAME_MAX bytes each */
+    uint8_t scratch[LQ_SCRATCH_BYTES];
+};
+
+/* ---- lq_request.c: creating and freeing requests. */
+
+/* Returns true if `op` requires feature level 2 or higher. A client that sends such a request
+ * understands FAILED frames. */
+static inline bool lq_op_needs_level_2(uint8_t op)
+{
+    return op == LQ_OP_SHARE || op == LQ_OP_WHO || lq_op_renews_in_ms(op);
+}
+
+/* Validates a frame of level 2 or higher against the active feature level and the protocol's
+ * ranges. Returns the reason to reject it, or LQ_REASON_NONE. */
+enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t level);
+
+/* Creates a request from `frame`, not yet attached to a session. `caller` may be NULL. */
+struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *frame,
+                                  struct lq_caller *caller);
+
+void lq_request_free(struct lq_hub *hub, struct lq_request *request);
+
+/* ---- lq_request_lifecycle.c: from a decoded frame to its response. */
+
+/* Hash function of `hub->by_owner`, which finds a waiting acquire by the owner id that its client
+ * chose. */
+uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
+
+/* Creates a request from a decoded frame and queues it for the next event loop iteration. */
+void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame);
+
+/* Queues a release that belongs to no session. */
+void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
+
+/* Like lq_requests_submit, but only for the sessions whose client has disconnected or sent EOF. */
+void lq_requests_submit_ended(struct lq_hub *hub);
+
+/* Submits all queued requests to the backend in order, collecting answers after each one. */
+void lq_requests_submit(struct lq_hub *hub);
+
+/* Processes all answers that the backend has ready. */
+void lq_requests_take_answers(struct lq_hub *hub);
+
+/* Cancels a waiting acquire. May free `request`. */
+void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request);
+
+/* Cancels one batch of acquires whose wait has expired. */
+void lq_requests_time_out(struct lq_hub *hub);
+
+/* Cancels the waiting acquires of an ending session, visiting at most `budget` requests. Returns
+ * the remaining budget. */
+uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
+
+/* Releases the lock of a grant frame that was never sent. The release has no response. */
+void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant);
+
+/* ---- lq_force_release.c */
+
+/* Records the backend's final answer as the outcome of a forced release. */
+void lq_force_release_complete(struct lq_force_release *force, enum lq_answer_kind kind);
+
+/* ---- lq_session.c */
+
+/* Returns true if the session can still send responses. It cannot once it has queued its last
+ * frame, was aborted, or lost its connection. */
+static inline bool lq_session_can_respond(const struct lq_session *session)
+{
+    return session->state == LQ_SESSION_OPEN || session->state == LQ_SESSION_ENDING;
+}
+
+/* Returns true if the client ended the session, as opposed to a malformed frame or the server. */
+static inline bool lq_session_ended_by_client(const struct lq_session *session)
+{
+    return session->state == LQ_SESSION_GONE ||
+           (session->state != LQ_SESSION_OPEN && session->error == 0);
+}
+
+/* Returns true if the client ended the session and all its requests have been submitted. */
+static inline bool lq_session_is_drained(const struct lq_session *session)
+{
+    return lq_session_ended_by_client(session) && session->n_unsubmitted == 0;
+}
+
+/* Queues a response. Does nothing if the session can no longer respond. */
+void lq_session_put(struct lq_session *session, const struct lq_frame *answer);
+
+/* Responds to the acquire in `frame` with BUSY. */
+void lq_session_put_busy(struct lq_session *session, const struct lq_frame *frame);
+
+/* Updates the session after one of its requests has received its final answer. */
+void lq_session_request_done(struct lq_session *session);
+
+/* Does up to `budget` units of the session's deferred work, such as canceling its waits when it
+ * ends. Returns the remaining budget. May free the session. */
+uint64_t lq_session_progress(struct lq_session *session, uint64_t budget);
+
+/* Tells the I/O layer to close the connection without further responses. Call at most once, while
+ * the connection exists. */
+void lq_session_abort(struct lq_session *session);
+
+/* Schedules a call to lq_session_progress in this event loop iteration or the next. */
+void lq_session_schedule_progress(struct lq_session *session);
+
+/* Flags the session for the I/O layer's attention, so that lq_hub_take_touched returns it. */
+void lq_session_touch(struct lq_session *session);
+
+/* Starts or stops the timeout for a client that is not reading its responses. */
+void lq_session_update_stall_timer(struct lq_session *session);
+
+/* Frees the session, in any state. */
+void lq_session_free(struct lq_session *session);
+
+/* ---- lq_session_acl.c: checking requests against the ACL. */
+
+bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);
+
+/* Rejects a frame that the ACL denies, which may end the session. Returns false if the rejection
+ * must wait until earlier releases and renewals have their responses. */
+bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame);
+
+/* Cancels waiting acquires that a new ACL denies. Checks at most `budget` requests and returns the
+ * remaining budget. */
+uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
+
+/* ---- lq_session_notifications.c: status notifications and rejections. */
+
+/* Responds to a PING, or stores the client name from an INFO frame. A PING with an opt-in nonce
+ * (LQ_PROBE_NONCE) also subscribes the client to this server's readiness, which is sent now and on
+ * every change. */
+void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_frame *frame);
+
+/* Reports that `request` was not executed and never will be, using a frame that the client
+ * understands. */
+void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
+                       enum lq_wire_reason reason);
+
+/* Responds to `frame` with FAILED. The client must understand FAILED frames. */
+void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *frame,
+                             enum lq_wire_reason reason);
+
+/* Notifies subscribed clients if the server's readiness, the feature level or the instance ID has
+ * changed. */
+void lq_hub_notify_status(struct lq_hub *hub);
+
+#endif

@@ -1,0 +1,105 @@
+/* A bounded history of recent lock events. Each node builds its own history from the commands that
+ * it applies; the history is not replicated. All times are cluster time. */
+#ifndef LQ_EVENT_HISTORY_H
+#define LQ_EVENT_HISTORY_H
+
+#include "lq_buffer.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum lq_event_kind {
+    LQ_EVENT_GRANTED,
+    LQ_EVENT_GRANTED_AFTER_WAIT, /* granted after waiting */
+    LQ_EVENT_RELEASED,
+    LQ_EVENT_RENEWED,   /* renewed by a client other than the holder */
+    LQ_EVENT_CANCELLED, /* a waiter canceled its acquire */
+    /* A waiter was dropped because its node lost the right to submit commands, for example by
+     * dying. */
+    LQ_EVENT_DROPPED,
+    /* The remaining events report lost locks. They are stored separately, so that the far more
+     * frequent events above do not evict them. */
+    LQ_EVENT_EXPIRED,
+    LQ_EVENT_FORCED,
+    LQ_EVENT_LATE_RENEWAL, /* a renewal was refused because the lock was no longer held */
+};
+
+/* The fixed-size fields of an event. */
+struct lq_event_fields {
+    uint64_t index, time_ms;
+    uint64_t token; /* 0 if the event concerns a waiter */
+    /* When the lock was granted. For LQ_EVENT_GRANTED_AFTER_WAIT and for events about a waiter,
+     * when the acquire was queued. LQ_NEVER if unknown. */
+    uint64_t since_ms;
+    uint64_t end_ms;   /* expiry time of the grant's lease */
+    uint32_t lease_ms; /* 0 if unknown */
+    uint32_t node;     /* 0 if unknown */
+    uint16_t key_len;
+    uint8_t name_len, by_len, reason_len;
+    uint8_t kind; /* enum lq_event_kind */
+};
+
+/* An event with its strings. The strings are not owned, and are ignored if their length is 0. */
+struct lq_event {
+    struct lq_event_fields fields;
+    const uint8_t *key;
+    const uint8_t *name; /* name of the holder or waiter */
+    const uint8_t *by;   /* name of the client that caused the event */
+    const uint8_t *reason;
+};
+
+struct lq_history;
+
+/* Creates a history of about `bytes` bytes, which must be at least LQ_HISTORY_BYTES_MIN. */
+struct lq_history *lq_history_new(size_t bytes);
+
+/* Frees `history`, which may be NULL. */
+void lq_history_free(struct lq_history *history);
+
+/* Copies an event into the history, overwriting the oldest events. Equal keys must have equal
+ * hashes. */
+void lq_history_add(struct lq_history *history, const struct lq_event *event, uint64_t key_hash);
+
+/* How far back the history is complete. It holds every event after `all_ms`, and every event about
+ * a lost lock after `losses_ms`. A time is 0 if nothing has been overwritten yet. */
+struct lq_history_reach {
+    uint64_t all_ms, losses_ms;
+};
+struct lq_history_reach lq_history_reach(const struct lq_history *history);
+
+/* ---- Incremental search for the events of a key. Events may be added between the calls to
+ * lq_history_search_step. */
+
+struct lq_history_search {
+    /* Query parameters, set by the caller. */
+    const uint8_t *key; /* not owned */
+    size_t key_len;
+    uint64_t token; /* 0 matches any token */
+    bool only_losses;
+    size_t limit;
+
+    /* Results of the search. */
+    size_t n;
+    bool has_more;
+    struct lq_buffer found;
+
+    uint64_t next[2]; /* position at which to continue in each ring buffer */
+};
+
+/* Starts the search at the newest event. The caller must free `found` with lq_buffer_done. */
+void lq_history_search_begin(struct lq_history_search *search, const struct lq_history *history,
+                             uint64_t key_hash);
+
+/* Examines up to `budget` events, and returns true once the search is complete. For each token, the
+ * results include only the last successful renewal, and only the first and last
+ * LQ_EVENT_LATE_RENEWAL. */
+bool lq_history_search_step(struct lq_history_search *search, const struct lq_history *history,
+                            uint64_t budget);
+
+/* Iterates over the results, newest first. `*at` must start at 0. The strings point into `found`.
+ */
+bool lq_history_search_next(const struct lq_history_search *search, size_t *at,
+                            struct lq_event *ret_event);
+
+#endif

@@ -1,0 +1,94 @@
+"""Checks that every command block in the documentation has a test, and that untested commands refer to programs and
+options that exist."""
+
+import functools
+import importlib
+import inspect
+import re
+import sys
+import unittest
+
+import lqpages
+from lqpages import ROOT
+from lqshell import LOQUET, LOQUETD, run
+
+# Pages whose commands are extracted and run by another test suite.
+ELSEWHERE = {
+    "docs/backup.md": "tests/cli/test_snapshot.py",
+    "docs/fencing.md": "tests/fencing/test_fencing.py",
+    "docs/go.md": "client/go/doc_examples_test.go",
+    "docs/install.md": "tests/packages/manual.py",
+    "docs/node.md": "client/node/test/package.test.js",
+    "docs/python.md": "client/python/tests/test_doc_examples.py",
+    "docs/security.md": "tests/security/test_manual_examples.py",
+}
+# tests/packages/manual.py runs the commands under headings with this prefix.
+DEBIAN_HEADING = "Debian: "
+# The commands on these pages take hours, and some of them run this test.
+NOT_RUN = ("docs/benchmarks.md", "docs/testing.md")
+OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
+
+
+def covered():
+    sys.path.append(str(ROOT / "tests/containers"))
+    places = set()
+    for path in (*ROOT.glob("tests/site/test_*.py"), *ROOT.glob("tests/containers/test_*.py")):
+        for _, case in inspect.getmembers(importlib.import_module(path.stem), inspect.isclass):
+            places.update(place for member in vars(case).values() for place in getattr(member, "covers", ()))
+    return places
+
+
+def uncovered(blocks):
+    places = covered()
+    own = [block for block in blocks if block.has_commands and block.page not in (*ELSEWHERE, *NOT_RUN)]
+    return [str(block) for block in own if (block.page, block.heading) not in places and not block.heading.startswith(DEBIAN_HEADING)]
+
+
+@functools.cache
+def help_of(*words):
+    return run(*words, "--help")
+
+
+def source_of(word):
+    """Returns the source file of the test program or script that `word` names, or None if it names neither."""
+    if word.endswith("loquet_sim"):
+        return ROOT / "tests/sim/CMakeLists.txt"
+    if built := re.fullmatch(r"build/\w+/(tests/\S+)", word):
+        return ROOT / (built[1] + ".c")
+    return ROOT / word if re.fullmatch(r"(\./)?(tests|deploy|client)/\S+", word) else None
+
+
+class Coverage(unittest.TestCase):
+    def test_every_block_of_commands_has_a_test(self):
+        blocks = [block for page in lqpages.pages() for block in lqpages.blocks(page)]
+        self.assertFalse(uncovered(blocks), "no test runs these: see deploy/site/README.md")
+
+    def test_a_new_block_is_noticed(self):
+        for text in ("    loquet ping", "```sh\nx = 1\n```", "1. Then\n\n       frob it", "    # why\n    A=1 make", "    $ ls\n    a"):
+            self.assertEqual(len(uncovered(lqpages.blocks_of("README.md", f"# New\n\n{text}\n"))), 1, text)
+
+    def test_no_test_covers_a_removed_block(self):
+        self.assertFalse([place for place in covered() if not lqpages.commands_under(*place)])
+
+    def test_the_tests_elsewhere_read_their_pages(self):
+        for page, test in ELSEWHERE.items():
+            self.assertTrue(page.removeprefix("docs/") in (ROOT / test).read_text(), f"{test} does not name {page}")
+
+    def test_commands_within_sentences_have_their_options(self):
+        for page in lqpages.pages():
+            for span in lqpages.spans(page):
+                if match := re.match(r"loquetd |loquet (?!completion)([a-z][a-z-]+)", span):
+                    with self.subTest(page=page, command=span):
+                        known = OPTION.findall(help_of(LOQUET, match[1]) if match[1] else help_of(LOQUETD))
+                        self.assertFalse(set(OPTION.findall(span.partition(" -- ")[0])) - set(known))
+
+    def test_what_is_not_run_names_programs_and_options_that_exist(self):
+        blocks = [block for page in NOT_RUN for block in lqpages.blocks(page) if block.has_commands]
+        for command in (command for block in blocks for command in block.commands):
+            words = re.sub(r'  .*|"[^"]*"', "", command).split()
+            if "cmake" not in words and (source := next(filter(None, map(source_of, words)), None)):
+                with self.subTest(command):
+                    self.assertTrue(source.exists())
+                    text = "".join(path.read_text() for path in source.parent.iterdir() if path.suffix in (".c", ".py", ".sh"))
+                    text += help_of(source) if "import argparse" in source.read_text() else ""
+                    self.assertFalse([name for name in OPTION.findall(" ".join(words)) if not re.search(rf'(--|"){name[2:]}\b', text)])

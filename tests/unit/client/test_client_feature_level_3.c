@@ -1,0 +1,287 @@
+/* Tests the client core with servers at feature level 3: extend-only renewals, instance IDs and
+ * quarantine. */
+#include "lq_error_text.h"
+#include "support/client_rig.h"
+
+static void expect_why(enum loquet_result result, enum lq_why why, uint64_t now_ms)
+{
+    expect(result, now_ms);
+    ck_assert_int_eq(outcome.why, why);
+}
+
+/* ---- Extend-only renewals. */
+
+START_TEST(renewal_is_resent_as_x)
+{
+    struct lq_channel *channel;
+    struct lq_frame frame;
+
+    (void)submit(LQ_GOAL_RENEW, 0);
+    channel = connect_level_3(1, true, 0);
+    ck_assert_int_eq(written(channel, 0).op, 'X');
+    lq_core_lost(core, channel, 10, LQ_WHY_EOF, 0);
+    channel = connect_level_3(1, true, 100);
+    frame = written(channel, 100);
+    ck_assert(frame.op == 'X' && frame.lease_ms == 30000);
+    answer(channel, frame, 'K', 110);
+    expect(LOQUET_RENEWED, 110);
+    ck_assert_uint_eq(outcome.n_stray, 0);
+}
+END_TEST
+
+/* Starts a renewal that shortens the lease. The client first sends EXTEND_ONLY, which the server
+ * answers with "unchanged". `ret_frame` receives the plain renewal that the client sends next. */
+static struct lq_channel *shortening(struct lq_frame *ret_frame)
+{
+    struct lq_channel *channel;
+
+    use_addresses(2);
+    (void)submit(LQ_GOAL_RENEW, 0);
+    channel = connect_level_3(1, true, 0);
+    answer(channel, written(channel, 0), 'X', 10);
+    expect_nothing(10);
+    *ret_frame = written(channel, 10);
+    ck_assert(ret_frame->op == 'K' && ret_frame->lease_s == 30);
+    return channel;
+}
+
+START_TEST(answer_x_is_followed_by_a_shortening)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel = shortening(&frame);
+
+    answer(channel, frame, 'K', 20);
+    expect(LOQUET_RENEWED, 20);
+    ck_assert(outcome.n_stray == 0 && outcome.ends_ms == 10 + 29400);
+}
+END_TEST
+
+START_TEST(shortening_is_not_resent_after_a_loss)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel = shortening(&frame);
+
+    lq_core_lost(core, channel, 20, LQ_WHY_EOF, 0);
+    expect(LOQUET_INDETERMINATE, 20);
+    ck_assert_uint_eq(outcome.n_stray, 1);
+}
+END_TEST
+
+START_TEST(shortening_does_not_fail_over)
+{
+    struct lq_frame frame;
+
+    (void)shortening(&frame);
+    lq_core_tick(core, 2999);
+    expect_no_dial(2999);
+    lq_core_tick(core, 3000);
+    expect(LOQUET_INDETERMINATE, 3000);
+    ck_assert_uint_eq(outcome.n_stray, 1);
+}
+END_TEST
+
+START_TEST(refused_shortening_changed_nothing)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel = shortening(&frame);
+
+    refuse(channel, frame, LQ_REASON_NO_LEADER, 20);
+    lq_core_tick(core, 3000);
+    expect_why(LOQUET_CLOSED, LQ_WHY_NO_LEADER, 3000);
+    ck_assert_uint_eq(outcome.n_stray, 0);
+}
+END_TEST
+
+START_TEST(answer_x_to_a_k_is_a_fault)
+{
+    struct lq_channel *channel;
+
+    (void)submit(LQ_GOAL_RENEW, 0);
+    channel = connect_now(0);
+    answer(channel, written(channel, 0), 'X', 10);
+    ck_assert(lq_core_is_closed(channel));
+}
+END_TEST
+
+/* ---- Connections to two different cluster instances. */
+
+/* Connects the channel for non-waiting requests to a cluster with instance ID 1, and the channel of
+ * a waiting acquire to a cluster with instance ID 2. */
+static void connect_both(struct lq_channel **ret_old, struct lq_channel **ret_new)
+{
+    (void)submit(LQ_GOAL_RELEASE, 0);
+    *ret_old = connect_level_3(1, true, 0);
+    answer(*ret_old, written(*ret_old, 0), 'R', 0);
+    expect(LOQUET_RELEASED, 0);
+    (void)acquire(10000, 30, 100);
+    *ret_new = connect_level_3(2, true, 100);
+    expect_no_dial(100);
+}
+
+static void answer_ping(struct lq_channel *channel, uint64_t now_ms)
+{
+    struct lq_frame ping = written(channel, now_ms);
+
+    ck_assert_int_eq(ping.op, 'P');
+    expect_silence(channel, now_ms);
+    answer(channel, ping, 'P', now_ms);
+    expect_no_dial(now_ms);
+}
+
+START_TEST(two_live_instances_refuse_acquires)
+{
+    struct lq_channel *old, *new;
+
+    connect_both(&old, &new);
+    answer_ping(new, 110);
+    expect_nothing(110);
+    answer_ping(old, 120);
+    expect_why(LOQUET_CLOSED, LQ_WHY_TWO_INSTANCES, 120);
+    ck_assert(!outcome.maybe_sent && lq_error_text_is_outage(&outcome));
+    ck_assert(outcome.conflict.instances[0] == 1 && outcome.conflict.instances[1] == 2);
+    (void)submit(LQ_GOAL_RENEW, 200);
+    answer(old, written(old, 200), 'K', 200);
+    expect(LOQUET_RENEWED, 200);
+}
+END_TEST
+
+START_TEST(silent_instance_is_dropped)
+{
+    struct lq_channel *old, *new;
+
+    connect_both(&old, &new);
+    answer_ping(new, 110);
+    lq_core_tick(core, 100 + LQ_INSTANCE_CHECK_MS - 1);
+    ck_assert(lq_core_is_open(old));
+    lq_core_tick(core, 100 + LQ_INSTANCE_CHECK_MS);
+    ck_assert(lq_core_is_closed(old));
+    expect_no_dial(2100);
+    ck_assert_int_eq(written(new, 2100).op, 'A');
+}
+END_TEST
+
+START_TEST(unsent_acquire_is_recalled)
+{
+    struct lq_channel *common, *waiting;
+
+    (void)submit(LQ_GOAL_PING, 0);
+    common = connect_level_3(1, true, 0);
+    (void)acquire(10000, 30, 0);
+    waiting = connect_level_3(0, true, 0);
+    ck_assert_int_eq(shown(waiting, 0).op, 'A');
+    answer_frame(waiting, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = 2}, 0);
+    expect_no_dial(0);
+    answer_ping(waiting, 0);
+    ck_assert(lq_core_is_open(common));
+}
+END_TEST
+
+/* ---- Servers that are not ready, because of a quarantine or an outage. */
+
+static struct lq_channel *connect_unready(uint8_t reason, uint64_t now_ms)
+{
+    struct lq_channel *channel = connect_level_3(1, false, now_ms);
+    struct lq_frame inquiry = written(channel, now_ms);
+
+    ck_assert(inquiry.op == 'X' && inquiry.token == 0);
+    expect_silence(channel, now_ms);
+    refuse(channel, inquiry, reason, now_ms);
+    return channel;
+}
+
+START_TEST(acquire_learns_of_the_quarantine_unsent)
+{
+    (void)acquire(0, 30, 0);
+    expect_silence(connect_unready(LQ_REASON_QUARANTINE, 0), 0);
+    expect_why(LOQUET_BUSY, LQ_WHY_QUARANTINE, 0);
+    ck_assert(lq_error_text_is_outage(&outcome));
+}
+END_TEST
+
+/* The client sends releases to a server in quarantine. It does so even if it cannot learn why the
+ * server is not ready, because its query for the reason was denied for lack of permission. */
+START_TEST(release_gets_through)
+{
+    struct lq_channel *channel;
+
+    (void)submit(LQ_GOAL_RENEW, 0);
+    (void)submit(LQ_GOAL_RELEASE, 0);
+    channel = connect_unready(_i == 0 ? LQ_REASON_QUARANTINE : LQ_REASON_NO_RIGHT, 0);
+    answer(channel, written(channel, 0), 'R', 10);
+    expect(LOQUET_RELEASED, 10);
+    expect_silence(channel, 10);
+}
+END_TEST
+
+START_TEST(release_waits_for_a_leader)
+{
+    struct lq_channel *channel;
+
+    (void)submit(LQ_GOAL_RELEASE, 0);
+    channel = connect_unready(LQ_REASON_NO_LEADER, 0);
+    expect_silence(channel, 0);
+    inform(channel, true, 10);
+    ck_assert_int_eq(written(channel, 10).op, 'R');
+}
+END_TEST
+
+START_TEST(ready_during_the_inquiry)
+{
+    struct lq_channel *channel;
+    struct lq_frame inquiry;
+
+    (void)acquire(0, 30, 0);
+    channel = connect_level_3(1, false, 0);
+    inquiry = written(channel, 0);
+    inform(channel, true, 10);
+    answer(channel, inquiry, 'N', 10);
+    ck_assert_int_eq(written(channel, 10).op, 'A');
+}
+END_TEST
+
+/* Bit 0 of the loop index `_i` selects the FAILED reason, and bit 1 whether the caller cancels. */
+START_TEST(f_after_the_cancel_is_not_held)
+{
+    bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;
+    struct lq_operation *request = acquire(1000, 30, 0);
+    struct lq_channel *channel = connect_level_3(1, true, 0);
+    struct lq_frame frame = written(channel, 0);
+
+    if (is_given_up) {
+        lq_core_cancel(core, request, 999);
+    }
+    lq_core_tick(core, 1000);
+    ck_assert_int_eq(written(channel, 1000).op, 'C');
+    refuse(channel, frame, is_quarantine ? LQ_REASON_QUARANTINE : LQ_REASON_NO_LEADER, 1010);
+    expect_why(LOQUET_TIMEOUT,
+               is_given_up     ? LQ_WHY_CANCELED
+               : is_quarantine ? LQ_WHY_QUARANTINE
+                               : LQ_WHY_NO_LEADER,
+               1010);
+    ck_assert(lq_error_text_is_outage(&outcome) == !is_given_up);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client level 3");
+    TCase *tcase = tcase_create("client level 3");
+
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, renewal_is_resent_as_x);
+    tcase_add_test(tcase, answer_x_is_followed_by_a_shortening);
+    tcase_add_test(tcase, shortening_is_not_resent_after_a_loss);
+    tcase_add_test(tcase, shortening_does_not_fail_over);
+    tcase_add_test(tcase, refused_shortening_changed_nothing);
+    tcase_add_test(tcase, answer_x_to_a_k_is_a_fault);
+    tcase_add_test(tcase, two_live_instances_refuse_acquires);
+    tcase_add_test(tcase, silent_instance_is_dropped);
+    tcase_add_test(tcase, unsent_acquire_is_recalled);
+    tcase_add_test(tcase, acquire_learns_of_the_quarantine_unsent);
+    tcase_add_loop_test(tcase, release_gets_through, 0, 2);
+    tcase_add_test(tcase, release_waits_for_a_leader);
+    tcase_add_test(tcase, ready_during_the_inquiry);
+    tcase_add_loop_test(tcase, f_after_the_cancel_is_not_held, 0, 4);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

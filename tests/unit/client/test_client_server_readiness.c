@@ -1,0 +1,471 @@
+/* Tests how the client core chooses a server when servers report that they are not ready (INFO) or
+ * that they did not execute a request (FAILED). */
+#include "support/client_rig.h"
+
+#define UNKNOWN_REASON 77
+
+static void setup_three(void)
+{
+    use_addresses(3);
+}
+
+/* Opens a connection to a server that reports that it is not ready. */
+static struct lq_channel *connect_unready_server(uint64_t now_ms)
+{
+    struct lq_channel *channel = dial(now_ms);
+    struct lq_frame ping;
+    lq_core_connected(core, channel, now_ms);
+    ping = probes_written(channel, now_ms);
+    expect_silence(channel, now_ms); /* only the handshake is sent */
+    inform(channel, false, now_ms);
+    answer(channel, ping, 'P', now_ms);
+    expect_silence(channel, now_ms);
+    return channel;
+}
+
+/* ---- Before a request is sent. */
+
+START_TEST(ready_server_is_preferred)
+{
+    static const uint32_t waits_ms[] = {0, 60000};
+    struct lq_channel *first, *second, *third;
+    struct lq_frame frame;
+    (void)acquire(waits_ms[_i], 30, 1000);
+    first = connect_unready_server(1000);
+    second = connect_unready_server(1001);
+    third = connect_now(1002);
+    ck_assert_uint_ne(first->address, second->address);
+    ck_assert_uint_ne(first->address, third->address);
+    ck_assert_uint_ne(second->address, third->address);
+    frame = written(third, 1002);
+    ck_assert_int_eq(frame.op, 'A');
+    ck_assert_uint_eq(frame.owner, last_owner);
+    answer(third, frame, 'A', 1003);
+    expect(LOQUET_ACQUIRED, 1003);
+}
+END_TEST
+
+START_TEST(no_ready_server_without_wait)
+{
+    (void)acquire(0, 30, 1000);
+    for (uint64_t i = 0; i < 3; i++) {
+        expect_nothing(1000 + i);
+        (void)connect_unready_server(1000 + i);
+    }
+    expect(LOQUET_BUSY, 1003);
+    ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
+    ck_assert(!outcome.maybe_sent);
+}
+END_TEST
+
+/* A waiting acquire keeps looking for a ready server, with backoff, until its deadline. */
+START_TEST(no_ready_server_during_wait)
+{
+    uint64_t now_ms = 1000;
+    size_t n = 0;
+    (void)acquire(10000, 30, now_ms);
+    while (now_ms < 11000) {
+        size_t address;
+        struct lq_channel *channel = lq_core_next_dial(core, now_ms, &address);
+        if (channel != NULL) {
+            lq_core_connected(core, channel, now_ms);
+            (void)probes_written(channel, now_ms);
+            inform(channel, false, now_ms);
+            n++;
+        } else {
+            (void)closed();
+            now_ms = lq_core_due_ms(core);
+            lq_core_tick(core, now_ms);
+        }
+    }
+    ck_assert_uint_ge(n, 24);
+    ck_assert_uint_le(n, 90);
+    expect(LOQUET_TIMEOUT, 11000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
+    ck_assert(!outcome.maybe_sent);
+}
+END_TEST
+
+/* The error from an unreachable address must not hide the reason that a reachable server gave. */
+START_TEST(reachable_server_provides_the_reason)
+{
+    (void)acquire(0, 30, 1000);
+    for (int i = 0; i < 3; i++) {
+        if (i == _i) {
+            (void)connect_unready_server(1000);
+        } else {
+            lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
+        }
+    }
+    expect(LOQUET_BUSY, 1000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
+}
+END_TEST
+
+/* Releases and renewals keep retrying, because an election usually finishes quickly. */
+START_TEST(releases_and_renewals_wait_for_a_leader)
+{
+    static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW};
+    struct lq_request_params params = params_of(goals[_i % 2], 1000);
+    struct lq_channel *channel;
+    params.redial_until_ms = 0;
+    (void)lq_core_submit(core, &params, 1000);
+    for (int i = 0; i < 3; i++) {
+        channel = connect_unready_server(1000);
+    }
+    expect_nothing(1000);
+    expect_no_dial(1000);
+    if (_i < 2) {
+        inform(channel, true, 1005);
+        ck_assert_uint_eq(written(channel, 1005).token, TOKEN);
+    } else {
+        lq_core_tick(core, 4000);
+        expect(LOQUET_CLOSED, 4000);
+        ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
+    }
+}
+END_TEST
+
+START_TEST(ping_needs_no_leader)
+{
+    struct lq_channel *channel;
+    struct lq_frame ping;
+    (void)acquire(60000, 30, 1000);
+    (void)submit(LQ_GOAL_PING, 1000);
+    channel = dial(1000);
+    lq_core_connected(core, channel, 1000);
+    ping = probes_written(channel, 1000);
+    inform(channel, false, 1001);
+    answer(channel, ping, 'P', 1001);
+    ping = written(channel, 1001);
+    ck_assert_int_eq(ping.op, 'P');
+    answer(channel, ping, 'P', 1002);
+    expect(LOQUET_ALIVE, 1002);
+    expect_silence(channel, 1002);
+}
+END_TEST
+
+/* ---- Readiness notifications. */
+
+START_TEST(unsent_requests_leave)
+{
+    struct lq_frame sent;
+    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &sent), *other;
+    (void)acquire(60000, 30, 1001);
+    ck_assert_uint_eq(channel->n_queued, 1);
+    inform(channel, false, 1002);
+    expect_silence(channel, 1002);
+    other = connect_now(1002);
+    ck_assert_uint_ne(other->address, channel->address);
+    ck_assert_uint_eq(written(other, 1002).owner, last_owner);
+    answer(channel, sent, 'T', 1100); /* a request that was already sent can still be answered */
+    expect(LOQUET_TIMEOUT, 1100);
+    ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
+    inform(channel, true, 1200); /* ignored, because another server is in use and works */
+    (void)acquire(60000, 30, 1201);
+    ck_assert_uint_eq(written(other, 1201).owner, last_owner);
+}
+END_TEST
+
+/* When one connection reports that its server is not ready, all connections to that address are
+ * suspended. */
+START_TEST(not_ready_applies_to_whole_address)
+{
+    struct lq_frame frame;
+    struct lq_channel *waiting = acquire_sent(60000, 30, 1000, &frame), *common, *other;
+    (void)submit(LQ_GOAL_RENEW, 1000);
+    common = connect_now(1000);
+    (void)written(common, 1000);
+    ck_assert_uint_eq(common->address, waiting->address);
+    inform(waiting, false, 1001);
+    (void)acquire(0, 30, 1002);
+    other = connect_now(1002);
+    ck_assert_uint_ne(other->address, common->address);
+    ck_assert_uint_eq(written(other, 1002).owner, last_owner);
+}
+END_TEST
+
+/* The first server to become ready gets the request, on the connection that reported it. */
+START_TEST(first_to_recover_is_used)
+{
+    struct lq_channel *channels[2];
+    (void)acquire(60000, 30, 1000);
+    for (int i = 0; i < 2; i++) {
+        channels[i] = connect_unready_server(1000);
+    }
+    (void)connect_unready_server(1000);
+    expect_no_dial(1000);
+    inform(channels[_i], true, 1003);
+    ck_assert_uint_eq(written(channels[_i], 1003).owner, last_owner);
+    expect_no_dial(5000);
+}
+END_TEST
+
+/* ---- Requests that were not executed. */
+
+START_TEST(waiting_acquire_is_retried)
+{
+    static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
+    struct lq_frame first, second;
+    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first), *other;
+    refuse(channel, first, reasons[_i], 21000);
+    expect_nothing(21000);
+    other = connect_now(21000);
+    ck_assert_uint_ne(other->address, channel->address);
+    second = written(other, 21000);
+    ck_assert_int_eq(second.op, 'A');
+    ck_assert_uint_ne(second.owner, first.owner);
+    ck_assert_int_eq(second.wait_s, 40); /* all attempts share one deadline */
+    answer(other, second, 'A', 21001);
+    expect(LOQUET_ACQUIRED, 21001);
+    ck_assert_uint_eq(outcome.owner, second.owner);
+}
+END_TEST
+
+START_TEST(wait_zero_is_over)
+{
+    static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
+    static const enum lq_why whys[] = {LQ_WHY_NO_LEADER, LQ_WHY_STOPPING, LQ_WHY_REFUSED};
+    struct lq_frame frame;
+    struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
+    refuse(channel, frame, reasons[_i], 1001);
+    expect(LOQUET_BUSY, 1001);
+    ck_assert_int_eq(outcome.why, whys[_i]);
+    ck_assert(!outcome.maybe_sent);
+    lq_core_lost(core, channel, 1002, LQ_WHY_EOF, 0);
+    expect_nothing(1002);
+}
+END_TEST
+
+/* If the client has sent CANCEL at its deadline, a FAILED response means that the lock was
+ * definitely not acquired, just as a TIMEOUT response does. */
+START_TEST(refused_after_the_deadline)
+{
+    struct lq_frame frame;
+    struct lq_operation *request = acquire(2000, 30, 1000);
+    struct lq_channel *channel = connect_now(1000);
+    frame = written(channel, 1000);
+    if (_i == 0) {
+        lq_core_tick(core, 3000);
+    } else {
+        lq_core_cancel(core, request, 2900);
+    }
+    refuse(channel, frame, LQ_REASON_STOPPING, 3001);
+    expect(LOQUET_TIMEOUT, 3001);
+    ck_assert_int_eq(outcome.why, _i == 0 ? LQ_WHY_STOPPING : LQ_WHY_CANCELED);
+}
+END_TEST
+
+/* A renewal that the server rejects with FAILED and the release that follows it count as never
+ * sent. They are resent to another server in the same order. */
+START_TEST(releases_and_renewals_go_elsewhere)
+{
+    struct lq_frame renewal, release;
+    struct lq_channel *channel, *other;
+    (void)submit(LQ_GOAL_RENEW, 1000);
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    channel = connect_now(1000);
+    renewal = written(channel, 1000);
+    if (_i == 0) { /* in the other case, the release has not been written yet when FAILED arrives */
+        release = written(channel, 1000);
+    }
+    refuse(channel, renewal, LQ_REASON_STOPPING, 1001);
+    if (_i == 0) {
+        refuse(channel, release, LQ_REASON_STOPPING, 1001);
+    }
+    other = connect_now(1002);
+    renewal = written(other, 1002);
+    ck_assert_int_eq(renewal.op, 'K');
+    release = written(other, 1002);
+    ck_assert_int_eq(release.op, 'R');
+    answer(other, renewal, 'K', 1003);
+    expect(LOQUET_RENEWED, 1003);
+    ck_assert_uint_eq(outcome.n_stray, 0);
+    answer(other, release, 'N', 1003);
+    expect(LOQUET_NOT_HELD, 1003);
+    ck_assert(!outcome.repeated);
+}
+END_TEST
+
+/* If the first attempt may have been executed, the outcome stays unknown even if the second
+ * definitely was not. */
+START_TEST(earlier_unknown_outcome_is_remembered)
+{
+    struct lq_channel *channel;
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    channel = connect_now(1000);
+    (void)written(channel, 1000);
+    lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
+    channel = connect_now(1001);
+    refuse(channel, written(channel, 1001), LQ_REASON_NO_LEADER, 1002);
+    lq_core_tick(core, 4000);
+    expect(LOQUET_INDETERMINATE, 4000);
+}
+END_TEST
+
+/* If servers reject a request with a reason code that the client does not know, the request fails
+ * once every server has been tried. */
+START_TEST(unknown_reason_tries_each_server_once)
+{
+    bool waits = _i == 0;
+    (void)(waits ? acquire(60000, 30, 1000) : submit(LQ_GOAL_RELEASE, 1000));
+    for (int i = 0; i < 3; i++) {
+        struct lq_channel *channel = connect_now(1000);
+        expect_nothing(1000);
+        refuse(channel, written(channel, 1000), UNKNOWN_REASON, 1000);
+    }
+    expect(waits ? LOQUET_BUSY : LOQUET_CLOSED, 1000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_REFUSED);
+    ck_assert_int_eq(outcome.code, UNKNOWN_REASON);
+    ck_assert(!outcome.maybe_sent);
+}
+END_TEST
+
+/* ---- A client with only one server address. */
+
+/* The only server is tried immediately, then again with backoff or as soon as it reports that it is
+ * ready. */
+START_TEST(a_single_server_is_waited_for)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel;
+    uint64_t owner, pause_ms;
+    use_addresses(1);
+    (void)acquire(60000, 30, 1000);
+    channel = connect_now(1000);
+    frame = written(channel, 1000);
+    ck_assert_int_eq(frame.op, 'A');
+    owner = frame.owner;
+    inform(channel, false, 1001);
+    refuse(channel, frame, LQ_REASON_NO_LEADER, 1001);
+    expect_silence(channel, 1001);
+    expect_no_dial(1001);
+    pause_ms = lq_core_due_ms(core) - 1001;
+    ck_assert(pause_ms >= 10 && pause_ms <= 20);
+    if (_i == 0) {
+        inform(channel, true, 1005);
+        frame = written(channel, 1005);
+    } else {
+        channel = connect_now(1001 + pause_ms);
+        frame = written(channel, 1001 + pause_ms);
+    }
+    ck_assert_int_eq(frame.op, 'A');
+    ck_assert_uint_ne(frame.owner, owner);
+}
+END_TEST
+
+START_TEST(a_single_server_that_refuses)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel;
+    use_addresses(1);
+    channel = acquire_sent(60000, 30, 1000, &frame);
+    refuse(channel, frame, UNKNOWN_REASON, 1001);
+    expect(LOQUET_BUSY, 1001);
+    ck_assert_int_eq(outcome.why, LQ_WHY_REFUSED);
+}
+END_TEST
+
+/* A server sends ERROR with LQ_WIRE_NO_LEADER only to clients that skipped the handshake. If this
+ * client receives that error anyway, it retries the request as it would after FAILED. */
+START_TEST(error_without_a_leader)
+{
+    struct lq_frame frame,
+        error = {.op = 'E', .code = LQ_WIRE_NO_LEADER, .key = (const uint8_t *)""};
+    struct lq_channel *channel;
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    channel = connect_now(1000);
+    (void)written(channel, 1000);
+    answer_frame(channel, &error, 1001);
+    ck_assert(!lq_core_is_open(channel));
+    expect_nothing(1001);
+    frame = written(connect_now(1001), 1001);
+    ck_assert_int_eq(frame.op, 'R');
+}
+END_TEST
+
+/* If a server that supports FAILED frames ends the session with ERROR, the requests that it left
+ * unanswered were not executed, so the client retries them. */
+START_TEST(end_of_a_server_that_stops)
+{
+    struct lq_frame first, second, error = {.op = 'E', .key = (const uint8_t *)""};
+    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first);
+    error.code = LQ_WIRE_SHUTTING_DOWN;
+    if (_i == 0) {
+        inform(channel, true, 1000);
+    }
+    answer_frame(channel, &error, 2000);
+    ck_assert(!lq_core_is_open(channel));
+    if (_i == 1) { /* an older server may have granted the request */
+        expect(LOQUET_INDETERMINATE, 2000);
+        ck_assert_int_eq(outcome.why, LQ_WHY_STOPPING);
+        return;
+    }
+    expect_nothing(2000);
+    second = written(connect_now(2000), 2000);
+    ck_assert_int_eq(second.op, 'A');
+    ck_assert_uint_ne(second.owner, first.owner);
+}
+END_TEST
+
+/* When an acquire without a wait fails for lack of a leader, the cause may be just a brief
+ * election, so the client keeps using the same server. */
+START_TEST(refused_single_attempt_does_not_affect_others)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
+    refuse(channel, frame, LQ_REASON_NO_LEADER, 2000);
+    expect(LOQUET_BUSY, 2000);
+    (void)acquire(0, 30, 2001);
+    ck_assert_uint_eq(written(channel, 2001).owner, last_owner);
+}
+END_TEST
+
+/* A FAILED frame with the wrong opcode, ID or key matches no request. */
+START_TEST(unsolicited_failed_frames)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
+    if (_i == 0) {
+        frame.op = 'T';
+    } else if (_i == 1) {
+        frame.owner++;
+    } else {
+        frame.key_len--;
+    }
+    refuse(channel, frame, LQ_REASON_NO_LEADER, 1001);
+    ck_assert(!lq_core_is_open(channel));
+    expect(LOQUET_INDETERMINATE, 1001);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client ready");
+    TCase *tcase = tcase_create("client ready");
+
+    tcase_add_checked_fixture(tcase, setup_three, teardown);
+    tcase_add_loop_test(tcase, ready_server_is_preferred, 0, 2);
+    tcase_add_test(tcase, no_ready_server_without_wait);
+    tcase_add_test(tcase, no_ready_server_during_wait);
+    tcase_add_loop_test(tcase, reachable_server_provides_the_reason, 0, 3);
+    tcase_add_loop_test(tcase, releases_and_renewals_wait_for_a_leader, 0, 4);
+    tcase_add_test(tcase, ping_needs_no_leader);
+    tcase_add_test(tcase, unsent_requests_leave);
+    tcase_add_test(tcase, not_ready_applies_to_whole_address);
+    tcase_add_loop_test(tcase, first_to_recover_is_used, 0, 2);
+    tcase_add_loop_test(tcase, waiting_acquire_is_retried, 0, 3);
+    tcase_add_loop_test(tcase, wait_zero_is_over, 0, 3);
+    tcase_add_loop_test(tcase, refused_after_the_deadline, 0, 2);
+    tcase_add_loop_test(tcase, releases_and_renewals_go_elsewhere, 0, 2);
+    tcase_add_test(tcase, earlier_unknown_outcome_is_remembered);
+    tcase_add_loop_test(tcase, unknown_reason_tries_each_server_once, 0, 2);
+    tcase_add_loop_test(tcase, a_single_server_is_waited_for, 0, 2);
+    tcase_add_test(tcase, a_single_server_that_refuses);
+    tcase_add_test(tcase, error_without_a_leader);
+    tcase_add_loop_test(tcase, end_of_a_server_that_stops, 0, 2);
+    tcase_add_test(tcase, refused_single_attempt_does_not_affect_others);
+    tcase_add_loop_test(tcase, unsolicited_failed_frames, 0, 3);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

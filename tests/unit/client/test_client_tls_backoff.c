@@ -1,0 +1,296 @@
+/* Tests the client core over TLS: slow handshakes, rejections, jitter and permissions. */
+#include "lq_error_text.h"
+#include "lq_lease.h"
+#include "support/client_rig.h"
+
+#include <errno.h>
+
+#define EXPIRED 45 /* the TLS alert certificate_expired */
+
+static void setup_two(void)
+{
+    use_addresses(2);
+}
+
+static struct lq_channel *start_handshake(uint64_t now_ms)
+{
+    struct lq_channel *channel = dial(now_ms);
+    lq_core_tls_started(core, channel, now_ms);
+    return channel;
+}
+
+/* Completes the TLS and protocol handshakes, and checks that no request is sent before that. */
+static struct lq_channel *finish_handshake(struct lq_channel *channel, bool ready, uint64_t now_ms)
+{
+    struct lq_frame probe;
+    lq_core_connected(core, channel, now_ms);
+    probe = probes_written(channel, now_ms);
+    ck_assert_int_eq(probe.op, 'P');
+    inform(channel, ready, now_ms);
+    expect_silence(channel, now_ms);
+    answer(channel, probe, 'P', now_ms);
+    return channel;
+}
+
+static void reject(uint64_t now_ms)
+{
+    lq_core_lost(core, start_handshake(now_ms), now_ms, LQ_WHY_TLS_ALERT, EXPIRED);
+}
+
+static void end_with(struct lq_channel *channel, uint8_t code, uint64_t now_ms)
+{
+    receive_bytes(channel, (const uint8_t[]){'E', code, 'x', '\n'}, 4, now_ms);
+}
+
+/* ---- Slow handshakes. */
+
+START_TEST(first_to_answer_is_used)
+{
+    struct lq_channel *channels[2];
+    (void)acquire(60000, 30, 1000);
+    channels[0] = start_handshake(1000);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_PROBE_TIMEOUT_MS);
+    lq_core_tick(core, 2000);
+    channels[1] = start_handshake(2000);
+    ck_assert_uint_ne(channels[0]->address, channels[1]->address);
+    for (uint64_t now_ms = 2000; now_ms < 10900; now_ms += 100) {
+        lq_core_tick(core, now_ms);
+        expect_no_dial(now_ms);
+        ck_assert_uint_eq(closed(), 0);
+    }
+    ck_assert_int_eq(written(finish_handshake(channels[_i], true, 10900), 10900).op, 'A');
+    ck_assert(lq_core_is_closed(channels[1 - _i]));
+}
+END_TEST
+
+START_TEST(handshake_outlives_its_request)
+{
+    struct lq_channel *channel;
+    use_addresses(1);
+    (void)acquire(0, 30, 1000);
+    channel = start_handshake(1000);
+    lq_core_tick(core, 6000);
+    expect(LOQUET_CLOSED, 6000);
+    (void)acquire(0, 30, 7000);
+    expect_no_dial(7000);
+    lq_core_tick(core, 999 + LQ_HANDSHAKE_MS);
+    ck_assert(!lq_core_is_closed(channel));
+    lq_core_tick(core, 1000 + LQ_HANDSHAKE_MS);
+    expect(LOQUET_CLOSED, 11000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
+}
+END_TEST
+
+START_TEST(slow_server_beside_a_dead_one)
+{
+    struct lq_channel *slow;
+    (void)acquire(0, 30, 1000);
+    slow = start_handshake(1000);
+    lq_core_tick(core, 2000);
+    lq_core_lost(core, dial(2000), 2000, LQ_WHY_DIAL, ECONNREFUSED);
+    expect_no_dial(2000);
+    expect_nothing(2000);
+    ck_assert_int_eq(written(finish_handshake(slow, true, 2500), 2500).op, 'A');
+}
+END_TEST
+
+START_TEST(handshake_progress_extends_deadline)
+{
+    (void)acquire(0, 30, 1000);
+    lq_core_connected(core, start_handshake(1000), 1900);
+    lq_core_tick(core, 1899 + LQ_TLS_VERIFY_MS);
+    expect_no_dial(1899 + LQ_TLS_VERIFY_MS);
+    lq_core_tick(core, 1900 + LQ_TLS_VERIFY_MS);
+    (void)dial(1900 + LQ_TLS_VERIFY_MS);
+}
+END_TEST
+
+START_TEST(clients_of_a_dead_server_scatter)
+{
+    size_t counts[3] = {0};
+    for (uint64_t i = 1; i <= 100; i++) {
+        lq_dial_init(&core->dial, 3, i * UINT64_C(0x9E3779B97F4A7C15));
+        lq_dial_try(&core->dial, 0);
+        (void)acquire(60000, 30, 1000);
+        lq_core_lost(core, start_handshake(1000), 1000, LQ_WHY_EOF, 0);
+        counts[core->dial.at]++;
+    }
+    ck_assert(counts[1] > 30 && counts[2] > 30);
+}
+END_TEST
+
+START_TEST(election_costs_one_handshake_each)
+{
+    struct lq_channel *first;
+    (void)submit(LQ_GOAL_RENEW, 1000);
+    first = finish_handshake(start_handshake(1000), false, 1000);
+    (void)finish_handshake(start_handshake(1000), false, 1000);
+    expect_no_dial(1499);
+    inform(first, true, 1499);
+    ck_assert_int_eq(written(first, 1499).op, 'K');
+}
+END_TEST
+
+/* ---- Rejections. */
+
+START_TEST(all_refuse)
+{
+    (void)acquire(60000, 30, 1000);
+    reject(1000);
+    expect_nothing(1000);
+    reject(1000);
+    expect(LOQUET_CLOSED, 1000);
+    (void)submit(LQ_GOAL_RELEASE, 1749);
+    expect_no_dial(1749);
+    expect(LOQUET_CLOSED, 1749);
+    ck_assert(outcome.why == LQ_WHY_TLS_ALERT && outcome.code == EXPIRED && !outcome.maybe_sent);
+    (void)acquire(0, 30, 2250);
+    reject(2250);
+    ck_assert_int_eq(written(finish_handshake(start_handshake(2250), true, 2250), 2250).op, 'A');
+}
+END_TEST
+
+/* Servers delay their alerts when they are flooded with invalid certificates. */
+START_TEST(all_refuse_late)
+{
+    struct lq_channel *first, *second;
+    (void)acquire(60000, 30, 1000);
+    first = start_handshake(1000);
+    lq_core_tick(core, 2000);
+    second = start_handshake(2000);
+    lq_core_lost(core, first, 2100, LQ_WHY_TLS_ALERT, EXPIRED);
+    lq_core_tick(core, 3500);
+    (void)start_handshake(3500);
+    lq_core_tick(core, 4500);
+    expect_nothing(4500);
+    lq_core_lost(core, second, 4500, LQ_WHY_TLS_ALERT, EXPIRED);
+    expect(LOQUET_CLOSED, 4500);
+    ck_assert_int_eq(outcome.why, LQ_WHY_TLS_ALERT);
+}
+END_TEST
+
+/* One address rejects the handshake and another is unreachable. If the unreachable one is a
+ * different endpoint, it may recover, so the client keeps trying. If it belongs to the same
+ * endpoint, such as "localhost" over IPv6, the rejection is final. */
+START_TEST(one_refuses_and_one_is_down)
+{
+    lq_core_set_endpoint(core, 1, (size_t)_i);
+    (void)acquire(5000, 30, 1000);
+    reject(1000);
+    lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, ECONNREFUSED);
+    lq_core_tick(core, 6000);
+    expect(_i == 0 ? LOQUET_CLOSED : LOQUET_TIMEOUT, 6000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_TLS_ALERT);
+}
+END_TEST
+
+/* Automatic renewal keeps retrying after a rejected certificate or a revoked permission. */
+START_TEST(renewal_is_retried_until_lease_expires)
+{
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
+    struct lq_lease lease = {0};
+    struct lq_channel *channel;
+    enum loquet_loss loss;
+    uint64_t now_ms = 1000;
+    size_t address, tries = 0;
+    use_addresses(1);
+    lq_core_start_auto_renewal(core, &lease, &lock,
+                               &(struct lq_lease_info){1000, 30000, UINT32_MAX});
+    for (; lq_core_take_lost(core, now_ms, &loss) == NULL; now_ms += 10) {
+        lq_core_tick(core, now_ms);
+        channel = lq_core_next_dial(core, now_ms, &address);
+        if (channel != NULL && _i == 0) {
+            lq_core_lost(core, channel, now_ms, LQ_WHY_TLS_ALERT, EXPIRED);
+            tries++;
+        } else if (channel != NULL) {
+            (void)finish_handshake(channel, true, now_ms);
+        } else if ((channel = lq_core_next_output(core)) != NULL) {
+            refuse(channel, written(channel, now_ms), LQ_REASON_NO_RIGHT, now_ms);
+            tries++;
+        }
+    }
+    ck_assert(now_ms == 29000 && loss == LOQUET_LOSS_POSSIBLE);
+    ck_assert_msg(tries >= 6 && tries <= 24, "%zu tries in 18 s", tries);
+}
+END_TEST
+
+START_TEST(permission_denied_is_final)
+{
+    static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW, LQ_GOAL_WHO,
+                                         LQ_GOAL_RELEASE};
+    struct lq_request_params params = params_of(goals[_i], 1000);
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    char text[256];
+    params.key = "a\033b";
+    params.wait_ms = 9000;
+    (void)lq_core_submit(core, &params, 1000);
+    channel = finish_handshake(start_handshake(1000), true, 1000);
+    frame = written(channel, 1000);
+    if (params.goal == LQ_GOAL_RELEASE) {
+        end_with(channel, LQ_WIRE_NO_RIGHT, 1000);
+    } else {
+        refuse(channel, frame, LQ_REASON_NO_RIGHT, 1000);
+    }
+    expect(LOQUET_INVALID, 1000);
+    lq_error_text(&outcome, "there", text, sizeof text);
+    ck_assert_str_eq(text, params.goal == LQ_GOAL_WHO
+                               ? "this client lacks the right 'see' on 'a?b'"
+                               : "this client lacks the right 'lock' on 'a?b'");
+}
+END_TEST
+
+START_TEST(close_after_refusal_is_not_an_attempt)
+{
+    struct lq_channel *channel;
+    use_addresses(1);
+    (void)acquire(0, 30, 1000);
+    channel = finish_handshake(dial(1000), true, 1000);
+    refuse(channel, written(channel, 1000), LQ_REASON_STOPPING, 1000);
+    expect(LOQUET_BUSY, 1000);
+    (void)acquire(0, 30, 1001);
+    lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
+    expect_nothing(1001);
+    ck_assert_int_eq(written(connect_now(1001), 1001).op, 'A');
+}
+END_TEST
+
+/* ---- The random delay (jitter) before reconnecting. */
+
+START_TEST(only_long_waits_get_jitter)
+{
+    struct lq_channel *channel;
+    (void)(_i == 2 ? submit(LQ_GOAL_RENEW, 1000) : acquire(_i == 0 ? 60000 : 500, 30, 1000));
+    channel = finish_handshake(start_handshake(1000), true, 1000);
+    (void)written(channel, 1000);
+    end_with(channel, LQ_WIRE_CERTIFICATE, 1000);
+    expect_nothing(1000); /* the request was definitely not executed, so it is retried */
+    if (_i == 0) {
+        expect_no_dial(1000);
+    }
+    (void)dial(_i == 0 ? 1000 + LQ_JITTER_MS : 1000);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client TLS policy");
+    TCase *tcase = tcase_create("client TLS policy");
+
+    tcase_add_checked_fixture(tcase, setup_two, teardown);
+    tcase_add_loop_test(tcase, first_to_answer_is_used, 0, 2);
+    tcase_add_test(tcase, handshake_outlives_its_request);
+    tcase_add_test(tcase, slow_server_beside_a_dead_one);
+    tcase_add_test(tcase, handshake_progress_extends_deadline);
+    tcase_add_test(tcase, clients_of_a_dead_server_scatter);
+    tcase_add_test(tcase, election_costs_one_handshake_each);
+    tcase_add_test(tcase, all_refuse);
+    tcase_add_test(tcase, all_refuse_late);
+    tcase_add_loop_test(tcase, one_refuses_and_one_is_down, 0, 2);
+    tcase_add_loop_test(tcase, renewal_is_retried_until_lease_expires, 0, 2);
+    tcase_add_loop_test(tcase, permission_denied_is_final, 0, 4);
+    tcase_add_test(tcase, close_after_refusal_is_not_an_attempt);
+    tcase_add_loop_test(tcase, only_long_waits_get_jitter, 0, 3);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,211 @@
+/* A model of the servers for the randomized test of the client core, in virtual time. It has one
+ * lock table behind several addresses, and connections that delay, reorder, drop, break and freeze.
+ * The lock state is stored in each `struct call`, since an acquire is executed at most once. */
+#ifndef CLIENT_FAKE_SERVERS_H
+#define CLIENT_FAKE_SERVERS_H
+
+#include "fast_assert.h"
+#include "lq_core_impl.h"
+#include "lq_frame.h"
+#include "lq_lease.h"
+#include "lq_limits.h"
+#include "lq_test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Like LQ_FAST_ASSERT, with a message. */
+#define MUST(condition, text)                                                                      \
+    (__builtin_expect(!(condition), 0) ? ck_abort_msg("%s", text) : (void)0)
+
+#define MODEL_KEYS      3
+#define MODEL_CALLS     64
+#define MODEL_CONNS     64
+#define MODEL_ANSWERS   128
+#define MODEL_ADDRESSES 3
+#define MODEL_DELAYED   16
+#define MODEL_INSTANCE  77
+#define MODEL_OWNERS    UINT64_C(0x5000000000000000)
+#define MODEL_ATTEMPTS  16384
+#define UNKNOWN_REASON  99 /* a FAILED reason that the client does not know */
+#define MODEL_TOKENS    UINT64_C(0x0A00000000000A0A)
+#define MODEL_LEASE_MAX 600000 /* the servers' max_lease */
+
+extern const char *const model_keys[MODEL_KEYS];
+
+/* One request of the simulated caller. For an acquire, the later fields record what the servers did
+ * with it. */
+struct call {
+    struct lq_request_params params;
+    struct lq_operation *request; /* valid while the request is in progress */
+    struct call *of;              /* for a release or renewal, the acquire that it refers to */
+    struct lq_lease lease;
+    struct lq_holder holder; /* the holder that was reported to the caller */
+    uint64_t submitted_ms, deadline_ms;
+    uint64_t by_ms;   /* deadline for the outcome */
+    uint64_t next_ms; /* after ACQUIRED, when the caller next acts on the lock */
+    bool given_up, done, told;
+    enum loquet_result result; /* valid once `done` is set */
+    bool begun;                /* the client began to write the request, and got no FAILED since */
+    bool may_resend;           /* FAILED or an equivalent ERROR said that it was not executed */
+    bool answered;             /* the last frame sent for this request was answered */
+    bool is_checked;           /* the client asked whether its long lease is allowed */
+    uint64_t owner;            /* the owner ID last sent, or the initial one if none was sent */
+    bool cancel;               /* the client began to write a CANCEL for this request */
+    int wire_conn;             /* the connection that it was written to */
+    uint64_t wire_number;
+    bool is_renewing;    /* a renewal of this grant is in progress */
+    bool has_stray;      /* the network delayed a RENEW or EXTEND of this grant */
+    bool met_old;        /* a renewal was sent to a server that had not sent INFO */
+    uint32_t stray_ms;   /* shortest lease of any unanswered renewal of this grant */
+    uint64_t claimed_ms; /* the expiry that the caller may rely on */
+
+    size_t key;
+    uint8_t op; /* LQ_OP_ACQUIRE or LQ_OP_SHARE */
+    uint16_t limit;
+    uint32_t length_ms; /* length of the current lease */
+    bool waiting;
+    uint64_t wait_until_ms, turn;
+    int conn;
+    uint64_t token, granted_ms, ends_ms;
+    bool released, release_seen;
+    uint64_t delivered_ms; /* when the grant reached the client; 0 if it has not */
+    size_t delivered_faults;
+    /* offset in the client's input stream at which the grant or FAILED frame ends */
+    uint64_t delivered_end;
+};
+
+/* A renewal that is still in the network after its connection has closed. */
+struct delayed {
+    struct lq_frame frame;
+    uint64_t due_ms;
+};
+
+struct model_answer {
+    struct lq_frame frame;
+    uint64_t due_ms;
+};
+
+struct conn {
+    uint64_t number;            /* unique ID, since slots are reused */
+    struct lq_channel *channel; /* NULL if closed by the client or never used */
+    size_t address;
+    bool open;           /* connected, no longer dialing */
+    bool broken;         /* closed by the server; the client notices in its next iteration */
+    bool probed;         /* the server sends INFO and FAILED on this connection */
+    bool probed_3;       /* the server also sends INSTANCE, and reports feature level 3 */
+    bool unready;        /* the last INFO that the client received said "not ready" */
+    bool probe_answered; /* the handshake PING was answered */
+    bool informed;       /* INFO arrived before the response to the handshake PING */
+    bool named;          /* the client has sent its name */
+    uint64_t ready_ms;   /* when the dial succeeds or fails */
+    uint64_t full_until_ms;
+    size_t rest;         /* unwritten bytes of a partially written frame */
+    size_t open_waits;   /* waiting acquires that are sent and unanswered */
+    uint8_t pipe[16384]; /* bytes in transit to the server */
+    size_t pipe_len;
+    uint64_t read_ms;
+    struct model_answer answers[MODEL_ANSWERS];
+    size_t n_answers;
+    uint64_t ordered_ms; /* keeps responses to releases and renewals in order */
+    uint64_t info_ms;    /* orders INFO frames and handshake responses; see send_frame */
+    bool stopped;        /* the server has stopped reading, and ERROR follows its responses */
+    uint8_t in[8192];    /* bytes that have arrived at the client */
+    size_t in_len;
+    uint64_t in_total; /* total number of bytes that have arrived */
+};
+
+struct model {
+    struct lq_rand rand;
+    uint64_t now_ms;
+    bool fault_free;       /* no faults are injected in this simulation run */
+    bool is_secure;        /* connections simulate a TLS handshake */
+    bool steady;           /* no server loses its leader in this simulation run */
+    bool is_renewing;      /* holders renew often before they release */
+    bool is_named;         /* the client has a name */
+    uint8_t level;         /* the cluster's feature level */
+    size_t n_outages;      /* number of times that a server lost its leader */
+    uint64_t outage_ms;    /* when the last outage ends */
+    uint64_t fault_rarity; /* average number of simulation loop iterations between faults */
+    size_t n_faults;
+    uint64_t faulty_ms; /* when the effects of the last fault end */
+    size_t n_addresses;
+    uint64_t frozen_ms[MODEL_ADDRESSES], down_ms[MODEL_ADDRESSES];
+    bool is_old[MODEL_ADDRESSES];            /* the server supports only the 0.1.0 protocol */
+    uint64_t unready_ms[MODEL_ADDRESSES];    /* the server is not ready until this time */
+    uint64_t ready_from_ms[MODEL_ADDRESSES]; /* the server has been ready since this time */
+    struct call calls[MODEL_CALLS];
+    size_t n_calls;
+    struct conn conns[MODEL_CONNS];
+    int n_conns;
+    struct delayed delayed[MODEL_DELAYED];
+    size_t n_delayed;
+    uint64_t turns, numbers;
+    uint64_t tokens;
+    struct call *by_token[MODEL_CALLS + 1];
+    struct call *by_owner[MODEL_ATTEMPTS];
+};
+
+extern struct model model;
+
+uint64_t below(uint64_t n);
+
+bool chance(uint64_t in);
+
+/* Records a fault whose effects last for `ms`. */
+void fault(uint64_t ms);
+
+/* Returns the acquire that was sent with this owner ID. */
+struct call *call_of_owner(uint64_t owner);
+
+/* Returns the acquire that was granted this token, or NULL. */
+struct call *call_of_token(uint64_t token);
+
+bool is_held(const struct call *call);
+
+/* ---- Responses. */
+
+void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token);
+
+struct lq_frame about(const struct call *call);
+
+/* ---- The lock table. */
+
+void grant(struct call *call);
+
+void serve(int index, const struct lq_frame *frame);
+
+/* Executes the requests that have arrived at the server on connection `index`. Their keys are
+ * stored as indexes into `model_keys`, because the frames are short-lived. */
+void serve_pipe(int index);
+
+/* Handles the close of a connection on the server's side. */
+void end_conn(int index);
+
+/* ---- Renewals (client_model_renewals.c). */
+
+/* Executes a RENEW, EXTEND or EXTEND_ONLY frame, and returns the opcode of the response. */
+uint8_t execute_renewal(const struct lq_frame *frame);
+
+/* Occasionally delays a renewal, so that it is executed seconds later. Returns whether it did. */
+bool delay_renewal(const struct lq_frame *frame);
+
+void execute_delayed(void);
+
+/* Record the start of a manual renewal, and check its outcome. */
+void begin_renewal(struct call *grant, uint32_t lease_ms);
+void check_renewal(const struct call *call, const struct lq_operation_outcome *outcome);
+
+/* ---- Losing and regaining the leader. */
+
+/* Shuts a server down. Some of its waiting acquires get FAILED, and the rest only see the final
+ * ERROR. */
+void stop_server(size_t address);
+
+void serve_all(void);
+
+/* ---- Faults. */
+
+void break_something(void);
+
+#endif

@@ -1,0 +1,226 @@
+#include "client_invariants.h"
+
+bool shut;
+
+/* Returns the acquire that is being sent with the owner id `owner`. An acquire keeps its initial
+ * owner id unless it is resent after a FAILED frame. */
+static struct call *take_owner(uint64_t owner)
+{
+    uint64_t index = owner - MODEL_OWNERS;
+
+    MUST(index < MODEL_ATTEMPTS, "an owner is outside the expected range");
+    MUST(model.by_owner[index] == NULL, "an owner was used twice");
+    for (size_t i = 0; i < model.n_calls; i++) {
+        struct call *call = &model.calls[i];
+        if (!call->done && call->params.goal == LQ_GOAL_ACQUIRE &&
+            call->request->outcome.owner == owner) {
+            MUST(call->may_resend || call->owner == owner, "the owner changed without a retry");
+            call->owner = owner;
+            model.by_owner[index] = call;
+            return call;
+        }
+    }
+    ck_abort_msg("an owner that no acquire has");
+}
+
+/* Returns whether an ACQUIRE frame can express the request. */
+static bool is_plain(const struct lq_request_params *params)
+{
+    return params->limit <= 1 && params->lease_ms % 1000 == 0 && params->lease_ms <= 255000 &&
+           params->wait_ms <= 255000;
+}
+
+void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
+{
+    struct call *call = take_owner(frame->owner);
+    uint64_t left_ms;
+
+    MUST(!conn->unready, "an acquire was sent to a server that is not ready");
+    MUST(!call->begun, "an acquire was sent twice");
+    MUST(!call->done, "an acquire was sent after its outcome");
+    MUST(model.n_addresses == 1 || conn->in_total > 0,
+         "an acquire was sent before the server had responded");
+    MUST(model.now_ms < call->deadline_ms, "an acquire was sent after its deadline");
+    left_ms = call->deadline_ms - model.now_ms;
+    left_ms = call->params.wait_ms == 0 ? 0 : left_ms;
+    if (is_plain(&call->params)) {
+        MUST(frame->op == LQ_OP_ACQUIRE, "SHARE was sent where ACQUIRE would suffice");
+        MUST(frame->wait_s == (left_ms + 999) / 1000, "a wrong wait");
+        MUST(frame->lease_s * 1000U == call->params.lease_ms, "a wrong lease");
+    } else {
+        bool is_long = call->params.lease_ms > LQ_LEASE_DIRECT_MAX_MS;
+        MUST(frame->wait_ms == left_ms, "a wrong wait");
+        MUST(frame->lease_ms == (is_long ? LQ_LEASE_FIRST_MS : call->params.lease_ms),
+             "a wrong lease");
+        MUST(frame->limit == (call->params.limit == 0 ? 1 : call->params.limit), "a wrong limit");
+    }
+    MUST(!model.is_named || !conn->informed || conn->named,
+         "an acquire was sent before the client's name");
+    call->begun = true;
+    call->answered = false;
+    call->wire_conn = index;
+    call->wire_number = conn->number;
+    if (call->params.wait_ms > 0) {
+        MUST(++conn->open_waits <= LQ_CHANNEL_WAITS,
+             "too many waiting acquires share a connection");
+    }
+}
+
+static void check_acquired(struct call *call, const struct lq_operation_outcome *outcome)
+{
+    MUST(call->token != 0 && outcome->token == call->token, "the token belongs to another acquire");
+    MUST(is_held(call), "a grant was delivered outside its lease");
+    MUST(outcome->ends_ms <= call->ends_ms, "the reported expiry is after the end of the lease");
+    MUST(model.now_ms < call->deadline_ms, "a grant was delivered after its deadline");
+    MUST(outcome->ends_ms - outcome->sent_ms == lq_renewal_plan_safe_ms(call->params.lease_ms),
+         "the lease is shorter than requested");
+    LQ_FAST_ASSERT(model.now_ms < outcome->ends_ms);
+}
+
+static bool had_fault(const struct call *call)
+{
+    return model.n_faults > 0 && call->submitted_ms <= model.faulty_ms + 8000;
+}
+
+static bool had_outage(const struct call *call)
+{
+    return model.n_outages > 0 && call->submitted_ms <= model.outage_ms + 1000;
+}
+
+static void check_indeterminate(struct call *call, const struct lq_operation_outcome *outcome)
+{
+    bool late = call->delivered_ms != 0 &&
+                (call->given_up || shut || model.now_ms >= call->deadline_ms ||
+                 outcome->why == LQ_WHY_LEASE_OVER || outcome->why == LQ_WHY_LATE_GRANT);
+
+    MUST(call->begun, "nothing was sent, so it is not indeterminate");
+    MUST(late || had_fault(call) || (call->is_checked && had_outage(call)),
+         "indeterminate without a fault");
+    /* The "cancel at the deadline" rule requires the connection to be closed. */
+    if (outcome->why == LQ_WHY_RESPONSE_TIMEOUT && !call->answered && !call->given_up && !shut) {
+        MUST(model.conns[call->wire_conn].number != call->wire_number, "its session is still open");
+    }
+}
+
+/* Checks an acquire that the client never sent. That is an error if some server had a leader for
+ * long enough. */
+static void check_unasked(const struct call *call)
+{
+    uint64_t pause_ms = call->params.wait_ms == 0 ? 0 : LQ_BACKOFF_MAX_MS + LATE_MS;
+    uint64_t from_ms = call->submitted_ms;
+
+    if (call->params.wait_ms > 0) {
+        from_ms = call->deadline_ms > pause_ms ? call->deadline_ms - pause_ms : 0;
+    }
+    if (!model.fault_free || call->given_up || shut || call->is_checked ||
+        from_ms < call->submitted_ms) {
+        return;
+    }
+    for (size_t i = 0; i < model.n_addresses; i++) {
+        MUST(model.ready_from_ms[i] == UINT64_MAX || model.ready_from_ms[i] + 100 > from_ms,
+             "a ready server was not tried");
+    }
+}
+
+/* Checks that a permanent rejection had a valid cause. */
+static void check_refusal(enum lq_why why)
+{
+    /* After a fault, the client may take a server for an old release because the server's INFO
+     * frame was lost. */
+    bool has_old = model.n_faults > 0;
+
+    for (size_t i = 0; i < model.n_addresses; i++) {
+        has_old |= model.is_old[i];
+    }
+    MUST((why == LQ_WHY_FEATURE_LEVEL && model.level < 2) ||
+             (why == LQ_WHY_SERVER_TOO_OLD && has_old) || (why == LQ_WHY_RANGE && model.level > 1),
+         "refused for no reason");
+}
+
+void check_acquire_outcome(struct call *call, const struct lq_operation_outcome *outcome)
+{
+    /* After a timeout, the client may ask who holds the key, which delays the outcome. */
+    uint64_t late_ms = LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
+
+    LQ_FAST_ASSERT(call->may_resend || outcome->owner == call->owner);
+    LQ_FAST_ASSERT(outcome->maybe_sent == call->begun);
+    if (call->begun && call->params.wait_ms > 0 && outcome->why != LQ_WHY_PING_TIMEOUT &&
+        model.now_ms > call->deadline_ms + late_ms && !had_fault(call)) {
+        MUST(call->cancel, "no CANCEL was sent at the deadline");
+    }
+    switch (outcome->result) {
+    case LOQUET_ACQUIRED:
+        check_acquired(call, outcome);
+        break;
+    case LOQUET_TIMEOUT:
+    case LOQUET_BUSY:
+    case LOQUET_CLOSED:
+        MUST(call->token == 0, "a granted acquire was reported as failed");
+        if (!call->begun && !call->may_resend) {
+            check_unasked(call);
+        }
+        break;
+    case LOQUET_INDETERMINATE:
+        check_indeterminate(call, outcome);
+        break;
+    case LOQUET_DENIED:
+    case LOQUET_INVALID:
+        MUST(call->token == 0 && !is_plain(&call->params),
+             "a rejected request was or could have been executed");
+        check_refusal(outcome->why);
+        break;
+    case LOQUET_RELEASED:
+    case LOQUET_RENEWED:
+    case LOQUET_NOT_HELD:
+    case LOQUET_ALIVE:
+        ck_abort_msg("invalid result for an acquire");
+    }
+}
+
+void check_other_outcome(const struct call *call, const struct lq_operation_outcome *outcome)
+{
+    if (call->params.goal == LQ_GOAL_RENEW) {
+        check_renewal(call, outcome);
+    }
+    switch (outcome->result) {
+    case LOQUET_RELEASED:
+        LQ_FAST_ASSERT(call->of->released);
+        break;
+    case LOQUET_RENEWED:
+        break;
+    case LOQUET_NOT_HELD:
+        LQ_FAST_ASSERT(!is_held(call->of));
+        break;
+    case LOQUET_ALIVE:
+        MUST(call->params.goal != LQ_GOAL_WHO || call->holder.is_known, "told nothing");
+        break;
+    case LOQUET_DENIED:
+    case LOQUET_INVALID:
+        LQ_FAST_ASSERT(!outcome->repeated);
+        if (outcome->why != LQ_WHY_ERROR_FRAME) {
+            check_refusal(outcome->why);
+        }
+        break;
+    case LOQUET_INDETERMINATE:
+    case LOQUET_CLOSED:
+        MUST(shut || had_fault(call) || had_outage(call), "no answer without a fault");
+        break;
+    case LOQUET_ACQUIRED:
+    case LOQUET_TIMEOUT:
+    case LOQUET_BUSY:
+        ck_abort_msg("invalid result for this request");
+    }
+}
+
+void check_given_back(void)
+{
+    for (size_t i = 0; i < model.n_calls; i++) {
+        const struct call *call = &model.calls[i];
+        bool undisturbed = model.n_faults == 0 || (call->delivered_faults == model.n_faults &&
+                                                   call->delivered_ms > model.faulty_ms);
+        if (call->delivered_ms != 0 && !call->told && undisturbed && model.n_outages == 0 &&
+            call->ends_ms > call->delivered_ms + LATE_MS) {
+            MUST(call->release_seen, "a grant was neither delivered nor released");
+        }
+    }
+}
