@@ -2,7 +2,7 @@
 set(include_folders ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/base)
 
 # The syntax of configuration files and durations, for loquetd and loquet.
-add_library(lq_conf STATIC base/lq_conf_syntax.c base/lq_duration.c)
+add_library(lq_conf STATIC base/lq_conf_preprocess.c base/lq_duration.c)
 target_include_directories(lq_conf PUBLIC ${include_folders})
 target_link_libraries(lq_conf PUBLIC lq_strict)
 

@@ -40,15 +40,15 @@ bool lq_address_parse(const char *text, struct lq_address *ret_address)
 }
 
 void lq_address_format(const struct sockaddr *address, socklen_t len,
-                       char ret_text[LQ_ADDRESS_TEXT])
+                       char ret_text[LQ_ADDRESS_TEXT_SIZE])
 {
     char host[NI_MAXHOST], port[NI_MAXSERV];
     bool is_v6 = address->sa_family == AF_INET6;
     if (getnameinfo(address, len, host, sizeof host, port, sizeof port,
                     NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-        (void)snprintf(ret_text, LQ_ADDRESS_TEXT, "unknown");
+        (void)snprintf(ret_text, LQ_ADDRESS_TEXT_SIZE, "unknown");
         return;
     }
-    (void)snprintf(ret_text, LQ_ADDRESS_TEXT, "%s%.*s%s:%.5s", is_v6 ? "[" : "", LQ_HOST_MAX, host,
-                   is_v6 ? "]" : "", port);
+    (void)snprintf(ret_text, LQ_ADDRESS_TEXT_SIZE, "%s%.*s%s:%.5s", is_v6 ? "[" : "", LQ_HOST_MAX,
+                   host, is_v6 ? "]" : "", port);
 }

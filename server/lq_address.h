@@ -13,13 +13,13 @@ struct lq_address {
 };
 
 /* Buffer size for a formatted address, including brackets, colon and port. */
-#define LQ_ADDRESS_TEXT (LQ_HOST_MAX + 9)
+#define LQ_ADDRESS_TEXT_SIZE (LQ_HOST_MAX + 9)
 
 /* Splits `text` into host and port. Returns false if it is not of the form HOST:PORT. */
 bool lq_address_parse(const char *text, struct lq_address *ret_address);
 
 /* Formats a socket address as a numeric HOST:PORT. */
 void lq_address_format(const struct sockaddr *address, socklen_t len,
-                       char ret_text[LQ_ADDRESS_TEXT]);
+                       char ret_text[LQ_ADDRESS_TEXT_SIZE]);
 
 #endif

@@ -200,7 +200,7 @@ void lq_listen_log(int fd, const char *msg)
 {
     struct sockaddr_storage address;
     socklen_t len = sizeof address;
-    char text[LQ_ADDRESS_TEXT] = "unknown";
+    char text[LQ_ADDRESS_TEXT_SIZE] = "unknown";
     if (getsockname(fd, (struct sockaddr *)&address, &len) == 0) {
         lq_address_format((struct sockaddr *)&address, len, text);
     }

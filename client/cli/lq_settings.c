@@ -4,13 +4,13 @@
  * file takes precedence. Each value then applies unless the corresponding option was given. A file
  * is always validated in full, so that a mistake does not stay hidden until the value is needed.
  *
- * lq_conf_syntax.h works around libconfig's parsing bugs. Files named by `@include "path"` are read
+ * lq_conf_preprocess.h works around libconfig's parsing bugs. Files named by `@include "path"` are read
  * separately and their values merged. A key may appear only once in a file and its includes, so
  * their order does not matter. */
 #include "lq_settings.h"
 
 #include "lq_conf_file.h"
-#include "lq_conf_syntax.h"
+#include "lq_conf_preprocess.h"
 #include "lq_endpoints.h"
 #include "lq_flags.h"
 #include "lq_limits.h"

@@ -44,9 +44,9 @@ const char *lq_journal_fault_text(enum lq_journal_fault fault)
         return "unexpected data in an unwritten part of the segment";
     case LQ_JOURNAL_BATCH_LOST:
         return "a durable batch is missing or damaged at this offset";
-    case LQ_JOURNAL_RECORD:
+    case LQ_JOURNAL_BAD_RECORD:
         return "a batch contains a malformed record";
-    case LQ_JOURNAL_ENTRY_CHECK:
+    case LQ_JOURNAL_BAD_ENTRY_CHECKSUM:
         return "a log entry does not match the checksum that its leader computed";
     case LQ_JOURNAL_ENTRY_GAP:
         return "there is a gap in the log entry indexes";

@@ -106,7 +106,7 @@ size_t lq_journal_record_write(const struct lq_journal_record *record,
                                uint8_t ret_head[LQ_RECORD_HEAD]);
 
 /* Decodes the next record, whose payload points into the reader's input. Returns LQ_JOURNAL_OK,
- * LQ_JOURNAL_RECORD or LQ_JOURNAL_ENTRY_CHECK. */
+ * LQ_JOURNAL_BAD_RECORD or LQ_JOURNAL_BAD_ENTRY_CHECKSUM. */
 enum lq_journal_fault lq_journal_record_read(struct lq_reader *reader,
                                              struct lq_journal_record *ret_record);
 

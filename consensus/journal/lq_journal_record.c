@@ -89,12 +89,12 @@ enum lq_journal_fault lq_journal_record_read(struct lq_reader *reader,
 {
     struct lq_journal_record record = {.kind = lq_read_u8(reader)};
     if (!read_fields(reader, &record) || reader->failed) {
-        return LQ_JOURNAL_RECORD;
+        return LQ_JOURNAL_BAD_RECORD;
     }
     if (record.kind == LQ_JOURNAL_ENTRY &&
         record.check != lq_journal_entry_check(record.index, record.term, record.type, record.bytes,
                                                record.len)) {
-        return LQ_JOURNAL_ENTRY_CHECK;
+        return LQ_JOURNAL_BAD_ENTRY_CHECKSUM;
     }
     *ret_record = record;
     return LQ_JOURNAL_OK;

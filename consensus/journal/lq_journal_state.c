@@ -192,7 +192,7 @@ enum lq_journal_fault lq_journal_state_fold(struct lq_journal_state *state,
     case LQ_JOURNAL_RESTART:
         return fold_mark(state, record);
     }
-    return LQ_JOURNAL_RECORD;
+    return LQ_JOURNAL_BAD_RECORD;
 }
 
 void lq_journal_ends_init(struct lq_journal_ends *ends, uint64_t oldest)

@@ -110,7 +110,7 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
         return;
     }
     while (lq_message_next_outcome(message, &item)) {
-        if (item.kind == LQ_OUTCOME_LOOKED) {
+        if (item.kind == LQ_OUTCOME_WHO) {
             /* a holder query takes its result from the local table, not from the leader */
             continue;
         }

@@ -271,7 +271,7 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
     bool is_acquire = request->op == LQ_OP_ACQUIRE && request->backend_state == LQ_PROPOSER_SENT;
     bool is_release = request->op == LQ_OP_RELEASE;
     if (request->op == LQ_OP_WHO || request->has_invalid_lease) {
-        return kind == LQ_OUTCOME_LOOKED || kind == LQ_OUTCOME_QUARANTINED;
+        return kind == LQ_OUTCOME_WHO || kind == LQ_OUTCOME_QUARANTINED;
     }
     switch (kind) {
     case LQ_OUTCOME_GRANTED:
@@ -334,7 +334,7 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
     case LQ_OUTCOME_CANCELLED:
         finish(replica, request, LQ_ANSWER_CANCELLED, 0);
         break;
-    case LQ_OUTCOME_LOOKED:
+    case LQ_OUTCOME_WHO:
         answer_query(replica, request);
         break;
     case LQ_OUTCOME_TOO_LONG:

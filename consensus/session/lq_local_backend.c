@@ -144,7 +144,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_CANCELLED:
         answer(local, request_for(local, outcome, NULL), LQ_ANSWER_CANCELLED, 0);
         break;
-    case LQ_OUTCOME_LOOKED:
+    case LQ_OUTCOME_WHO:
         on_looked(local, submitted);
         break;
     case LQ_OUTCOME_TOO_LONG:

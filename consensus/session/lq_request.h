@@ -117,7 +117,7 @@ static inline uint8_t lq_request_renewal_type(const struct lq_request *request)
 struct lq_command lq_request_command(const struct lq_request *request);
 
 /* Fills `request->found` for a WHO query. Call right after its command has been applied with
- * LQ_OUTCOME_LOOKED, before any other command. */
+ * LQ_OUTCOME_WHO, before any other command. */
 void lq_request_fill_holder(struct lq_request *request, const struct lq_table *table);
 
 /* Returns true if a response to `request` can still be sent. */

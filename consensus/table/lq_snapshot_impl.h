@@ -18,12 +18,12 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
 #define LQ_SNAPSHOT_NUMBER_MAX (UINT64_MAX / 2)
 
 /* Sizes in bytes of the records described in lq_snapshot.h, excluding keys and names. */
-#define LQ_SNAPSHOT_INSTANCE 35
-#define LQ_SNAPSHOT_ORIGIN   21
-#define LQ_SNAPSHOT_LOCK     51
-#define LQ_SNAPSHOT_WAITER   21
-#define LQ_SNAPSHOT_LOCK_2   16
-#define LQ_SNAPSHOT_HOLDER_2 59
-#define LQ_SNAPSHOT_WAITER_2 39
+#define LQ_SNAPSHOT_INSTANCE   35
+#define LQ_SNAPSHOT_ORIGIN_LEN 21
+#define LQ_SNAPSHOT_LOCK       51
+#define LQ_SNAPSHOT_WAITER     21
+#define LQ_SNAPSHOT_LOCK_2     16
+#define LQ_SNAPSHOT_HOLDER_2   59
+#define LQ_SNAPSHOT_WAITER_2   39
 
 #endif

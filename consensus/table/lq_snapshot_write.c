@@ -67,7 +67,7 @@ static void write_header(const struct lq_table *table, struct lq_buffer *out)
 
 static void write_origin(const struct lq_origin *origin, struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_ORIGIN);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_ORIGIN_LEN);
     lq_write_u32(&writer, origin->id.node);
     lq_write_u64(&writer, origin->id.incarnation);
     lq_write_u8(&writer, origin->is_open ? 1 : 0);

@@ -361,7 +361,7 @@ static void apply_from_origin(struct lq_apply *apply)
         cancel(apply, origin);
         break;
     case LQ_COMMAND_WHO:
-        emit(apply, LQ_OUTCOME_LOOKED);
+        emit(apply, LQ_OUTCOME_WHO);
         break;
     case LQ_COMMAND_EXPIRE:
     case LQ_COMMAND_ADMIT:

@@ -62,7 +62,7 @@ enum lq_outcome_kind {
      * level 3, this outcome means that no lease of the key has expired. */
     LQ_OUTCOME_STALE = 15,
     /* LOOK (a holder query): read the result with lq_table_holder before the next command. */
-    LQ_OUTCOME_LOOKED = 16,
+    LQ_OUTCOME_WHO = 16,
     LQ_OUTCOME_TOO_LONG = 17, /* ACQUIRE, RENEW: no effect, the lease exceeds max_lease */
     LQ_OUTCOME_ADMITTED = 18, /* ADMIT: a GRANTED follows for each admitted waiter */
     /* EXTEND_ONLY: the lease already ends later. The fields are set as for RENEWED. */

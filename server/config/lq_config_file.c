@@ -1,9 +1,9 @@
 /* Reads the configuration file with libconfig. Settings have the form `key = value;` and are named
- * after the flags. lq_conf_syntax.h works around libconfig's shortcomings.
+ * after the flags. lq_conf_preprocess.h works around libconfig's shortcomings.
  *
  * Each file is parsed separately, and `@include "path"` adds the settings of another file. A key
  * may appear only once across all files, so their order does not matter. */
-#include "lq_conf_syntax.h"
+#include "lq_conf_preprocess.h"
 #include "lq_mem.h"
 #include "lq_option_parse.h"
 

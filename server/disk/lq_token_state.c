@@ -8,11 +8,11 @@
 
 #define MAGIC "loquet-tokens 1\n"
 
-void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TEXT])
+void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TEXT_SIZE])
 {
-    int len = snprintf(ret_text, LQ_TOKENS_TEXT, MAGIC "last %" PRIu64 "\nclock %" PRIu64 "\n",
+    int len = snprintf(ret_text, LQ_TOKENS_TEXT_SIZE, MAGIC "last %" PRIu64 "\nclock %" PRIu64 "\n",
                        tokens->last, tokens->clock_us);
-    (void)snprintf(ret_text + len, LQ_TOKENS_TEXT - (size_t)len, "check %016" PRIx64 "\n",
+    (void)snprintf(ret_text + len, LQ_TOKENS_TEXT_SIZE - (size_t)len, "check %016" PRIx64 "\n",
                    XXH3_64bits(ret_text, (size_t)len));
 }
 
@@ -27,7 +27,7 @@ bool lq_tokens_parse(const char *text, struct lq_tokens *ret_tokens)
 {
     struct lq_tokens tokens = {.last = number_of(text, "\nlast "),
                                .clock_us = number_of(text, "\nclock ")};
-    char again[LQ_TOKENS_TEXT];
+    char again[LQ_TOKENS_TEXT_SIZE];
     /* Validate the text, including its checksum, by formatting the parsed values again and
      * comparing the result. */
     lq_tokens_format(&tokens, again);

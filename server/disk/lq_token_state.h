@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LQ_TOKENS_TEXT 160 /* buffer size for the file's text, including the NUL */
+#define LQ_TOKENS_TEXT_SIZE 160 /* buffer size for the file's text, including the NUL */
 
 /* Upper limit for plausible token and clock values. */
 #define LQ_TOKENS_MAX (UINT64_MAX >> 1)
@@ -31,7 +31,7 @@ struct lq_tokens {
     uint64_t clock_us;
 };
 
-void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TEXT]);
+void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TEXT_SIZE]);
 
 /* Returns false if the text is damaged or from a later version. */
 bool lq_tokens_parse(const char *text, struct lq_tokens *ret_tokens);

@@ -10,7 +10,7 @@
 /* An unreadable file must not be treated as missing, or tokens could be issued twice. */
 static bool read_tokens(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
 {
-    char text[LQ_TOKENS_TEXT] = "";
+    char text[LQ_TOKENS_TEXT_SIZE] = "";
     size_t len = 0;
     int error = lq_datadir_read_text(dir, LQ_DATADIR_TOKENS, text, sizeof text, &len);
     *ret_tokens = (struct lq_tokens){0};
@@ -43,7 +43,7 @@ bool lq_tokenfile_open(struct lq_datadir *dir, const char *path, struct lq_token
 
 bool lq_tokenfile_write(struct lq_datadir *dir, const struct lq_tokens *tokens)
 {
-    char text[LQ_TOKENS_TEXT];
+    char text[LQ_TOKENS_TEXT_SIZE];
     lq_tokens_format(tokens, text);
     return lq_datadir_write(dir, LQ_DATADIR_TOKENS, text);
 }

@@ -148,7 +148,7 @@ void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why
     struct lq_links_peer *peer = conn->peer;
     struct lq_links_user *user = &conn->links->user;
     bool falls_back = closed_on_v2_hello(conn, end);
-    char address[LQ_ADDRESS_TEXT];
+    char address[LQ_ADDRESS_TEXT_SIZE];
     memcpy(address, conn->address, sizeof address);
     lq_conn_close(conn);
     if (!falls_back) {

@@ -79,7 +79,7 @@ static void refuse_or_close(struct lq_conn *conn, uint8_t reason)
 static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_link_refusal_text *text)
 {
     struct lq_links *links = conn->links;
-    char key[LQ_LIMITER_KEY], host[LQ_ADDRESS_TEXT], cluster[20];
+    char key[LQ_LIMITER_KEY], host[LQ_ADDRESS_TEXT_SIZE], cluster[20];
     lq_conn_host(conn, host);
     (void)snprintf(key, sizeof key, "%" PRIu32 " %u %.40s", conn->hello.from, reason, host);
     if (lq_limiter_allows(&links->refusals, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
@@ -353,7 +353,7 @@ bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, siz
 {
     struct lq_links_peer *peer = conn->peer;
     struct lq_refusal refusal;
-    char address[LQ_ADDRESS_TEXT];
+    char address[LQ_ADDRESS_TEXT_SIZE];
     if (conn->is_dialled || !lq_refusal_decode(body, len, &refusal)) {
         return false;
     }

@@ -112,7 +112,7 @@ struct lq_conn {
     struct lq_buffer in;    /* unparsed input; less than one frame between reads */
     struct lq_outqueue out; /* pending output */
     uint64_t sent_bytes, received_bytes;
-    char address[LQ_ADDRESS_TEXT];
+    char address[LQ_ADDRESS_TEXT_SIZE];
 };
 
 /* Creates a connection in state CONNECTING or WAITING, taking ownership of `stream`. If the loop
@@ -142,7 +142,7 @@ void lq_conn_end(struct lq_conn *conn, enum lq_end end, const char *why);
 
 /* Returns the remote address without the port. The port is omitted because it differs for every
  * connection. */
-void lq_conn_host(const struct lq_conn *conn, char ret_host[LQ_ADDRESS_TEXT]);
+void lq_conn_host(const struct lq_conn *conn, char ret_host[LQ_ADDRESS_TEXT_SIZE]);
 
 /* Handles a connection whose deadline has passed. Called from the event loop. */
 void lq_conn_expire(struct lq_conn *conn);

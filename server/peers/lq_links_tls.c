@@ -94,7 +94,7 @@ uint8_t lq_links_tls_authorize(const struct lq_conn *conn, uint32_t node)
     struct lq_security *security = conn->links->options.security;
     const struct lq_links_peer *peer = lq_links_find(conn->links, node);
     const struct lq_identity *identity = lq_tls_identity(&conn->stream);
-    char why[LQ_TLS_WHY_MAX + LQ_ADDRESS_MAX], host[LQ_ADDRESS_TEXT];
+    char why[LQ_TLS_WHY_MAX + LQ_ADDRESS_MAX], host[LQ_ADDRESS_TEXT_SIZE];
     lq_conn_host(conn, host);
     if (identity == NULL && !lq_security_allows_plain(security)) {
         lq_security_refused(security, LQ_PORT_PEER, host, "", "the peer did not use TLS");

@@ -114,10 +114,10 @@ void lq_conn_move(struct lq_conn *conn, enum lq_conn_state state, uint64_t deadl
     update_poll(conn);
 }
 
-void lq_conn_host(const struct lq_conn *conn, char ret_host[LQ_ADDRESS_TEXT])
+void lq_conn_host(const struct lq_conn *conn, char ret_host[LQ_ADDRESS_TEXT_SIZE])
 {
     char *colon;
-    memcpy(ret_host, conn->address, LQ_ADDRESS_TEXT);
+    memcpy(ret_host, conn->address, LQ_ADDRESS_TEXT_SIZE);
     colon = strrchr(ret_host, ':');
     if (colon != NULL) {
         *colon = '\0';
@@ -126,7 +126,7 @@ void lq_conn_host(const struct lq_conn *conn, char ret_host[LQ_ADDRESS_TEXT])
 
 static bool may_log(struct lq_conn *conn)
 {
-    char host[LQ_ADDRESS_TEXT];
+    char host[LQ_ADDRESS_TEXT_SIZE];
     lq_conn_host(conn, host);
     return lq_limiter_allows(&conn->links->bad_frames, host, lq_clock_ms(), LQ_BAD_FRAME_LOG_MS);
 }

@@ -151,7 +151,7 @@ static void check_new_command(struct sim_checks *checks, uint64_t index,
     }
     compare_model(checks, index, command, outcomes, n_outcomes);
     sim_handover_command(checks, index, command, outcomes, n_outcomes);
-    if (n_outcomes > 0 && outcomes[0].kind == LQ_OUTCOME_LOOKED) {
+    if (n_outcomes > 0 && outcomes[0].kind == LQ_OUTCOME_WHO) {
         sim_who_applied(checks, command);
     }
     if (n_outcomes > 0 && outcomes[0].kind != LQ_OUTCOME_SKIPPED) {

@@ -289,7 +289,7 @@ static void from_origin(struct sim_model *model, struct sim_model_lock *lock,
     } else if (lq_command_is_renewal(command->type)) {
         renew(model, lock, command, limits);
     } else if (command->type == LQ_COMMAND_WHO) {
-        sim_model_outcome(model, LQ_OUTCOME_LOOKED, command->origin, command->seq);
+        sim_model_outcome(model, LQ_OUTCOME_WHO, command->origin, command->seq);
     } else {
         release(model, lock, command);
     }

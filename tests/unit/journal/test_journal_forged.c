@@ -97,7 +97,7 @@ START_TEST(entries)
     struct lq_journal_record record = entry_of(10, 5, bytes, sizeof bytes);
     ck_assert_int_eq(fault_of(&record), LQ_JOURNAL_OK);
     record.check++;
-    ck_assert_int_eq(fault_of(&record), LQ_JOURNAL_ENTRY_CHECK);
+    ck_assert_int_eq(fault_of(&record), LQ_JOURNAL_BAD_ENTRY_CHECKSUM);
     ck_assert_int_eq(fault_of_entry(10, 3), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_entry(10, 4), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_entry(5, 1), LQ_JOURNAL_OK); /* replaces entries 5 to 9 */
@@ -163,21 +163,21 @@ START_TEST(malformed_records)
     build(&rig);
     for (size_t cut = 1; cut < len; cut++) {
         (void)forge(&rig, bytes, cut, 2);
-        expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_RECORD);
+        expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BAD_RECORD);
     }
     (void)forge(&rig, bytes, len + 1, 2); /* the extra byte is a record of kind 0 */
-    expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_RECORD);
+    expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BAD_RECORD);
     for (unsigned kind = 0; kind < 256; kind += kind == 0 ? 6 : 1) {
         bytes[0] = (uint8_t)kind;
         (void)forge(&rig, bytes, sizeof bytes, 2);
-        expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_RECORD);
+        expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BAD_RECORD);
     }
     record = (struct lq_journal_record){.kind = LQ_JOURNAL_ENTRY, .index = 10, .term = 5};
     for (uint32_t beyond = 9; beyond != 0; beyond = beyond < 1000 ? beyond + 1 : beyond << 1) {
         record.len = beyond;
         (void)lq_journal_record_write(&record, bytes);
         (void)forge(&rig, bytes, sizeof bytes, 2); /* only 8 bytes of payload follow */
-        expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_RECORD);
+        expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BAD_RECORD);
     }
     rig_done(&rig);
 }

@@ -150,7 +150,7 @@ START_TEST(tokens_increase_after_a_crash)
 {
     struct lq_tokens tokens;
     struct lq_buffer bytes;
-    char text[LQ_TOKENS_TEXT] = "";
+    char text[LQ_TOKENS_TEXT_SIZE] = "";
     (void)start();
     (void)acquire_keys(STEP);
     finish_writing();

@@ -78,7 +78,7 @@ START_TEST(format_round_trips)
     static const struct lq_tokens some[] = {
         {.last = 0}, {.last = NOW, .clock_us = NOW + 1}, {LQ_TOKENS_MAX, LQ_TOKENS_MAX}};
     for (size_t i = 0; i < sizeof some / sizeof *some; i++) {
-        char text[LQ_TOKENS_TEXT];
+        char text[LQ_TOKENS_TEXT_SIZE];
         struct lq_tokens read = {.last = 1};
         lq_tokens_format(&some[i], text);
         ck_assert(lq_tokens_parse(text, &read));
@@ -93,7 +93,7 @@ START_TEST(damage_is_noticed)
 {
     const struct lq_tokens tokens = {.last = NOW, .clock_us = NOW};
     struct lq_tokens read = {.last = 1};
-    char text[LQ_TOKENS_TEXT], bad[LQ_TOKENS_TEXT];
+    char text[LQ_TOKENS_TEXT_SIZE], bad[LQ_TOKENS_TEXT_SIZE];
     size_t len;
     lq_tokens_format(&tokens, text);
     len = strlen(text);

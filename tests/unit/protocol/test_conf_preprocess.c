@@ -1,5 +1,5 @@
 /* Tests of the preprocessor that checks a configuration file before libconfig parses it. */
-#include "lq_conf_syntax.h"
+#include "lq_conf_preprocess.h"
 #include "lq_test.h"
 
 #include <stdio.h>

@@ -6,8 +6,8 @@
  * - A byte order mark, a no-break space and CR line endings are syntax errors.
  * - Included files are resolved relative to the working directory.
  * This module does no I/O. The caller reads all files, including those named by @include. */
-#ifndef LQ_CONF_SYNTAX_H
-#define LQ_CONF_SYNTAX_H
+#ifndef LQ_CONF_PREPROCESS_H
+#define LQ_CONF_PREPROCESS_H
 
 #define LQ_CONF_NAME 64
 #define LQ_CONF_PATH 256

@@ -1,4 +1,4 @@
-#include "lq_conf_syntax.h"
+#include "lq_conf_preprocess.h"
 
 #include <stdbool.h>
 #include <stddef.h>
