@@ -20,7 +20,8 @@ enum lq_notice_kind {
 };
 
 struct lq_client_log {
-    uv_timer_t timer; /* ends the one-second rate limit period that the first logged line started */
+    /* fires one second after the first logged line, to end the rate limit period */
+    uv_timer_t timer;
     uint64_t counts[LQ_NOTICE_KINDS];
 };
 

@@ -21,7 +21,8 @@ type request struct {
 	requestFrame
 	deadline time.Time // the request is not sent after this time, and an acquire stops waiting at this time
 	once     bool      // try each server only once, instead of retrying until the deadline
-	// if an extend-only renewal leaves a longer lease than requested, send a plain renewal to shorten it
+	// An extend-only renewal may leave a longer lease than requested. If mustShorten is set, a plain renewal then
+	// follows to shorten the lease.
 	mustShorten bool
 	// Do not resend the request if it may have been executed. Set on a renewal that is sent to shorten a lease.
 	noResend bool
@@ -126,7 +127,8 @@ func (p *pool) withdraw(r *request) bool {
 	return true
 }
 
-// cancel withdraws an unsent acquire, or asks the server to cancel a sent one (the "cancel at the deadline" rule).
+// cancel withdraws an acquire that has not been sent. If it has been sent, cancel asks the server to cancel it. See the
+// "cancel at the deadline" rule in docs/protocol.md.
 func (p *pool) cancel(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
@@ -135,7 +137,8 @@ func (p *pool) cancel(r *request) {
 	}
 }
 
-// closeOverdue aborts an overdue acquire by closing its connection (the "cancel at the deadline" rule).
+// closeOverdue aborts an overdue acquire by closing its connection. See the "cancel at the deadline" rule in
+// docs/protocol.md.
 func (p *pool) closeOverdue(r *request) {
 	p.mu.Lock()
 	defer p.unlock()

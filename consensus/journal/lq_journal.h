@@ -88,9 +88,9 @@ struct lq_journal_state {
 };
 
 /* Returns true if the log is known to contain the entry (`index`, `term`), at or after the last
- * snapshot recorded in the journal. Call it at startup if the snapshot file is newer than that. If
- * the result is true, write a MARK record. Otherwise the log is obsolete, so write a RESTART
- * record. */
+ * snapshot recorded in the journal. At startup, the snapshot file may be newer than the recorded
+ * snapshot. In that case, call this function with the file's last entry. If it returns true, write
+ * a MARK record. Otherwise the log is obsolete, so write a RESTART record. */
 bool lq_journal_state_has(const struct lq_journal_state *state, uint64_t index, uint64_t term);
 
 /* ---- Kinds of corruption. */
@@ -229,7 +229,7 @@ struct lq_journal_batch {
 
 struct lq_journal {
     struct lq_journal_state state; /* the state after every record added so far */
-    struct lq_journal_tail placed; /* the state without the records of the pending batch */
+    struct lq_journal_tail placed; /* like `state`, but without the records of the pending batch */
     uint64_t durable_mark;         /* snapshot index in the newest durable MARK record */
     struct lq_journal_ends ends;
     uint64_t cluster, node;
@@ -261,8 +261,9 @@ void lq_journal_init(struct lq_journal *journal, uint64_t cluster, uint64_t node
 
 /* Continues a journal whose scan ended CLEAN or TORN. Moves state out of `scan`, which may
  * afterward only be passed to lq_journal_scan_done. `segment_bytes` is the size of new segments.
- * The caller must first sync the scanned files, because a batch can be in the page cache without
- * being on disk, and must add a BOOT record to the first batch. */
+ *
+ * Before this call, the caller must sync the scanned files, because a batch can be in the page
+ * cache without being on disk. After it, the caller must add a BOOT record to the first batch. */
 void lq_journal_resume(struct lq_journal *journal, struct lq_journal_scan *scan,
                        uint64_t segment_bytes);
 
@@ -308,10 +309,11 @@ void lq_journal_begin_segment(struct lq_journal *journal, uint64_t salt,
                               struct lq_journal_write *ret_seal);
 
 /* Returns the number of the oldest segment if it can be deleted, and 0 otherwise. `first_index` is
- * the lowest index that the log must retain for the next start. Entries above the newest durable
- * snapshot mark are always retained. The caller must remove the file, sync the directory and call
- * lq_journal_deleted before calling this function again, so that a crash cannot leave a gap in the
- * segment numbers. */
+ * the lowest index that the log must retain for the next start. Entries after the snapshot of the
+ * newest durable MARK record are always retained.
+ *
+ * To delete the segment, remove its file, sync the directory and call lq_journal_deleted. Do all
+ * three before calling this function again, or a crash could leave a gap in the segment numbers. */
 uint64_t lq_journal_deletable(const struct lq_journal *journal, uint64_t first_index);
 void lq_journal_deleted(struct lq_journal *journal);
 

@@ -80,9 +80,10 @@ bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello 
          lq_creation_was_linked_empty(replica, hello->from, hello->boot))) {
         return !lq_creation_blocks_writes(replica);
     }
-    /* A probe (a HELLO that only checks who is listening) comes from a cluster that was restored
-     * from a backup, and means that this address belonged to that cluster. Any other HELLO with a
-     * foreign cluster id may be due to a stale address in an unrelated cluster. */
+    /* A probe is a HELLO that only checks who is listening. A cluster that was restored from a
+     * backup sends probes to the addresses of its former members. A probe therefore proves that
+     * this address belonged to an existing cluster. Any other HELLO with a foreign cluster id
+     * proves nothing, because an unrelated cluster may be dialing a stale address. */
     if (replica->options.cluster != 0 &&
         (hello->cluster == replica->options.cluster ||
          (lq_hello_is_probe(hello) && !creation->is_initialized))) {
@@ -109,13 +110,15 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
 }
 
 /* Returns whether the peer has confirmed to this process that it has no Raft history. If all
- * initial members have confirmed this, no leader was elected before this process started, so this
- * node cannot have acknowledged anything on a disk that it has since lost.
+ * initial members confirm this, no leader was elected before this process started. This node then
+ * cannot have lost a disk with acknowledged entries.
  *
- * A HELLO is not enough. A peer that knows of an existing cluster also reports an empty disk, and
- * does not refuse the link until this node has replied. The peer's first message after the HELLO
- * proves that it accepted the link. It is also proof enough if any peer has created the cluster,
- * because that peer has waited for the same messages. */
+ * An empty disk in the peer's HELLO does not count as confirmation. The peer may still know of an
+ * existing cluster, and would then refuse the link only after this node's reply. So one of these
+ * must also be true:
+ * - The peer has sent a message after its HELLO, which proves that it accepted the link.
+ * - Some peer has already created the cluster. That peer first waited for the same confirmations.
+ */
 static bool has_confirmed_new(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     return replica->creation.has_peer_created

@@ -15,11 +15,14 @@
  * derived from the configuration, and only a surviving member can reveal that the cluster existed
  * before.
  *
- * The initial members do not create the cluster at the same instant, and a link may break in
- * between. Each member therefore remembers the processes that linked with an empty disk. If such a
- * process later has state, that is not mistaken for an earlier cluster. If it is still empty, that
- * is not mistaken for a lost disk. A restart in that interval loses this memory, and the member
- * that is still empty must be replaced. */
+ * The initial members do not create the cluster at the same instant, and a link may break before
+ * all of them have done so. Each member therefore remembers which peer processes connected with an
+ * empty disk. When such a process reconnects, either state of its disk is expected:
+ * - If it now has state, it has created the new cluster. It is not from an earlier cluster.
+ * - If it is still empty, it has not created the cluster yet. It has not lost its disk.
+ *
+ * A member keeps this record only in memory. If a node restarts while the cluster is partly
+ * created, the member that is still empty must be replaced. */
 #ifndef LQ_CLUSTER_CREATION_H
 #define LQ_CLUSTER_CREATION_H
 

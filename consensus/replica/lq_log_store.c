@@ -44,9 +44,9 @@ static void record_replaced(struct lq_store *store, uint64_t index)
         (struct lq_replaced){.position = store->n_put, .index = index};
 }
 
-/* Updates the last log index for `record`, and remembers whether the record truncates the log.
- * Otherwise, when the write of a replaced entry completes, the new entry at the same index would be
- * reported as durable. */
+/* Updates the last log index for `record`. If the record truncates the log, also remembers the
+ * truncation. The write of a replaced entry may still be in flight, and its completion must not
+ * make the new entry at that index count as durable. */
 static void track_log(struct lq_store *store, const struct lq_journal_record *record)
 {
     if (record->kind == LQ_JOURNAL_ENTRY) {

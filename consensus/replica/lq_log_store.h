@@ -1,6 +1,7 @@
 /* Drives the journal (the write-ahead log). The store queues records, groups them into batches,
- * writes one batch at a time, and tracks which records are durable. It emits disk operations as
- * effects, and advances when the I/O layer reports their completion. */
+ * writes one batch at a time, and tracks which records are durable. It does no I/O itself. It hands
+ * each disk operation to the I/O layer as a request (an "effect"), and continues when that layer
+ * reports completion. */
 #ifndef LQ_LOG_STORE_H
 #define LQ_LOG_STORE_H
 
@@ -59,7 +60,8 @@ uint64_t lq_store_put(struct lq_store *store, const struct lq_journal_record *re
 
 uint64_t lq_store_durable(const struct lq_store *store);
 
-/* Returns whether the disk lacks space for a new segment or for an effect in progress. */
+/* Returns whether the disk is full: either a new segment could not be allocated, or the I/O layer
+ * has reported that a disk operation is waiting for free space. */
 bool lq_store_is_full(const struct lq_store *store);
 
 /* Returns the number of bytes that are not yet durable. */

@@ -13,8 +13,8 @@
 /* How far a voter may lag, in addition to its RTT, before the leader slows down. */
 #define LAG_MAX_MS 500
 
-/* The leader stops waiting for a voter that lags this far. That voter's link or disk is slower than
- * those of the others. */
+/* If a voter lags this far, the leader stops slowing down for it. Such a voter has a slower link or
+ * disk than the other voters. */
 #define LAG_GIVE_UP_MS 4000
 
 /* A voter counts as stalled if it lacks entries and has acknowledged none for this long, plus its
@@ -30,9 +30,10 @@
 #define NEXT_STEP_MS 50
 #define RTT_MAX_MS   1000 /* longer samples measure queuing, not the link */
 
-/* Records the lowest RTT sample of each round, a period of about one round trip. A sample starts a
- * new round if its request was sent after the current round began. All messages delayed by one
- * fault therefore fall into the same round, however slowly they arrive. */
+/* Groups RTT samples into rounds of about one round trip each, and records the lowest sample of
+ * each round. A sample starts a new round if its request was sent after the current round began.
+ * All messages that one fault delays therefore fall into the same round, however slowly they
+ * arrive. */
 static void record_round(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
     if (now_ms < rtt->round_ms + sample_ms) {
@@ -170,8 +171,8 @@ void lq_peer_rtt_iterate(struct lq_replica *replica)
             pause_ms = late_ms - allowed_ms < pause_ms ? late_ms - allowed_ms : pause_ms;
         }
     }
-    /* No pause is needed if a quorum would still be up to date after losing one voter, or if there
-     * is no voter to wait for. */
+    /* Pause only if some voter lags, and the voters that are up to date could not lose one member
+     * and still form a quorum. */
     is_waited_for = is_waited_for && n_keeping_up <= lq_members_n_voters(members) / 2 + 1;
     replica->lead.pause_ms = is_waited_for ? pause_ms : 0;
 }

@@ -96,10 +96,12 @@ static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
                                                                             : LQ_ANSWER_REFUSED;
 }
 
-/* While this node is not ready, rejects the requests that wait to be submitted (`proposer->held`),
- * so that their clients can try another server. Two kinds of request keep waiting: those whose
- * client does not understand a FAILED response, and those that follow a request for the same token
- * that a leader may have seen. The latter keeps the responses for one token in order. */
+/* Rejects the requests that are waiting to be submitted (`proposer->held`), so that their clients
+ * can try another server. Called while this node is not ready. A request keeps waiting instead in
+ * two cases:
+ * - Its client does not understand a FAILED response.
+ * - A leader may have seen an earlier request for the same token. The responses for one token must
+ *   stay in order. */
 static void reject_held(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;

@@ -1,6 +1,6 @@
 /* Takes snapshots of this node's state. A snapshot is written incrementally while commands are
- * still being applied. A journal record (its mark) then refers to the finished file, after which
- * the log before it can be compacted. */
+ * still being applied. Once the file is complete, a MARK record in the journal refers to it. The
+ * log entries that the snapshot covers can then be discarded. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_replica_impl.h"
@@ -9,8 +9,9 @@
  * millisecond. */
 #define BATCH_LOCKS 1000
 
-/* Locks written per millisecond when the snapshot is not urgent. All nodes take their snapshots at
- * the same time, so at full speed every commit would wait for a batch on each node. */
+/* Number of locks written per millisecond when the snapshot is not urgent. All nodes take their
+ * snapshots at the same time. Without this rate limit, every commit would wait for each node to
+ * write a batch of locks. */
 #define PACED_LOCKS 128
 
 /* If a backup is waiting for a snapshot, the writing is paced to finish within this time. A backup
@@ -74,8 +75,8 @@ static bool has_grown(const struct lq_replica *replica, uint64_t times)
            replica->applied_bytes - snapshots->bytes_at >= times * options->snapshot_bytes;
 }
 
-/* Returns whether a backup needs a new snapshot now. The backup waits while a follower is receiving
- * the newest snapshot, because that transfer would have to restart. */
+/* Returns whether a backup needs a new snapshot now. Returns false while a follower is receiving
+ * the latest snapshot, because a new snapshot would force that transfer to restart. */
 static bool is_wanted_for_backup(const struct lq_replica *replica)
 {
     return replica->snapshots.wanted > replica->snapshots.newest.name.index &&
@@ -112,9 +113,10 @@ bool lq_snapshotter_is_overdue(const struct lq_replica *replica)
 static bool may_begin(const struct lq_replica *replica)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
-    /* The journal records the index of the newest snapshot (`mark.index`), which must never
-     * decrease. If that snapshot was corrupt and the node started from an older one, the applied
-     * index is lower, so wait until the table has caught up. */
+    /* The journal stores the index of the newest snapshot (`mark.index`), and that index must never
+     * decrease. The applied index can be lower if the newest snapshot was corrupt and the node
+     * started from an older one. In that case, take no snapshot until the applied index has caught
+     * up. */
     if (replica->applied < replica->store.journal.state.tail.mark.index) {
         return false;
     }
@@ -226,10 +228,10 @@ void lq_snapshotter_iterate(struct lq_replica *replica)
 
 /* ---- Finished snapshots: compacting the log and removing old files. */
 
-/* Returns the index after which log entries are kept. Some trailing entries are kept for slow
- * followers, within a memory limit. While a follower is being sent a snapshot, the log is kept from
- * that snapshot's last entry onward. That last entry is included because libraft can continue after
- * an entry only if it knows its term. */
+/* Returns the index up to which the log may be compacted. Some entries that the snapshot covers are
+ * retained for slow followers, within a memory limit. A follower that is receiving a snapshot needs
+ * all entries after that snapshot. The snapshot's own last entry is retained too, because libraft
+ * needs that entry's term to send the next one. */
 static uint64_t keep_from(const struct lq_replica *replica, uint64_t index)
 {
     const struct lq_replica_options *options = &replica->options;

@@ -106,9 +106,9 @@ void lq_hub_free(struct lq_hub *hub)
     lq_free(hub);
 }
 
-/* Cancels up to `budget` waiting requests of ended sessions and returns the remaining budget. Only
- * requests count against the budget. If sessions counted too, thousands of sessions ending together
- * would leave nothing for the cancels. */
+/* Cancels up to `budget` waiting requests of ended sessions and returns the remaining budget.
+ * Visiting a session costs no budget. Otherwise, when thousands of sessions end together, the
+ * visits would use up the budget before any request is canceled. */
 static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 {
     for (struct lq_list *at = hub->progress.next; at != &hub->progress && budget > 0;

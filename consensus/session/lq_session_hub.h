@@ -42,7 +42,8 @@ struct lq_hub_counters {
     uint64_t errors;     /* ERROR frames caused by a malformed frame */
     uint64_t taken_back; /* grants released because they could not be delivered */
     uint64_t overdue;    /* requests whose outcome was still unknown at the timeout */
-    uint64_t lost; /* requests whose outcome will never be known, unless counted in `overdue` */
+    /* requests whose outcome will never be known; excludes those already counted in `overdue` */
+    uint64_t lost;
     struct lq_histogram until_granted, until_not_granted; /* acquire latency, by outcome */
 };
 

@@ -75,7 +75,8 @@ void lq_instance_quarantine(struct lq_apply *apply)
     struct lq_instance *instance = &table->instance;
     switch ((enum lq_quarantine_action)apply->command->action) {
     case LQ_QUARANTINE_RESTART:
-        if (lq_instance_is_probing(instance)) { /* false if an operator's FORCE_END came first */
+        /* false if an operator has already ended the quarantine (FORCE_END) */
+        if (lq_instance_is_probing(instance)) {
             restart(apply);
         }
         break;

@@ -32,8 +32,8 @@ struct lq_queue {
     struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
     struct lq_list in_admits; /* in table->admits while the first waiter is eligible for the lock */
     struct lq_list in_queues;
-    /* equals table->scan_id if the latest listing scan has visited this queue or began before the
-     * queue was created */
+    /* The current listing scan skips this queue if this equals table->scan_id. That is the case if
+     * the scan has already visited the queue, or if the queue was created after the scan began. */
     uint64_t scan_id;
 };
 
@@ -72,7 +72,8 @@ struct lq_sharer {
     struct lq_heap_node by_end;
     struct lq_heap_node by_limit;
     struct lq_grant grant;
-    struct lq_map_node by_command; /* in table->by_command, keyed by (origin, seq) */
+    /* in table->by_command, keyed by submitting node and sequence number */
+    struct lq_map_node by_command;
     struct lq_lock *lock;
     uint32_t name;
 };
@@ -84,8 +85,8 @@ struct lq_waiter {
     struct lq_list in_queue;
     struct lq_list in_origin;
     struct lq_lock *lock;
-    /* The node incarnation that submitted the acquire. It is always open, because closing an origin
-     * removes its waiters. */
+    /* The node incarnation that submitted the acquire. It is always a current incarnation: when an
+     * incarnation loses the right to submit commands, its waiters are removed. */
     struct lq_origin *origin;
     uint64_t seq;
     uint64_t owner;
@@ -203,9 +204,9 @@ void lq_names_done(struct lq_names *names);
 /* Frees up to `budget` names of a table that is being destroyed. Returns the unused budget. */
 uint64_t lq_names_free_part(struct lq_names *names, uint64_t budget);
 
-/* Interns a name and returns its id. The id stays valid while the name is referenced; if it has no
- * references, only until the next call. lq_name_find does the same, but also accepts an empty name,
- * and returns 0 for it. */
+/* lq_name_intern interns a name and returns its id. The id stays valid while the name has
+ * references. An unreferenced name's id is valid only until the next call. lq_name_find does the
+ * same, but also accepts an empty name, and returns 0 for it. */
 uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len);
 
 static inline uint32_t lq_name_find(struct lq_table *table, const uint8_t *text, uint8_t len)
@@ -322,8 +323,9 @@ struct lq_grant *lq_grant_first(struct lq_lock *lock);
 /* Returns the grant whose lease expires first. */
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock);
 
-/* Returns the grant for the acquire that the node incarnation `origin` submitted with sequence
- * number `seq`, or NULL. Not supported in standalone mode. */
+/* Returns the grant that resulted from one acquire command, or NULL. The command is identified by
+ * the node incarnation that submitted it (`origin`) and its sequence number (`seq`). Not supported
+ * in standalone mode. */
 const struct lq_grant *lq_grant_of_command(const struct lq_table *table, const struct lq_lock *lock,
                                            struct lq_origin_id origin, uint64_t seq);
 
@@ -442,8 +444,8 @@ static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *loc
 bool lq_origin_restore(struct lq_table *table, struct lq_origin_id id, bool is_open,
                        uint64_t last_seq);
 
-/* Returns the origin (incarnation record) of `node`, even if it may no longer submit commands.
- * Returns NULL if the node has none. */
+/* Returns the record of the latest incarnation of `node`, even if that incarnation may no longer
+ * submit commands. Returns NULL if the node has no record. */
 struct lq_origin *lq_origin_of_node(const struct lq_table *table, uint32_t node);
 
 /* Returns the origin record if the node incarnation `id` may currently submit commands (is open),

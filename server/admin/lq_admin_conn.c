@@ -79,7 +79,8 @@ struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
         MHD_YES) {
         return conn;
     }
-    /* NULL if libmicrohttpd has already started and closed the connection, which freed it */
+    /* libmicrohttpd may already have started and closed the connection, which frees `conn`. Look it
+     * up again to avoid a double free. */
     conn = find_pending(admin, fd);
     if (conn != NULL) {
         free_conn(admin, conn);

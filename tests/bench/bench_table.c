@@ -265,10 +265,11 @@ static uint64_t draw_slot(const struct bench *bench, uint64_t i)
     return mix(i ^ bench->seed) % bench->n_held;
 }
 
-/* Returns the nanoseconds per pair with `n_held` locks held. Each pair releases a random lock and
- * acquires a new key. The result is the median of several blocks, to filter out noise from other
- * processes. The benchmark prefetches its own slots so that their cache misses are not attributed
- * to the table. */
+/* Times `n` acquire/release pairs at the table's current size, and returns the nanoseconds per
+ * pair. Each pair releases a random lock and acquires a new key. The result is the median of
+ * several blocks of pairs, to filter out noise from other processes. The benchmark prefetches its
+ * own records of held locks (`bench->slots`), so that their cache misses are not attributed to the
+ * table. */
 static double time_pairs(struct bench *bench, uint64_t n)
 {
     double blocks[BLOCKS];

@@ -2,9 +2,12 @@
 
     {"about": {...}, "probe": {...}, "rounds": [{SHAPE: {SERIES: lq_bench report}}]}
 
-A shape is a workload. It is either a connection count or "contended", with series named SYSTEM-PLACE, or it is
-"tails", with a series for each undisturbed system and for each case in tail_latency.py. Only complete rounds are stored, so
-the reports of two series can be paired round by round.
+A shape is a workload, and a series is one setup that is measured under it:
+- If the shape is a connection count or "contended", its series are named SYSTEM-PLACE.
+- The shape "tails" has a series for each undisturbed system, and one for each case in tail_latency.py.
+
+A round measures every series once. Only complete rounds are stored, so the reports of two series can be paired round
+by round.
 """
 
 import json

@@ -21,7 +21,7 @@ struct lq_bench_driver {
 
     /* `init` is called once, before any connection is opened, and may make blocking calls to the
      * server. It returns 0, or -1 with the reason in load->error. It stores its allocations in
-     * load->driver_state, which `done` frees even if `init` failed. */
+     * load->driver_state. The `done` hook frees them, and is called even if `init` failed. */
     int (*init)(struct lq_bench_load *load);
     void (*done)(struct lq_bench_load *load);
 

@@ -10,7 +10,8 @@ QUARANTINE = 6
 
 
 def losing_first_renewal():
-    """Returns a server script that closes the connection on the first renewal of a real token and accepts all other requests."""
+    """Returns a fake server's script. The server closes the connection instead of answering the first renewal that has
+    a nonzero token. It accepts all other requests."""
     renewals = itertools.count()
 
     def script(peer):

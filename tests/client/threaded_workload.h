@@ -17,7 +17,7 @@ enum lq_user_kind {
     LQ_USER_LONG,    /* holds a lock with automatic renewal, and sometimes abandons it */
     LQ_USER_RENEW,   /* holds a lock with manual renewal */
     LQ_USER_CANCEL,  /* waits, then cancels */
-    LQ_USER_FOREIGN, /* releases through a ticket from loquet_ticket_make */
+    LQ_USER_FOREIGN, /* releases through a new ticket (loquet_ticket_make), not the acquired one */
     LQ_USER_KINDS,
 };
 
@@ -58,8 +58,8 @@ void lq_user_sleep_ms(uint64_t ms);
 
 void lq_record_open(struct lq_user *user);
 
-/* Records in the history that this thread's connection closed, because an outcome is unknown or the
- * lock was lost. The real connection is not affected. */
+/* Records the end of this thread's logical connection in the history. That is how the history
+ * represents an unknown outcome or a lost lock. The real connection stays open. */
 void lq_record_close(struct lq_user *user, const char *why);
 
 /* These functions call the library, and record an event before and after the call. */

@@ -41,8 +41,8 @@ class User:
         self.put(now(), "open", node=ANY_NODE)
 
     def undecided(self, why):
-        """Records a call whose outcome is unknown. The checker then requires a fault that explains it, unless `why` is
-        "own", which means that this user caused it.
+        """Records a call whose outcome is unknown. The history checker requires an injected fault to explain such a
+        call. If this user caused the unknown outcome itself, pass "own" as `why` to waive that requirement.
         """
         self.put(now(), "close", why=why)
         self.open()
@@ -101,8 +101,8 @@ class User:
     async def stay(self, lock):
         """Holds the lock for longer than its lease.
 
-        Automatic renewals are not visible here, so they are inferred. Whenever the client claims the lock until some
-        time, a renewal is recorded at the earliest send time that would justify the claim.
+        This code cannot observe the client's automatic renewals, so it infers them. It polls the time until which the
+        client claims to hold the lock. It then records a renewal, sent at the earliest time that would justify that claim.
         """
         claimed = lock.ended
         while now() < lock.ended + 1.1 * LEASE:

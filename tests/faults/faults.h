@@ -102,8 +102,8 @@ struct lq_faults_record {
      * sector. For a directory change, the value 1 stands for the first path's directory and 2 for
      * the second path's. If the mask is 0, the record is retired: there is nothing left to undo. */
     uint64_t live;
-    /* The bits of `live` whose sync failed. Those parts reach the disk only if they are written
-     * again. */
+    /* The subset of `live` for which a sync has failed. These parts of the change reach the disk
+     * only if they are written again. */
     uint64_t lost;
     uint64_t at;
     /* for DATA, a mask of the sectors whose old contents were all zero and are not stored */
@@ -123,8 +123,8 @@ void lq_faults_publish(struct lq_faults_record *record);
 /* Returns the sequence number that the next record will get. */
 uint64_t lq_faults_next_seq(void);
 
-/* Selects the undo records that a sync makes durable. They have a sequence number below `mark`, and
- * belong to one file or to the entries of one directory. */
+/* Selects the undo records that a sync makes durable. A selected record has a sequence number below
+ * `scope->mark`, and belongs to the given file or to the entries of the given directory. */
 struct lq_faults_scope {
     uint64_t mark;
     uint64_t ino;    /* 0 matches no file */

@@ -1,7 +1,8 @@
 """Test machines that run Debian with a real systemd on an isolated network.
 
-Each machine is an overlay of its own disk, an ext4 image file, on the clean root (see run.py). Copying that file
-clones the machine. A copy of a running machine's disk contains exactly what would survive a power failure.
+A machine's file system is an overlay. The lower layer is a clean Debian root (see run.py), and the upper layer is the
+machine's own disk, an ext4 image file. Copying that file clones the machine.
+A copy of a running machine's disk contains exactly what would survive a power failure.
 """
 
 import atexit

@@ -1,9 +1,10 @@
-/* The "dead waiters" check. When a lease expires, the key must not be granted to a waiter that is
- * canceled later in the same log entry: the leader already had that cancel when it built the entry.
+/* The "dead waiters" check. Suppose that a log entry expires a lease and later cancels a waiter for
+ * the same key. The key must not go to that waiter, because the leader already knew of the cancel
+ * when it built the entry.
  *
- * There is one exception. If an acquire, release or holder query finds the lease expired, the
- * leader logs the expiry just before that command. The expiry then rightly precedes any cancels
- * that arrived after the command. */
+ * The check skips an expiry that a client's command triggered. When an acquire, release or holder
+ * query finds the lease expired, the leader logs the expiry just before that command. Cancels that
+ * arrived after the command then correctly come after the expiry. */
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
@@ -39,7 +40,8 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
     if (handovers->n_new == 0 || !has_key_of(&handovers->items[handovers->n - 1], command)) {
         handovers->n_new = 0;
     } else if (command->type != LQ_COMMAND_EXPIRE) {
-        /* This is the first command after the EXPIRE commands, of which there may be several. */
+        /* This is the first command after the key's EXPIRE commands. If it could have triggered the
+         * expiry, exempt the resulting grants from the check. */
         handovers->n -= sim_depends_on_holders(command) ? handovers->n_new : 0;
         handovers->n_new = 0;
     }

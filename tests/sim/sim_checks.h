@@ -67,11 +67,11 @@ struct sim_request {
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
     uint16_t limit;            /* acquire: the most simultaneous holders allowed */
     uint32_t wait_ms, lease_ms;
-    uint32_t node; /* the node it was sent to */
+    uint32_t node; /* the node that the request was sent to */
     uint32_t key;
     uint64_t owner;        /* acquire: an id unique in the run; ping: the nonce */
     uint64_t token;        /* for a release or renewal */
-    uint64_t connected_us; /* when its connection was opened */
+    uint64_t connected_us; /* when the request's connection was opened */
     uint64_t sent_us;      /* set by the checker */
     bool is_cancelled;     /* the client sent a cancel or is closing the connection */
     bool is_closing;       /* the client is closing the connection */

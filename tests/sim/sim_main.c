@@ -78,9 +78,10 @@ void sim_main_print_replay(const struct sim_arguments *arguments, uint64_t seed)
     (void)printf("\n");
 }
 
-/* Prints the trace when an assertion fails, the process crashes or a seed hangs. The calls here
- * need not be async-signal-safe: an abort comes from our own code, and if SIGALRM interrupts the C
- * library while it holds a lock, a second alarm kills the process. */
+/* Prints the trace when an assertion fails, the process crashes or a seed hangs. This handler makes
+ * calls that are not async-signal-safe. That is harmless after an abort, which comes from our own
+ * code. After SIGALRM, the handler could deadlock on a C library lock, but a second alarm then
+ * kills the process. */
 static void on_abort(int signal_number)
 {
     (void)signal(signal_number, SIG_DFL);
@@ -283,8 +284,9 @@ static uint64_t seed_from_clock(void)
     return ((uint64_t)now.tv_sec << 20 ^ (uint64_t)now.tv_nsec >> 10) % 1000000000000 * 10000;
 }
 
-/* Stops malloc from returning freed memory to the kernel. Each seed frees everything and the next
- * needs about as much, so the kernel would otherwise zero the same pages repeatedly. */
+/* Stops malloc from returning freed memory to the kernel. The run of one seed frees all its memory,
+ * and the next run needs about as much. Without this setting, the kernel would zero the same pages
+ * for every run. */
 static void keep_freed_memory(void)
 {
     (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD);

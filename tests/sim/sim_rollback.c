@@ -136,8 +136,8 @@ static void roll_back(struct sim *sim, struct sim_node *node)
         node->detected_by[id] = has_index(&sim->nodes[id], rollback->open_index, 0);
     }
     sim_network_set_zone(sim, node->id, SIM_ZONE_ROLLED_BACK);
-    /* Usually restart the node so many times that its HELLO, which describes only recent boots, no
-     * longer covers the boot that the rollback erased. */
+    /* A HELLO message lists only the sender's recent boots. In most runs, restart the node so often
+     * that the list no longer reaches back to the boot that the rollback erased. */
     if (sim_percent(sim, 70)) {
         sim_restarts_begin(node, RESTARTS_MAX, rollback->later_boot + NEAR_BOOTS);
     } else {

@@ -33,8 +33,8 @@ static bool is_raised(struct sim *sim)
            lq_replica_status(sim->nodes[leader].replica).level > sim->upgrade.old_level;
 }
 
-/* Returns whether a node may be downgraded. That is possible only until the feature level is
- * raised, which a new cluster does automatically if it can. */
+/* Returns whether a node may be downgraded. Downgrades are possible only until the feature level is
+ * raised. A new cluster raises the level automatically if it can. */
 static bool may_downgrade(struct sim *sim)
 {
     uint32_t leader = sim_leader(sim);

@@ -389,7 +389,7 @@ START_TEST(detects_overlapping_exclusive_claims)
     /* the holder releases */
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 1, 1, 299}, 299));
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
-    /* The same holder renews, after the time until which it was sure to hold the lock. */
+    /* The same holder renews after its previous claim has run out. */
     ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 600}, 500));
     /* a different acquire reuses the token */
     ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){4, 3, 1, 900}, 800));

@@ -1,10 +1,11 @@
 /* Compares the lock table with the simulator's reference model (sim_check_model.h) over long random
- * histories of all commands (table_gen.h). Each history starts at feature level 1 and is raised to
- * 2 and then 3. After each command, every outcome, count, holder and deadline must match.
+ * sequences of all commands (table_gen.h). Each sequence, called a history, starts at feature level
+ * 1 and moves to level 2 and then 3. After each command, every outcome, count, holder and deadline
+ * must match.
  *
  * Two tables with different hash secrets get the same commands and must have equal digests. The
- * second is periodically rebuilt from a snapshot of the first. To be meaningful, the run must
- * produce every kind of outcome and reach every limit.
+ * second table is periodically rebuilt from a snapshot of the first. To be meaningful, the run must
+ * produce every kind of outcome and reach every limit of the table.
  *
  * LQ_OPS sets the number of commands, and LQ_SEED sets the seed. */
 #include "fast_assert.h"

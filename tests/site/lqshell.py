@@ -80,7 +80,10 @@ def isolated(test):
 
 
 class Shell:
-    """A bash session that keeps its variables between commands. `filled` maps example values to their replacements."""
+    """A bash session that keeps its variables between commands.
+
+    `self.filled` maps example values in the documented commands to the real values that are typed instead.
+    """
 
     def __init__(self, page=None):
         self.page, self.filled = page, {}

@@ -32,9 +32,10 @@ struct lq_lease {
     uint64_t token;
     uint32_t lease_ms;
     uint32_t stray_ms; /* shortest lease of any unanswered renewal, or UINT32_MAX */
-    uint64_t lost_ms;  /* during a manual renewal, when the lock counts as lost; else LQ_NEVER */
-    bool is_capped;    /* the lease is longer than the servers now allow */
-    bool left_stray;   /* an automatic renewal went unanswered and may still be executed */
+    /* during a manual renewal, the time at which the lock counts as lost; otherwise LQ_NEVER */
+    uint64_t lost_ms;
+    bool is_capped;  /* the lease is longer than the servers now allow */
+    bool left_stray; /* an automatic renewal went unanswered and may still be executed */
     enum lq_lease_state state;
     enum loquet_loss loss; /* valid in the state LQ_LEASE_LOST */
 };

@@ -80,8 +80,8 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
         return;
     }
     if (call->status == 0 || reply.kind == LQ_REPLY_UNEXPECTED) {
-        /* The change may have started even if the response is unexpected, because a proxy may have
-         * sent that response after forwarding the request. */
+        /* Even after an unexpected response, the change may have started: a proxy may have
+         * forwarded the request and then sent a response of its own. */
         run->may_have_begun = run->may_have_begun || call->may_have_arrived || call->status != 0;
         set_message(run, "%s: %s", address,
                     call->reason[0] == '\0' ? "unexpected response: is this a loquetd admin port?"

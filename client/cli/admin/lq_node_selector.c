@@ -1,10 +1,12 @@
 /* The kernel of a frozen node still accepts connections, so only a timeout distinguishes a frozen
  * node from a slow one. All nodes are therefore queried concurrently. Once a node has responded,
- * the others get a limited time, which is shorter if that response is likely to be up to date.
+ * the other nodes get a limited time to respond. The limit is shorter if the first response is
+ * likely to be up to date.
  *
- * The caller may require that each admin address belongs to a server in --endpoints. That is
- * verified before the first query (lq_admin_port_match.h). Nodes that failed are verified again
- * periodically, because a node may have restarted or a different server may have taken its port. */
+ * The caller may require that each admin address belongs to a server in --endpoints. This is
+ * verified before the first query (lq_admin_port_match.h). The address of a node that failed is
+ * verified again periodically, because the node may have restarted or a different server may have
+ * taken its port. */
 #include "lq_node_selector.h"
 
 #include "lq_admin_port_match.h"

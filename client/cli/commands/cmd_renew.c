@@ -30,8 +30,9 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *h
     return lq_out_end();
 }
 
-/* Servers may lengthen a lease longer than EXACT_MS by up to 1/64. To undo that, requested_lease_ms
- * returns the roundest length that could have produced `actual_ms`. */
+/* Servers may round up a lease that exceeds EXACT_MS, adding at most 1/64 of its length.
+ * requested_lease_ms guesses the original length: it returns the roundest value that could have
+ * become `actual_ms`. */
 #define EXACT_MS (LOQUET_LEASE_MAX * 1000)
 static uint32_t requested_lease_ms(uint64_t actual_ms)
 {
@@ -46,9 +47,9 @@ static uint32_t requested_lease_ms(uint64_t actual_ms)
     return (uint32_t)((actual_ms + 50) / 100 * 100);
 }
 
-/* Estimates the lease length after a same-length renewal, whose response does not include it. A
- * holder query returns the remaining time but not the token, so the length stays unknown if the
- * lock has several holders. */
+/* Estimates the lease length after a renewal that reused the previous length, since the renewal's
+ * response does not state it. The estimate is the remaining time that a holder query reports. That
+ * query does not report tokens, so the length stays unknown if the lock has several holders. */
 static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uint64_t sent_ms)
 {
     struct lq_request_params params =
@@ -79,16 +80,17 @@ static bool renew(struct lq_driver *driver, struct lq_held_lock *held,
     }
     held->ends_ms = ret_response->outcome.ends_ms;
     if (ret_response->outcome.result == LOQUET_RENEWED && ret_response->outcome.n_stray > 0) {
-        /* An unanswered copy of the renewal may still shorten the lease. The next command that uses
-         * the token could not know that, so do not report success. */
+        /* An earlier attempt at this renewal got no response. It may still be executed, and shorten
+         * a later lease. The next `loquet` command that uses the token would be unaware of this
+         * risk, so do not report success. */
         ret_response->outcome.result = LOQUET_INDETERMINATE;
         ret_response->outcome.why = LQ_WHY_STRAY_RENEWAL;
     }
     return true;
 }
 
-/* Renews with the previous lease length. Falls back to the default lease for release 0.1.0, or a
- * cluster with such nodes. */
+/* Renews with the previous lease length. Release 0.1.0 cannot do that, so the default lease is used
+ * if the server or any node of its cluster runs that release. */
 static bool renew_same_length(const struct lq_cli *cli, struct lq_driver *driver,
                               struct lq_held_lock *held,
                               struct lq_single_request_response *ret_response)

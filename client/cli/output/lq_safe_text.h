@@ -43,8 +43,8 @@ void lq_text_non_ascii_hint(char *ret_text, size_t cap, const char *text);
 /* Like lq_text_non_ascii_hint, but examines only the given line of `text`, counting from 1. */
 void lq_text_non_ascii_hint_for_line(char *ret_text, size_t cap, const char *text, int line);
 
-/* Returns true if `text` starts with a non-ASCII dash, as word processors substitute for the "-" of
- * an option. */
+/* Returns true if `text` starts with a non-ASCII dash. Word processors often replace the "-" of an
+ * option with such a dash. */
 bool lq_text_has_unicode_dash(const char *text);
 
 /* Returns true if `text` contains a whitespace or zero-width character. */

@@ -324,7 +324,8 @@ START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
     /* The snapshot's MARK record is not durable yet. */
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0);
     rig_flush(&rig);
-    /* The caller still needs the segment's last entry for followers, so the segment must stay. */
+    /* The segment cannot be deleted, because the caller still needs its last entry to send to
+     * followers. */
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, last[1]), 0);
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, last[1] + 1), 1);
     while ((number = lq_journal_deletable(&rig.journal, UINT64_MAX)) != 0) {
@@ -340,8 +341,8 @@ START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
 }
 END_TEST
 
-/* A snapshot's MARK record that is added during a write belongs to the next batch, so it is not
- * durable when that write completes. */
+/* A snapshot's MARK record is added while a batch is being written. The record goes into the next
+ * batch, so it must not count as durable when the current write completes. */
 START_TEST(a_mark_counts_when_its_own_batch_is_durable)
 {
     struct lq_journal_write write;

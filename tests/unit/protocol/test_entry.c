@@ -1,5 +1,7 @@
-/* Tests of the log entry codec: any mix of segments round-trips, a segment copied into an entry
- * equals one encoded in place, and the decoder validates all input without reading past its end. */
+/* Tests of the log entry codec. An entry consists of segments, each of which is a group of
+ * commands. Any mix of segments must round-trip. A segment must have the same bytes whether it is
+ * copied into an entry or encoded in place. The decoder must validate all input without reading
+ * past its end. */
 #include "lq_entry.h"
 #include "lq_key.h"
 #include "lq_limits.h"

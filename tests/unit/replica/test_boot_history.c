@@ -6,8 +6,8 @@
 #define ROUNDS 1000
 #define ALL    ROUNDS
 
-/* Each restart raises the boot number a little. This many restarts raise it by more than any single
- * large increase does. */
+/* A restart normally increases the boot number a little, but sometimes makes it jump. This many
+ * restarts add up to more than any single jump. */
 #define MANY_STARTS 700
 
 static uint64_t seed;
@@ -43,7 +43,8 @@ static const struct {
     {"rmvrmvs?vsmv?!", 0},
     {"rrrrms?!", 0},
     {"smsmrsrsrs?!", 0},
-    /* release 0.2.0 can get its boot number logged without marking that boot as active */
+    /* With release 0.2.0, the peers can log a boot for which the node's own journal shows no
+     * activity. */
     {"pmS?!", 0},
     {"pvppmppS?!", 0},
     {"smp?!Slp?!mppp?!r?!s?!", 0},
@@ -53,7 +54,7 @@ static const struct {
     /* the node restarts twice from the copy, and the first run reaches no peer */
     {"smcsmbss?", ALL},
     {"smcsmbS?", ALL},
-    /* after the rollback, the node only reached candidates that requested its vote */
+    /* after the rollback, the node's only contacts were candidates that requested its vote */
     {"smcsmbsvsvSvS?", ALL},
     /* after the rollback, the node reached a leader that does not know the boot that was lost */
     {"smcsmbsososos?", 990},
@@ -75,7 +76,8 @@ static const struct {
 
 struct disk {
     struct lq_boot_history boots; /* the journal as this release reads it */
-    /* the journal as release 0.2.0 reads it: any record but BOOT marks a boot as active */
+    /* The journal as release 0.2.0 reads it. A boot is "active" if its number may appear in a Raft
+     * log. That release marks the current boot as active on any record other than BOOT. */
     struct lq_boot released;
     struct lq_journal_scan scan; /* counts the batches */
     uint64_t term;
@@ -212,8 +214,9 @@ START_TEST(numbers_do_not_run_out)
 }
 END_TEST
 
-/* A restored journal has other records before its first BOOT record. The earlier boots are unknown,
- * so every lower boot number must be accepted. */
+/* A journal that a restore created has other records before its first BOOT record. The node's
+ * earlier boots are then unknown, so a peer may remember any lower boot number without indicating a
+ * rollback. */
 START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 {
     struct disk disk = {0};
@@ -227,9 +230,9 @@ START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 }
 END_TEST
 
-/* After segments are deleted, the boot number and term of their records come from the header of the
- * oldest remaining segment. A TERM record that repeats that term must still mark the current boot
- * as active. */
+/* After old segments are deleted, the header of the oldest remaining segment supplies their last
+ * boot number and term. A later TERM record may repeat that term. Such a record must still mark the
+ * current boot as active, which means that its number may appear in a Raft log. */
 START_TEST(boots_in_deleted_segments_are_accepted)
 {
     struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};

@@ -49,7 +49,8 @@ static void node_done(struct node *node)
     free(node->request);
 }
 
-/* Executes the effects. Returns the type of the disk effect that needs a completion, or -1. */
+/* Executes the replica's I/O requests (effects). Returns the type of the disk request whose
+ * completion must still be reported to the replica, or -1. */
 static int act(struct node *node)
 {
     struct lq_effect effect;
@@ -146,9 +147,9 @@ static void check_origins(const struct node *node)
     ck_assert_uint_eq(lq_table_counts(table).waiters, 0);
 }
 
-/* Checks that a lock from the old cluster is still held. The old node `origin` acquired it, and a
- * new node that reuses that node's id must not mistake the lock for the result of its own command.
- */
+/* Checks that a lock from the old cluster is still held. The old node incarnation `origin` acquired
+ * it with command number `seq`. The table must no longer attribute the lock to that command,
+ * because a new node may reuse the old node's id. */
 static void check_held(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
                        const char *key, uint64_t token, uint64_t stamp_ms)
 {
@@ -161,8 +162,8 @@ static void check_held(const struct lq_table *table, struct lq_origin_id origin,
         LQ_ACQUIRE_HOLDING);
 }
 
-/* Checks that the new node leads and serves, keeps the old locks, and grants one again only after
- * its lease has ended. */
+/* Checks that the new node is the leader and serves clients. The old cluster's locks must still be
+ * held, and must not be granted again before their leases end. */
 static void check_new_cluster(struct node *node, uint64_t last_token)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
@@ -405,9 +406,9 @@ START_TEST(a_restore_has_only_the_state_of_the_backup)
 }
 END_TEST
 
-/* A restored cluster's tokens start from the wall clock, so they exceed those of earlier restores
- * of the same backup. If the clock is behind the backup's last token, this is not guaranteed, and
- * the operator gets a warning. */
+/* A restored cluster derives its first token from the wall clock. Its tokens therefore exceed those
+ * of earlier restores of the same backup. If the token from the clock would be lower than the
+ * backup's last token, that guarantee is lost and the operator gets a warning. */
 START_TEST(repeated_restores_do_not_reuse_tokens)
 {
     struct lq_disaster_recovery_options options = usual_options();

@@ -1,5 +1,6 @@
-/* Tests granting locks to waiters. When a lease ends while the leader is paused, the input that
- * arrived during the pause is processed first. A single release can admit many waiters. */
+/* Tests granting locks to waiters. If a lease ends while the leader is paused, the leader must
+ * process the input that arrived during the pause before it picks the next holder. A single release
+ * must be able to grant the lock to many waiters. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 

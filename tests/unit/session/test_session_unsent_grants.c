@@ -1,5 +1,5 @@
-/* A grant is released immediately if the connection closed before any byte of it was sent. All
- * other grants stay in effect. */
+/* Tests what happens to a granted lock when its connection closes. If no byte of the grant response
+ * was sent, the server releases the lock immediately. Otherwise the lock stays held. */
 #include "lq_test.h"
 #include "support/session_three_clients.h"
 

@@ -52,7 +52,8 @@ struct lq_buffer snapshot_at(uint64_t index, uint64_t cluster);
 
 struct lq_disaster_recovery_options usual_options(void);
 
-/* Reads a disk and checks the verdict. `snapshot` may be NULL. */
+/* Loads a disk's files as a starting node would, and asserts that the result is `verdict`.
+ * `snapshot` may be NULL. */
 struct lq_recovery *read_disk(uint64_t cluster, const struct files *files,
                               const struct lq_buffer *snapshot, enum lq_recovery_verdict verdict);
 

@@ -30,7 +30,8 @@ struct lq_engines_node {
     struct lq_engine_start start; /* the persistent state for the next start */
     struct lq_members members;    /* configuration of the snapshot in `start` */
     bool holds_writes; /* Writes do not become durable until the test calls lq_engine_stored. */
-    /* Applied membership changes are not reported to the engine (lq_engine_configured). */
+    /* If set, the fixture does not call lq_engine_configured after it applies a membership change.
+     */
     bool holds_changes;
     uint64_t applied, commit_seen;
     struct lq_members applied_members;

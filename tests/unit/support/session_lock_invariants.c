@@ -95,9 +95,9 @@ void lq_grants_lost(struct lq_grants *grants, uint64_t token)
     }
 }
 
-/* Applies a release or renewal. An unknown token is ignored, because it was granted to a
- * disconnected client and another client may have guessed it. If a token is renewed several times
- * in one event loop iteration, the order is unknown, so the shortest lease is assumed. */
+/* Applies a release or renewal. An unknown token is ignored: its grant went to a client that had
+ * disconnected, and another client may have guessed the token. Several renewals of one token in the
+ * same event loop iteration have no known order, so the shortest of their leases is assumed. */
 static const char *apply_change(struct lq_grants *grants, const struct lq_grant_change *change)
 {
     struct lq_grant *grant = find(grants, change->token);
@@ -145,8 +145,8 @@ static bool is_held(const struct lq_grant *grant, uint64_t now_ms)
     return grant->is_known && !grant->is_released && !grant->is_lost && grant->deadline_ms > now_ms;
 }
 
-/* Returns true if the grant of `token` does not exceed the holder limit that any earlier, still
- * valid holder of its key requested. */
+/* Returns true if the key's holder count stays within its limit after the grant of `token`. The
+ * limit is the lowest that any current holder requested, including the new holder. */
 static bool is_within_limit(const struct lq_grants *grants, uint64_t token, uint64_t now_ms)
 {
     const struct lq_grant *grant = &grants->by_token[token];
