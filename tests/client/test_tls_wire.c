@@ -223,7 +223,7 @@ START_TEST(server_name_overrides_the_host)
 }
 END_TEST
 
-START_TEST(byte_by_byte)
+START_TEST(server_may_send_one_byte_at_a_time)
 {
     start("node", NULL);
     peer.chunk = 1;
@@ -251,7 +251,7 @@ START_TEST(corrupted_response_is_rejected)
 }
 END_TEST
 
-START_TEST(broken_pipe_is_unsent_and_no_signal)
+START_TEST(broken_pipe_fails_request_without_sigpipe)
 {
     (void)signal(SIGPIPE, SIG_DFL);
     ck_assert_int_eq(shutdown(start_connected(), SHUT_WR), 0);
@@ -271,7 +271,7 @@ END_TEST
 
 /* When the connection is dropped, the outcome is unknown only for requests that reached the server
  * or are in a partially written TLS record. All other requests definitely were not executed. */
-START_TEST(unsent_is_certain)
+START_TEST(unsent_requests_have_a_definite_outcome)
 {
     size_t n_unknown = 0, batch = _i == 0 ? 1 : 15;
 
@@ -299,12 +299,12 @@ int main(void)
     tcase_add_checked_fixture(tcase, NULL, teardown);
     tcase_add_loop_test(tcase, wrong_server_gets_only_an_alert, 0, sizeof wrong / sizeof *wrong);
     tcase_add_loop_test(tcase, server_name_overrides_the_host, 0, 2);
-    tcase_add_test(tcase, byte_by_byte);
+    tcase_add_test(tcase, server_may_send_one_byte_at_a_time);
     tcase_add_loop_test(tcase, damaged_handshake, 0, 6);
     tcase_add_test(tcase, corrupted_response_is_rejected);
-    tcase_add_test(tcase, broken_pipe_is_unsent_and_no_signal);
+    tcase_add_test(tcase, broken_pipe_fails_request_without_sigpipe);
     tcase_add_loop_test(tcase, full_socket_loses_nothing, 0, 2);
-    tcase_add_loop_test(tcase, unsent_is_certain, 0, 2);
+    tcase_add_loop_test(tcase, unsent_requests_have_a_definite_outcome, 0, 2);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -331,7 +331,7 @@ static void print_coverage(const struct run *run, uint64_t n_ops)
     printf("\n");
 }
 
-START_TEST(equals_its_model)
+START_TEST(table_matches_reference_model)
 {
     uint64_t n_ops = lq_test_number("LQ_OPS", OPS_DEFAULT), seed = lq_test_seed();
     static struct run run;
@@ -358,7 +358,7 @@ static Suite *table_model_suite(void)
     Suite *suite = suite_create("table_model");
     TCase *tcase = tcase_create("model");
     tcase_set_timeout(tcase, 0); /* no timeout, because the run time depends on LQ_OPS */
-    tcase_add_test(tcase, equals_its_model);
+    tcase_add_test(tcase, table_matches_reference_model);
     suite_add_tcase(suite, tcase);
     return suite;
 }

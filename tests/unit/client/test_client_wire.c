@@ -80,7 +80,7 @@ START_TEST(writes_are_bounded)
 END_TEST
 
 /* The output stays bounded when the server does not read, however many requests are canceled. */
-START_TEST(nobody_reads)
+START_TEST(output_is_bounded_if_server_does_not_read)
 {
     struct lq_operation *requests[40];
     struct lq_channel *channel;
@@ -112,7 +112,7 @@ START_TEST(nobody_reads)
 END_TEST
 
 /* Receives a stream of maximum-size responses in chunks that do not align with the frames. */
-START_TEST(room_for_the_next_piece)
+START_TEST(large_responses_arrive_in_unaligned_chunks)
 {
     static uint8_t stream[8 * LQ_FRAME_MAX], key[LQ_KEY_MAX];
     struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
@@ -150,7 +150,7 @@ START_TEST(room_for_the_next_piece)
 }
 END_TEST
 
-START_TEST(many_are_answered_in_any_order)
+START_TEST(many_responses_may_arrive_in_any_order)
 {
     enum { N = 5000 };
     struct lq_channel *channel = channel_with(N, 1000);
@@ -190,9 +190,9 @@ int main(void)
     tcase_add_test(tcase, nothing_is_sent_until_a_byte_is_written);
     tcase_add_test(tcase, cancel_precedes_unstarted_frames);
     tcase_add_test(tcase, writes_are_bounded);
-    tcase_add_test(tcase, nobody_reads);
-    tcase_add_test(tcase, room_for_the_next_piece);
-    tcase_add_test(tcase, many_are_answered_in_any_order);
+    tcase_add_test(tcase, output_is_bounded_if_server_does_not_read);
+    tcase_add_test(tcase, large_responses_arrive_in_unaligned_chunks);
+    tcase_add_test(tcase, many_responses_may_arrive_in_any_order);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -102,7 +102,7 @@ START_TEST(every_field_round_trips)
 }
 END_TEST
 
-START_TEST(the_check_of_an_entry_covers_every_field)
+START_TEST(entry_checksum_covers_every_field)
 {
     static const uint8_t bytes[] = "abc", other[] = "abd";
     uint64_t check = lq_journal_entry_check(1, 2, 3, bytes, 3);
@@ -210,7 +210,7 @@ START_TEST(a_batch_goes_to_the_next_segment_when_it_does_not_fit)
 }
 END_TEST
 
-START_TEST(a_batch_is_at_most_a_segment)
+START_TEST(a_batch_cannot_outgrow_a_segment)
 {
     size_t most = lq_journal_entry_max(LQ_JOURNAL_SEGMENT_MIN);
     struct lq_journal_record boot = {.kind = LQ_JOURNAL_BOOT, .boot = 1};
@@ -305,7 +305,7 @@ END_TEST
 /* ---- Segments. */
 
 /* Writes six segments, then deletes the segments that a snapshot covers, one by one. */
-START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
+START_TEST(segments_covered_by_a_snapshot_are_deletable)
 {
     uint64_t last[7] = {0}, number;
     struct rig rig;
@@ -343,7 +343,7 @@ END_TEST
 
 /* A snapshot's MARK record is added while a batch is being written. The record goes into the next
  * batch, so it must not count as durable when the current write completes. */
-START_TEST(a_mark_counts_when_its_own_batch_is_durable)
+START_TEST(snapshot_record_takes_effect_only_once_durable)
 {
     struct lq_journal_write write;
     struct rig rig;
@@ -369,7 +369,7 @@ START_TEST(a_mark_counts_when_its_own_batch_is_durable)
 END_TEST
 
 /* The newest segment's header alone restores the term, vote, boot number and snapshot position. */
-START_TEST(the_newest_segment_is_enough_when_the_mark_is_at_the_end)
+START_TEST(newest_segment_suffices_if_snapshot_covers_the_log)
 {
     struct reading reading;
     struct rig rig;
@@ -453,7 +453,7 @@ END_TEST
 
 /* Simulates a crash after a new segment was renamed into place, but before the previous segment got
  * its seal (trailer). */
-START_TEST(a_segment_without_a_sealed_predecessor_takes_no_batches)
+START_TEST(segment_is_not_appended_to_if_previous_lacks_trailer)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, 0);
@@ -479,20 +479,20 @@ int main(void)
     tcase_add_test(tcase, a_journal_without_segments_is_blank);
     tcase_add_test(tcase, a_segment_without_batches_is_clean);
     tcase_add_test(tcase, every_field_round_trips);
-    tcase_add_test(tcase, the_check_of_an_entry_covers_every_field);
+    tcase_add_test(tcase, entry_checksum_covers_every_field);
     tcase_add_test(tcase, the_on_disk_format_is_stable);
     tcase_add_test(tcase, a_batch_takes_as_many_sectors_as_it_needs);
     tcase_add_test(tcase, a_batch_goes_to_the_next_segment_when_it_does_not_fit);
-    tcase_add_test(tcase, a_batch_is_at_most_a_segment);
+    tcase_add_test(tcase, a_batch_cannot_outgrow_a_segment);
     tcase_add_test(tcase, an_oversized_entry_gets_a_larger_segment);
     tcase_add_loop_test(tcase, random_batches_round_trip, 0, 20);
     tcase_add_test(tcase, batching_does_not_allocate_once_warm);
-    tcase_add_test(tcase, old_segments_are_deletable_once_a_mark_covers_them);
-    tcase_add_test(tcase, a_mark_counts_when_its_own_batch_is_durable);
-    tcase_add_test(tcase, the_newest_segment_is_enough_when_the_mark_is_at_the_end);
+    tcase_add_test(tcase, segments_covered_by_a_snapshot_are_deletable);
+    tcase_add_test(tcase, snapshot_record_takes_effect_only_once_durable);
+    tcase_add_test(tcase, newest_segment_suffices_if_snapshot_covers_the_log);
     tcase_add_test(tcase, a_clean_journal_resumes_in_its_last_segment);
     tcase_add_test(tcase, a_torn_journal_resumes_in_a_new_segment);
-    tcase_add_test(tcase, a_segment_without_a_sealed_predecessor_takes_no_batches);
+    tcase_add_test(tcase, segment_is_not_appended_to_if_previous_lacks_trailer);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -286,7 +286,7 @@ static const struct {
     {93, '\n', "a key with a line feed"},
 };
 
-START_TEST(faults_are_refused)
+START_TEST(invalid_field_values_are_rejected)
 {
     struct lq_command command = {.type = LQ_COMMAND_ACQUIRE,
                                  .limit = 1,
@@ -330,7 +330,8 @@ int main(void)
     tcase_add_test(tests, encoding_round_trips);
     tcase_add_test(tests, the_bytes_are_as_documented);
     tcase_add_test(tests, truncated_or_extended_entries_are_rejected);
-    tcase_add_loop_test(tests, faults_are_refused, 0, (int)(sizeof faults / sizeof *faults));
+    tcase_add_loop_test(tests, invalid_field_values_are_rejected, 0,
+                        (int)(sizeof faults / sizeof *faults));
     tcase_add_test(tests, sequence_number_overflow_is_rejected);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);

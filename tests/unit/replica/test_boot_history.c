@@ -197,7 +197,7 @@ START_TEST(only_rolled_back_disks_are_refused)
 END_TEST
 
 /* Boot numbers must keep growing, and must still fit into 32 bits. */
-START_TEST(numbers_do_not_run_out)
+START_TEST(boot_numbers_do_not_run_out)
 {
     struct lq_rand rand = lq_rand_of(seed, 100);
     struct lq_boot info = {0};
@@ -274,7 +274,7 @@ int main(void)
     seed = lq_test_seed();
     tcase_add_loop_test(tests, only_rolled_back_disks_are_refused, 0,
                         (int)(sizeof scenarios / sizeof *scenarios));
-    tcase_add_test(tests, numbers_do_not_run_out);
+    tcase_add_test(tests, boot_numbers_do_not_run_out);
     tcase_add_test(tests, unknown_boots_of_a_restored_journal_are_accepted);
     tcase_add_test(tests, boots_in_deleted_segments_are_accepted);
     tcase_add_test(tests, boots_older_than_the_history_are_accepted);

@@ -215,7 +215,7 @@ START_TEST(a_survivor_creates_a_cluster)
 END_TEST
 
 /* Recovery with and without a snapshot gives the same state, which matches the old log. */
-START_TEST(the_state_is_that_of_the_log)
+START_TEST(recovered_state_matches_the_old_log)
 {
     struct lq_disaster_recovery from_log, from_both;
     struct lq_table *table = table_at(LAST_INDEX);
@@ -326,7 +326,7 @@ END_TEST
 
 /* ---- The old cluster comes back. */
 
-START_TEST(old_and_new_do_not_mix)
+START_TEST(old_and_new_clusters_stay_isolated)
 {
     struct lq_hello hello = {.level = 1, .cluster = CLUSTER, .from = 1, .to = NODE, .boot = 1};
     struct lq_recovery *recovery;
@@ -439,12 +439,12 @@ static Suite *disaster_recovery_suite(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, a_survivor_creates_a_cluster, 0, 2);
-    tcase_add_test(tcase, the_state_is_that_of_the_log);
+    tcase_add_test(tcase, recovered_state_matches_the_old_log);
     tcase_add_test(tcase, a_recovered_cluster_restarts_and_can_be_recovered_again);
     tcase_add_test(tcase, repeated_restores_do_not_reuse_tokens);
     tcase_add_test(tcase, a_torn_batch_is_left_out);
     tcase_add_test(tcase, a_snapshot_ahead_of_the_journal);
-    tcase_add_test(tcase, old_and_new_do_not_mix);
+    tcase_add_test(tcase, old_and_new_clusters_stay_isolated);
     tcase_add_loop_test(tcase, a_backup_creates_a_cluster, 0,
                         (int)(sizeof restored / sizeof *restored));
     tcase_add_test(tcase, a_restore_has_only_the_state_of_the_backup);

@@ -63,7 +63,7 @@ START_TEST(damaged_disks)
 }
 END_TEST
 
-START_TEST(other_disks)
+START_TEST(data_of_another_node_or_cluster_is_refused)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_buffer foreign = snapshot_at(4, 0xCC);
@@ -224,7 +224,7 @@ static void on_command(void *context, const struct lq_stamp *stamp,
     n_reported++;
 }
 
-START_TEST(entries_one_by_one)
+START_TEST(replay_validates_each_entry)
 {
     struct lq_table *table = table_at(3);
     struct lq_members none = {0};
@@ -264,7 +264,7 @@ static Suite *refused_suite(void)
     tcase_add_test(tcase, bad_options);
     tcase_add_test(tcase, blank_disks);
     tcase_add_test(tcase, damaged_disks);
-    tcase_add_test(tcase, other_disks);
+    tcase_add_test(tcase, data_of_another_node_or_cluster_is_refused);
     tcase_add_loop_test(tcase, invalid_entries, 0, 2);
     tcase_add_test(tcase, exhausted_counters);
     tcase_add_loop_test(tcase, recovery_from_a_standby_warns, 0, 2);
@@ -272,7 +272,7 @@ static Suite *refused_suite(void)
     tcase_add_loop_test(tcase, invalid_state, 0, 2);
     tcase_add_loop_test(tcase, impossible_backups, 0,
                         (int)(sizeof impossible / sizeof *impossible));
-    tcase_add_test(tcase, entries_one_by_one);
+    tcase_add_test(tcase, replay_validates_each_entry);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -44,7 +44,7 @@ static size_t pieces_since(uint64_t since, struct piece *ret, size_t max)
     return n;
 }
 
-START_TEST(entries_are_filled_from_the_log_and_cut_by_bytes)
+START_TEST(appends_carry_log_entries_up_to_the_size_limit)
 {
     struct piece pieces[64];
     uint64_t first = lq_raftlog_last(&one->log).index, since;
@@ -116,7 +116,7 @@ START_TEST(healthy_peers_stay_pipelining)
 }
 END_TEST
 
-START_TEST(an_idle_leader_sends_a_heartbeat_each_time)
+START_TEST(an_idle_leader_sends_one_heartbeat_per_interval)
 {
     uint64_t before = engines.n_sent;
     lq_engines_advance(&engines, 1000);
@@ -168,7 +168,7 @@ START_TEST(a_frozen_peer_is_not_flooded)
 }
 END_TEST
 
-START_TEST(a_full_queue_gets_heartbeats_only)
+START_TEST(peer_with_full_send_queue_gets_only_heartbeats)
 {
     uint64_t since;
     lq_engine_peer_full(one->engine, 3, true);
@@ -204,7 +204,7 @@ START_TEST(lost_entries_are_resent)
 }
 END_TEST
 
-START_TEST(many_entries_behind_are_caught_up_quickly)
+START_TEST(a_lagging_peer_catches_up_quickly)
 {
     uint64_t since;
     lq_engines_stop(&engines, 3);
@@ -280,7 +280,7 @@ START_TEST(a_transfer_waits_for_the_whole_log)
 }
 END_TEST
 
-START_TEST(a_transfer_that_fails_is_over_after_a_while_and_can_be_tried_again)
+START_TEST(a_failed_transfer_times_out_and_can_be_retried)
 {
     uint64_t term = lq_engine_term(one->engine);
     engines.is_cut[1][2] = true; /* TimeoutNow is lost */
@@ -316,17 +316,17 @@ static Suite *engine_suite(void)
     TCase *tcase = tcase_create("send");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, entries_are_filled_from_the_log_and_cut_by_bytes);
+    tcase_add_test(tcase, appends_carry_log_entries_up_to_the_size_limit);
     tcase_add_loop_test(tcase, healthy_peers_stay_pipelining, 0, 12);
-    tcase_add_test(tcase, an_idle_leader_sends_a_heartbeat_each_time);
+    tcase_add_test(tcase, an_idle_leader_sends_one_heartbeat_per_interval);
     tcase_add_test(tcase, a_frozen_peer_is_not_flooded);
-    tcase_add_test(tcase, a_full_queue_gets_heartbeats_only);
+    tcase_add_test(tcase, peer_with_full_send_queue_gets_only_heartbeats);
     tcase_add_test(tcase, lost_entries_are_resent);
-    tcase_add_test(tcase, many_entries_behind_are_caught_up_quickly);
+    tcase_add_test(tcase, a_lagging_peer_catches_up_quickly);
     tcase_add_test(tcase, a_far_peer_keeps_up);
     tcase_add_test(tcase, a_new_link_resumes_after_the_match_index);
     tcase_add_test(tcase, a_transfer_waits_for_the_whole_log);
-    tcase_add_test(tcase, a_transfer_that_fails_is_over_after_a_while_and_can_be_tried_again);
+    tcase_add_test(tcase, a_failed_transfer_times_out_and_can_be_retried);
     tcase_add_test(tcase, an_invalid_transfer_is_refused);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -80,7 +80,7 @@ START_TEST(an_acquire_skips_expired_holders_and_cancelled_waiters)
 }
 END_TEST
 
-START_TEST(a_release_after_the_end_is_too_late)
+START_TEST(a_release_after_lease_expiry_is_too_late)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     hold_and_wait(2);
@@ -123,7 +123,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_connected_waiter_gets_the_grant, 1, 3);
     tcase_add_test(tcase, a_release_admits_many_waiters);
     tcase_add_test(tcase, an_acquire_skips_expired_holders_and_cancelled_waiters);
-    tcase_add_test(tcase, a_release_after_the_end_is_too_late);
+    tcase_add_test(tcase, a_release_after_lease_expiry_is_too_late);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -74,7 +74,7 @@ START_TEST(waits_end_to_the_millisecond)
 }
 END_TEST
 
-START_TEST(a_renewal_keeps_the_length)
+START_TEST(a_renewal_can_keep_the_lease_length)
 {
     lq_rig_send_text(a, "S 0 1000 1 1 k");
     lq_rig_run_until_idle(rig);
@@ -253,7 +253,7 @@ int main(void)
     tcase_add_test(shared, a_cancelled_writer_lets_readers_in);
     tcase_add_test(shared, disconnect_admits_waiters_with_a_full_lease);
     tcase_add_test(shared, waits_end_to_the_millisecond);
-    tcase_add_test(shared, a_renewal_keeps_the_length);
+    tcase_add_test(shared, a_renewal_can_keep_the_lease_length);
     tcase_add_test(shared, numbers_out_of_range);
     tcase_add_test(shared, refusals_keep_the_order_of_their_token);
     tcase_add_test(shared, who_reports_holders_by_index);

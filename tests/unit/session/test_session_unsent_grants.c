@@ -23,7 +23,7 @@ START_TEST(unsent_grant_is_released)
 }
 END_TEST
 
-START_TEST(a_grant_stands_once_a_byte_was_sent)
+START_TEST(partly_sent_grant_is_not_released)
 {
     lq_rig_set_window(b, 1);
     lq_rig_send_text(b, "A 9 200 2 k");
@@ -88,7 +88,7 @@ static Suite *session_unsent_suite(void)
     Suite *suite = suite_create("session_unsent");
     TCase *tcase = lq_trio_case(suite, "unsent");
     tcase_add_test(tcase, unsent_grant_is_released);
-    tcase_add_test(tcase, a_grant_stands_once_a_byte_was_sent);
+    tcase_add_test(tcase, partly_sent_grant_is_not_released);
     tcase_add_test(tcase, exactly_the_unsent_grants_are_released);
     tcase_add_test(tcase, other_unsent_answers_undo_nothing);
     return suite;
