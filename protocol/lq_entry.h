@@ -27,6 +27,8 @@
  *   name      len u8 | bytes; len 255 repeats the previous name in this segment
  *   reason    len u8 | bytes
  *
+ * An origin is the node incarnation that submits a command.
+ *
  * `wait` and `lease` are in seconds. The origin enforces the wait timeout; the table stores it only
  * for display. The long forms, LOOK, ADMIT and version 2 require feature level 2
  * (lq_feature_level.h) and are written only once that level is active. A command uses its long form

@@ -39,10 +39,10 @@ struct lq_level_entry {
     uint64_t quarantine_ms; /* how long after time_ms a new cluster grants no locks, or 0 */
 };
 
-/* Returns the starting point for the fencing tokens of a cluster created at wall clock time
- * `wall_us`, or 0 if that time is implausible. The cluster's tokens are all higher than this value,
- * which is the number of microseconds since 1970. It exceeds the tokens of all earlier clusters,
- * because no cluster issues more than a million tokens per second. */
+/* Returns the starting point for the fencing tokens of a new cluster. All of the cluster's tokens
+ * are higher than this value. The value is the creation time `wall_us`, in microseconds since 1970,
+ * or 0 if that time is implausible. No cluster issues more than a million tokens per second, so the
+ * value exceeds the tokens of all earlier clusters. */
 uint64_t lq_level_token(uint64_t wall_us);
 
 /* Appends the encoded entry to `out`. */

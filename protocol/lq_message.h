@@ -86,9 +86,11 @@ struct lq_hello {
     uint64_t cluster;
     uint32_t from, to;
     uint64_t boot; /* number of the current boot */
-    /* The number of the sender's latest earlier boot that was active, or 0 if none. A boot is
-     * active if its number may have entered the Raft log (lq_boot_number.h). A sender of feature
-     * level 2 instead reports the last boot that wrote more than its boot number to the disk. */
+    /* The number of the sender's most recent active boot before the current one, or 0 if none. A
+     * boot is active if its number may have entered the Raft log (lq_boot_number.h).
+     *
+     * Senders of feature level 2 use another definition: for them, a boot counts if it wrote
+     * anything besides its boot number to the disk. */
     uint64_t before;
     uint64_t since; /* number of the sender's first boot after the boot numbered `before` */
     /* bitmap of recent boots: bit i is set if this disk had a boot numbered `boot` - 1 - i */
@@ -136,7 +138,7 @@ enum lq_message_kind {
     /* response to CHUNK: the next offset to send, or the snapshot's size once complete */
     LQ_MESSAGE_CHUNK_RESULT = 15,
     LQ_MESSAGE_OUTCOMES_2 = 16,
-    /* the receiver's highest boot number in the sender's log or lock table */
+    /* the highest boot number that the sender's log or lock table records for the receiver */
     LQ_MESSAGE_LAST_BOOT = 17,
 };
 
@@ -201,10 +203,12 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello);
 /* Returns `hello` reduced to the fields of a version 1 HELLO. */
 struct lq_hello lq_hello_to_v1(const struct lq_hello *hello);
 
-/* Decides how to treat a peer's LQ_REFUSAL_OLD_DISK after this node sent the version 1 form of
- * `hello`. Returns true if the refusal proves a disk rollback, and false if it may be a false
- * alarm. Release 0.2.0 raises that false alarm when a healthy node has sent it both HELLO versions
- * and they imply different values of `hello->since`. */
+/* Returns whether to believe a peer that refused the version 1 form of `hello` with
+ * LQ_REFUSAL_OLD_DISK. True means that the refusal proves a disk rollback. False means that it may
+ * be a false alarm.
+ *
+ * False alarms come from release 0.2.0. It refuses a healthy node that has sent it both HELLO
+ * versions, if the two imply different values of `hello->since`. */
 static inline bool lq_hello_trusts_v1_refusal(const struct lq_hello *hello)
 {
     return hello->level <= 1 || hello->since == hello->boot;

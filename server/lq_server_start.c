@@ -177,9 +177,9 @@ static struct lq_server *new_server(const struct lq_config *config)
     return server;
 }
 
-/* Opens the client and admin ports. An explicit admin address is opened first, so that it is
- * reachable once "listening" is logged. The default admin address is opened last, because --listen
- * may have been set to the same port. */
+/* Opens the client and admin ports. If the admin address was configured, the admin port is opened
+ * first, so that it is reachable once "listening" is logged. Otherwise the client port is opened
+ * first, because --listen may name the default admin port and must take precedence. */
 static bool open_ports(struct lq_server *server, const struct lq_config *config)
 {
     bool is_admin_first = lq_config_is_given(config, "admin");

@@ -88,9 +88,9 @@ static void set_option(int fd, int level, int name, int value)
     (void)setsockopt(fd, level, name, &value, sizeof value);
 }
 
-/* TCP_USER_TIMEOUT is deliberately not set. It drops a responsive host whose receive window stays
- * closed, and it measures from the first time the window closed, even if it has reopened since. The
- * liveness checks in lq_server.c replace it. */
+/* TCP_USER_TIMEOUT is deliberately not set, because it has two problems. It drops a responsive host
+ * whose receive window stays closed. It also measures from the first time the window closed, even
+ * if the window has reopened since. The liveness checks in lq_server.c are used instead. */
 struct lq_stream lq_stream_tcp(int fd)
 {
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -134,9 +134,10 @@ bool lq_stream_is_unresponsive(const struct lq_stream *stream)
     if (!read_info(stream, &info) || info.tcpi_state == TCP_CLOSE) {
         return true;
     }
-    /* Require both a long silence and unanswered packets. Silence alone is normal for a live host
-     * with a zero window, which is probed at ever longer intervals. Unanswered probes alone are
-     * normal just after the window closes, when probes follow each other quickly. */
+    /* Require both a long silence and unanswered packets, because a live host can show either one
+     * alone. If its receive window has long been closed, TCP probes it only rarely, so long
+     * silences are normal. If the window has just closed, probes follow each other quickly, so
+     * unanswered probes are normal. */
     return info.tcpi_last_ack_recv > SILENCE_MS && (info.tcpi_probes >= 2 || info.tcpi_unacked > 0);
 }
 

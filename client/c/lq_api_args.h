@@ -32,8 +32,8 @@ const char *lq_api_args_check_holder(const struct loquet_holder *holder);
 /* Stores the message `problem` in `ret_why`, which may be NULL. Returns LOQUET_INVALID. */
 enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why);
 
-/* Returns the result to report from an API function added in 0.2.0 or later. Unlike older
- * functions, these may return LOQUET_DENIED. */
+/* Returns the result that an API function reports for `outcome`. Use it only for functions added in
+ * 0.2.0 or later, because older functions must not return LOQUET_DENIED. */
 enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome);
 
 /* Checks the key, lease, wait and holder index of a request. */

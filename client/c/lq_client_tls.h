@@ -74,9 +74,10 @@ static inline bool lq_client_tls_read_options(const struct loquet_options *optio
     return lq_client_tls_open(ret_options, ret_tls, ret_why);
 }
 
-/* Returns the SSL_CTX for connections made outside the core, after reloading the files if they have
- * changed. The context verifies everything except the host name. It is valid until the next
- * connection or call. Available only in builds with OpenSSL. */
+/* Returns the SSL_CTX for connections that the client's state machine (struct lq_core) does not
+ * manage. First reloads the certificate files if they have changed. The context verifies everything
+ * except the host name. It stays valid until the next connection is made or this function is called
+ * again. Available only in builds with OpenSSL. */
 struct ssl_ctx_st *lq_client_tls_context(struct lq_client_tls *tls);
 
 /* Frees the TLS configuration. `tls` may be NULL. */

@@ -66,9 +66,10 @@ static bool is_file(const char *path)
     return stat(path, &status) == 0 && S_ISREG(status.st_mode);
 }
 
-/* Returns the name that a user would give a command, such as "nightly.sh" for "bash -e
- * /opt/nightly.sh --all". The script must be an existing file preceded only by options and numbers
- * ("nice -n 5"), so that no other argument is mistaken for it. */
+/* Returns the name by which a user would know a command, such as "nightly.sh" for "bash -e
+ * /opt/nightly.sh --all". An argument counts as the script only if it names an existing file and
+ * follows nothing but options and numbers (as in "nice -n 5"). This keeps other arguments from
+ * being mistaken for the script. */
 static const char *program_of(char *const *args)
 {
     const char *name = base_name(args[0]);

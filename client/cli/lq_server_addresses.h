@@ -21,9 +21,10 @@ bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *r
 bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret_endpoints,
                               struct lq_endpoints *ret_admins);
 
-/* Returns true if the endpoints were given on the command line, or come from a source that takes
- * precedence over the source of the admin addresses. The endpoints then identify the intended
- * servers, and the admin addresses may belong to different servers. */
+/* Returns true if the endpoints take precedence over the admin addresses. This is the case if the
+ * endpoints were given on the command line, or if their source ranks higher (environment over file
+ * over default). The endpoints then identify the servers that the user means, and the admin
+ * addresses may belong to other servers. */
 bool lq_server_addresses_endpoints_override(const struct lq_cli *cli);
 
 /* Reports that the endpoint list could not be set, with the library's reason `why`. Returns the

@@ -389,9 +389,9 @@ static const char *or_else(const char *path, const char *other)
     return path != NULL || other == NULL || other[0] == '\0' ? path : other;
 }
 
-/* Uses `cert`, `key` and `ca`, which come from a source of lower precedence, for the TLS paths that
- * `cli` still lacks. If `cli` already has a certificate and `cert` names one too, `key` is ignored,
- * because it belongs to `cert`. */
+/* Fills in the TLS paths that `cli` still lacks from `cert`, `key` and `ca`. These come from a
+ * source of lower precedence. `key` belongs to `cert`, so if the certificate in `cli` overrides
+ * `cert`, `key` is ignored too. */
 static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, const char *ca)
 {
     if (cli->cert == NULL || or_else(NULL, cert) == NULL) {

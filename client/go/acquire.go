@@ -69,8 +69,8 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 		// without a wait" rule).
 		a.deadline = deadlineOf(ctx, callTimeout)
 	}
-	// Before waiting, check that the server allows this lease by renewing token 0, which holds no lock. The server
-	// validates the lease before the token, so it rejects an excessive one.
+	// Before waiting, check that the server allows a lease this long. To do so, renew token 0, which holds no lock. The
+	// server validates the lease before the token, so it rejects a lease that is too long.
 	if a.isLong() {
 		got := a.pool.retryIdempotent(ctx, request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
 		if got.err != nil {
@@ -174,8 +174,9 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	return nil, withContextErr(ctx, a.unknown(why))
 }
 
-// confirm determines how long a grant is valid. It first renews the grant in two cases: the requested lease is long, so
-// only a short one was granted, or the wait took more than half of the lease.
+// confirm determines how long a grant is valid. It first renews the grant in either of two cases:
+//   - The requested lease is long, so the acquire asked only for a short one.
+//   - The wait took more than half of the lease.
 func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error) {
 	t, maximum := newValidity(r.lease, r.sentAt), callTimeout
 	if a.isOver(ctx) || !a.isLong() && leaseClock()-r.sentAt <= a.lease/2 {

@@ -10,11 +10,11 @@ import (
 )
 
 // A conn is a connection that has completed the handshake. One goroutine reads and another writes, so callers never
-// block on the network and concurrent requests are batched into one write. If the connection is idle, the caller writes
-// directly, which avoids waking a thread.
+// block on the network and concurrent requests are batched into one write. On an idle connection a write cannot block,
+// so the caller writes directly, which avoids waking a thread.
 //
-// A conn accepts requests while its server is ready. Otherwise it is suspended until the server reports that it is
-// ready again. A draining conn accepts no new requests, and is closed once no caller is waiting on it.
+// A conn accepts requests while its server is ready. Otherwise the conn is suspended until the server reports that it
+// is ready again. A draining conn accepts no new requests, and is closed once no caller is waiting on it.
 type conn struct {
 	pool      *pool
 	server    *server

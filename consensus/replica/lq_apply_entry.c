@@ -89,8 +89,8 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
     return next == LQ_COMMANDS_END ? LQ_REPLAY_OK : LQ_REPLAY_COMMANDS;
 }
 
-/* Applies a Raft configuration entry. Each removed node loses its waiters and its right to submit
- * commands (its origin is closed), as of the table's current time. */
+/* Applies a Raft configuration entry. Each removed node loses its waiters and its permission to
+ * submit commands. This takes effect at the table's current time. */
 static enum lq_replay_fault apply_members(struct lq_replay *replay, uint64_t index,
                                           const struct lq_raftlog_entry *entry)
 {

@@ -33,10 +33,12 @@ struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
     raft_seed(&engine->raft, options->seed);
     raft_set_pre_vote(&engine->raft, true);
     raft_set_election_timeout(&engine->raft, options->election_ms);
-    /* Set the timeout to 1 ms so that libraft never skips a heartbeat; lq_engine_tick sets the real
-     * interval. libraft would otherwise skip the heartbeat to a peer that was just sent entries.
-     * That healthy peer would then have no response in the next interval, and libraft would put it
-     * back into Raft's probe state. */
+    /* Set the timeout to 1 ms so that libraft never skips a heartbeat. lq_engine_tick enforces the
+     * real interval.
+     *
+     * With a longer timeout, libraft skips the heartbeat to a peer that was just sent entries. That
+     * peer is healthy, but has nothing to respond to in the next interval. libraft would then put
+     * it back into Raft's probe state. */
     raft_set_heartbeat_timeout(&engine->raft, 1);
     raft_set_install_snapshot_timeout(&engine->raft, INSTALL_TIMEOUT_MS);
     raft_set_max_inflight_entries(&engine->raft, INFLIGHT_ENTRIES);

@@ -31,8 +31,9 @@ struct lq_engine {
     bool is_heartbeat;     /* a heartbeat timeout is being handled, so every peer gets a message */
     uint64_t commit;       /* highest commit index seen; libraft's can decrease */
     struct lq_members members;
-    /* libraft's server array and configuration indexes as of when `members` was copied from them.
-     * If they differ now, `members` is out of date. */
+    /* The address of libraft's server array, and libraft's configuration indexes, saved when
+     * `members` was last copied from libraft. If libraft's values have changed since, `members` is
+     * out of date. */
     const struct raft_server *members_from;
     uint64_t members_uncommitted, members_committed;
     struct raft_snapshot_metadata installing;

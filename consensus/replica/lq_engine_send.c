@@ -30,7 +30,7 @@ struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
             return &engine->peers[i];
         }
     }
-    /* Some slots must belong to former members, so clear all slots. */
+    /* If the array is full, some of its slots belong to former members. Clear all slots. */
     if (engine->n_peers == LQ_MEMBERS_MAX) {
         engine->n_peers = 0;
     }
@@ -94,8 +94,9 @@ static void send_entries(struct lq_engine *engine, struct lq_engine_peer *peer,
 
 /* ---- Probing for the point where a peer's log matches ours. */
 
-/* Sends a probe. Entries are sent only in reply to the peer's response or once per heartbeat
- * interval, and never into a full queue. */
+/* Sends a probe: an AppendEntries that looks for the point where the peer's log matches ours. A
+ * probe that carries entries is sent only as a reply to the peer, or once per heartbeat interval.
+ * It is dropped if the send queue is full. */
 static void probe(struct lq_engine *engine, struct lq_engine_peer *peer,
                   const struct raft_append_entries *append)
 {
@@ -247,9 +248,11 @@ static struct lq_message append_result(const struct lq_engine *engine,
                                .last_index = last};
 }
 
-/* libraft echoes the candidate's term in a pre-vote response, even when it refuses because its own
- * term is higher. The candidate would never learn the higher term. A node with the higher term and
- * a node with the longer log would then refuse each other forever. */
+/* Builds a vote response. A refusal always carries at least this node's current term.
+ *
+ * libraft would echo the candidate's term in a pre-vote response, even when it refuses because its
+ * own term is higher. The candidate would never learn the higher term. A node with the higher term
+ * and a node with the longer log would then refuse each other forever. */
 static struct lq_message vote_result(const struct lq_engine *engine,
                                      const struct raft_request_vote_result *result)
 {

@@ -1,17 +1,21 @@
-/* Each node submits its clients' commands to the leader in numbered batches (segments), under its
- * current incarnation (its origin). The leader accepts them in sequence order, puts them into log
- * entries together with lease expiries, and sends the outcomes back. It proposes no commands until
- * all entries of earlier terms are applied, because only then does the lock table show which
- * sequence number to expect from each origin. */
+/* The leader's handling of commands.
+ *
+ * Each node submits its clients' commands to the leader in numbered batches (segments). The
+ * submitter is identified by its node id and incarnation, together called an origin. The leader
+ * accepts the commands in sequence order, puts them into log entries together with lease expiries,
+ * and sends the outcomes back.
+ *
+ * A new leader proposes no commands until all entries of earlier terms are applied. Only then does
+ * the lock table show which sequence number to expect from each origin. */
 #include "lq_leader_impl.h"
 
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 
-/* While a lock is held or a quarantine is active, an idle leader logs an empty entry at this
- * interval. The entry persists cluster time, so a restart of all nodes loses at most this much of
- * it. */
+/* While a lock is held or a quarantine is active, an idle leader appends an empty entry at this
+ * interval. The entry persists cluster time. If all nodes restart, cluster time therefore goes back
+ * by at most this interval. */
 #define IDLE_ENTRY_MS 1000
 
 void lq_lead_init(struct lq_replica *replica)
@@ -178,8 +182,8 @@ static void enqueue(struct lq_lead *lead, const uint8_t *bytes, size_t len)
     lead->n_queued++;
 }
 
-/* Tells `node` again how far its commands have been applied. It resent old commands, so it must
- * have missed the last such message. */
+/* Tells `node` again how far its commands have been applied. The node has resent old commands, so
+ * it must have missed the previous report. */
 static void repeat_progress(struct lq_replica *replica, uint32_t node)
 {
     struct lq_peer *peer = lq_peer_find(replica, node);
@@ -199,8 +203,9 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     }
     cursor = lead->is_ready ? cursor_of(replica, commands.segment.origin) : NULL;
     if (cursor == NULL) {
-        /* Ignore the commands. Either this leader is not ready and will request a resend, or the
-         * sender may no longer submit (its origin is closed) and will see that in the log. */
+        /* Ignore the commands. There are two cases. If this leader is not ready, it will request a
+         * resend later. If the sender has lost its permission to submit commands, it will learn
+         * that from the log. */
         return true;
     }
     last_seq = commands.segment.first_seq + commands.segment.n_commands - 1;

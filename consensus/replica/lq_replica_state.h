@@ -31,14 +31,15 @@ struct lq_snapshot_sending {
     uint64_t moved_ms; /* when the peer last requested a new chunk */
 };
 
-/* Number of rounds in `lowest_ms`; a round lasts about one round trip. lq_rtt_usual_ms rises only
- * after this many consecutive rounds were all slower. */
+/* Number of periods in `lq_rtt.lowest_ms`. Each period lasts about one round trip. The result of
+ * lq_rtt_usual_ms rises only after this many consecutive periods were all slower. */
 #define LQ_RTT_ROUNDS 4
 
 /* A round-trip time estimate, and when it last increased (lq_peer_rtt.c). */
 struct lq_rtt {
     uint64_t ms, risen_ms;
-    /* The lowest sample from each recent round (a period of about one round trip), newest first. */
+    /* The lowest round-trip time measured in each recent period, newest first. A period lasts about
+     * one round trip. */
     uint64_t lowest_ms[LQ_RTT_ROUNDS];
     uint64_t round_ms; /* when the period of `lowest_ms[0]` began */
 };
@@ -49,7 +50,8 @@ struct lq_follower_lag {
     bool is_keeping_up;
     uint64_t match;    /* Raft's matchIndex */
     uint64_t moved_ms; /* when `match` last grew or was at the end of the leader's log */
-    uint64_t mark;     /* the leader's last log index at time `mark_ms`; measures lag */
+    /* The leader's last log index at time `mark_ms`, used to measure the follower's lag. */
+    uint64_t mark;
     uint64_t mark_ms;
 };
 
@@ -61,18 +63,20 @@ struct lq_peer {
     bool is_new;       /* its disk was empty, or had only the cluster's first entry */
     bool was_blank;    /* its HELLO reported an empty disk */
     bool has_received; /* a message has arrived on the current link */
-    /* A boot number of the peer has entered the Raft log, and the peer has not been checked for a
-     * disk rollback since. */
+    /* The peer must be checked for a disk rollback again, because one of its boot numbers has
+     * entered the Raft log since the last check. */
     bool needs_boot_check;
-    bool was_member;           /* the peer was in a configuration that this node applied */
-    uint8_t level;             /* highest feature level, from its last HELLO; 0: unknown */
-    uint64_t boot;             /* boot number in its latest accepted HELLO */
-    struct lq_boot boot_info;  /* boot history from that HELLO */
-    uint64_t rolled_back_boot; /* latest boot refused as a disk rollback; 0: none */
-    /* The boot number with which the peer connected on an empty disk while this node was waiting to
-     * create the cluster; 0: none. */
+    bool was_member;          /* the peer was in a configuration that this node applied */
+    uint8_t level;            /* highest feature level, from its last HELLO; 0: unknown */
+    uint64_t boot;            /* boot number in its latest accepted HELLO */
+    struct lq_boot boot_info; /* boot history from that HELLO */
+    /* The peer's latest boot number that was refused because of a disk rollback; 0: none. */
+    uint64_t rolled_back_boot;
+    /* Set if the peer connected with an empty disk while this node was waiting to create the
+     * cluster. The value is the peer's boot number at that time; 0: not set. */
     uint64_t empty_boot;
-    /* The peer connected with `is_new` set while this node was waiting to create the cluster. */
+    /* While this node was waiting to create the cluster, the peer connected with a disk that was
+     * empty or had only the cluster's first entry. */
     bool was_linked_new;
     uint64_t ping_ms;         /* timestamp of the peer's latest ping, which this node echoes */
     uint64_t echoed_ms;       /* send time of our latest ping that the peer has echoed */
@@ -102,7 +106,9 @@ struct lq_levels {
     /* When the leader began waiting for all members of a new cluster to support a higher feature
      * level; 0: not waiting. */
     uint64_t wait_since_ms;
-    bool is_settled; /* the leader stopped waiting and left the cluster at feature level 1 */
+    /* The leader stopped waiting for members to support a higher feature level, and left the
+     * cluster at level 1. */
+    bool is_settled;
 };
 
 /* ---- Creating a cluster (lq_cluster_creation.c). */
@@ -123,8 +129,8 @@ struct lq_quarantine {
     uint64_t started_ms; /* when this node started */
     /* Earliest time at which the leader may repeat its proposal to end the quarantine. */
     uint64_t repeat_ms;
-    /* Id of the other cluster that most recently responded when this node probed the addresses of
-     * former and initial members. */
+    /* During a quarantine, this node probes the addresses of former and initial members. This is
+     * the id of the other cluster that most recently responded to a probe. */
     uint64_t other_cluster;
     uint64_t other_until_ms;
     char other_address[LQ_ADDRESS_MAX + 1];
@@ -133,8 +139,9 @@ struct lq_quarantine {
     bool was_active; /* whether the quarantine was active when last logged */
 };
 
-/* ---- Disk rollback detection (lq_rollback_detection.c). Tracks each node's latest boot number
- * that appears in the Raft log, even if its entry is not applied yet. */
+/* ---- Disk rollback detection (lq_rollback_detection.c). For each node, it tracks the latest boot
+ * number in the Raft log, including in entries that are not applied yet. A boot is one run of a
+ * node's process. */
 
 struct lq_logged_boot {
     uint32_t node;
@@ -144,7 +151,8 @@ struct lq_logged_boot {
 struct lq_rollback {
     struct lq_logged_boot *at;
     size_t n, cap;
-    /* Journal position of the record that marks this boot as active (lq_boot_history.h). */
+    /* Journal position of the record that marks the current run of this process as active, meaning
+     * that its boot number may enter the Raft log (lq_boot_history.h). */
     uint64_t active_position;
     bool is_rolled_back; /* this node is stopping because its disk was rolled back */
 };
@@ -168,8 +176,8 @@ struct lq_submission {
     struct lq_list in_outbox;
     uint64_t first_seq, last_seq;
     bool is_sent; /* sent to the current leader */
-    /* The term in which the submission was last sent, and lq_replica.loop_ms when it was first sent
-     * in that term. */
+    /* `sent_term` is the term in which the submission was last sent. `sent_loop` is the time of the
+     * first send in that term, on the lq_replica.loop_ms clock. */
     uint64_t sent_term, sent_loop;
     struct lq_buffer segment;
     struct lq_segment_writer at;
@@ -182,7 +190,9 @@ struct lq_proposer {
      * the boot number is durable. */
     struct lq_origin_id id;
     bool is_open;
-    uint64_t requested_ms;   /* when ORIGIN_OPEN or ORIGIN_CLOSE was last requested */
+    /* When this node last asked the leader for permission to submit commands (ORIGIN_OPEN), or to
+     * end that permission (ORIGIN_CLOSE). */
+    uint64_t requested_ms;
     uint64_t last_seq;       /* the last sequence number assigned */
     uint64_t through;        /* commands up to this sequence number were applied */
     uint64_t activity_ms;    /* when `through` last grew or a submission was sent */
@@ -190,8 +200,9 @@ struct lq_proposer {
     uint64_t progress_ms;    /* when `through` last grew or the outbox became non-empty */
     uint64_t retry_ms;       /* resend submissions this long after `activity_ms` */
     uint64_t resent_ms;      /* when the leader last requested a resend */
-    uint64_t resent_seq;     /* where that requested resend started; 0: no request yet */
-    struct lq_list outbox;   /* list of struct lq_submission */
+    /* First sequence number that the leader last asked this node to resend; 0: no request yet. */
+    uint64_t resent_seq;
+    struct lq_list outbox; /* list of struct lq_submission */
     /* The last submission, while it is unsent and may still grow. */
     struct lq_submission *submission;
     bool has_more;        /* submissions remain for the next event loop iteration to send */
@@ -204,12 +215,13 @@ struct lq_proposer {
     /* Requests moved out of `held` because they must not be rejected while the node is not ready.
      * They are older than the requests still in `held`. */
     struct lq_list unrejectable;
-    struct lq_list changes; /* submitted releases and renewals, in response order */
-    uint64_t n_held;        /* total length of `held` and `unrejectable` */
-    bool can_reach_leader;  /* updated in every event loop iteration */
-    bool is_healthy;        /* result of the last readiness check */
-    uint64_t checked_ms;    /* time of that check */
-    uint64_t healthy_loop;  /* lq_replica.loop_ms at the last successful check */
+    /* Submitted releases and renewals, in the order in which they must get their responses. */
+    struct lq_list changes;
+    uint64_t n_held;       /* total length of `held` and `unrejectable` */
+    bool can_reach_leader; /* updated in every event loop iteration */
+    bool is_healthy;       /* result of the last readiness check */
+    uint64_t checked_ms;   /* time of that check */
+    uint64_t healthy_loop; /* lq_replica.loop_ms at the last successful check */
     /* Requests ordered by deadline, with one list per enum lq_proposer_timer. */
     struct lq_list timers[LQ_PROPOSER_TIMERS];
     struct lq_answer *answers;
@@ -238,12 +250,12 @@ struct lq_lead {
     /* index of the latest entry with ADMIT commands, which grant shared locks to waiters */
     uint64_t admits_index;
     uint64_t barrier_index; /* propose nothing until this entry is applied (lq_expiry.h) */
-    /* The leader's own EXPIRE or ADMIT command did not fit into the last entry, so the next entry
-     * is reserved for such commands and takes none from clients. */
+    /* The next entry is reserved for the leader's own EXPIRE and ADMIT commands, because one of
+     * them did not fit into the last entry. The reserved entry takes no client commands. */
     bool is_reserved;
     uint64_t expire_at_ms; /* expire leases that ended by this cluster time; 0: none due */
-    /* The expiry at `expire_at_ms` waits until `n_dequeued` reaches this value, so that client
-     * commands that arrived earlier go first. */
+    /* Client commands that were queued before an expiry became due must go first. The expiry at
+     * `expire_at_ms` therefore waits until `n_dequeued` reaches this value. */
     uint64_t expire_after;
     struct lq_list queue; /* list of struct lq_queued_segment, in arrival order */
     uint64_t queue_bytes;
@@ -298,7 +310,7 @@ struct lq_durable_snapshot {
 struct lq_snapshotter {
     struct lq_snapshot_job taking;
     struct lq_snapshot_receiving receiving;
-    struct lq_durable_snapshot newest; /* index 0: none */
+    struct lq_durable_snapshot newest; /* the newest snapshot; its index is 0 if there is none */
     struct lq_snapshot_name before;    /* the previous snapshot, which is also kept */
     /* The third newest snapshot. It is deleted once the journal's record of `newest` is durable. */
     struct lq_snapshot_name retired;
@@ -356,8 +368,8 @@ struct lq_replica {
     uint64_t leader_commit, leader_commit_ms;
     uint64_t applied_bytes; /* total size of all entries applied */
     uint64_t n_commands;    /* total number of commands applied */
-    /* Applying pauses until the next event loop iteration once `n_commands` or `applied` reaches
-     * its limit here. */
+    /* Limits for `n_commands` and `applied`. Once either is reached, no more entries are applied
+     * until the next event loop iteration. */
     uint64_t n_commands_limit, applied_limit;
     uint64_t removed_ms; /* when this node applied its own removal; 0: still a member */
 
@@ -372,7 +384,8 @@ struct lq_replica {
 
     struct lq_peer peers[LQ_MEMBERS_MAX + LQ_NON_MEMBERS_MAX];
     size_t n_peers;
-    /* When the leader last looked for dead nodes whose waiters must be removed, in `loop_ms`. */
+    /* When the leader last checked for dead nodes, whose waiters it must remove. Measured on the
+     * `loop_ms` clock. */
     uint64_t watched_loop;
     struct lq_proposer proposer;
     struct lq_lead lead;

@@ -30,9 +30,11 @@ enum lq_answer_kind {
 };
 
 /* The backend's result for a request. Every kind except OPEN and OVERDUE is final, meaning that the
- * backend no longer holds the request. OVERDUE and LOST have no response frame, because the server
- * never guesses an outcome; it closes the connection instead. A lock that is granted after OVERDUE
- * is released. */
+ * backend no longer holds the request.
+ *
+ * OVERDUE and LOST mean that the outcome is unknown. The server never guesses an outcome, so it
+ * closes the connection instead of responding. If the lock is granted after OVERDUE, the server
+ * releases it. */
 struct lq_answer {
     struct lq_request *request;
     enum lq_answer_kind kind;
@@ -71,8 +73,8 @@ struct lq_backend {
     /* Time of the current event loop iteration. The hub sets this field directly, because it may
      * call `cancel` before `begin`. */
     uint64_t now_ms;
-    /* The active feature level (lq_feature_level.h), which determines the supported requests.
-         * `begin` may raise it. */
+    /* The active feature level (lq_feature_level.h), which determines the supported requests. A
+     * call to `begin` may increase this value. */
     uint8_t level;
     bool is_ready;     /* whether requests can be committed; `begin` may change this */
     uint64_t instance; /* cluster instance ID, or 0 if none or unknown; `begin` may set it */

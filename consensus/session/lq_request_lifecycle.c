@@ -239,9 +239,11 @@ static void put_answer(const struct lq_request *request, const struct lq_answer 
     }
 }
 
-/* Starts the wait of an acquire when the backend answers LQ_ANSWER_OPEN. The backend repeats that
- * answer when an acquire that was held back by a quarantine enters a wait queue. If the session
- * started ending after the request was decoded, the request is scheduled for cancellation. */
+/* Handles LQ_ANSWER_OPEN, which means that an acquire has started to wait. This answer can come
+ * twice: an acquire that was held back by a quarantine gets it again on entering a wait queue.
+ *
+ * The session may have started to close since the request was decoded. In that case the request is
+ * scheduled for cancellation. */
 static void on_open(struct lq_hub *hub, struct lq_request *request)
 {
     if (request->is_open || request->is_cancelled) {
@@ -267,10 +269,10 @@ static void on_unknown(const struct lq_request *request)
     }
 }
 
-/* Returns true for a grant that must be released instead of delivered: the session cannot respond,
- * or the client ended the session while the acquire was waiting for the lock. A closed connection
- * is indistinguishable from a half-closed one, so delivering the grant could leave the key locked
- * for a dead client. */
+/* Returns true for a grant that must be released instead of delivered. This is the case if the
+ * session cannot respond, or if the client sent EOF or otherwise ended the session while the
+ * acquire was waiting. The server cannot tell a closed connection from a half-closed one, so
+ * delivering the grant could leave the key locked for a dead client. */
 static bool is_undeliverable(const struct lq_request *request, const struct lq_answer *answer)
 {
     const struct lq_session *session = request->session;
@@ -292,9 +294,9 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
     }
 }
 
-/* Releases a lock that was granted while its acquire was being canceled because the client
- * half-closed. The acquire gets its TIMEOUT response only after the release has taken effect,
- * because TIMEOUT promises that the request does not hold the lock. */
+/* Releases a lock that was granted too late: the client had half-closed its connection, and the
+ * acquire was already being canceled. The acquire will get a TIMEOUT response. TIMEOUT promises
+ * that the request does not hold the lock, so it is sent only after the release completes. */
 static void begin_undo(struct lq_hub *hub, struct lq_request *acquire, uint64_t token)
 {
     struct lq_frame grant = {

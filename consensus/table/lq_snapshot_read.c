@@ -270,7 +270,7 @@ static bool read_lock_and_queue(struct restore *restore)
     return true;
 }
 
-/* ---- The snapshot as a whole. */
+/* ---- Reading and validating a whole snapshot. */
 
 uint8_t lq_snapshot_level(const uint8_t *bytes, size_t len)
 {

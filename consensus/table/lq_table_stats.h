@@ -24,8 +24,11 @@ struct lq_monitor_counts {
 };
 
 enum lq_gap_kind {
-    LQ_GAP_START, /* the process started; the gap covers the entries that were already in its log */
-    LQ_GAP_SNAPSHOT, /* a snapshot was installed; the gap covers the entries that it skipped */
+    /* The process started. The history has no events for entries that were already in the log. */
+    LQ_GAP_START,
+    /* A snapshot was installed. The history has no events for the entries that the snapshot
+     * replaced. */
+    LQ_GAP_SNAPSHOT,
 };
 
 struct lq_gap {
@@ -41,7 +44,7 @@ struct lq_monitor {
     struct lq_monitor_counts counts;
     /* cluster time at the last lq_monitor_attach; no event was missed since then */
     uint64_t from_ms;
-    struct lq_gap gaps[LQ_MONITOR_GAPS]; /* gaps in the history, newest first */
+    struct lq_gap gaps[LQ_MONITOR_GAPS]; /* periods missing from the history, newest first */
     size_t n_gaps;
     /* Optional callback for a grant that expires or is force-released. It must not access the
      * table. */

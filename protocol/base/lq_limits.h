@@ -36,8 +36,8 @@
 /* Maximum number of keys held at the same time. */
 #define LQ_KEYS_DEFAULT 4000000
 
-/* Maximum number of waiters on one key. In a longer queue, a waiter would almost certainly need
- * more than 255 s, the longest wait in an ACQUIRE frame. */
+/* Maximum number of waiters on one key. An ACQUIRE frame can wait for at most 255 s, and a longer
+ * queue would almost certainly take longer than that to serve. */
 #define LQ_WAITERS_PER_KEY_DEFAULT 10000
 
 /* Maximum number of waiters across all keys. */
@@ -90,10 +90,10 @@
  * next iteration handles the remainder before any new requests. */
 #define LQ_ITERATION_EXPIRES 512
 
-/* Maximum number of waiters that one event loop iteration turns into additional holders of shared
- * locks. Waiters granted directly by a release or an expiry do not count. The next iteration
- * handles the remainder. Each waiter may have its own connection and therefore cost a system call.
- */
+/* Maximum number of waiters that one event loop iteration admits as additional holders of shared
+ * locks. The next iteration handles the remainder. The limit exists because each waiter may have
+ * its own connection, and so cost a system call. Grants that result directly from a release or an
+ * expiry do not count toward it. */
 #define LQ_ITERATION_ADMITS 512
 
 /* Maximum number of waiting acquires that time out in one event loop iteration. The next iteration
@@ -155,9 +155,9 @@
  * handshakes queued ahead. */
 #define LQ_HANDSHAKE_MS 10000
 
-/* TLS alerts for failed handshakes are rate-limited per port. These are the minimum interval
- * between two alerts and the longest that an alert is delayed. The delay is shorter than a client's
- * 5 s timeout for a connection attempt. */
+/* TLS alerts for failed handshakes are rate-limited per port. The first constant is the minimum
+ * interval between two alerts. The second is the longest that an alert is delayed, and is shorter
+ * than a client's 5 s timeout for a connection attempt. */
 #define LQ_ALERT_GAP_MS  20
 #define LQ_ALERT_LATE_MS 4000
 

@@ -137,10 +137,10 @@ bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd)
 
 /* ---- Opening. */
 
-/* Syncs the parent directory, which makes a new data directory durable. This is repeated at every
- * start until the identity file exists, because an earlier start may have crashed right after
- * creating the directory. If this process did not create the directory, an inaccessible parent is
- * tolerated. */
+/* Syncs the parent directory, which makes a new data directory durable. An earlier start may have
+ * crashed right after creating the directory, so the sync is repeated at every start until the
+ * identity file exists. An inaccessible parent is an error only if this process created the
+ * directory. */
 static bool sync_parent(struct lq_datadir *dir, bool is_created_here)
 {
     int fd = -1;

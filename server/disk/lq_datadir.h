@@ -75,15 +75,15 @@ bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_c
 
 void lq_datadir_close(struct lq_datadir *dir);
 
-/* Recovers the node's state. Tries the snapshots, newest first, until one is valid, and then reads
- * the segments, oldest first.
+/* Recovers the node's state. Tries the snapshots, newest first, until one is valid. Then reads the
+ * segments, oldest first. `secret` is the key for the lock table's hashes.
  *
- * Unless the directory is read-only, each file is synced before it is read, and obsolete files are
- * removed afterwards. Temporary files are obsolete. Of the snapshots older than the accepted one,
- * the newest is kept and the rest are obsolete.
+ * If the directory is writable, each file is synced before it is read, and obsolete files are
+ * removed at the end. These are the temporary files and the snapshots older than the valid one,
+ * except its immediate predecessor.
  *
  * Returns the finished recovery, which the caller frees with lq_recovery_free. If a file cannot be
- * read, sets dir->text and returns NULL. `secret` is the key for the lock table's hashes. */
+ * read, sets dir->text and returns NULL. */
 struct lq_recovery *lq_datadir_recover(struct lq_datadir *dir, const uint8_t secret[16],
                                        enum lq_recovery_verdict *ret_verdict);
 

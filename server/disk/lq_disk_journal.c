@@ -1,6 +1,6 @@
 /* The worker thread that writes the journal. The current segment file stays open between batches.
- * It is closed after the next segment has been started and the current one has been sealed (marked
- * complete). */
+ * When the journal moves on, the worker starts the next segment, marks the old one as complete
+ * (seals it), and then closes the old one. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_datadir_impl.h"

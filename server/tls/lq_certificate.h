@@ -12,8 +12,9 @@
 /* Buffer size for a formatted date. */
 #define LQ_CERTIFICATE_DATE_SIZE 32
 
-/* Identifies a certificate, for example for revocation. This is not a digest of the whole
- * certificate, because anyone can turn an ECDSA signature into a different valid one. */
+/* Identifies a certificate, for example for revocation. A digest of the whole certificate would not
+ * be a safe id: anyone can turn an ECDSA signature into a different valid one, which changes the
+ * digest. */
 struct lq_cert_id {
     uint8_t bytes[32];
 };

@@ -4,7 +4,7 @@
 #
 # usage: tests/platforms/bootstrap.sh RELEASE FOLDER [DEBOOTSTRAP OPTION]...
 #
-# FOLDER is reused by later runs, so work in a copy or an overlay.
+# Later runs reuse FOLDER, so callers must not modify it. Use a copy or an overlay instead.
 set -euo pipefail
 
 die() {

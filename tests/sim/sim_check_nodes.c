@@ -39,8 +39,8 @@ static void check_leader(struct sim_observed_node *node, const struct lq_replica
     if (status->term == checks->term) {
         checks->led_us = sim_now(checks->sim);
         checks->led_cluster_ms = status->cluster_ms;
-        /* a leader with a full disk cannot expire leases, so allow it the same delay as a new
-         * leader */
+        /* A leader with a full disk cannot expire leases. Give it as much extra time for expiries
+         * as a newly elected leader gets. */
         if (status->is_full) {
             checks->term_cluster_ms = status->cluster_ms;
         }
@@ -115,8 +115,8 @@ void sim_nodes_check_iteration(struct sim_observed_node *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     check_indexes(node, &status);
-    /* Count this as a fault. A node notices a full disk only when it needs a new log segment, which
-     * may be long after the injection. */
+    /* Count a full disk as a fault that is happening now. A node notices a full disk only when it
+     * needs a new log segment, which may be long after the fault was injected. */
     if (status.is_full) {
         node->checks->disturbed_us = sim_now(node->checks->sim);
         node->checks->is_disturbed = true;

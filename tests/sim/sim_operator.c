@@ -246,9 +246,10 @@ static bool others_have_log_of(struct sim *sim, const struct lq_members *members
     return true;
 }
 
-/* Committed entries are on a quorum of voters, so one voter may lose its disk as long as all other
- * voters still have theirs. The cluster must also have committed enough entries to tell a wiped
- * node from a new one. */
+/* Returns whether `node` may safely lose its disk. Committed entries are on a quorum of voters, so
+ * one voter may lose its disk as long as all other voters still have theirs. In addition, the
+ * cluster must have committed enough entries that it can distinguish a wiped node from a new one.
+ */
 bool sim_operator_can_lose(struct sim *sim, uint32_t node)
 {
     const struct lq_members *members = members_of_leader(sim);
@@ -305,7 +306,9 @@ void sim_operator_change(struct sim *sim)
     if (draw < 40 && members->n < 7) {
         sim_operator_grow(sim);
     } else if (has_lost(sim, members)) {
-        return; /* change nothing: with fewer voters, a quorum might require the lost node */
+        /* A member is permanently lost. Change nothing, because with fewer voters a quorum might
+         * require that member. */
+        return;
     } else if (draw < 65 && lq_members_n_voters(members) > 2 && replaces_at_once(sim)) {
         sim_operator_replace(sim, member->node);
     } else if (draw < 65 && lq_members_n_voters(members) > 2) {

@@ -1,16 +1,17 @@
 /* Chooses which address to connect to, and when. It does no I/O.
  *
- * New channels go to the current address, `at`, which is the one that last worked. A connection
- * counts as a failure if it cannot be established, closes without a single response, or reaches a
- * server that is not ready. The next address is then tried. A round tries every address, and the
- * first round starts at a random one. After a round in which all addresses failed, dialing backs
- * off exponentially.
+ * New connections (channels) go to the current address, `dial->at`, which is the one that last
+ * worked. An address fails if a connection to it cannot be established, closes without a single
+ * response, or reaches a server that is not ready. The next address is then tried. The first
+ * address tried is a random one. Once all addresses have failed in turn, dialing backs off
+ * exponentially.
  *
- * If a server has already responded and then disconnects, falls silent or stops being ready, that
- * does not count as a failure. The other addresses are tried first, without backoff.
+ * A server that has already responded may later disconnect, fall silent or stop being ready. This
+ * does not count as a failure. The other addresses are then tried first, without backoff.
  *
- * One dead server can make many channels fail at once. Each channel records its `attempt`, and only
- * the first failure of an attempt counts. */
+ * One dead server can make many channels fail at once, and this must count as one failure. Each
+ * channel therefore records the value of `dial->attempt`, and only the first failure with that
+ * value counts. */
 #ifndef LQ_DIAL_H
 #define LQ_DIAL_H
 

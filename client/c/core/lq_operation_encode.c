@@ -77,9 +77,9 @@ static uint32_t lease_to_request(const struct lq_operation *request)
     bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_DIRECT_MAX_MS;
 
     if (request->is_capped && request->op != LQ_OP_EXTEND_ONLY) {
-        /* The servers' max_lease is now below this lease. Request a lease of 0, which means "keep
-         * the current duration". Servers below feature level 3 accept that regardless of max_lease.
-         */
+        /* The servers' max_lease has been lowered below the length of this lease. Request a lease
+         * of 0 instead, which means "keep the current duration". Servers below feature level 3
+         * accept 0 regardless of max_lease. */
         return 0;
     }
     return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_LEASE_FIRST_MS

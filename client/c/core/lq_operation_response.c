@@ -134,7 +134,8 @@ void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request
     if (!is_in_time(request, now_ms)) {
         lq_operation_reject_late_grant(core, request, now_ms);
     } else if (is_long(request)) {
-        /* The initial one-minute lease was not extended, and is too short. */
+        /* The grant still has only its initial one-minute lease, which is shorter than the caller
+         * requested. Release it. */
         release_grant(core, request, request->outcome.token, now_ms);
         lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
     } else {
@@ -252,9 +253,10 @@ static void ends_later(struct lq_core *core, struct lq_operation *request, uint6
     lq_operation_start(core, request, LQ_OP_RENEW, request->step_by_ms);
 }
 
-/* Queues the actual acquire, after a preliminary request has confirmed that the servers allow its
- * long lease. The preliminary request renews token 0, which no client holds, with that lease
- * length. Any response other than FAILED means that the length is allowed. */
+/* Queues the acquire once the servers have confirmed that they allow its long lease.
+ *
+ * To get that confirmation, the client first renews token 0, which no client holds, with the same
+ * lease length. Any response other than FAILED means that the length is allowed. */
 static void lease_allowed(struct lq_core *core, struct lq_operation *request)
 {
     request->n_refused = 0;

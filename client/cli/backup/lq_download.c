@@ -1,7 +1,10 @@
 /* The download runs in rounds. Each round polls the status of all nodes, then requests a snapshot
- * from each ready node in turn. The snapshot must include the highest commit index seen in the
- * first round, so a follower's snapshot is as good as the leader's. Because that index stays fixed,
- * a node that needs longer than one request has the snapshot ready for a later one. */
+ * from each ready node in turn.
+ *
+ * The snapshot must include the highest commit index seen in the first round. This makes a
+ * follower's snapshot as good as the leader's. The required index stays the same in later rounds.
+ * So if a request times out while a node is building the snapshot, a later request can use that
+ * snapshot. */
 #include "lq_download.h"
 
 #include "lq_http.h"
@@ -26,8 +29,8 @@
 /* The largest file that loquetd can restore. */
 #define FILE_MAX (UINT64_C(64) << 30)
 
-/* The result of requesting a snapshot from one node. Of all nodes' results, the one that comes last
- * in this list is reported. */
+/* The result of requesting a snapshot from one node, in order of increasing priority. If the nodes
+ * give different results, the one with the highest priority is reported. */
 enum end { SILENT, OLD, DENIED, UNREADY, DAMAGED, BUSY, REFUSED, UNWRITTEN, SAVED };
 
 static const struct {

@@ -65,10 +65,11 @@ int lq_retention_name(const char *folder, char ret_path[PATH_MAX])
 }
 
 struct pruning {
-    int fd;               /* the directory */
-    const char *saved;    /* file name of the new snapshot */
-    uint32_t room;        /* how many more old snapshots to keep */
-    char instance_id[17]; /* cluster instance of the new snapshot */
+    int fd;            /* the directory */
+    const char *saved; /* file name of the new snapshot */
+    uint32_t room;     /* how many more old snapshots to keep */
+    /* The new snapshot's cluster instance id. Each creation or restore gets a new id. */
+    char instance_id[17];
     struct lq_retention_pruned counts;
     int error; /* the last errno value, or 0 */
 };
@@ -97,8 +98,8 @@ static int read_instance(int folder_fd, const char *name, char ret_id[17])
     return error;
 }
 
-/* Returns true if the file belongs to another cluster instance, or is unreadable and therefore
- * might. */
+/* Returns true if the file has a cluster instance id that differs from that of the new snapshot, or
+ * if the file is unreadable. */
 static bool is_foreign(const struct pruning *pruning, const char *name)
 {
     char id[17];

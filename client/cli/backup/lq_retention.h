@@ -21,9 +21,11 @@ struct lq_retention_pruned {
 /* Removes the oldest timestamped snapshots until `keep` remain. The file `saved` is never removed,
  * even if other files have later timestamps.
  *
- * Only snapshots of the same cluster instance count, so that the backups of a cluster created after
- * a disaster cannot evict the backups needed for recovery. Abandoned temporary files are also
- * removed, but are not counted. */
+ * Snapshots whose cluster instance id differs from that of `saved` are neither counted nor removed.
+ * A cluster that is created after a disaster has a new id, so its backups cannot evict the ones
+ * needed for recovery.
+ *
+ * Abandoned temporary files are also removed, but are not counted. */
 int lq_retention_prune(const char *folder, const char *saved, uint32_t keep,
                        struct lq_retention_pruned *ret_pruned);
 

@@ -1,9 +1,11 @@
 /* `loquet force-release` fetches the lock, prompts for confirmation, and releases the grant.
  *
- * The request carries the token that was displayed, so a newer grant is never released, however
- * long the user takes. The request is retried only while it certainly had no effect. After a lost
- * response, "not held" might or might not be the result of our own request, so the command stops
- * and reports an unknown outcome. */
+ * The request carries the token that was displayed. A newer grant is therefore never released,
+ * however long the user takes.
+ *
+ * The request is retried only if it certainly had no effect. If a response is lost, the command
+ * stops and reports an unknown outcome. A retry would not help: a "not held" response would not
+ * show whether the first request had released the grant. */
 #include "lq_check.h"
 #include "lq_client_name.h"
 #include "lq_format.h"
@@ -275,8 +277,8 @@ static enum lq_exit release(struct job *job)
     enum lq_reply_force reply;
 
     do {
-        /* Fetching the lock again selects a ready node. The node used earlier may have failed while
-         * the user was being prompted. */
+        /* The node used earlier may have failed while the user was being prompted. Fetch the lock
+         * again, which also selects a ready node. */
         enum lq_exit code = fetch_lock(job, until_ms);
         if (code != LQ_EXIT_OK) {
             return code;

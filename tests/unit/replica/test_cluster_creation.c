@@ -224,8 +224,8 @@ START_TEST(another_empty_disk_of_that_member_is_refused)
 }
 END_TEST
 
-/* Node 1 links with node 3 while it runs on an empty directory by mistake, and is then restarted on
- * its real directory. Node 3 must treat node 1's data as a sign of an earlier cluster. */
+/* Node 1 is started on an empty directory by mistake, and connects to node 3. It is then restarted
+ * on its real directory. Node 3 must treat node 1's data as a sign of an earlier cluster. */
 START_TEST(state_in_another_process_does_not_prove_creation)
 {
     struct lq_hello hello;
@@ -241,8 +241,8 @@ START_TEST(state_in_another_process_does_not_prove_creation)
 END_TEST
 
 /* Node 1 has created the cluster, but node 3 has never seen node 2 with an empty disk. If node 2
- * has data, node 3 must not create the cluster. Node 3 might have linked with node 1, voted for
- * node 2, and then lost its disk. */
+ * then connects with data, node 3 must not create the cluster. For all that node 3 knows, it may
+ * already have connected to node 1, voted for node 2, and then lost its own disk. */
 START_TEST(a_creator_does_not_vouch_for_members_that_never_linked)
 {
     struct lq_hello hello;

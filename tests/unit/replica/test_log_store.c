@@ -74,7 +74,8 @@ static void begin_segment(void)
     lq_store_segment_ready(&store);
 }
 
-/* Runs the store, and executes its effects until a batch is in flight or nothing is left to do. */
+/* Runs the store and executes its I/O requests (effects), until a batch is being written or nothing
+ * is left to do. */
 static void run(void)
 {
     lq_store_run(&store, now_ms);
@@ -225,8 +226,8 @@ START_TEST(the_lowest_of_several_replacements_counts)
 }
 END_TEST
 
-/* An entry that replaces an earlier one takes effect on the durable index even while the new entry
- * waits for space in a batch. */
+/* Once an entry is replaced, its index must not be reported as durable. This holds even while the
+ * replacement is still waiting for space in a write batch. */
 START_TEST(a_replacement_that_waits_counts)
 {
     (void)put_term(1);

@@ -1,5 +1,6 @@
-/* Tests the quarantine (a period without grants) in a three-node cluster. In a restored cluster, it
- * restarts whenever a probe finds another instance, such as the original cluster, still running. */
+/* Tests the quarantine (a period without grants) in a three-node cluster. A restored cluster probes
+ * for other running clusters, such as the one that its backup came from. Whenever a probe finds
+ * one, the quarantine starts over. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -42,8 +43,8 @@ static struct lq_quarantine_status status(void)
     return lq_replica_quarantine(leader());
 }
 
-/* Forms a serving cluster that looks as if it was restored from a backup and its quarantine has
- * ended. The members of the original cluster include node 2's address. */
+/* Forms a cluster that looks as if it was restored from a backup. Its quarantine has ended, so it
+ * is serving requests. One member of the original cluster had the address that node 2 has now. */
 static void form_as_restored(void)
 {
     struct lq_members former = {0};
@@ -150,8 +151,8 @@ START_TEST(only_releases_succeed_while_another_instance_answers)
 }
 END_TEST
 
-/* The original cluster may have granted leases until it stopped, and they may last as long as the
- * whole quarantine. */
+/* The original cluster may have granted leases until it stopped, and those leases may be as long as
+ * the whole quarantine. The quarantine therefore starts over at that cluster's last response. */
 START_TEST(quarantine_counts_from_the_last_probe_response)
 {
     form_as_restored();

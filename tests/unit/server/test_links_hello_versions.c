@@ -185,8 +185,9 @@ START_TEST(a_refused_first_form_is_repeated_in_the_second)
 }
 END_TEST
 
-/* The node is refused for a disk rollback after sending a version 1 HELLO. It does not retry,
- * because version 2 would say nothing more about its earlier runs. */
+/* The node sends a version 1 HELLO and is refused for a disk rollback. In this test a version 2
+ * HELLO would add no information about the node's earlier runs, so the node accepts the refusal and
+ * does not retry. */
 START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
 {
     struct lq_hello hello;

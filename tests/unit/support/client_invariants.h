@@ -20,8 +20,8 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
 
 void check_other_outcome(const struct call *call, const struct lq_operation_outcome *outcome);
 
-/* Checks that every grant that reached the client but not the caller was released, unless a fault
- * prevented it. */
+/* Checks the grants that the client received but did not pass to its caller. The client must have
+ * released each of them, unless a fault prevented the release. */
 void check_given_back(void);
 
 #endif

@@ -160,9 +160,10 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
 
 /* ---- Matching responses to pending requests. */
 
-/* Returns true if the FAILED frame `answer` matches `request`. An acquire with a duplicate (same
- * owner and key) matches both ACQUIRE and SHARE, because an earlier response may have been
- * attributed to the wrong one of the two. */
+/* Returns true if the FAILED frame `answer` matches `request`.
+ *
+ * If two acquires have the same owner and key, an earlier response may have been attributed to the
+ * wrong one. Such an acquire therefore matches whether the FAILED frame names ACQUIRE or SHARE. */
 static bool is_failed(const struct lq_pending_request *request, const struct lq_frame *answer)
 {
     bool is_acquire = answer->failed_op == LQ_OP_ACQUIRE || answer->failed_op == LQ_OP_SHARE;

@@ -41,10 +41,12 @@ void lq_pending_done(struct lq_pending *pending);
  * Increments `*last_order` for each request. */
 void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last_order);
 
-/* Removes the request that `answer` matches at `now_ms` and stores it in `ret_request`. Returns
- * false if there is none. TIMEOUT matches only an acquire whose wait has expired or may end early.
- * A release, renewal or NOT_HELD response matches the oldest request with that token and key,
- * whatever its opcode. */
+/* Finds the request that matches the response `answer`, received at `now_ms`. Removes the request
+ * and stores it in `ret_request`. Returns false if no request matches.
+ *
+ * TIMEOUT matches an acquire only if its wait has expired or is allowed to end early. A release,
+ * renewal or NOT_HELD response matches the oldest request with the same token and key, regardless
+ * of that request's opcode. */
 bool lq_pending_take(struct lq_pending *pending, const struct lq_frame *answer, uint64_t now_ms,
                      struct lq_pending_request *ret_request);
 
