@@ -217,7 +217,7 @@ static void close_in_flight(bool frozen)
     client = NULL;
 }
 
-START_TEST(closing_in_flight)
+START_TEST(close_with_requests_in_flight)
 {
     close_in_flight(false);
     ck_assert_int_eq(ended[LOQUET_TIMEOUT], 25);
@@ -228,7 +228,7 @@ END_TEST
 /* Closes the client while the server is frozen. Requests that were sent on the existing connection
  * end with an unknown outcome. Waiting acquires need new connections, whose handshakes never
  * complete, so those acquires definitely fail. */
-START_TEST(closing_in_flight_of_a_frozen_server)
+START_TEST(close_with_requests_in_flight_to_a_frozen_server)
 {
     close_in_flight(true);
     ck_assert_int_eq(ended[LOQUET_INDETERMINATE], 10);
@@ -367,8 +367,8 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, thousand_threads);
     tcase_add_test(tcase, churning_threads);
-    tcase_add_test(tcase, closing_in_flight);
-    tcase_add_test(tcase, closing_in_flight_of_a_frozen_server);
+    tcase_add_test(tcase, close_with_requests_in_flight);
+    tcase_add_test(tcase, close_with_requests_in_flight_to_a_frozen_server);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("losses");
     tcase_add_checked_fixture(tcase, setup_losses, teardown);

@@ -100,7 +100,7 @@ END_TEST
 
 /* ---- Creating a cluster with the `bootstrap` option. */
 
-START_TEST(each_creation_is_another_instance)
+START_TEST(each_creation_gets_a_new_instance_id)
 {
     uint64_t first;
     (void)lq_nodes_form(&nodes, 3);
@@ -115,7 +115,7 @@ START_TEST(each_creation_is_another_instance)
 }
 END_TEST
 
-START_TEST(a_raise_keeps_the_instance_id)
+START_TEST(raising_the_feature_level_keeps_the_instance_id)
 {
     nodes.options.level_max = 2;
     (void)lq_nodes_form(&nodes, 3);
@@ -132,7 +132,7 @@ START_TEST(a_raise_keeps_the_instance_id)
 }
 END_TEST
 
-START_TEST(nodes_listen_before_they_create)
+START_TEST(nodes_listen_for_an_existing_cluster_before_creating_one)
 {
     nodes.options.create_delay_ms = DELAY_MS;
     start_all();
@@ -226,7 +226,7 @@ END_TEST
 
 /* Node 1 is started on an empty directory by mistake, and connects to node 3. It is then restarted
  * on its real directory. Node 3 must treat node 1's data as a sign of an earlier cluster. */
-START_TEST(state_in_another_process_does_not_prove_creation)
+START_TEST(a_peer_that_restarts_with_data_forbids_creation)
 {
     struct lq_hello hello;
     lq_nodes_partition(&nodes, 3, true);
@@ -243,7 +243,7 @@ END_TEST
 /* Node 1 has created the cluster, but node 3 has never seen node 2 with an empty disk. If node 2
  * then connects with data, node 3 must not create the cluster. For all that node 3 knows, it may
  * already have connected to node 1, voted for node 2, and then lost its own disk. */
-START_TEST(a_creator_does_not_vouch_for_members_that_never_linked)
+START_TEST(a_member_never_seen_empty_forbids_creation_if_it_has_data)
 {
     struct lq_hello hello;
     lq_nodes_start(&nodes, 1);
@@ -268,15 +268,15 @@ static Suite *creation_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, empty_nodes_wait_for_init_and_write_nothing);
     tcase_add_test(tcase, init_is_refused_while_an_existing_cluster_is_heard);
-    tcase_add_test(tcase, each_creation_is_another_instance);
-    tcase_add_test(tcase, a_raise_keeps_the_instance_id);
-    tcase_add_test(tcase, nodes_listen_before_they_create);
+    tcase_add_test(tcase, each_creation_gets_a_new_instance_id);
+    tcase_add_test(tcase, raising_the_feature_level_keeps_the_instance_id);
+    tcase_add_test(tcase, nodes_listen_for_an_existing_cluster_before_creating_one);
     tcase_add_loop_test(tcase, a_node_that_learns_of_its_cluster_never_creates_it, 0, 2);
     tcase_add_test(tcase, hellos_alone_create_no_cluster);
     tcase_add_test(tcase, a_partitioned_initial_member_still_joins);
     tcase_add_test(tcase, another_empty_disk_of_that_member_is_refused);
-    tcase_add_test(tcase, state_in_another_process_does_not_prove_creation);
-    tcase_add_loop_test(tcase, a_creator_does_not_vouch_for_members_that_never_linked, 0, 2);
+    tcase_add_test(tcase, a_peer_that_restarts_with_data_forbids_creation);
+    tcase_add_loop_test(tcase, a_member_never_seen_empty_forbids_creation_if_it_has_data, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }

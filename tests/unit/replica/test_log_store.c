@@ -206,7 +206,7 @@ START_TEST(a_write_of_replaced_entries_is_not_reported)
 }
 END_TEST
 
-START_TEST(the_lowest_of_several_replacements_counts)
+START_TEST(the_lowest_replaced_entry_limits_the_durable_index)
 {
     (void)put_term(1);
     for (uint64_t index = 1; index <= 9; index++) {
@@ -228,7 +228,7 @@ END_TEST
 
 /* Once an entry is replaced, its index must not be reported as durable. This holds even while the
  * replacement is still waiting for space in a write batch. */
-START_TEST(a_replacement_that_waits_counts)
+START_TEST(a_queued_replacement_limits_the_durable_index)
 {
     (void)put_term(1);
     for (uint64_t index = 1; index <= 3; index++) {
@@ -446,8 +446,8 @@ static Suite *store_suite(void)
     tcase_add_test(tcase, one_batch_is_in_flight);
     tcase_add_test(tcase, records_that_wait_keep_their_order);
     tcase_add_test(tcase, a_write_of_replaced_entries_is_not_reported);
-    tcase_add_test(tcase, the_lowest_of_several_replacements_counts);
-    tcase_add_test(tcase, a_replacement_that_waits_counts);
+    tcase_add_test(tcase, the_lowest_replaced_entry_limits_the_durable_index);
+    tcase_add_test(tcase, a_queued_replacement_limits_the_durable_index);
     tcase_add_test(tcase, a_log_restart_invalidates_earlier_writes);
     tcase_add_test(tcase, a_full_disk_is_retried_and_loses_nothing);
     tcase_add_test(tcase, obsolete_segments_are_deleted_one_at_a_time);

@@ -113,7 +113,7 @@ static enum lq_nodes_fate double_submits(uint32_t from, uint32_t to,
                : LQ_NODES_PASS;
 }
 
-START_TEST(a_command_that_comes_twice_is_done_once)
+START_TEST(a_duplicated_command_is_applied_once)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = double_submits;
@@ -160,7 +160,7 @@ END_TEST
 
 /* The lost command is the last one, so the leader cannot notice a missing sequence number. The
  * sender's retry timer must resend the command. */
-START_TEST(a_lost_last_command_comes_again_after_a_while)
+START_TEST(a_lost_last_command_is_resent_by_the_retry_timer)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = drop_one_submit;
@@ -240,7 +240,7 @@ START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
 END_TEST
 
 /* Leadership changes repeatedly while commands are in flight. */
-START_TEST(once_across_many_leaders)
+START_TEST(commands_apply_once_across_many_leader_changes)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -277,7 +277,7 @@ START_TEST(once_across_many_leaders)
 END_TEST
 
 /* The client's own node repeatedly gains and loses leadership. */
-START_TEST(the_origin_itself_becomes_the_leader)
+START_TEST(the_submitting_node_becomes_the_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     for (unsigned i = 0; i < 6; i++) {
@@ -304,14 +304,14 @@ static Suite *proposer_suite(void)
     tcase_add_test(tcase, the_local_table_responds_if_outcomes_are_lost);
     tcase_add_test(tcase, commands_are_resent_when_a_new_leader_requests_them);
     tcase_add_test(tcase, the_leaders_outcome_can_precede_the_local_table);
-    tcase_add_test(tcase, a_command_that_comes_twice_is_done_once);
+    tcase_add_test(tcase, a_duplicated_command_is_applied_once);
     tcase_add_test(tcase, a_lost_command_is_requested_again_at_once);
-    tcase_add_test(tcase, a_lost_last_command_comes_again_after_a_while);
+    tcase_add_test(tcase, a_lost_last_command_is_resent_by_the_retry_timer);
     tcase_add_loop_test(tcase, lost_doubled_and_reordered_commands_are_done_once_each_in_order, 0,
                         10);
     tcase_add_test(tcase, clients_of_other_nodes_do_not_notice_that_the_leader_died);
-    tcase_add_loop_test(tcase, once_across_many_leaders, 0, 5);
-    tcase_add_test(tcase, the_origin_itself_becomes_the_leader);
+    tcase_add_loop_test(tcase, commands_apply_once_across_many_leader_changes, 0, 5);
+    tcase_add_test(tcase, the_submitting_node_becomes_the_leader);
     suite_add_tcase(suite, tcase);
     return suite;
 }

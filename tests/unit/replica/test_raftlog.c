@@ -100,7 +100,7 @@ static void step(struct log_and_model *pair, struct lq_rand *rand)
     }
 }
 
-START_TEST(equals_an_array_at_random)
+START_TEST(matches_an_array_under_random_operations)
 {
     static struct log_and_model pair;
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -117,7 +117,7 @@ START_TEST(equals_an_array_at_random)
 }
 END_TEST
 
-START_TEST(an_empty_log_is_its_base)
+START_TEST(an_empty_log_reports_its_base_index_and_term)
 {
     struct lq_raftlog log;
     lq_raftlog_init(&log, (struct lq_raftlog_point){7, 3});
@@ -158,8 +158,8 @@ static Suite *raftlog_suite(void)
     Suite *suite = suite_create("raftlog");
     TCase *tcase = tcase_create("raftlog");
     tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, equals_an_array_at_random, 0, 20);
-    tcase_add_test(tcase, an_empty_log_is_its_base);
+    tcase_add_loop_test(tcase, matches_an_array_under_random_operations, 0, 20);
+    tcase_add_test(tcase, an_empty_log_reports_its_base_index_and_term);
     tcase_add_test(tcase, an_entry_of_the_log_can_be_appended_again);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -128,7 +128,7 @@ END_TEST
 
 /* ---- A restored cluster finds that the original cluster (another instance) is still running. */
 
-START_TEST(only_releases_succeed_while_another_instance_answers)
+START_TEST(only_releases_succeed_while_another_cluster_responds)
 {
     struct lq_rig_client *client, *plain;
     form_as_restored();
@@ -183,7 +183,7 @@ START_TEST(a_forced_end_stops_the_probes)
 }
 END_TEST
 
-START_TEST(own_members_are_not_another_instance)
+START_TEST(own_members_are_not_mistaken_for_another_cluster)
 {
     const char *own = nodes.options.bootstrap.items[1].address;
     struct lq_members former;
@@ -213,10 +213,10 @@ static Suite *quarantine_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, quarantine_survives_restarts_and_leader_changes);
     tcase_add_test(tcase, an_operator_ends_the_quarantine);
-    tcase_add_test(tcase, only_releases_succeed_while_another_instance_answers);
+    tcase_add_test(tcase, only_releases_succeed_while_another_cluster_responds);
     tcase_add_test(tcase, quarantine_counts_from_the_last_probe_response);
     tcase_add_test(tcase, a_forced_end_stops_the_probes);
-    tcase_add_test(tcase, own_members_are_not_another_instance);
+    tcase_add_test(tcase, own_members_are_not_mistaken_for_another_cluster);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -108,7 +108,7 @@ START_TEST(interrupted_first_start_is_accepted)
 }
 END_TEST
 
-START_TEST(a_directory_of_something_else_is_refused)
+START_TEST(a_directory_with_unrelated_files_is_refused)
 {
     static const char *const names[] = {"passwd", "notes.tmp", "identity.old", "lock2"};
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
@@ -204,7 +204,7 @@ START_TEST(a_directory_belongs_to_one_process)
 }
 END_TEST
 
-START_TEST(a_process_that_was_killed_holds_nothing)
+START_TEST(a_killed_process_releases_the_directory_lock)
 {
     int fd;
     pid_t pid = hold(&fd);
@@ -267,12 +267,12 @@ static Suite *datadir_suite(void)
                         sizeof bad_identities / sizeof bad_identities[0]);
     tcase_add_test(tcase, a_newer_layout_is_refused);
     tcase_add_test(tcase, interrupted_first_start_is_accepted);
-    tcase_add_loop_test(tcase, a_directory_of_something_else_is_refused, 0, 4);
+    tcase_add_loop_test(tcase, a_directory_with_unrelated_files_is_refused, 0, 4);
     tcase_add_loop_test(tcase, files_of_a_node_without_identity_are_refused, 0, 2);
     tcase_add_test(tcase, invalid_path_is_refused);
     tcase_add_test(tcase, read_only_open_changes_nothing);
     tcase_add_test(tcase, a_directory_belongs_to_one_process);
-    tcase_add_test(tcase, a_process_that_was_killed_holds_nothing);
+    tcase_add_test(tcase, a_killed_process_releases_the_directory_lock);
     tcase_add_test(tcase, failed_sync_leaves_no_identity);
     tcase_add_test(tcase, a_directory_is_durable_before_it_has_an_identity);
     suite_add_tcase(suite, tcase);

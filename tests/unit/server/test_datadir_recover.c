@@ -136,7 +136,7 @@ START_TEST(a_missing_segment_is_refused)
 }
 END_TEST
 
-START_TEST(an_odd_size_is_refused)
+START_TEST(a_segment_of_the_wrong_size_is_refused)
 {
     static const off_t sizes[] = {0, 100, SEGMENT_BYTES - 1, SEGMENT_BYTES + LQ_SECTOR};
     write_segments(&rig.files);
@@ -355,7 +355,7 @@ static Suite *recover_suite(void)
     tcase_add_test(tcase, torn_tail_is_reported_and_dropped);
     tcase_add_loop_test(tcase, a_flipped_bit_is_refused, 0, 2);
     tcase_add_loop_test(tcase, a_missing_segment_is_refused, 0, 3);
-    tcase_add_loop_test(tcase, an_odd_size_is_refused, 0, 4);
+    tcase_add_loop_test(tcase, a_segment_of_the_wrong_size_is_refused, 0, 4);
     tcase_add_loop_test(tcase, a_giant_file_is_not_read, 0, 2);
     tcase_add_loop_test(tcase, special_file_is_not_read, 0, 2);
     tcase_add_loop_test(tcase, invalid_file_names_are_reported, 0, 8);

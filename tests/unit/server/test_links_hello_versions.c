@@ -62,7 +62,7 @@ static int link_with_old(void)
     return fd;
 }
 
-START_TEST(dialer_falls_back_to_the_first_form)
+START_TEST(dialer_falls_back_to_version_1)
 {
     uint64_t before_ms = lq_clock_ms();
     int fd = link_with_old();
@@ -136,7 +136,7 @@ START_TEST(probe_gets_a_reply_but_no_link)
 END_TEST
 
 /* A version 1 HELLO gets a version 1 reply. */
-START_TEST(old_dialer_gets_the_first_form)
+START_TEST(old_dialer_gets_a_version_1_reply)
 {
     int fd = raw_connect(a->port);
     raw_hello(fd, &old_hello);
@@ -160,7 +160,7 @@ static void refuse_as_copy(int fd)
 /* Release 0.2.0 can wrongly conclude from a version 1 HELLO that the sender's disk was rolled back,
  * regardless of which side dialed. A node that is refused for this reason therefore retries with
  * version 2. */
-START_TEST(a_refused_first_form_is_repeated_in_the_second)
+START_TEST(refused_version_1_hello_is_retried_with_version_2)
 {
     struct lq_hello hello;
     int fd;
@@ -188,7 +188,7 @@ END_TEST
 /* The node sends a version 1 HELLO and is refused for a disk rollback. In this test a version 2
  * HELLO would add no information about the node's earlier runs, so the node accepts the refusal and
  * does not retry. */
-START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
+START_TEST(refusal_is_final_if_version_2_would_add_nothing)
 {
     struct lq_hello hello;
     close(take_hello(&hello));
@@ -200,7 +200,7 @@ END_TEST
 
 /* ---- Tests in which the log requires a feature level that the old node does not support. */
 
-START_TEST(an_old_node_is_not_dialled_in_its_form)
+START_TEST(no_version_1_fallback_if_the_log_needs_level_2)
 {
     struct lq_hello hello;
     int fd;
@@ -219,7 +219,7 @@ END_TEST
 
 /* The old node would not understand a REFUSAL with the reason LQ_REFUSAL_OLD_LEVEL, so node 1 just
  * closes the connection. */
-START_TEST(an_old_node_that_dials_is_closed)
+START_TEST(connection_from_an_old_node_is_closed)
 {
     int fd = raw_connect(a->port);
     a->log_level = 2;
@@ -255,15 +255,15 @@ int main(void)
     seed = lq_test_seed();
     tcase_set_timeout(tests, 60);
     tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, dialer_falls_back_to_the_first_form);
+    tcase_add_test(tests, dialer_falls_back_to_version_1);
     tcase_add_test(tests, old_peer_is_probed_again);
     tcase_add_test(tests, mistaken_fallback_is_corrected);
     tcase_add_test(tests, probe_gets_a_reply_but_no_link);
-    tcase_add_test(tests, old_dialer_gets_the_first_form);
-    tcase_add_loop_test(tests, a_refused_first_form_is_repeated_in_the_second, 0, 2);
-    tcase_add_test(tests, a_refused_first_form_counts_if_it_left_nothing_out);
-    tcase_add_test(tests, an_old_node_is_not_dialled_in_its_form);
-    tcase_add_test(tests, an_old_node_that_dials_is_closed);
+    tcase_add_test(tests, old_dialer_gets_a_version_1_reply);
+    tcase_add_loop_test(tests, refused_version_1_hello_is_retried_with_version_2, 0, 2);
+    tcase_add_test(tests, refusal_is_final_if_version_2_would_add_nothing);
+    tcase_add_test(tests, no_version_1_fallback_if_the_log_needs_level_2);
+    tcase_add_test(tests, connection_from_an_old_node_is_closed);
     tcase_add_test(tests, newer_node_receives_the_reason);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);

@@ -237,7 +237,7 @@ START_TEST(pool_respects_its_cache_limit)
 }
 END_TEST
 
-START_TEST(a_warm_outbuf_allocates_nothing)
+START_TEST(a_reused_outbuf_allocates_nothing)
 {
     struct model model;
     struct lq_frame frame = frame_of(50, 1);
@@ -267,7 +267,7 @@ static Suite *outbuf_suite(void)
     tcase_add_test(out, unsent_grants_are_read_back);
     tcase_add_loop_test(out, matches_a_flat_buffer_under_random_use, 0, 40);
     tcase_add_test(pool, pool_respects_its_cache_limit);
-    tcase_add_test(pool, a_warm_outbuf_allocates_nothing);
+    tcase_add_test(pool, a_reused_outbuf_allocates_nothing);
     suite_add_tcase(suite, out);
     suite_add_tcase(suite, pool);
     return suite;

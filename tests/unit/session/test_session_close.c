@@ -8,7 +8,7 @@
 
 /* ---- EOF. */
 
-START_TEST(eof_after_nothing)
+START_TEST(eof_without_requests)
 {
     lq_rig_send_eof(a);
     lq_rig_iterate(rig);
@@ -34,7 +34,7 @@ END_TEST
 
 /* The acquire and the EOF arrive in the same event loop iteration, before the acquire reaches the
  * table. */
-START_TEST(eof_in_the_same_iteration)
+START_TEST(acquire_and_eof_in_one_iteration)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
     lq_trio_hold();
@@ -157,7 +157,7 @@ START_TEST(eof_closes_after_the_last_answer)
 END_TEST
 
 /* Input after EOF, and a second EOF, are ignored. */
-START_TEST(nothing_comes_after_the_end)
+START_TEST(input_after_eof_is_ignored)
 {
     lq_trio_hold();
     lq_rig_set_window(b, 0);
@@ -216,7 +216,7 @@ END_TEST
 
 /* Requests received just before the connection breaks are still executed. Afterwards, the client's
  * waiting acquires are canceled and its undelivered grants are released. */
-START_TEST(broken_before_the_iteration)
+START_TEST(connection_breaks_before_its_requests_execute)
 {
     struct lq_rig_bytes bytes = {0};
     lq_trio_hold();
@@ -279,7 +279,7 @@ START_TEST(broken_in_the_iteration_of_an_expiry)
 }
 END_TEST
 
-START_TEST(broken_while_ending)
+START_TEST(connection_breaks_while_the_session_closes)
 {
     lq_trio_hold();
     lq_rig_set_window(b, 0);
@@ -295,7 +295,7 @@ START_TEST(broken_while_ending)
 }
 END_TEST
 
-START_TEST(broken_with_input_held_back)
+START_TEST(connection_breaks_while_input_is_paused)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.requests_max = 1;
@@ -358,7 +358,7 @@ END_TEST
 
 /* ---- Freeing a hub in any state must not leak (checked by the sanitizer). */
 
-START_TEST(freed_in_the_middle)
+START_TEST(hub_is_freed_with_requests_pending)
 {
     struct lq_rig_bytes bytes = {0};
     lq_trio_hold();
@@ -381,28 +381,28 @@ static Suite *session_close_suite(void)
     TCase *eof = lq_trio_case(suite, "eof");
     TCase *broken = lq_trio_case(suite, "broken");
     TCase *stop = lq_trio_case(suite, "stop");
-    tcase_add_test(eof, eof_after_nothing);
+    tcase_add_test(eof, eof_without_requests);
     tcase_add_test(eof, eof_after_requests);
-    tcase_add_test(eof, eof_in_the_same_iteration);
+    tcase_add_test(eof, acquire_and_eof_in_one_iteration);
     tcase_add_test(eof, eof_cancels_waiting_acquires);
     tcase_add_test(eof, eof_in_the_iteration_of_its_grant);
     tcase_add_test(eof, eof_in_the_iteration_of_an_expiry);
     tcase_add_test(eof, acquire_eof_and_release_in_one_iteration);
     tcase_add_test(eof, eof_with_many_waiters_during_a_release);
     tcase_add_test(eof, eof_closes_after_the_last_answer);
-    tcase_add_test(eof, nothing_comes_after_the_end);
+    tcase_add_test(eof, input_after_eof_is_ignored);
     tcase_add_test(eof, error_cancels_waiting_acquires_silently);
     tcase_add_test(broken, broken_while_idle);
     tcase_add_test(broken, broken_with_half_a_frame);
-    tcase_add_test(broken, broken_before_the_iteration);
+    tcase_add_test(broken, connection_breaks_before_its_requests_execute);
     tcase_add_test(broken, broken_while_waiting);
     tcase_add_test(broken, broken_in_the_iteration_of_its_grant);
     tcase_add_test(broken, broken_in_the_iteration_of_an_expiry);
-    tcase_add_test(broken, broken_while_ending);
-    tcase_add_test(broken, broken_with_input_held_back);
+    tcase_add_test(broken, connection_breaks_while_the_session_closes);
+    tcase_add_test(broken, connection_breaks_while_input_is_paused);
     tcase_add_test(stop, stop_notifies_all_clients);
     tcase_add_test(stop, stop_after_requests);
-    tcase_add_test(stop, freed_in_the_middle);
+    tcase_add_test(stop, hub_is_freed_with_requests_pending);
     return suite;
 }
 

@@ -112,7 +112,7 @@ END_TEST
 
 /* More acquires wait for the end of the quarantine than one event loop iteration can apply. They
  * are still applied in order, and a new acquire cannot overtake them. */
-START_TEST(many_leave_quarantine_in_order)
+START_TEST(many_quarantined_acquires_are_applied_in_order)
 {
     unsigned n = LQ_ITERATION_EXPIRES + 100;
     struct lq_frame answer;
@@ -148,7 +148,7 @@ static Suite *session_quarantine_suite(void)
     tcase_add_test(tcase, quarantine_does_not_lengthen_waits);
     tcase_add_test(tcase, quarantined_acquires_can_be_cancelled);
     tcase_add_test(tcase, quarantine_enforces_the_waiter_limit);
-    tcase_add_test(tcase, many_leave_quarantine_in_order);
+    tcase_add_test(tcase, many_quarantined_acquires_are_applied_in_order);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -260,7 +260,7 @@ START_TEST(expired_locks_are_reported_on_time)
 }
 END_TEST
 
-START_TEST(the_due_lock_of_one_key)
+START_TEST(expiry_can_be_queried_for_one_key)
 {
     struct lq_command expire = {.token = 99};
     DO("A 1 0 1 1 k", "1/1 granted 1");
@@ -300,7 +300,7 @@ static Suite *table_suite(void)
     tcase_add_test(tcase, expire_needs_token_and_time);
     tcase_add_test(tcase, expire_hands_over_in_order);
     tcase_add_test(tcase, expired_locks_are_reported_on_time);
-    tcase_add_test(tcase, the_due_lock_of_one_key);
+    tcase_add_test(tcase, expiry_can_be_queried_for_one_key);
     suite_add_tcase(suite, tcase);
     return suite;
 }
