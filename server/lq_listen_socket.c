@@ -100,8 +100,9 @@ static bool is_number(const char *host)
     return inet_pton(AF_INET, host, bytes) == 1 || inet_pton(AF_INET6, host, bytes) == 1;
 }
 
-/* Warns if a host name covers less than the operator may expect: it has several addresses and only
- * one is used, or /etc/hosts maps it to a loopback address. */
+/* Warns if clients may be unable to reach the server under a host name. That is the case if the
+ * name has several addresses, of which only one is used, or if /etc/hosts maps the name to a
+ * loopback address. */
 static void check_name(const char *address, const char *setting, const struct addrinfo *infos,
                        const struct addrinfo *chosen)
 {

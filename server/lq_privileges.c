@@ -121,8 +121,9 @@ static bool is_empty(const char *path)
     return n == 0;
 }
 
-/* Creates the data directory and gives it to `user` if it is empty and owned by root. A non-empty
- * directory keeps its owner, because only the operator knows who should own those files. */
+/* Creates the data directory if it is missing. If the directory is empty and owned by root, makes
+ * `user` its owner. A non-empty directory keeps its owner, because only the operator knows who
+ * should own those files. */
 static bool prepare_directory(const char *path, const struct lq_privileges *user)
 {
     struct stat info;

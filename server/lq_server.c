@@ -11,9 +11,9 @@
 
 #include <signal.h>
 
-/* The longest time that the loop sleeps before it rereads the lease clock. Unlike our deadlines,
- * libuv timers stop during system suspend and run up to 10% slow or fast while NTP slews the clock.
- */
+/* The longest time that the event loop sleeps before it rereads the lease clock. Our deadlines use
+ * that clock, but libuv timers do not. They stop during system suspend, and run up to 10% slow or
+ * fast while NTP slews the system clock. */
 #define SLEEP_MAX_MS 1000
 
 /* Interval between liveness checks of a client connection (see lq_server_watch). */
@@ -118,10 +118,12 @@ void lq_server_flush_if_full(struct lq_server *server)
     }
 }
 
-/* Runs an iteration after polling. If a deadline has passed, sockets are polled once more first, so
- * that requests that arrived while the process was paused are handled before leases and waits
- * expire. The previous poll may have returned on a signal or a timeout without checking any socket.
- */
+/* Runs the server's work for one event loop iteration, after libuv has polled.
+ *
+ * If a deadline has passed, the process may have been paused while requests arrived. Those requests
+ * must be handled before leases and waits expire. The previous poll may have missed them, because
+ * it can return on a signal or a timeout without checking any socket. So in that case the sockets
+ * are polled once more first. */
 static void on_check(uv_check_t *check)
 {
     struct lq_server *server = LQ_CONTAINER(check, struct lq_server, check);
@@ -182,9 +184,9 @@ static void watch_again(struct lq_server *server, uint64_t in_ms)
     LQ_CHECK(uv_timer_start(&server->watch, on_watch, in_ms, 0) == 0);
 }
 
-/* Checks the watched connections that are due. A checked connection moves to the end of the list,
- * so the head has waited longest. If many go silent together, the checks are spread over several
- * iterations. */
+/* Runs the liveness checks of client connections that are due. A checked connection moves to the
+ * end of the list, so the first one in the list has waited longest. If many clients go silent
+ * together, the checks are spread over several event loop iterations. */
 static void on_watch(uv_timer_t *timer)
 {
     struct lq_server *server = LQ_CONTAINER(timer, struct lq_server, watch);

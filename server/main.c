@@ -18,8 +18,8 @@
 #define EXIT_USAGE 64
 
 /* Tunes malloc to avoid long pauses. Fast bins are disabled, so that freed blocks are coalesced
- * immediately. The heap is never trimmed, because that takes 10 ms per 100 MB whenever its top
- * happens to become free. Large arrays use mmap and are returned to the kernel. See
+ * immediately. Heap trimming is disabled, because it would take 10 ms per 100 MB whenever the top
+ * of the heap became free. Large arrays use mmap, so they are still returned to the kernel. See
  * docs/decisions/0006. */
 static void set_up_memory(void)
 {

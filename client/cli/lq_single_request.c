@@ -129,8 +129,8 @@ enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *d
 
 /* ---- One-shot interface. */
 
-/* Runs the request. A ping is sent twice: the first opens the connection, and the second
- * is timed. */
+/* Runs the request. If the request is a ping, it is sent twice: the first ping opens the
+ * connection, and only the second is timed. */
 static bool run(struct lq_driver *driver, enum lq_goal goal, const struct lq_held_lock *held,
                 struct lq_single_request_response *ret_response)
 {

@@ -113,8 +113,8 @@ func checkContext(ctx context.Context) *Error {
 	return nil
 }
 
-// withContextErr adds the error of ctx, if any, to the causes of err. If ctx was canceled, it returns the cancellation
-// instead, unless err reports an unknown outcome.
+// withContextErr adds the error of ctx, if any, to the causes of err. If ctx was canceled and err does not report an
+// unknown outcome, it returns the cancellation instead of err.
 func withContextErr(ctx context.Context, err *Error) *Error {
 	ended := contextErr(ctx)
 	if ended == nil {

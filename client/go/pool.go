@@ -20,9 +20,10 @@ const (
 	numClasses
 )
 
-// A pool assigns requests to connections. One mutex guards the pool, its servers, its conns and their requests. Nothing
-// blocks while the mutex is held. Code that changes state releases the mutex through unlock, which dispatches queued
-// requests.
+// A pool assigns requests to connections.
+//
+// One mutex guards the pool, its servers, its connections and their requests. Nothing blocks while the mutex is held.
+// After changing any state, release the mutex by calling p.unlock, which also dispatches the queued requests.
 type pool struct {
 	name    string
 	tls     *credentials // nil for plain TCP

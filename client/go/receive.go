@@ -100,8 +100,9 @@ func (c *conn) handleResponse(a *response) {
 	}
 }
 
-// handleFailed completes a request that got a FAILED response and so was definitely not executed. The connection is not
-// suspended for an acquire without a wait, which may simply have coincided with an election.
+// handleFailed completes a request that got a FAILED response and so was definitely not executed. If the server is not
+// ready, the connection is usually suspended. It is not if the request is an acquire without a wait, because such an
+// acquire may simply have coincided with an election.
 func (c *conn) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
@@ -121,7 +122,8 @@ func (c *conn) handleFailed(r *request, a *response) {
 func (c *conn) handleError(a *response) {
 	for _, requests := range c.open {
 		for _, r := range requests {
-			// Servers that support INFO respond to all executed requests before sending ERROR, so r was not executed.
+			// A server that supports INFO frames responds to every request that it executed before it sends ERROR. r
+			// got no response, so it was not executed.
 			if c.hasInfo && !r.abandoned {
 				r.sent = false
 			}

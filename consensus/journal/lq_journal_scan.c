@@ -126,8 +126,9 @@ static struct survey survey(const struct lq_journal_scan *scan, const uint8_t *s
     return found;
 }
 
-/* Handles a zero sector, or the end of the segment, where the next batch would start. Either the
- * segment's data ends here, or the last batch is torn and its first sector was not written. */
+/* Called when the place where the next batch would start is a zero sector or the end of the
+ * segment. Either the segment's data ends here, or the last batch is torn and its first sector was
+ * not written. */
 static enum step classify_end(struct lq_journal_scan *scan, const uint8_t *segment)
 {
     uint64_t data_end = lq_segment_data_end(scan->header.segment_bytes);

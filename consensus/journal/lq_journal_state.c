@@ -1,13 +1,15 @@
 /* Replays journal records into a state, and checks that each record is consistent with the earlier
- * ones. The writer and the scan use the same function, so the scan rejects every record that the
- * writer would reject.
+ * ones. The journal writer and the startup scan use the same function, so the scan rejects every
+ * record that the writer would reject.
  *
- * The state keeps only the terms of the log entries, run-length encoded. They suffice to check that
- * terms never decrease along the log and that a snapshot's last entry is in the log. After old
- * segments are deleted, the first remaining header supplies the log position. Terms before that
- * position are unknown, but the snapshot marks that allowed the deletion cover those entries.
- * RESTART is a separate kind of record for this reason: without the old terms, the scan could not
- * infer whether a snapshot kept or discarded the log. */
+ * Of each log entry, the state stores only the term, run-length encoded. That suffices to check
+ * that terms never decrease along the log, and that a snapshot's last entry is in the log.
+ *
+ * After old segments are deleted, the header of the first remaining segment supplies the log
+ * position. The terms of earlier entries are then unknown, but those entries are covered by
+ * snapshots. Without the old terms, the scan cannot infer whether a snapshot kept or discarded the
+ * log. Each case therefore has its own kind of record: MARK if the log was kept, and RESTART if it
+ * was discarded. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 #include "lq_mem.h"
@@ -34,7 +36,8 @@ static void push_run(struct lq_journal_state *state, uint64_t index, uint64_t te
     state->runs[state->n_runs++] = (struct lq_journal_point){.index = index, .term = term};
 }
 
-/* Returns the number of term runs that start at or before `index`. */
+/* Returns the number of runs that start at or before `index`. A run is a sequence of consecutive
+ * log entries with the same term. */
 static size_t runs_up_to(const struct lq_journal_state *state, uint64_t index)
 {
     size_t low = 0, high = state->n_runs;

@@ -1,19 +1,22 @@
 /* The proposer forwards the commands of this node's clients to the leader, and ensures that each is
  * applied exactly once.
  *
- * Commands are numbered per origin, which is one incarnation of a node that may submit commands.
- * The table applies a command only if its sequence number directly follows that of the origin's
- * previous command. A command is numbered once, when there is a leader to send it to, and stays in
- * the outbox until it is known to be applied. After a leader change, a broken link or a lost
- * message, it is resent with the same number. Its outcome comes from the leader or from the local
- * table, whichever is first. */
+ * An origin is one incarnation of a node that may submit commands. Each origin gives its commands
+ * consecutive sequence numbers. The lock table applies a command only if its number directly
+ * follows that of the origin's previous command.
+ *
+ * A command is numbered once, as soon as there is a leader to send it to. It then stays in the
+ * outbox until it is known to be applied. After a leader change, a broken link or a lost message,
+ * it is resent with the same number. Its outcome comes from the leader or from the local table,
+ * whichever is first. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* Interval between requests to the leader to open or close this node's origin, that is, to start or
- * stop accepting commands from this incarnation of the node. */
+/* An incarnation of this node asks the leader for permission to submit commands (OPEN), and gives
+ * up that permission at shutdown (CLOSE). This is the interval between retries of either request.
+ */
 #define OPEN_RETRY_MS 50
 
 /* Submissions (batches of commands) are resent if there has been no progress for RETRY_MS or twice
@@ -266,7 +269,7 @@ void lq_proposer_applied(struct lq_replica *replica, uint64_t seq)
     }
 }
 
-/* ---- Opening and closing the origin, which lets this incarnation of the node submit commands. */
+/* ---- Gaining and losing the permission to submit commands (opening and closing the origin). */
 
 static void opened(struct lq_replica *replica, const struct lq_origin_state *state)
 {
@@ -276,9 +279,9 @@ static void opened(struct lq_replica *replica, const struct lq_origin_state *sta
     lq_effects_log_event(&replica->effects, LQ_NOTE_SERVING, proposer->id.incarnation, 0);
 }
 
-/* Starts a new incarnation of this node after the log closed the current one (its origin), so that
- * it may no longer submit commands. The outcomes of the requests that were already submitted will
- * never be known. */
+/* Called when a log entry has revoked this incarnation's permission to submit commands. Starts a
+ * new incarnation of the node. The outcomes of the requests that were already submitted will never
+ * be known. */
 static void closed(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
@@ -310,8 +313,8 @@ void lq_proposer_check_origin(struct lq_replica *replica)
     }
 }
 
-/* Returns whether to ask the leader to open this node's origin, so that the node may submit
- * commands. During shutdown, returns whether to ask the leader to close the origin. */
+/* Returns whether this node needs to ask the leader for permission to submit commands (OPEN).
+ * During shutdown, returns whether it needs to give up that permission (CLOSE). */
 static bool needs_origin_request(const struct lq_replica *replica)
 {
     const struct lq_proposer *proposer = &replica->proposer;
@@ -352,7 +355,8 @@ static void watch_leader(struct lq_replica *replica)
     proposer->sent_term = replica->term;
     if (replica->leader != 0) {
         proposer->requested_ms = 0;
-        /* A new leader sends RESEND only once, so it must not be ignored as a duplicate. */
+        /* Forget the last RESEND message. A new leader sends RESEND only once, so its message must
+         * not be ignored as a duplicate. */
         proposer->resent_ms = 0;
         proposer->resent_seq = 0;
         renumber(proposer);

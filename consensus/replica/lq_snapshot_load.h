@@ -14,7 +14,8 @@ struct lq_snapshot_load {
 };
 
 /* Loads a snapshot; never returns NULL. `state_max` limits the size of the decompressed table
- * state. Take `state_max` and `secret` from the LQ_EFFECT_SNAPSHOT_LOAD effect. */
+ * state. The replica supplies `state_max` and `secret` in its request to load the snapshot
+ * (LQ_EFFECT_SNAPSHOT_LOAD). */
 struct lq_snapshot_load *lq_snapshot_load_new(const uint8_t *bytes, size_t len, uint64_t state_max,
                                               const uint8_t secret[16]);
 

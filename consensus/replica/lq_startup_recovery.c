@@ -199,7 +199,9 @@ static enum lq_recovery_verdict check_snapshot(struct lq_recovery *recovery,
         recovery->needs_restart = true;
         lq_raftlog_restart(log, at);
     } else if (log->base.term == 0 && log->base.index > 0) {
-        lq_raftlog_compact(log, at.index); /* the term before the first entry is unknown */
+        /* The term of the entry that precedes the log is unknown. Compact the log up to the
+         * snapshot's last entry, whose term is known. */
+        lq_raftlog_compact(log, at.index);
     }
     return verdict;
 }

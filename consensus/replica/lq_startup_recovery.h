@@ -36,7 +36,7 @@ struct lq_recovery *lq_recovery_new(uint64_t cluster, uint32_t node, const uint8
  * passing any file. */
 void lq_recovery_limit(struct lq_recovery *recovery, uint8_t level_max);
 
-/* Frees the recovery; accepts NULL. */
+/* Frees `recovery`, which may be NULL. */
 void lq_recovery_free(struct lq_recovery *recovery);
 
 /* Offers a snapshot file. Offer snapshots newest first, before any segment, and stop once one is
@@ -67,9 +67,11 @@ struct lq_recovery_summary {
 struct lq_recovery_summary lq_recovery_summary(const struct lq_recovery *recovery);
 
 /* Applies the whole log on top of the snapshot, for inspecting a disk or for disaster recovery.
- * lq_recovery_is_refused must be false for the verdict, and no node may be started from `recovery`
- * afterwards. Stores the resulting configuration and table counts. Returns false if an entry is
- * invalid; lq_recovery_text says which one. */
+ * Stores the resulting Raft configuration and the lock table's counts. Returns false if an entry is
+ * invalid; lq_recovery_text says which one.
+ *
+ * Call this only if lq_recovery_is_refused returns false for the verdict of lq_recovery_end.
+ * Afterward, `recovery` must not be used to start a node. */
 bool lq_recovery_replay(struct lq_recovery *recovery, struct lq_members *ret_members,
                         struct lq_table_counts *ret_counts);
 

@@ -33,8 +33,8 @@ struct lq_deadline {
         struct lq_list in_length;
         /* Used if the duration is not rounded. Such a deadline is in the heap, not in a list. */
         struct {
-            /* Always NULL. It overlaps a pointer of `in_length`, and so shows which member of the
-             * union is in use. */
+            /* Always NULL. This field overlaps a pointer in `in_length`, so a NULL here means that
+             * the union holds `exact`. */
             struct lq_list *no_list;
             struct lq_heap_node by_end;
         } exact;
@@ -86,8 +86,8 @@ static inline uint64_t lq_deadline_start(uint64_t end_ms, uint16_t length)
     return end_ms - lq_deadline_end(0, length);
 }
 
-/* Returns the time left until `end_ms`, excluding the safety millisecond that lq_deadline_end adds.
- * The result is at least 1 until the deadline expires. */
+/* Returns the time left until `end_ms`, without the extra millisecond that lq_deadline_end adds to
+ * allow for clock rounding. The result is at least 1 until the deadline expires. */
 static inline uint32_t lq_deadline_left_ms(uint64_t end_ms, uint64_t now_ms)
 {
     uint64_t left = end_ms > now_ms ? end_ms - now_ms : 0;
@@ -118,8 +118,8 @@ void lq_deadline_init(struct lq_deadline *deadline);
 void lq_deadlines_begin(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                         uint64_t now_ms, uint16_t length);
 
-/* Starts a deadline whose `end_ms` is already set. For deadlines of the same duration (length
- * class), the calls must come in order of expiry. */
+/* Starts a deadline whose `end_ms` is already set. Deadlines of the same duration (length class)
+ * must be passed to this function in order of expiry. */
 void lq_deadlines_resume(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                          uint16_t length);
 

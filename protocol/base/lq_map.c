@@ -89,7 +89,8 @@ static bool is_too_empty(const struct lq_map *map)
 static void step(struct lq_map *map)
 {
     if (map->count >= map->n_min / 2) {
-        map->n_min = BUCKETS_MIN; /* half of the reserved space is used: allow shrinking again */
+        /* half of the size from lq_map_reserve is in use, so the map may shrink again */
+        map->n_min = BUCKETS_MIN;
     }
     if (map->old == NULL) {
         if (map->count > map->n_buckets) {

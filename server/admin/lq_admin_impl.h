@@ -168,8 +168,8 @@ enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigne
  * descriptors run out. */
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
 
-/* These functions suspend a connection while its response is deferred, and resume it in the next
- * MHD_run. A suspended connection does not time out. */
+/* The first function suspends a connection while its response is deferred. The second resumes the
+ * connection, which takes effect in the next MHD_run. A suspended connection does not time out. */
 void lq_admin_http_suspend(struct MHD_Connection *connection);
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection);
 
@@ -430,7 +430,8 @@ void lq_admin_set_client_node(json_t *object, const struct lq_node_view *view, u
 /* Sets a key or name, which must be UTF-8, or null if it is empty. */
 void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len);
 
-/* Sets `now_ms` - `then_ms`, clamped at 0, or null if `then_ms` is LQ_NEVER. */
+/* Sets a JSON field to the time elapsed from `then_ms` to `now_ms`, which is at least 0. Sets it to
+ * null if `then_ms` is LQ_NEVER. */
 void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms);
 
 /* Parses the request body as a JSON object, which the caller owns. An empty body counts as {}. On

@@ -89,7 +89,7 @@ void lq_conn_close(struct lq_conn *conn)
     conn->stream.ops->close(&conn->stream);
 }
 
-/* ---- States. */
+/* ---- State transitions of a connection. */
 
 static void update_poll(struct lq_conn *conn)
 {
@@ -152,8 +152,8 @@ static void end_link(struct lq_conn *conn, enum lq_end end, const char *why)
     lq_links_schedule(conn->links);
 }
 
-/* Ends an incoming connection that has not become a link. A disconnect is not logged unless it
- * interrupts the HELLO. */
+/* Closes an incoming connection that did not complete the handshake. If the peer simply
+ * disconnected, that is logged only if it happened in the middle of the HELLO message. */
 static void end_unidentified(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     bool is_quiet = (end == LQ_END_CLOSED || end == LQ_END_RESET || end == LQ_END_BROKEN) &&
@@ -296,7 +296,7 @@ void lq_conn_expire(struct lq_conn *conn)
     case LQ_CONN_UP:
         check_silence(conn);
         break;
-    case LQ_CONN_HELD: /* lq_link_handshake_decide_held handles these deadlines */
+    case LQ_CONN_HELD: /* lq_link_handshake_decide_held handles the deadline in this state */
     case LQ_CONN_CLOSED:
         break;
     }

@@ -136,10 +136,10 @@ class Scene:
 
     def take(self, request):
         server = request.conn.server
-        # Renewing token 0 is how a client asks why the server is not ready.
+        # A client asks why the server is not ready by sending a renewal (K) of token 0.
         if request.kind == "K" and request.number == 0 and server.level >= 3 and not server.ready:
             self.fail(request, server.reason)
-        # Renewing token 0 is also how a client checks whether a long lease is allowed.
+        # A client also sends a renewal (K) of token 0 to check whether a long lease is allowed.
         elif request.kind == "K" and request.number == 0:
             self.answer(request, "N")
         else:

@@ -73,7 +73,10 @@ class Run:
             return self.monitor.longest_since(moment) or await asyncio.to_thread(cpu_wait, STALL)
 
     async def check(self, case, mistake=None):
-        """Runs a case and records the result. The case must pass, or, given a `mistake`, fail with the expected text."""
+        """Runs a case and records the result.
+
+        `mistake` is a deliberate client bug. Without one, the case must pass. With one, it must fail with the expected text.
+        """
         title = f"{self.program.driver.name}/{case.name}" + (f",mistake={mistake.name}" if mistake else "")
         title, retries = title.replace(" ", "_"), []
         for tries_left in reversed(range(TRIES)):
@@ -101,7 +104,10 @@ class Run:
 
 
 def checks(driver, chosen):
-    """Returns (case, mistake or None) pairs. The mutant driver runs each of its cases both with and without the mistake."""
+    """Returns the (case, mistake or None) pairs to run. A mistake is a deliberate bug in the mutant driver.
+
+    That driver runs each of its cases twice: with and without the mistake.
+    """
     if driver.name != "planted":
         return [(case, None) for case in chosen]
     return [(CASES[each.case], mistake) for each in MISTAKES if CASES[each.case] in chosen for mistake in (None, each)]

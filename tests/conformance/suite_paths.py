@@ -16,5 +16,8 @@ os.environ.setdefault("LOQUETD", str(C_BUILD / "server" / "loquetd"))
 
 
 def tls_files():
-    """Returns the TLS fields for `open`. With LQ_TLS=1, the test helpers enable TLS on servers and export these files."""
+    """Returns the TLS file paths for a driver's `open` command, or {} without TLS.
+
+    With LQ_TLS=1, the test helpers enable TLS on the servers and put these paths in the environment.
+    """
     return {name: os.environ[f"LOQUET_TLS_{name.upper()}"] for name in ("cert", "key", "ca")} if os.environ.get("LQ_TLS") else {}

@@ -178,8 +178,8 @@ static void receive(struct wire *wire, const uint8_t *bytes, size_t len)
     }
 }
 
-/* Records, for every call, that each of these bytes may have been the opcode of its response. The
- * client could parse arbitrary bytes as any response. */
+/* The client could parse arbitrary bytes as a response to any call. So count each of these bytes as
+ * the opcode of a possible response, for every call. */
 static void count_possible_responses(const uint8_t *bytes, size_t len)
 {
     for (size_t i = 0; i < n_calls; i++) {
@@ -258,8 +258,9 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
         count_possible_responses(bytes, len);
     } else if (call->responses[op] < UINT8_MAX) {
         call->responses[op]++;
-        /* The client matches the responses to releases and renewals by key and token, so also count
-         * this response for any other call that it could match. */
+        /* The client matches the responses to releases and renewals by key and token. It may
+         * therefore match this response to a different call. Count the response for every such call
+         * too. */
         for (size_t i = 0; i < n_calls; i++) {
             if (calls[i].responses[op] < UINT8_MAX && op != LQ_OP_ACQUIRE && op != LQ_OP_TIMEOUT &&
                 op != LQ_OP_BUSY &&

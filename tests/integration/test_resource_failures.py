@@ -28,7 +28,7 @@ class Refused(LoquetCase):
 
     def test_no_thread_for_a_reload(self):
         files = lqpki.Authority(self.enterContext(tempfile.TemporaryDirectory())).node()
-        # Fail from the third new thread on; each port starts its own handshake thread.
+        # Thread creation fails from the third thread on. The first two are the TLS handshake threads, one per port.
         with self.without("clone,clone3", "EAGAIN:when=3+", *files.flags()) as server:
             server.send_signal(signal.SIGHUP)
             self.assertTrue(server.wait_for_log(lambda pairs: "were reloaded" in pairs["msg"], 20), server.story())

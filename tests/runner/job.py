@@ -14,6 +14,7 @@ from plan import Part
 def lower_priority() -> None:
     os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     # With autogroups, the kernel divides CPU time between sessions before it considers process priorities.
+    # So lower the priority of this session's autogroup too.
     pathlib.Path("/proc/self/autogroup").write_text("19")
 
 

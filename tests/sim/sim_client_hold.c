@@ -11,8 +11,8 @@
 /* Chance that a client dies while holding a lock. */
 #define DEAD_PERCENT 12
 
-/* Some renewals are sent at the last moment, to race with expiry. This applies only to short
- * leases, whose expiry on the leader's clock is predictable. */
+/* Some renewals are sent at the last moment, to race with expiry. Only short leases are renewed
+ * this way, because their expiry on the leader's clock is predictable. */
 #define LATE_RENEW_MS      2000
 #define LATE_RENEW_PERCENT 30
 
@@ -154,8 +154,8 @@ static void schedule_renew_and_release(struct sim_clients *clients,
         hold->renew_us = renews ? last_us : UINT64_MAX;
         hold->release_us = last_us + (renews ? 200 * SIM_MS : 0);
     } else if (request->may_exceed_max_lease) {
-        /* Always renew this lease, to exercise the case in which the renewal reaches a leader with
-         * a lower max_lease. */
+        /* Always renew this lease. The renewal may reach another leader whose max_lease is shorter
+         * than the lease, and that case needs testing. */
         hold->renew_us = now_us + sim_client_below(clients, lease_us * 9 / 10);
         hold->release_us = hold->renew_us + 300 * SIM_MS;
     } else if (sim_client_chance(clients, 30)) {

@@ -39,10 +39,11 @@ struct sim_conn {
     void *client;
     bool is_client_done;
     bool is_reading;
-    uint64_t window;       /* bytes the kernel still accepts while the client is not reading */
+    uint64_t window; /* how many more bytes the server can write while the client is not reading */
     struct lq_buffer held; /* bytes received but not yet read by the client */
     bool holds_end;
-    bool is_resuming; /* reading resumes once `held` has been delivered */
+    /* the client will read again once the bytes in `conn->held` have been delivered */
+    bool is_resuming;
     /* The server's end of the connection. */
     struct lq_session *session;
     bool is_server_done;

@@ -11,7 +11,8 @@ void sim_conn_read_all(struct sim_node *node);
 /* Writes pending session output and closes finished sessions. Call after lq_hub_iterate. */
 void sim_conn_serve_all(struct sim_node *node);
 
-/* Flushes output that a short write left behind. Call before pausing the node. */
+/* Sends the responses that are still unsent because of a short write. Call this before pausing the
+ * node. */
 void sim_conn_flush_all(struct sim_node *node);
 
 /* Drops the connections of a dead node without calling its hub. Clients see a reset promptly if

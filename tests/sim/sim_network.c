@@ -3,9 +3,9 @@
  * triggers a reset. A node keeps dialing while it has no connection.
  *
  * As with TCP retransmission, messages on a blocked path wait until the path reopens or each end
- * times out after about 12 s. Some runs drop these messages instead. The HELLO handshake is never
- * dropped, because its receiver would never consider the link up, and the sender would never find
- * out. */
+ * times out after about 12 s. Some simulation runs drop waiting messages, except for the HELLO
+ * handshake. If a HELLO were dropped, its receiver would never consider the link up, and the sender
+ * would never find out. */
 #include "sim_network.h"
 
 #include "lq_mem.h"
@@ -217,8 +217,9 @@ static void on_arrival(struct sim *sim, void *argument)
 /* ---- Connections. */
 
 /* Returns whether two nodes use version 1 of the HELLO handshake although both support version 2.
- * loquetd does this only while the log is at feature level 1. Version 1 cannot reveal a disk
- * rollback, so the simulator never uses it for a node whose disk was rolled back. */
+ * loquetd falls back to version 1 only while the log is at feature level 1. The simulator never
+ * falls back for a node whose disk was lost or rolled back, because version 1 cannot reveal a
+ * rollback. */
 static bool falls_back(const struct sim_node *a, const struct sim_node *b)
 {
     return (a->falls_back || b->falls_back) && !a->is_wiped && !b->is_wiped &&
@@ -397,7 +398,8 @@ void sim_network_close(struct sim *sim, uint32_t node, uint32_t peer)
     struct sim_path *path = path_of(sim, node, peer);
     send_reset(sim, node, peer, path->connection);
     path->connection = path->linked = 0;
-    path->was_refused = true; /* closed locally, so do not report a refusal by the peer */
+    /* this node closed the connection, so do not tell it "connection refused" */
+    path->was_refused = true;
     path->broken_since_us = 0;
 }
 

@@ -149,9 +149,9 @@ static struct lq_replica_options options_of(struct sim_node *node)
     sim_config_vary(node->sim, &options);
     options.node = node->id;
     options.level_max = node->level;
-    /* Omit `bootstrap` where an operator would: for a node that was added later, and for a sole
-     * initial member once a disk has been lost. A sole member has no peer to ask whether the
-     * cluster already exists. */
+    /* Omit the initial member list (`options.bootstrap`) where an operator would. One case is a
+     * node that was added later. The other is a cluster with a single initial member, once a disk
+     * has been lost: that member has no peer to ask whether the cluster already exists. */
     if (node->is_added || (options.bootstrap.n == 1 && node->sim->faults.n_lost > 0)) {
         options.bootstrap.n = 0;
     }

@@ -40,8 +40,7 @@ struct sim_input {
 /* A node can reach only the nodes in its own zone. */
 enum sim_zone {
     SIM_ZONE_MAIN,
-    /* holds a node whose disk was rolled back, together with a peer that cannot detect the rollback
-     */
+    /* contains a node whose disk was rolled back, and a peer that cannot detect the rollback */
     SIM_ZONE_ROLLED_BACK,
     SIM_ZONE_ALONE, /* isolated from all other nodes */
 };
@@ -53,12 +52,12 @@ struct sim_node {
     uint32_t address_number;
     bool is_up, is_paused, is_leaving, began_stop, began_leave;
     bool is_permanently_down; /* will never be restarted */
-    bool is_wiped;            /* lost its disk, so this node id is no longer usable */
-    bool is_removed;          /* was or is being removed from the cluster */
-    bool is_corrupted;        /* its in-memory state was deliberately corrupted */
-    bool has_flipped_bit;     /* a bit on its disk was flipped, so it may refuse to start */
-    bool is_added;            /* added during the run; not an initial member */
-    bool serves_first;        /* its event loop writes to clients before doing disk and peer I/O */
+    bool is_wiped;     /* its disk was lost or rolled back, so this node id is no longer usable */
+    bool is_removed;   /* was or is being removed from the cluster */
+    bool is_corrupted; /* its in-memory state was deliberately corrupted */
+    bool has_flipped_bit; /* a bit on its disk was flipped, so it may refuse to start */
+    bool is_added;        /* added during the run; not an initial member */
+    bool serves_first;    /* its event loop writes to clients before doing disk and peer I/O */
     bool is_silent; /* its machine died, so its connections went silent instead of being closed */
     uint8_t level, next_level; /* highest feature level it supports now, and after the next start */
     uint64_t started_us;
@@ -79,12 +78,13 @@ struct sim_node {
     unsigned crashes_after_votes; /* number of upcoming votes that are each followed by a crash */
     unsigned n_idle; /* consecutive event loop iterations with no input and an expired deadline */
     enum sim_zone zone;
-    bool falls_back; /* its connections use version 1 of the HELLO handshake where possible */
+    bool falls_back;        /* prefers the old version 1 of the HELLO handshake with its peers */
     unsigned restarts_left; /* remaining restarts in its restart loop; 0 if not in one */
     /* repeated restarts of the node end once its boot number exceeds this value */
     uint64_t restart_boot_max;
-    /* Indexed by peer: whether that peer can detect that this node's disk was rolled back. A peer
-     * can if its log mentions a run (boot) of this node that the older disk has no record of. */
+    /* Indexed by peer: whether that peer can detect that this node's disk was rolled back.
+     * Detection is possible if the peer's log mentions a run of this node's process (a boot) that
+     * is missing from the rolled-back disk. */
     bool detected_by[SIM_NODES_MAX + 1];
     /* The node temporarily runs on an empty directory, as if its disk were not mounted. The
      * invariant checker does not see that directory (sim_bootstrap.c). */

@@ -2,10 +2,10 @@
  * that await a response, and how long the server has been silent. It does no I/O, and its buffers
  * are bounded.
  *
- * The output buffer has two parts. The fixed part comes first. It holds the rest of any partially
- * written frame, and control frames such as CANCEL and PING. The frames of queued requests follow,
- * and are encoded again for every write. Once the first byte of such a frame has been written, the
- * frame joins the fixed part and its request counts as sent. */
+ * The output buffer has two parts. The first, fixed part must be written as is. It holds the rest
+ * of any partially written frame, and control frames such as CANCEL and PING. The second part holds
+ * the frames of queued requests, which are encoded again before every write. Once the first byte of
+ * such a frame has been written, the frame joins the fixed part and its request counts as sent. */
 #ifndef LQ_CHANNEL_H
 #define LQ_CHANNEL_H
 
@@ -25,16 +25,17 @@ enum lq_channel_kind {
 
 /* DIALING ---> PROBING ---> OPEN ---> CLOSED. Every phase can also go directly to CLOSED.
  *
- * Each connection starts with a protocol handshake, the probe: a special PING that asks the server
- * to send INFO and FAILED frames. A second probe, for feature level 3, precedes it in the same
- * write. No request is sent until the probe is answered, for two reasons. First, the kernel of a
- * frozen server still accepts connections and data, and an acquire cannot be resent. Second, only
- * the response shows whether the server supports the protocol extensions: the client's name, which
- * must precede all requests, and the SHARE, EXTEND and WHO frames.
+ * Each connection starts with a protocol handshake: two special PINGs, called probes, in one write.
+ * The first opts in to the frames of feature level 3. The second asks the server to send INFO and
+ * FAILED frames. No request is sent until the second probe is answered, for two reasons:
+ * - The kernel of a frozen server still accepts connections and data. An acquire sent there could
+ *   not be resent elsewhere.
+ * - Only the response shows whether the server supports the protocol extensions. These are the
+ *   SHARE, EXTEND and WHO frames, and the client's name, which must precede all requests.
  *
  * A cluster in quarantine reports that it is not ready, but still accepts releases. So if a level 3
  * server responds as not ready, the handshake has a second step, the inquiry. The inquiry is a
- * renewal of token 0, and its FAILED response gives the reason.
+ * renewal of token 0, and its FAILED response says why the server is not ready.
  *
  * A channel whose server is not ready is suspended (lq_channel_failure.c). Requests already sent on
  * it may still be answered, but it accepts only pings until the server becomes ready. */
@@ -68,13 +69,15 @@ struct lq_channel {
     /* the server sends INFO and FAILED, so it also supports SHARE, EXTEND and WHO */
     bool has_extensions;
     bool knows_level_3; /* the last INFO reported feature level 3, which supports EXTEND_ONLY */
-    bool needs_inquiry; /* a server at feature level 3 is not ready, so ask it why */
-    bool is_inquiring;  /* the query for why the server is not ready is unanswered */
+    /* the server (at feature level 3) is not ready, and has yet to be asked why */
+    bool needs_inquiry;
+    bool is_inquiring; /* the query for why the server is not ready is unanswered */
     /* Releases may still be sent although the server is not ready. This is the case if the server
      * has a leader, as during a quarantine. */
     bool accepts_releases;
     bool has_responded; /* the server has answered a request, or a PING after the handshake */
-    /* the connection was idle and has had no response since, so it may be dead */
+    /* the connection is being reused after an idle period and has had no response yet, so it may be
+     * dead */
     bool is_reused;
     bool is_idle;      /* kept open without requests (lq_channel_pool_set_idle) */
     bool ping_pending; /* a PING is awaiting its response */

@@ -1,6 +1,7 @@
 /* A finding counts as a problem if something fails now or will fail at the next restart. Anything
- * that an operator may have chosen deliberately is only informational, so that a TLS rollout or
- * one-day certificates do not make `loquet status` fail. */
+ * that an operator may have chosen deliberately is only informational. For example, `loquet status`
+ * must not fail during a gradual TLS rollout, or because certificates are valid for only one day.
+ */
 #include "lq_security_report.h"
 
 #include "lq_format.h"

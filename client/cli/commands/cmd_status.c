@@ -85,8 +85,8 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
         fill_row(&view->nodes[i], &rows[i]);
     }
     lq_columns_print(stdout, columns, N_COLUMNS, rows, view->n);
-    /* The first problems in the list are about nodes that returned no status. Skip them, because
-     * the table already shows those nodes. */
+    /* The list of problems starts with the nodes that returned no status. Skip those entries,
+     * because the table already shows these nodes. */
     print_lines(health->problems, view->n - health->n_answered);
     print_lines(health->notes, 0);
     if (health->cluster_id != NULL) {

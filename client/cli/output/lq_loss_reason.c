@@ -1,6 +1,6 @@
-/* Every node derives its history from the same Raft log, so an event found on any node did happen,
- * however far that node lags. The absence of an event proves little, so in that case the sentence
- * states how far back the histories go. */
+/* Every node derives its history of lock events from the same Raft log. So an event that is found
+ * on any node did happen, however far that node lags. The absence of an event proves little. If an
+ * event is not found, the explanation states how far back the histories go. */
 #include "lq_loss_reason.h"
 
 #include "lq_format.h"
@@ -63,9 +63,10 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
     return found;
 }
 
-/* Returns the grant of the key that followed the end of the grant with `token`, or NULL if unknown.
- * Servers retain loss events longer than grant events, so the result is reliable only if the
- * history has every event since the grant with `token` ended. */
+/* Returns the next grant of the key after the grant with `token` ended, or NULL if unknown. Servers
+ * retain loss events longer than grant events, so the next grant may be missing from the history. A
+ * grant is therefore returned only if the history is complete since the grant with `token` ended.
+ */
 static const struct lq_locks_json_event *next_in(const struct lq_locks_json_history *history,
                                                  uint64_t token)
 {
@@ -127,8 +128,8 @@ static uint64_t between(uint64_t from_ms, uint64_t to_ms)
     return to_ms > from_ms ? to_ms - from_ms : 0;
 }
 
-/* Returns how long after the actual loss its event was logged. A lock is lost when its lease
- * expires, but the server may remove it from the table seconds later. */
+/* Returns the delay between the loss of a lock and the event that records the loss. A lock is lost
+ * when its lease expires, but the server may remove it from the table seconds later. */
 static uint64_t lag_ms(const struct lq_locks_json_event *event)
 {
     return event->kind == LQ_LOCKS_JSON_EXPIRED && event->overdue_ms != LQ_LOCKS_JSON_NONE
@@ -136,8 +137,9 @@ static uint64_t lag_ms(const struct lq_locks_json_event *event)
                : 0;
 }
 
-/* Formats how long ago an event happened. Uses the larger of two estimates, because the replicated
- * clock (cluster time) may stand still on a partitioned node. */
+/* Formats how long ago an event happened. The age is the larger of two values: the age that came
+ * with the event, and the age on the replicated clock (cluster time) when the lock's state was
+ * read. Either may be too small, because that clock may stand still on a partitioned node. */
 static struct lq_format age(const struct lq_loss_reason_facts *facts,
                             const struct lq_locks_json_event *event)
 {
@@ -242,8 +244,8 @@ static void append_expiry(struct lq_loss_reason *loss, const struct lq_loss_reas
             APPEND(loss, ", by %s", lq_format_client(renewal->by, "another client").text);
         }
     } else if (event->held_ms != LQ_LOCKS_JSON_NONE) {
-        /* Feature level 1 records neither hold nor renewal times. If the hold time is known, a
-         * missing renewal time means that there was no renewal. */
+        /* At feature level 1, events have neither a hold time nor a renewal time. This event has a
+         * hold time, so it would also have a renewal time if the lease had been renewed. */
         APPEND(loss, ": it was never renewed");
     }
 }

@@ -40,9 +40,12 @@ struct lq_loss_reason {
     char sentence[LQ_LOSS_REASON_MAX];         /* escaped for the terminal */
 };
 
-/* Explains the grant with `facts->token`. Without a token, picks the most recently lost grant,
- * meaning one that expired, was force-released, or was released by another client. If there is
- * none, picks the current holder, and failing that the latest release. */
+/* Explains what happened to the grant with `facts->token`. If there is no token, the first of these
+ * grants that exists is explained:
+ * 1. The most recently lost grant: one that expired, was force-released, or was released by another
+ *    client.
+ * 2. The grant of the current holder.
+ * 3. The most recently released grant. */
 void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
                             struct lq_loss_reason *ret_loss);
 

@@ -46,8 +46,8 @@ static void forward_signal(struct lq_frontend *frontend, int number)
 {
     struct lq_run_message message = {.kind = LQ_RUN_SIGNAL, .number = number};
     if (number == SIGCONT) {
-        /* Continue the supervisor too. It may have been stopped before it left our
-         * process group. */
+        /* Send SIGCONT to the supervisor too. It starts out in our process group, and may have been
+         * stopped while it was still there. */
         (void)kill(frontend->supervisor, SIGCONT);
     }
     (void)send(frontend->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -94,7 +94,9 @@ static void follow_stop(struct lq_frontend *frontend, int number)
         return;
     }
     if (frontend->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
-        return; /* the stop was not job control, so leave the command stopped and keep the lock */
+        /* The command was stopped by something other than job control. Leave it stopped, and keep
+         * holding the lock. */
+        return;
     }
     lq_tty_take_back(&frontend->tty);
     if (!stop_ourselves(frontend, number == SIGSTOP ? SIGTSTP : number) &&

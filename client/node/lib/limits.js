@@ -32,9 +32,12 @@ module.exports = {
    */
   PING_AFTER_MS: 2000,
   PING_TIMEOUT_MS: 5000,
-  /** If connections report different instance IDs, each has this long to respond to a ping. */
+  /** If servers report different cluster instance IDs, each server has this long to respond to a ping. */
   INSTANCE_CHECK_MS: 2000,
-  /** A connection that is idle for this long is closed, except the one for requests that do not wait. */
+  /**
+   * A connection that is idle for this long is closed. The shared connection, which carries all requests except waiting
+   * acquires, stays open.
+   */
   IDLE_MS: 10_000,
   /**
    * If nothing was received for this long, poll the sockets before sending, to detect any that the server has closed.

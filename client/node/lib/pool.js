@@ -1,8 +1,12 @@
-// The connection pool, which routes requests to a ready server. Waiting acquires use dedicated connections, a few per
-// connection. All other requests are pipelined on one connection. Event handlers only update state; #dispatch() then
-// runs once per batch of events.
+// The connection pool, which routes requests to a ready server.
 //
-// A connection to a server without a leader stays open, so that the first server to become ready is used immediately.
+// Acquires that wait have their own connections, and each of these carries only a few acquires. All other requests are
+// pipelined on one connection.
+//
+// Event handlers only update state; #dispatch() then runs once per batch of events.
+//
+// If a server has no leader, the connection to it stays open. That way, the first server to become ready is used
+// immediately.
 'use strict';
 
 const { Connection } = require('./connection');
@@ -197,8 +201,8 @@ class Pool {
   // ---- Dispatching and dialing.
 
   /**
-   * Retires connections to servers other than the current one. Working connections are kept if TLS fails on new ones,
-   * so that installing a bad certificate does not cut off the client.
+   * Retires the connections to servers other than the current one. As an exception, working connections to a server
+   * stay in use if new connections to it fail in TLS. Otherwise, installing a bad certificate would cut off the client.
    */
   #onServerChange() {
     const { current, confirmed } = this.servers;

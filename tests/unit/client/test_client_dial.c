@@ -176,7 +176,8 @@ START_TEST(waits_follow_to_the_other_address)
     /* the response is slow, so the client switches to the other address */
     lq_core_tick(core, 2000);
     ck_assert_uint_ne(connect_now(2000)->address, old->address);
-    /* `old` could take this acquire, but is connected to the previous address. */
+    /* The channel `old` has room for this acquire. It must not be used, because it is connected to
+     * the previous address. */
     (void)acquire(60000, 30, 2001);
     ck_assert_uint_ne(dial(2001)->address, old->address);
     answer(old, frame, 'A', 2002); /* an acquire already waiting on `old` is still granted (A) */
@@ -196,7 +197,8 @@ START_TEST(each_request_gets_a_full_round)
     params.redial_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
-    expect_nothing(1000); /* the release has seen only one of the three addresses fail */
+    /* only one of the three addresses has failed since the release was submitted */
+    expect_nothing(1000);
     for (int i = 0; i < 2; i++) {
         expect_nothing(1020);
         lq_core_lost(core, dial(1020), 1020, LQ_WHY_DIAL, 111);

@@ -171,9 +171,9 @@ START_TEST(all_servers_are_old)
 }
 END_TEST
 
-/* When a request needs a newer server, a client that is auto-renewing a lease does not search for
- * one, because the lease could expire during the search. Also, a server that is known to be too old
- * is not tried again for a while. */
+/* A request needs a newer server than the connected one. A client that is auto-renewing a lease
+ * must not search for a newer server, because the lease could expire during the search. The test
+ * also checks that a server that is known to be too old is not tried again for a while. */
 START_TEST(no_futile_search_for_newer_server)
 {
     struct lq_lease lease = {0};
@@ -313,8 +313,8 @@ START_TEST(long_lease_not_confirmed)
 }
 END_TEST
 
-/* An acquire with a long lease first asks the server whether that length is allowed. If the caller
- * cancels before the server responds, the lock is definitely not acquired. */
+/* Before it acquires a long lease, the client asks the server whether that duration is allowed. If
+ * the caller cancels while that question is unanswered, the lock is definitely not acquired. */
 START_TEST(long_lease_given_up)
 {
     struct lq_channel *channel;
@@ -349,8 +349,8 @@ START_TEST(long_lease_given_up_in_the_last_step)
 }
 END_TEST
 
-/* Asking whether a long lease is allowed is idempotent, so that frame is resent after a lost
- * connection. */
+/* Before it acquires a long lease, the client asks the server whether that duration is allowed. The
+ * question is idempotent, so it is resent if the connection is lost. */
 START_TEST(check_is_lost)
 {
     struct lq_channel *channel;

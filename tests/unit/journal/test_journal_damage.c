@@ -105,8 +105,8 @@ START_TEST(data_after_a_torn_batch_is_corruption)
     writer = lq_writer_of(newest(&rig) + end + LQ_SECTOR_BODY, LQ_SECTOR_STAMP);
     lq_write_u32(&writer, lq_batch_stamp(rig.journal.segment.salt, rig.journal.segment.seq, 3));
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_STRAY);
-    /* Erase the batch header too. The batch's length is then unknown, so the stray sector could be
-     * part of the torn batch and no longer counts as corruption. */
+    /* Erase the batch header too, so that the batch's length is unknown. The extra sector written
+     * above could now be part of the torn batch, so it no longer counts as corruption. */
     memset(newest(&rig) + end - (size_t)3 * LQ_SECTOR, 0, LQ_SECTOR);
     expect(&rig.files, LQ_JOURNAL_TORN, LQ_JOURNAL_OK);
     rig_done(&rig);
@@ -164,8 +164,8 @@ START_TEST(every_flipped_bit_is_found)
 END_TEST
 
 /* Flips bits in a journal whose last batch is torn. A flip inside the torn batch may go undetected,
- * because the batch is dropped anyway. No flip may make the torn batch valid or lose another
- * record. */
+ * because the batch is dropped anyway. A flip must never make the torn batch look valid, or cause a
+ * record outside that batch to be lost. */
 START_TEST(a_flipped_bit_beside_a_torn_batch_changes_no_record)
 {
     struct rig rig;

@@ -1,7 +1,7 @@
-/* Tests the engine's assumptions about memory ownership. Only the source of libraft 0.22.1 shows
- * what it frees itself and what it leaves to the caller, and its next revision changes that without
- * a new version number. These tests count libraft's allocations and check that repeated operations
- * do not leak. */
+/* Tests the Raft engine's assumptions about which memory libraft frees, and which it leaves to the
+ * caller. For libraft 0.22.1, only the source code shows this. The next revision of libraft changes
+ * the rules without a new version number. These tests count libraft's allocations and check that
+ * repeated operations do not leak. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
 

@@ -169,8 +169,8 @@ START_TEST(decode_only_what_encode_makes)
 }
 END_TEST
 
-/* The offsets are into the encoding of members 1 "a" and 2 "b", whose ids are at offsets 9 and 20.
- */
+/* Each fault overwrites one byte in the encoding of a two-member list: node 1 at address "a" and
+ * node 2 at address "b". The node ids are at offsets 9 and 20. */
 START_TEST(decode_refuses_each_fault)
 {
     static const struct {

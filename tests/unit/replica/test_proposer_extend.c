@@ -55,9 +55,11 @@ START_TEST(extend_only_needs_level_3)
 }
 END_TEST
 
-/* After max_lease is lowered to 10 s, a renewal with lease 0, which reuses the current length,
- * fails for a one-hour lease. It succeeds for a lease of 9,999 ms, even though that lease is
- * rounded up past 10 s. At feature level 2 both renewals must still succeed, so that existing logs
+/* A renewal with lease 0 reuses the lock's current lease duration. The test lowers max_lease to 10
+ * s. Such a renewal then fails for a one-hour lease. It succeeds for a lease of 9,999 ms, even
+ * though that lease is rounded up past 10 s.
+ *
+ * Feature level 2 does not have this check. Both renewals must succeed there, so that existing logs
  * replay identically. */
 START_TEST(a_lowered_max_lease_bounds_a_renewal_by_0)
 {

@@ -184,8 +184,8 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 2, 2), LQ_BLOCKER_NONE);
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_OLD_RELEASE);
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
-    /* Node 3 now supports level 2 but not the latest level. The cluster must not be raised to level
-     * 2 instead, because a raise is irreversible. */
+    /* Node 3 now supports level 2, but not the latest level. Raising the level must fail. It must
+     * not settle for level 2, because a level cannot be lowered again. */
     install(3, 2);
     lq_nodes_lead(&nodes, 1);
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
@@ -275,8 +275,8 @@ START_TEST(an_uncommitted_level_is_rolled_back)
 }
 END_TEST
 
-/* Builds a segment with a semaphore acquire, which needs feature level 2. In a level 1 cluster, the
- * leader must not accept the segment and no node may apply it. */
+/* Builds a batch of commands (a segment) that contains a semaphore acquire, which needs feature
+ * level 2. In a level 1 cluster, the leader must not accept the batch and no node may apply it. */
 static void put_long_segment(struct lq_buffer *out, uint64_t incarnation)
 {
     struct lq_origin_id id = {.node = 3, .incarnation = incarnation};

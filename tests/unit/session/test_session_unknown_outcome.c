@@ -62,8 +62,8 @@ START_TEST(overdue_then_cancelled)
 }
 END_TEST
 
-/* The backend times out on the request (OVERDUE) before it has reported the request as waiting
- * (OPEN). */
+/* The backend reports that an acquire's outcome is overdue (LQ_ANSWER_OVERDUE). At that point, it
+ * has not yet reported the acquire as waiting (LQ_ANSWER_OPEN). */
 START_TEST(overdue_while_it_is_not_open)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 j");
@@ -185,8 +185,8 @@ START_TEST(lost_after_a_bad_frame)
 }
 END_TEST
 
-/* The hub releases a grant that it could not deliver, and the outcome of that release is unknown.
- */
+/* The session hub cannot deliver a grant, so it releases the lock itself. The outcome of that
+ * release then becomes unknown. */
 START_TEST(lost_release_without_a_session)
 {
     lq_script_begin("A 9 5 1 k");

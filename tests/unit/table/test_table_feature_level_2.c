@@ -85,8 +85,8 @@ START_TEST(max_lease_is_enforced)
        "1/1 too long; 1/2 granted 1; 1/3 too long; 1/4 too long");
     DO("L 1 60002 1 a; L 1 60002 9 a; L 1 60000 1 a", "1/5 too long; 1/6 too long; 1/7 renewed");
     rig.stamp.limits.lease_ms = 30000;
-    /* At feature level 2, max_lease does not apply to a renewal that reuses its duration (lease 0).
-     */
+    /* A renewal with lease 0 reuses the lock's current lease duration. At feature level 2,
+     * max_lease does not apply to such a renewal. */
     DO("L 1 0 1 a; L 1 60000 1 a", "1/8 renewed; 1/9 too long");
 }
 END_TEST

@@ -38,8 +38,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
-/* Updates `present`, the expected state of each key, after a command. A key counts as newly
- * acquired if none of its earlier holders remain. */
+/* Updates the array `present`, the expected state of each key, after a command. If none of a key's
+ * earlier holders remain, the key counts as newly acquired. */
 static void refresh(uint64_t last_token)
 {
     for (struct seen *seen = present; seen < present + KEYS; seen++) {

@@ -154,8 +154,9 @@ static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_
     lq_history_add(monitor.history, &event, 1);
 }
 
-/* The ring buffers wrap around during a search. The search must return only intact events, and must
- * return all events of the period for which the history claims to be complete. */
+/* The history's ring buffers wrap around during a search. Every event that the search returns must
+ * be intact. The history also reports how far back it is complete, and no event of that period may
+ * be missing. */
 START_TEST(a_search_survives_ring_wraparound)
 {
     static const uint8_t key[LQ_KEY_MAX];

@@ -56,7 +56,7 @@ class Engine:
         op = "A" if fits_basic_frame(params.lease_ms) and params.wait_ms <= limits.BASIC_MAX_MS and params.limit == 1 else "S"
         lease_ms = params.lease_ms
         # For a long lease, acquire with a short one and extend it afterward (the "start with a short lease" rule).
-        # First check that the server allows the full length. Renewing token 0 does that, as it holds no lock.
+        # First check that the server allows the full length, by renewing token 0. That token never holds a lock.
         if lease_ms > limits.BASIC_MAX_MS:
             await IdempotentRequest("L", 0, params.key, lease_ms, policy).run(self.pool, deadline - now())
             lease_ms = limits.FIRST_LEASE_MS
@@ -75,8 +75,8 @@ class Engine:
             # The acquire may have been executed, so do not retry it (the "never resend an acquire" rule).
             if failure.error is Unknown:
                 raise Unknown(f"it is unknown whether {quoted(params.key)} was acquired: {failure.text}")
-            # Retry only a waiting acquire that no server could serve, while time remains (the "prefer a ready server"
-            # rule).
+            # Retry only if no server was available, the acquire has a wait, and its deadline has not passed (the
+            # "prefer a ready server" rule).
             if not (failure.error is Unavailable and request.waits and now() < deadline):
                 raise failure.error(failure.text)
         raise Closed()
@@ -174,8 +174,8 @@ class Engine:
         await lease.renew(lease_ms)
         if self.closed:
             raise Closed()
-        # Fail if an unanswered renewal may still shorten the lease, because other processes that use this token
-        # would be unaware of that risk.
+        # An unanswered renewal may still be executed and shorten the lease. Other processes that use this token
+        # would be unaware of that risk, so fail if there is such a renewal.
         lease.check_no_unanswered_renewal(math.inf)
         return lease
 
