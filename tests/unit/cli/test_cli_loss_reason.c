@@ -105,7 +105,7 @@ START_TEST(expired)
 }
 END_TEST
 
-START_TEST(level_1_knows_no_renewals)
+START_TEST(level_1_expiry_omits_renewal_details)
 {
     struct lq_locks_json_event *expiry = add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
     assert_contains(LQ_LOSS_REASON_EXPIRED, "never renewed");
@@ -199,7 +199,7 @@ START_TEST(without_a_token)
 }
 END_TEST
 
-START_TEST(long_texts_leave_room_for_the_end)
+START_TEST(long_names_do_not_truncate_the_sentence)
 {
     static char text[1025];
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_FORCED, 7, 60000);
@@ -218,13 +218,13 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, NULL);
     tcase_add_test(tcase, grant_still_in_the_table);
     tcase_add_test(tcase, expired);
-    tcase_add_test(tcase, level_1_knows_no_renewals);
+    tcase_add_test(tcase, level_1_expiry_omits_renewal_details);
     tcase_add_loop_test(tcase, the_next_holder_is_not_guessed, 0, 2);
     tcase_add_test(tcase, forced);
     tcase_add_test(tcase, released);
     tcase_add_test(tcase, unknown);
     tcase_add_test(tcase, without_a_token);
-    tcase_add_test(tcase, long_texts_leave_room_for_the_end);
+    tcase_add_test(tcase, long_names_do_not_truncate_the_sentence);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

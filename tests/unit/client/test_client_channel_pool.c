@@ -53,7 +53,7 @@ START_TEST(waits_share_connections)
 }
 END_TEST
 
-START_TEST(others_share_one_connection)
+START_TEST(non_waiting_requests_share_one_connection)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING};
     struct lq_frame frames[4];
@@ -107,7 +107,7 @@ START_TEST(loss_affects_only_its_own_requests)
 }
 END_TEST
 
-START_TEST(unsent_goes_to_another_connection)
+START_TEST(unsent_request_moves_off_a_full_connection)
 {
     struct lq_frame frames[LQ_CHANNEL_WAITS];
     struct lq_channel *channel, *other;
@@ -242,7 +242,7 @@ END_TEST
 
 /* The core waits for the response to CANCEL until the caller's deadline, then closes the
  * connection. */
-START_TEST(caller_gives_up_and_has_time)
+START_TEST(cancel_awaits_a_response_until_the_deadline)
 {
     struct lq_operation *request = acquire(5000, 30, 1000);
     struct lq_channel *channel = connect_now(1000);
@@ -372,7 +372,7 @@ END_TEST
 
 /* ---- Matching responses. */
 
-START_TEST(oldest_of_a_token_is_answered_first)
+START_TEST(responses_for_one_token_match_in_send_order)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -442,20 +442,20 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, waits_share_connections);
-    tcase_add_test(tcase, others_share_one_connection);
+    tcase_add_test(tcase, non_waiting_requests_share_one_connection);
     tcase_add_test(tcase, loss_affects_only_its_own_requests);
-    tcase_add_test(tcase, unsent_goes_to_another_connection);
+    tcase_add_test(tcase, unsent_request_moves_off_a_full_connection);
     tcase_add_test(tcase, idle_connections_end);
     tcase_add_test(tcase, cancel_timeout_fails_other_requests_on_channel);
     tcase_add_test(tcase, cancel_leaves_other_requests_alone);
     tcase_add_loop_test(tcase, caller_gives_up, 0, 2);
-    tcase_add_loop_test(tcase, caller_gives_up_and_has_time, 0, 2);
+    tcase_add_loop_test(tcase, cancel_awaits_a_response_until_the_deadline, 0, 2);
     tcase_add_test(tcase, silent_server_is_pinged_then_abandoned);
     tcase_add_test(tcase, idle_connection_is_not_pinged);
     tcase_add_test(tcase, slow_release_moves_to_another_address);
     tcase_add_test(tcase, slow_release_stays_at_the_only_address);
     tcase_add_test(tcase, dead_connection_to_the_only_address);
-    tcase_add_test(tcase, oldest_of_a_token_is_answered_first);
+    tcase_add_test(tcase, responses_for_one_token_match_in_send_order);
     tcase_add_loop_test(tcase, unsolicited_responses, 0, (int)(sizeof unasked / sizeof *unasked));
     tcase_add_test(tcase, undecodable_responses);
     suite_add_tcase(suite, tcase);

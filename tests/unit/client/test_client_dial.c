@@ -164,7 +164,7 @@ START_TEST(one_dead_server_is_one_failure)
 }
 END_TEST
 
-START_TEST(waits_follow_to_the_other_address)
+START_TEST(new_waiting_acquires_use_the_new_address)
 {
     struct lq_frame frame;
     struct lq_channel *old, *common;
@@ -186,7 +186,7 @@ START_TEST(waits_follow_to_the_other_address)
 }
 END_TEST
 
-START_TEST(each_request_gets_a_full_round)
+START_TEST(each_request_tries_every_address)
 {
     struct lq_request_params params;
     use_addresses(3);
@@ -323,8 +323,8 @@ int main(void)
     tcase_add_test(tcase, stale_idle_connection_is_not_a_failure);
     tcase_add_test(tcase, broken_address_is_avoided);
     tcase_add_test(tcase, one_dead_server_is_one_failure);
-    tcase_add_test(tcase, waits_follow_to_the_other_address);
-    tcase_add_test(tcase, each_request_gets_a_full_round);
+    tcase_add_test(tcase, new_waiting_acquires_use_the_new_address);
+    tcase_add_test(tcase, each_request_tries_every_address);
     tcase_add_test(tcase, addresses_are_replaced);
     tcase_add_test(tcase, each_address_is_tried_after_a_replacement);
     tcase_add_test(tcase, last_error_of_pending_request);

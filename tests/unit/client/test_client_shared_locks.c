@@ -39,7 +39,7 @@ static struct lq_operation *want(uint32_t wait_ms, uint32_t lease_ms, uint16_t l
 
 /* ---- Which frame type is used for a request. */
 
-START_TEST(frames_are_the_oldest_that_fit)
+START_TEST(acquires_use_the_most_compatible_frame)
 {
     static const struct {
         uint32_t wait_ms, lease_ms;
@@ -66,7 +66,7 @@ START_TEST(frames_are_the_oldest_that_fit)
 }
 END_TEST
 
-START_TEST(renewals_use_the_oldest_frame)
+START_TEST(renewals_use_the_most_compatible_frame)
 {
     static const uint32_t leases_ms[] = {30000, 255000, 1500, 256000, 0};
     static const char ops[] = "KKLLL";
@@ -276,7 +276,7 @@ END_TEST
 
 /* An acquire whose lease exceeds the server's limit is rejected immediately, not after it has
  * waited an hour for the lock. */
-START_TEST(too_long_is_known_at_once)
+START_TEST(excessive_lease_is_rejected_without_waiting)
 {
     struct lq_channel *channel;
     (void)want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
@@ -315,7 +315,7 @@ END_TEST
 
 /* Before it acquires a long lease, the client asks the server whether that duration is allowed. If
  * the caller cancels while that question is unanswered, the lock is definitely not acquired. */
-START_TEST(long_lease_given_up)
+START_TEST(long_lease_acquire_is_canceled)
 {
     struct lq_channel *channel;
     struct lq_operation *request = want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
@@ -332,7 +332,7 @@ START_TEST(long_lease_given_up)
 }
 END_TEST
 
-START_TEST(long_lease_given_up_in_the_last_step)
+START_TEST(long_lease_acquire_is_canceled_during_extension)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -351,7 +351,7 @@ END_TEST
 
 /* Before it acquires a long lease, the client asks the server whether that duration is allowed. The
  * question is idempotent, so it is resent if the connection is lost. */
-START_TEST(check_is_lost)
+START_TEST(lease_check_is_resent_after_connection_loss)
 {
     struct lq_channel *channel;
     (void)want(60000, 2 * HOUR_MS, 1, 1000);
@@ -551,8 +551,8 @@ int main(void)
     TCase *tcase = tcase_create("client share");
 
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, frames_are_the_oldest_that_fit, 0, 8);
-    tcase_add_loop_test(tcase, renewals_use_the_oldest_frame, 0, 5);
+    tcase_add_loop_test(tcase, acquires_use_the_most_compatible_frame, 0, 8);
+    tcase_add_loop_test(tcase, renewals_use_the_most_compatible_frame, 0, 5);
     tcase_add_loop_test(tcase, deadline_of_shared_acquire, 0, 2);
     tcase_add_loop_test(tcase, refused_permanently, 0, 4);
     tcase_add_loop_test(tcase, old_server_is_skipped, 0, 2);
@@ -561,11 +561,11 @@ int main(void)
     tcase_add_test(tcase, old_server_in_use);
     tcase_add_test(tcase, the_only_server_is_old);
     tcase_add_loop_test(tcase, long_lease_in_two_steps, 0, 2);
-    tcase_add_test(tcase, too_long_is_known_at_once);
+    tcase_add_test(tcase, excessive_lease_is_rejected_without_waiting);
     tcase_add_loop_test(tcase, long_lease_not_confirmed, 0, 2);
-    tcase_add_loop_test(tcase, long_lease_given_up, 0, 3);
-    tcase_add_test(tcase, long_lease_given_up_in_the_last_step);
-    tcase_add_test(tcase, check_is_lost);
+    tcase_add_loop_test(tcase, long_lease_acquire_is_canceled, 0, 3);
+    tcase_add_test(tcase, long_lease_acquire_is_canceled_during_extension);
+    tcase_add_test(tcase, lease_check_is_resent_after_connection_loss);
     tcase_add_loop_test(tcase, long_lease_is_renewed_every_minute, 0, 2);
     tcase_add_loop_test(tcase, holder_query, 0, 2);
     tcase_add_test(tcase, holder_query_is_unanswered);

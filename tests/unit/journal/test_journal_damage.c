@@ -84,7 +84,7 @@ static void tear_in_all_ways(size_t n, bool is_payload_zero)
     rig_done(&rig);
 }
 
-START_TEST(any_subset_of_the_sectors_of_the_last_batch)
+START_TEST(a_partly_written_last_batch_is_torn)
 {
     tear_in_all_ways((size_t)_i, false);
     tear_in_all_ways((size_t)_i, true);
@@ -287,7 +287,7 @@ END_TEST
 
 /* Even if a segment has no seal (trailer), the header of the next segment records where its data
  * ended. */
-START_TEST(a_lost_batch_before_an_empty_successor_is_found)
+START_TEST(a_lost_batch_is_detected_by_the_next_segment_header)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, 0);
@@ -304,7 +304,7 @@ START_TEST(a_lost_batch_before_an_empty_successor_is_found)
 }
 END_TEST
 
-START_TEST(a_lost_seal_is_found_once_the_successor_was_written_to)
+START_TEST(a_lost_seal_is_detected_once_the_next_segment_has_data)
 {
     struct rig rig;
     build(&rig, 6);
@@ -323,7 +323,7 @@ int main(void)
     TCase *tcase = tcase_create("damage");
     (void)lq_test_seed();
     tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, any_subset_of_the_sectors_of_the_last_batch, 1, 9);
+    tcase_add_loop_test(tcase, a_partly_written_last_batch_is_torn, 1, 9);
     tcase_add_test(tcase, data_after_a_torn_batch_is_corruption);
     tcase_add_test(tcase, a_partial_sector_is_corruption);
     tcase_add_test(tcase, every_flipped_bit_is_found);
@@ -331,8 +331,8 @@ int main(void)
     tcase_add_loop_test(tcase, corrupt_sectors_are_found, 10, 15);
     tcase_add_test(tcase, a_wrong_file_size_is_found);
     tcase_add_test(tcase, a_lost_batch_before_a_seal_is_found);
-    tcase_add_test(tcase, a_lost_batch_before_an_empty_successor_is_found);
-    tcase_add_test(tcase, a_lost_seal_is_found_once_the_successor_was_written_to);
+    tcase_add_test(tcase, a_lost_batch_is_detected_by_the_next_segment_header);
+    tcase_add_test(tcase, a_lost_seal_is_detected_once_the_next_segment_has_data);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -73,7 +73,7 @@ START_TEST(bytes_that_are_moved_leave_an_empty_buffer)
 END_TEST
 
 /* `len` is preserved for an effect without a payload, such as a read. */
-START_TEST(a_length_without_bytes_stays)
+START_TEST(length_is_preserved_without_a_payload)
 {
     struct lq_effect effect;
     lq_effects_put(&effects, &(struct lq_effect){.kind = LQ_EFFECT_SNAPSHOT_READ, .len = 77});
@@ -99,7 +99,7 @@ static Suite *effects_suite(void)
     tcase_add_test(tcase, effects_are_taken_in_order);
     tcase_add_test(tcase, bytes_are_copied_and_stay_until_the_next_is_taken);
     tcase_add_test(tcase, bytes_that_are_moved_leave_an_empty_buffer);
-    tcase_add_test(tcase, a_length_without_bytes_stays);
+    tcase_add_test(tcase, length_is_preserved_without_a_payload);
     tcase_add_test(tcase, remaining_effects_are_freed);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -142,7 +142,7 @@ static const struct {
     {"a restart", restart},
 };
 
-START_TEST(nothing_is_left_to_the_caller)
+START_TEST(repeated_operations_do_not_leak)
 {
     long before = 0;
     for (int i = 0; i < ROUNDS * ROUND_TIMES; i++) {
@@ -163,7 +163,8 @@ static Suite *suite_of_memory(void)
     Suite *suite = suite_create("engine_memory");
     TCase *tcase = tcase_create("memory");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, nothing_is_left_to_the_caller, 0, (int)(sizeof acts / sizeof *acts));
+    tcase_add_loop_test(tcase, repeated_operations_do_not_leak, 0,
+                        (int)(sizeof acts / sizeof *acts));
     suite_add_tcase(suite, tcase);
     return suite;
 }

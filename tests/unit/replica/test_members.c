@@ -50,7 +50,7 @@ static bool decodes(const uint8_t *bytes, size_t len, struct lq_members *ret_mem
     return is_good;
 }
 
-START_TEST(are_found_added_and_removed)
+START_TEST(members_are_found_added_and_removed)
 {
     struct lq_members members = three();
     ck_assert_uint_eq(members.n, 3);
@@ -132,7 +132,7 @@ START_TEST(the_encoding_matches_libraft)
 }
 END_TEST
 
-START_TEST(decode_nothing_shorter_or_longer)
+START_TEST(decode_rejects_a_wrong_length)
 {
     struct lq_members members = three(), again = {.n = 99};
     struct lq_buffer out = encoded(&members);
@@ -148,7 +148,7 @@ START_TEST(decode_nothing_shorter_or_longer)
 END_TEST
 
 /* A mutated encoding is either refused, or decodes to a list that encodes to the same bytes. */
-START_TEST(decode_only_what_encode_makes)
+START_TEST(decode_accepts_only_canonical_encodings)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1000 + (uint64_t)_i);
     struct lq_members members = drawn(&rand), again;
@@ -202,11 +202,11 @@ static Suite *members_suite(void)
     Suite *suite = suite_create("members");
     TCase *tcase = tcase_create("members");
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, are_found_added_and_removed);
+    tcase_add_test(tcase, members_are_found_added_and_removed);
     tcase_add_test(tcase, invalid_members_are_refused);
     tcase_add_loop_test(tcase, the_encoding_matches_libraft, 0, 50);
-    tcase_add_test(tcase, decode_nothing_shorter_or_longer);
-    tcase_add_loop_test(tcase, decode_only_what_encode_makes, 0, 20);
+    tcase_add_test(tcase, decode_rejects_a_wrong_length);
+    tcase_add_loop_test(tcase, decode_accepts_only_canonical_encodings, 0, 20);
     tcase_add_test(tcase, decode_refuses_each_fault);
     suite_add_tcase(suite, tcase);
     return suite;

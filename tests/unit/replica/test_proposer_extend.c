@@ -61,7 +61,7 @@ END_TEST
  *
  * Feature level 2 does not have this check. Both renewals must succeed there, so that existing logs
  * replay identically. */
-START_TEST(a_lowered_max_lease_bounds_a_renewal_by_0)
+START_TEST(a_lowered_max_lease_applies_to_a_renewal_with_lease_0)
 {
     nodes.options.level_max = (uint8_t)(2 + _i);
     restart(3600000);
@@ -82,7 +82,7 @@ static Suite *extend_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, extend_only_never_shortens_a_lease);
     tcase_add_test(tcase, extend_only_needs_level_3);
-    tcase_add_loop_test(tcase, a_lowered_max_lease_bounds_a_renewal_by_0, 0, 2);
+    tcase_add_loop_test(tcase, a_lowered_max_lease_applies_to_a_renewal_with_lease_0, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }

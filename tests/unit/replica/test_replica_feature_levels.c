@@ -61,7 +61,7 @@ static void install(uint32_t id, uint8_t level_max)
 
 /* ---- New clusters. */
 
-START_TEST(a_new_cluster_is_raised_before_it_serves)
+START_TEST(a_new_cluster_raises_its_level_before_serving)
 {
     lq_nodes_form(&nodes, 3);
     ck_assert(all_at(LQ_LEVEL_MAX));
@@ -213,7 +213,7 @@ END_TEST
 
 /* Until the level is raised, nodes can be downgraded without losing a held lock. Afterwards, the
  * earlier release refuses the disk. */
-START_TEST(a_downgrade_is_possible_until_the_raise)
+START_TEST(a_downgrade_is_possible_until_the_level_is_raised)
 {
     struct lq_rig_client *client;
     struct lq_recovery *recovery;
@@ -290,7 +290,7 @@ static void put_long_segment(struct lq_buffer *out, uint64_t incarnation)
                                         .key_len = 3});
 }
 
-START_TEST(a_leader_takes_no_commands_ahead_of_the_level)
+START_TEST(a_leader_rejects_commands_of_a_higher_level)
 {
     struct lq_buffer segment, body;
     struct lq_replica_status status;
@@ -315,7 +315,7 @@ START_TEST(a_leader_takes_no_commands_ahead_of_the_level)
 }
 END_TEST
 
-START_TEST(no_entry_is_applied_ahead_of_its_level)
+START_TEST(an_entry_that_needs_a_higher_level_is_not_applied)
 {
     uint8_t secret[16] = {0};
     struct lq_table *table = lq_table_new(secret, 1);
@@ -387,16 +387,16 @@ static Suite *levels_suite(void)
     TCase *tcase = tcase_create("levels");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, a_new_cluster_is_raised_before_it_serves);
+    tcase_add_test(tcase, a_new_cluster_raises_its_level_before_serving);
     tcase_add_test(tcase, an_initial_member_of_an_earlier_release_keeps_level_1);
     tcase_add_test(tcase, an_unseen_member_does_not_block_a_new_cluster);
     tcase_add_loop_test(tcase, a_wrong_clock_does_not_advance_tokens, 0, 3);
     tcase_add_test(tcase, a_new_cluster_grants_nothing_in_its_quarantine);
     tcase_add_test(tcase, an_operator_raises_the_level_once_all_are_ready);
-    tcase_add_test(tcase, a_downgrade_is_possible_until_the_raise);
+    tcase_add_test(tcase, a_downgrade_is_possible_until_the_level_is_raised);
     tcase_add_test(tcase, an_uncommitted_level_is_rolled_back);
-    tcase_add_test(tcase, a_leader_takes_no_commands_ahead_of_the_level);
-    tcase_add_loop_test(tcase, no_entry_is_applied_ahead_of_its_level, 0, 2);
+    tcase_add_test(tcase, a_leader_rejects_commands_of_a_higher_level);
+    tcase_add_loop_test(tcase, an_entry_that_needs_a_higher_level_is_not_applied, 0, 2);
     tcase_add_loop_test(tcase, the_level_outlives_a_restart, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;

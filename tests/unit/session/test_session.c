@@ -234,7 +234,7 @@ START_TEST(cancel_of_a_completed_acquire_is_ignored)
 END_TEST
 
 /* A cancel must match the acquire's connection, owner and key. */
-START_TEST(cancel_hits_only_what_it_names)
+START_TEST(cancel_must_match_connection_owner_and_key)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 0 5 2 j");
     lq_rig_send_text(b, "A 9 5 7 k; A 9 5 7 j; A 9 5 8 k");
@@ -365,7 +365,7 @@ static Suite *session_suite(void)
     tcase_add_test(tcase, cancel_removes_a_waiting_acquire);
     tcase_add_test(tcase, cancel_in_the_same_read);
     tcase_add_test(tcase, cancel_of_a_completed_acquire_is_ignored);
-    tcase_add_test(tcase, cancel_hits_only_what_it_names);
+    tcase_add_test(tcase, cancel_must_match_connection_owner_and_key);
     tcase_add_test(tcase, cancel_of_duplicates_takes_the_oldest);
     tcase_add_test(tcase, second_cancel_takes_the_next_oldest);
     tcase_add_test(tcase, cancel_of_many_duplicates);

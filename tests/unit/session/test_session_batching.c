@@ -85,7 +85,7 @@ START_TEST(unwritten_responses_request_an_iteration)
 }
 END_TEST
 
-START_TEST(broken_with_many_waiters)
+START_TEST(connection_breaks_with_many_waiters)
 {
     hold_four();
     queue_many(b);
@@ -96,7 +96,7 @@ END_TEST
 
 /* The connection breaks after the first batch of its waiters was canceled. The remaining waiters
  * are canceled without responses. */
-START_TEST(broken_between_batches)
+START_TEST(connection_breaks_between_cancel_batches)
 {
     hold_four();
     queue_many(b);
@@ -131,7 +131,7 @@ START_TEST(stop_with_many_waiters)
 END_TEST
 
 /* Thousands of unsent grants are released in batches. */
-START_TEST(broken_with_many_unsent_grants)
+START_TEST(connection_breaks_with_many_unsent_grants)
 {
     lq_rig_set_window(b, 0);
     for (unsigned i = 0; i < N_WAITERS; i++) {
@@ -151,7 +151,7 @@ START_TEST(broken_with_many_unsent_grants)
 END_TEST
 
 /* A session that takes many iterations to close does not delay other clients. */
-START_TEST(others_are_served_meanwhile)
+START_TEST(slow_close_does_not_delay_other_clients)
 {
     hold_four();
     queue_many(b);
@@ -169,11 +169,11 @@ static Suite *session_batches_suite(void)
     tcase_add_test(tcase, eof_with_many_waiters);
     tcase_add_test(tcase, a_stop_with_many_clients);
     tcase_add_test(tcase, unwritten_responses_request_an_iteration);
-    tcase_add_test(tcase, broken_with_many_waiters);
-    tcase_add_test(tcase, broken_between_batches);
+    tcase_add_test(tcase, connection_breaks_with_many_waiters);
+    tcase_add_test(tcase, connection_breaks_between_cancel_batches);
     tcase_add_test(tcase, stop_with_many_waiters);
-    tcase_add_test(tcase, broken_with_many_unsent_grants);
-    tcase_add_test(tcase, others_are_served_meanwhile);
+    tcase_add_test(tcase, connection_breaks_with_many_unsent_grants);
+    tcase_add_test(tcase, slow_close_does_not_delay_other_clients);
     return suite;
 }
 

@@ -64,7 +64,7 @@ END_TEST
 
 /* The backend reports that an acquire's outcome is overdue (LQ_ANSWER_OVERDUE). At that point, it
  * has not yet reported the acquire as waiting (LQ_ANSWER_OPEN). */
-START_TEST(overdue_while_it_is_not_open)
+START_TEST(overdue_before_reported_as_waiting)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 j");
     lq_rig_run_until_idle(rig);
@@ -124,7 +124,7 @@ END_TEST
 
 /* ---- Requests whose outcome will never be known (LQ_ANSWER_LOST). */
 
-START_TEST(lost_with_others_open)
+START_TEST(outcome_lost_while_other_requests_are_pending)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 2 j; A 9 5 3 i; R 9 k");
     lq_script_answer(0, LQ_ANSWER_LOST, 0);
@@ -139,7 +139,7 @@ END_TEST
 
 /* The outcomes of all requests become unknown at once, as happens when the cluster stops accepting
  * this node's commands. */
-START_TEST(all_are_lost)
+START_TEST(all_outcomes_are_lost_at_once)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k; R 9 k; K 5 9 k; A 0 5 2 j");
     for (size_t i = 0; i < 5; i++) {
@@ -319,7 +319,7 @@ START_TEST(held_back_input_is_not_executed)
 END_TEST
 
 /* Freeing the hub while an overdue request is pending must not leak (checked by the sanitizer). */
-START_TEST(freed_in_the_middle)
+START_TEST(hub_is_freed_with_an_overdue_request)
 {
     lq_script_begin("A 9 5 1 k; R 9 j; A 9 5 2 k");
     lq_script_answer(1, LQ_ANSWER_OVERDUE, 0);
@@ -349,7 +349,7 @@ static void grant_after_eof(void)
 
 static const enum lq_answer_kind lock_is_gone[] = {LQ_ANSWER_RELEASED, LQ_ANSWER_NOT_HELD};
 
-START_TEST(timeout_follows_the_release_of_a_crossed_grant)
+START_TEST(timeout_follows_the_release_of_an_unwanted_grant)
 {
     grant_after_eof();
     lq_rig_advance(rig, 9001); /* the wait expires, but must not trigger a second cancel */
@@ -363,7 +363,7 @@ END_TEST
 
 static const enum lq_answer_kind lock_may_remain[] = {LQ_ANSWER_LOST, LQ_ANSWER_REFUSED};
 
-START_TEST(no_timeout_if_the_release_of_a_crossed_grant_fails)
+START_TEST(no_timeout_if_the_release_of_an_unwanted_grant_fails)
 {
     grant_after_eof();
     lq_script_answer(1, lock_may_remain[_i], 0);
@@ -371,7 +371,7 @@ START_TEST(no_timeout_if_the_release_of_a_crossed_grant_fails)
 }
 END_TEST
 
-START_TEST(no_timeout_if_the_release_of_a_crossed_grant_is_overdue)
+START_TEST(no_timeout_if_the_release_of_an_unwanted_grant_is_overdue)
 {
     grant_after_eof();
     lq_script_answer(1, LQ_ANSWER_OVERDUE, 0);
@@ -380,7 +380,7 @@ START_TEST(no_timeout_if_the_release_of_a_crossed_grant_is_overdue)
 }
 END_TEST
 
-START_TEST(connection_breaks_during_the_release_of_a_crossed_grant)
+START_TEST(connection_breaks_during_the_release_of_an_unwanted_grant)
 {
     grant_after_eof();
     lq_rig_break(a);
@@ -399,12 +399,12 @@ static Suite *session_unknown_suite(void)
     tcase_add_test(tcase, overdue_then_granted);
     tcase_add_test(tcase, overdue_and_granted_before_the_close);
     tcase_add_test(tcase, overdue_then_cancelled);
-    tcase_add_test(tcase, overdue_while_it_is_not_open);
+    tcase_add_test(tcase, overdue_before_reported_as_waiting);
     tcase_add_test(tcase, overdue_release_and_renewal);
     tcase_add_test(tcase, overdue_after_its_timeout);
     tcase_add_test(tcase, overdue_while_the_client_cancels);
-    tcase_add_test(tcase, lost_with_others_open);
-    tcase_add_test(tcase, all_are_lost);
+    tcase_add_test(tcase, outcome_lost_while_other_requests_are_pending);
+    tcase_add_test(tcase, all_outcomes_are_lost_at_once);
     tcase_add_test(tcase, lost_after_overdue);
     tcase_add_test(tcase, lost_after_eof);
     tcase_add_test(tcase, lost_after_a_bad_frame);
@@ -416,11 +416,11 @@ static Suite *session_unknown_suite(void)
     tcase_add_test(tcase, unsent_grant_is_released);
     tcase_add_test(tcase, aborted_session_ignores_all_events);
     tcase_add_test(tcase, held_back_input_is_not_executed);
-    tcase_add_test(tcase, freed_in_the_middle);
-    tcase_add_loop_test(tcase, timeout_follows_the_release_of_a_crossed_grant, 0, 2);
-    tcase_add_loop_test(tcase, no_timeout_if_the_release_of_a_crossed_grant_fails, 0, 2);
-    tcase_add_test(tcase, no_timeout_if_the_release_of_a_crossed_grant_is_overdue);
-    tcase_add_test(tcase, connection_breaks_during_the_release_of_a_crossed_grant);
+    tcase_add_test(tcase, hub_is_freed_with_an_overdue_request);
+    tcase_add_loop_test(tcase, timeout_follows_the_release_of_an_unwanted_grant, 0, 2);
+    tcase_add_loop_test(tcase, no_timeout_if_the_release_of_an_unwanted_grant_fails, 0, 2);
+    tcase_add_test(tcase, no_timeout_if_the_release_of_an_unwanted_grant_is_overdue);
+    tcase_add_test(tcase, connection_breaks_during_the_release_of_an_unwanted_grant);
     suite_add_tcase(suite, tcase);
     return suite;
 }

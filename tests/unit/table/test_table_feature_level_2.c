@@ -91,7 +91,7 @@ START_TEST(max_lease_is_enforced)
 }
 END_TEST
 
-START_TEST(names_follow_their_acquire)
+START_TEST(holder_name_is_fixed_at_acquire_time)
 {
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("I web-1; A 1 0 5 1 a; I web-2; A 1 9 5 1 a; I web-3; K 1 5 1 a; A 1 0 5 1 b",
@@ -147,7 +147,7 @@ START_TEST(many_names)
 }
 END_TEST
 
-START_TEST(recovery_continues_above_all_tokens)
+START_TEST(tokens_keep_increasing_after_disaster_recovery)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");
     lq_table_disaster_recovery(rig.table, 10, 5);
@@ -166,10 +166,10 @@ static Suite *table_level_2_suite(void)
     tcase_add_test(tcase, raising_the_level_changes_no_lock);
     tcase_add_test(tcase, leases_are_rounded_up);
     tcase_add_test(tcase, max_lease_is_enforced);
-    tcase_add_test(tcase, names_follow_their_acquire);
+    tcase_add_test(tcase, holder_name_is_fixed_at_acquire_time);
     tcase_add_test(tcase, a_name_counts_once_toward_the_state_size);
     tcase_add_test(tcase, many_names);
-    tcase_add_test(tcase, recovery_continues_above_all_tokens);
+    tcase_add_test(tcase, tokens_keep_increasing_after_disaster_recovery);
     suite_add_tcase(suite, tcase);
     return suite;
 }

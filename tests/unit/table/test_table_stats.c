@@ -184,7 +184,7 @@ START_TEST(a_search_survives_ring_wraparound)
 }
 END_TEST
 
-START_TEST(few_acquires_are_counted_and_forgotten)
+START_TEST(hot_keys_are_exact_at_low_rates_and_age_out)
 {
     struct lq_hottest hottest;
     after(0, "A 1 0 60 1 a; A 1 0 60 1 b");
@@ -198,7 +198,7 @@ START_TEST(few_acquires_are_counted_and_forgotten)
 END_TEST
 
 /* Two hot keys recur with a fixed period, among keys that occur only once. */
-START_TEST(many_are_sampled)
+START_TEST(hot_keys_are_sampled_at_high_rates)
 {
     struct lq_hottest hottest;
     for (uint64_t i = 0; i < 800000; i++) {
@@ -226,8 +226,8 @@ int main(void)
     tcase_add_test(tcase, replayed_entries_are_recorded_but_not_counted);
     tcase_add_test(tcase, other_events_do_not_evict_a_loss);
     tcase_add_loop_test(tcase, a_search_survives_ring_wraparound, 0, 2);
-    tcase_add_test(tcase, few_acquires_are_counted_and_forgotten);
-    tcase_add_test(tcase, many_are_sampled);
+    tcase_add_test(tcase, hot_keys_are_exact_at_low_rates_and_age_out);
+    tcase_add_test(tcase, hot_keys_are_sampled_at_high_rates);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }
