@@ -93,7 +93,7 @@ struct lq_client_conn {
     struct lq_list in_lingering;
     struct lq_list in_watched;
     bool is_blocked;           /* output is pending because the client is not reading */
-    bool is_unacked;           /* neither data nor a TCP ACK has been seen since a write */
+    bool is_unacked;           /* output was written, and no data or TCP ACK has arrived since */
     uint64_t unacked_since_ms; /* loop time at which `is_unacked` was set */
     /* Event loop time of the last liveness check. Before the first check, the time at which the
      * connection was added to `server->watched`. */
@@ -167,15 +167,18 @@ void lq_server_close(struct lq_server *server);
 
 void lq_server_log_counters(const struct lq_server *server, const char *msg);
 
-/* If enough input has accumulated, processes it and writes the responses now. Call this from a
- * libuv callback before reading or accepting. It is needed because libuv may dispatch tens of
- * thousands of ready sockets after one poll, and skipping some of them would only make libuv report
- * them again immediately. May close any connection. */
+/* If enough input has accumulated, processes it and writes the responses now. This may close any
+ * connection. Call it from a libuv callback before reading or accepting.
+ *
+ * After one poll, libuv may dispatch tens of thousands of ready sockets. Skipping some of them
+ * would not help, because libuv would report them again immediately. */
 void lq_server_flush_if_full(struct lq_server *server);
 
-/* Starts checking once a second whether the client of `conn` is still alive. The checks continue
- * while the client is not reading its output, the socket is polled for no events, or output is
- * unacknowledged. */
+/* Starts checking once a second whether the client of `conn` is still alive. The checks continue as
+ * long as any of these is true:
+ * - The client is not reading the server's output.
+ * - The event loop is not polling the socket for any event.
+ * - Some output has not been acknowledged. */
 void lq_server_watch(struct lq_server *server, struct lq_client_conn *conn);
 
 #endif

@@ -16,8 +16,9 @@ struct loquet_ticket {
     enum loquet_loss loss;
 };
 
-/* Creates a ticket whose lease length is not known yet. The caller of this function and of those
- * below must hold the client's mutex. */
+/* Creates a ticket whose lease length is not known yet.
+ *
+ * This function and all those below must be called with the client's mutex held. */
 struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *key, size_t key_len,
                                     uint64_t token);
 

@@ -33,8 +33,9 @@ struct lq_exit_row {
 /* All exit codes in enum order, terminated by a row whose code is NULL. */
 extern const struct lq_exit_row lq_exit_table[];
 
-/* Maps the result of a request to an exit code. LOQUET_TIMEOUT maps to LQ_EXIT_NOT_ACQUIRED, so the
- * caller must handle separately a timeout that never reached a server. */
+/* Maps the result of a request to an exit code. LOQUET_TIMEOUT always maps to LQ_EXIT_NOT_ACQUIRED.
+ * If a request timed out without reaching any server, the caller must choose the exit code itself.
+ */
 enum lq_exit lq_exit_of(enum loquet_result result);
 
 #endif

@@ -121,9 +121,9 @@ func (c *Client) Ping(ctx context.Context) error {
 // Do acquires key, runs work, and releases the lock, even if work panics. The context passed to work is canceled when
 // ctx is done or the lock is lost.
 //
-// Do returns the error from acquiring the lock, or else the error from work, joined with [ErrLost] if the lock was lost
-// before work returned. A release that reaches no server is not an error, because the work is complete and the lease
-// will expire.
+// If the lock cannot be acquired, Do returns that error. Otherwise it returns the error from work. If the lock was lost
+// before work returned, [ErrLost] is joined to the result. A release that reaches no server is not an error, because
+// the work is complete and the lease will expire.
 func (c *Client) Do(ctx context.Context, key string, work func(ctx context.Context, token uint64) error, options ...Option) (err error) {
 	lock, err := c.Acquire(ctx, key, options...)
 	if err != nil {

@@ -43,7 +43,7 @@ const (
 const (
 	maxEndpoints = 16 // a cluster has at most nine members
 	maxAddresses = 32 // per host name
-	// maximum number of waiting acquires per connection; closing the connection to abort one aborts them all
+	// Maximum waiting acquires per connection. If the connection is closed to abort one of them, all are aborted.
 	waitsPerConn     = 8
 	maxDials         = 16               // concurrent dials to a healthy server; far below its listen backlog
 	maxBatch         = 16 << 10         // maximum bytes per write; all requests in a write count as sent
@@ -53,9 +53,9 @@ const (
 	keepAlive        = 5 * time.Second  // TCP keepalive interval; idle connections are not pinged
 	pingAfter        = 2 * time.Second  // a server that owes a response is pinged after this much silence
 	pingTimeout      = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
-	// if connections report different cluster instance IDs, each server has this long to respond to a ping
+	// how long each server has to answer a ping when servers disagree on which cluster (instance ID) they belong to
 	instanceCheck   = 2 * time.Second
-	instancePoll    = 5 * time.Millisecond   // polling interval while waiting for the pongs during instanceCheck
+	instancePoll    = 5 * time.Millisecond   // how often to check for ping responses during instanceCheck
 	idleTimeout     = 10 * time.Second       // how long a spare connection is kept
 	watchEvery      = 250 * time.Millisecond // watchdog interval; the precision of pingAfter, pingTimeout and idleTimeout
 	minBackoff      = 20 * time.Millisecond  // initial backoff; short enough to reconnect within a one-second lease

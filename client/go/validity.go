@@ -6,13 +6,14 @@ import "time"
 // leaseClock readings.
 type validity struct {
 	lease      time.Duration // the lease that renewals request
-	unanswered time.Duration // shortest lease among unanswered renewals, which may still override a later renewal
+	unanswered time.Duration // shortest lease of any unanswered renewal; that renewal may yet override a later one
 	renewAt    time.Duration
 	lostAt     time.Duration
 }
 
-// reliable returns how long a holder may work after sending its request. It subtracts 10% of the lease because NTP may
-// slow the clock by that much. It subtracts another 10%, at most one second, to give the work time to stop.
+// reliable returns how long a holder may rely on a lease, counted from when it sent the request. The result is 10% less
+// than the lease, because NTP may slow the clock by that much. Another 10%, at most one second, is subtracted to give
+// the work time to stop.
 func reliable(lease time.Duration) time.Duration {
 	return lease - lease/10 - min(lease/10, time.Second)
 }
@@ -28,8 +29,8 @@ func (t *validity) begin(lease, sentAt time.Duration) {
 	t.lease, t.renewAt, t.lostAt = lease, sentAt+min(certain/3, maxRenewGap), sentAt+reliable(certain)
 }
 
-// shorten accounts for a renewal that is about to be sent. A shorter lease applies from now, even if no response
-// arrives.
+// shorten accounts for a renewal that is about to be sent. If the renewal would end the lease sooner, the earlier end
+// applies at once, because the server may execute the renewal even if no response arrives.
 func (t *validity) shorten(lease, now time.Duration) {
 	t.renewAt, t.lostAt = min(t.renewAt, now+lease/3), min(t.lostAt, now+reliable(lease))
 }

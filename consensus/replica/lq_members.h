@@ -48,9 +48,10 @@ size_t lq_members_n_voters(const struct lq_members *members);
 bool lq_members_add(struct lq_members *members, uint32_t node, const char *address,
                     enum lq_role role);
 
-/* Appends the addresses in `from`, other than `except_address`, with the role LQ_ROLE_SPARE. Node
- * ids of different clusters may collide, so each address gets its position in `members` as its id.
- * Skips addresses that are already listed or do not fit. */
+/* Appends the addresses in `from` to `members`, with the role LQ_ROLE_SPARE. Skips
+ * `except_address`, and addresses that are already listed or do not fit. The ids in `from` are not
+ * copied, because ids from different clusters may collide. Each new entry's id is its position in
+ * `members`. */
 void lq_members_add_addresses(struct lq_members *members, const struct lq_members *from,
                               const char *except_address);
 

@@ -9,8 +9,8 @@
 /* Minimum interval between REMOVED messages to a removed node. */
 #define REMOVED_RETRY_MS 50
 
-/* Returns whether the current leader sent the message in the current term. A message type that
- * carries no term may predate this term, so it does not count. */
+/* Returns whether the current leader sent the message in the current term. Returns false for
+ * message types that carry no term, because such a message may be from an earlier term. */
 static bool is_from_leader(const struct lq_replica *replica, const struct lq_peer *peer,
                            const struct lq_message *message)
 {
@@ -60,9 +60,9 @@ static bool verify_entries(struct lq_message message)
     return true;
 }
 
-/* Stops this node if the message has an entry in the format of a later release, because the log
- * cannot continue without that entry. A node that emulates release 0.1.0 ignores such an entry
- * instead of stopping. */
+/* Checks whether the message has a log entry in the format of a later release. If so, stops this
+ * node, because its log cannot continue without that entry. The check is skipped when emulating
+ * release 0.1.0, which ignores such entries. */
 static void stop_if_too_new(struct lq_replica *replica, struct lq_message message)
 {
     uint8_t level_max = replica->options.level_max;

@@ -5,8 +5,9 @@
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* After a peer refuses a connection, the leader waits this long before it treats the peer as dead
- * and closes its origin, which removes the peer's clients from all wait queues. */
+/* After a peer refuses a connection, the leader waits this long before it treats the peer as dead.
+ * It then revokes the peer's right to submit commands, which removes the peer's clients from all
+ * wait queues. */
 #define REFUSED_MS 100
 
 /* ---- The peer list. */
@@ -54,8 +55,9 @@ static void evict(struct lq_replica *replica, struct lq_peer *peer)
     clear_peer(peer);
 }
 
-/* Returns a slot for a new peer, or NULL. The slot is unused or belonged to a disconnected
- * non-member. A member may also evict a connected non-member. */
+/* Returns a slot for a new peer, or NULL. The slot is either unused or taken from a disconnected
+ * non-member. If the new peer is a member, the slot may also be taken from a connected non-member.
+ */
 static struct lq_peer *find_slot(struct lq_replica *replica, bool is_for_member)
 {
     const size_t max = sizeof replica->peers / sizeof replica->peers[0];
@@ -116,7 +118,8 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
     full.time_ms = lq_replica_cluster_ms(replica);
     full.ping_ms = replica->now_ms;
     full.echo_ms = peer->ping_ms;
-    /* a message delayed by a stalled disk does not count as sent, so pings continue */
+    /* A message that waits for the disk does not count as sent. Pings therefore continue even if
+     * the disk stalls. */
     if (!waits) {
         peer->sent_ms = replica->now_ms;
     }
@@ -146,8 +149,8 @@ static bool is_initial_member(const struct lq_replica *replica, uint32_t node)
            lq_members_find(&replica->options.bootstrap, node) != NULL;
 }
 
-/* Returns the HELLO as this node would parse it. A node limited to feature level 1 only understands
- * version 1. */
+/* Returns the HELLO as this node would parse it. If this node supports only feature level 1, it
+ * understands only version 1 of the HELLO format. */
 static struct lq_hello as_read(const struct lq_replica *replica, const struct lq_hello *hello)
 {
     return replica->options.level_max == 1 ? lq_hello_to_v1(hello) : *hello;
@@ -256,8 +259,8 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
                         "this node was removed from the cluster, says node %u" LQ_REJOIN_ADVICE,
                         (unsigned)node);
     } else if (reason == LQ_LINK_ROLLED_BACK) {
-        /* This node's disk was rolled back. Stop, because other peers may be unaware of the
-         * rollback and would count this node's votes. */
+        /* The peer reports that this node's disk was rolled back, so this node must stop. Other
+         * peers may be unaware of the rollback and would still count this node's votes. */
         lq_rollback_stop_reported(replica, node);
     } else if (reason == LQ_LINK_LOST_DISK) {
         lq_creation_forbid(replica, node);
@@ -293,8 +296,8 @@ static void watch_origins(struct lq_replica *replica)
     }
 }
 
-/* Returns the reason to close an established link, or NULL. This node may learn the reason from the
- * log only after it accepted the link. */
+/* Returns why an established link must be closed, or NULL if it may stay open. A link that was
+ * accepted can turn out to be invalid once this node has received more of the log. */
 static const char *reason_to_unlink(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     if (lq_creation_refuses(replica, peer->is_new)) {

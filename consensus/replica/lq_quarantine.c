@@ -4,9 +4,9 @@
 
 #include <stdio.h>
 
-/* After a restore from a backup, a node probes the former members' addresses to see whether the old
- * cluster still runs. This is the longest it waits for the first probe of every address. A
- * connection attempt takes at most 2 s, but a DNS lookup has no time limit. */
+/* The longest that a node waits for every former member's address to be probed once. The probes run
+ * after a restore from a backup, to see whether the old cluster is still running. A connection
+ * attempt takes at most 2 s, but a DNS lookup has no time limit. */
 #define FIRST_ROUND_MS 3000
 
 /* Retry interval for a quarantine command that has not taken effect. */
@@ -45,10 +45,11 @@ static bool is_probing(const struct lq_replica *replica)
     return lq_instance_is_probing(lq_table_instance(replica->table));
 }
 
-/* Lists the addresses at which a conflicting cluster may be running: those of the members before
- * the restore, and those of the configured initial members. The latter matter after a restore on
- * new machines, where they may have restored the same backup separately. The ids in the result are
- * not real node ids. */
+/* Lists the addresses at which a conflicting cluster may be running:
+ * - The members from before the restore.
+ * - The initial members in this node's configuration. After a restore on new machines, each of
+ *   those machines may have restored the same backup as a separate cluster.
+ * The ids in the result are not real node ids. */
 static void former_members(const struct lq_replica *replica, struct lq_members *ret_members)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
@@ -90,13 +91,12 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
     return status;
 }
 
-/* Returns whether nodes may register with the leader (ORIGIN_OPEN), which they must do before they
- * submit client requests.
- *
- * In a cluster created with `bootstrap`, they may not during the initial quarantine. Requests then
- * wait as if there were no leader, as in earlier releases. Such a cluster is recognized by an
- * instance id that differs from its cluster id. After a restart, registration also waits while a
- * conflicting cluster may be serving clients. */
+/* Returns whether nodes may register with the leader (ORIGIN_OPEN). A node must register before it
+ * submits client requests. Registration is delayed in two cases:
+ * - A cluster that was created with `bootstrap` is in its initial quarantine. Requests then wait as
+ *   if there were no leader, as they did in earlier releases. In such a cluster, the instance id
+ *   differs from the cluster id.
+ * - This node has restarted, and a conflicting cluster may be serving clients. */
 bool lq_quarantine_may_open_origins(const struct lq_replica *replica)
 {
     if (lq_quarantine_is_active(replica)) {
@@ -141,8 +141,9 @@ void lq_replica_to_probe(struct lq_replica *replica, struct lq_members *ret_memb
     }
 }
 
-/* A node that requires TLS does not reveal its cluster id. At a member's address, such a node is
- * assumed to be that member, with TLS newly enabled. */
+/* `cluster` is 0 if the responding node requires TLS, because such a node does not reveal its
+ * cluster id. If `address` belongs to a current member, assume that this member has just enabled
+ * TLS, and do not treat it as a conflicting cluster. */
 void lq_replica_probe_answered(struct lq_replica *replica, const char *address, uint64_t cluster)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;

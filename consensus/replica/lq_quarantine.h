@@ -15,8 +15,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The sender and receiver id in the HELLO that probes for a conflicting cluster. No node accepts a
- * connection from its own id, so the probe never becomes a peer connection. */
+/* The node id used to probe for a conflicting cluster. The probe's HELLO has this id as both sender
+ * and receiver. No node accepts a connection from its own id, so a probe never becomes a peer
+ * connection. */
 #define LQ_PROBE_NODE UINT32_MAX
 
 static inline bool lq_hello_is_probe(const struct lq_hello *hello)

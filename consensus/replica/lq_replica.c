@@ -133,8 +133,8 @@ void lq_replica_flush(struct lq_replica *replica)
     if (replica->stop != NULL) {
         return;
     }
-    /* Reset the per-iteration limit on applied commands now, because the next iteration already
-     * applies entries while it handles its events. */
+    /* Only a limited number of commands is applied per event loop iteration. Reset that budget
+     * here, because the next iteration may apply entries as soon as it handles its first event. */
     lq_apply_reset_budget(replica);
     lq_proposer_flush(replica);
     lq_lead_flush(replica);

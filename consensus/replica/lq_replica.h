@@ -72,12 +72,12 @@ struct lq_replica_options {
     /* Limit on the total size of the commands that were submitted but are not applied yet. Above
      * it, new client requests wait on this node. */
     uint64_t outbox_bytes;
-    /* The quarantine is a period in which a cluster grants no locks. If this node creates the
-     * cluster, the quarantine lasts this long. While this node is the leader, it does not end any
-     * quarantine sooner than this. */
+    /* The length of the quarantine, a period in which a cluster grants no locks. It applies if this
+     * node creates the cluster. It is also the minimum length of any quarantine while this node is
+     * the leader. */
     uint64_t quarantine_ms;
-    /* The random id of this cluster instance (a cluster from its creation until a restore), used if
-     * this node creates the cluster. 0 means that the id is derived from `seed`. */
+    /* The random instance id to give the cluster if this node creates it. A cluster keeps its
+     * instance id until it is restored from a backup. If 0, the id is derived from `seed`. */
     uint64_t instance;
     /* For tests: the highest feature level that this node supports. A value below LQ_LEVEL_MAX
      * emulates an earlier release. To emulate that release while reading the disk, call
@@ -134,9 +134,10 @@ enum lq_link_verdict lq_replica_link_up(struct lq_replica *replica, const struct
  * call. */
 void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_refused);
 
-/* Reports that `node` refused the link for `reason`. If this node was removed, it stops, because it
- * cannot serve clients and would only get in their way. It also stops if its disk was rolled back.
- * Other causes can be fixed while the node runs. */
+/* Reports that the peer `node` refused the link for `reason`. This node stops in two cases:
+ * - It was removed from the cluster. It could not serve clients and would only get in their way.
+ * - Its disk was rolled back.
+ * The other reasons can be fixed while this node runs. */
 void lq_replica_link_refused(struct lq_replica *replica, uint32_t node,
                              enum lq_link_verdict reason);
 
@@ -147,10 +148,10 @@ void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_ful
 /* Handles a message from `node`. The body is untrusted. Returns false if the message is invalid, in
  * which case the caller closes the link.
  *
- * `now_ms` must be read after the message arrived, not at the start of the iteration. This node
- * assumes that the leader's clock had reached the time in the message by `now_ms`. An earlier
- * reading would make its estimate of that clock run ahead, and shorten leases if this node later
- * becomes the leader. */
+ * Read `now_ms` after the message has arrived, not at the start of the event loop iteration. A
+ * message can carry the leader's time, and this node assumes that the leader's clock had reached
+ * that time by `now_ms`. If `now_ms` is too early, this node's estimate of the leader's clock runs
+ * ahead. That would shorten leases if this node later became the leader. */
 bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t *body, size_t len,
                         uint64_t now_ms);
 
@@ -164,8 +165,8 @@ void lq_replica_snapshot_finished(struct lq_replica *replica, bool is_incoming);
 /* Reports that writing or finishing a snapshot failed because the disk is full. */
 void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming);
 void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes, size_t len);
-/* Like lq_replica_snapshot_loaded, but takes the result of lq_snapshot_load_new. Takes ownership of
- * the table in `restored` if it is the expected snapshot. */
+/* Like lq_replica_snapshot_loaded, but takes the result of lq_snapshot_load_new. If `restored` is
+ * the snapshot that the replica expects, the replica takes ownership of its lock table. */
 void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot_load *restored);
 void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const uint8_t *bytes,
                               size_t len); /* `len` 0: the read failed */
@@ -185,9 +186,11 @@ enum lq_effect_kind {
     /* Allocate a file of `len` zero bytes under a temporary name. Complete with
      * lq_replica_allocated, or with lq_replica_no_space, after which the effect is retried later. */
     LQ_EFFECT_ALLOCATE,
-    /* Turn the allocated file into a journal segment. Write the header `write`, rename the file,
-     * then write the previous segment's trailer `seal`, syncing after each step (see
-     * lq_journal_begin_segment). Complete with lq_replica_segment_ready. */
+    /* Turn the allocated file into a journal segment, syncing after each step:
+     * 1. Write the new segment's header, given in the effect's `write` field.
+     * 2. Rename the file.
+     * 3. Write the previous segment's trailer, given in the effect's `seal` field.
+     * See lq_journal_begin_segment. Complete with lq_replica_segment_ready. */
     LQ_EFFECT_SEGMENT,
     /* Perform `write` and make it durable. Complete with lq_replica_written. At most one write is
      * in flight. */
@@ -199,17 +202,17 @@ enum lq_effect_kind {
     /* Close the link to `node`. `text` gives the reason. */
     LQ_EFFECT_UNLINK,
     /* Write `bytes` at `offset` in the temporary file of `snapshot`. Offset 0 starts a new file. If
-     * the disk is full, call lq_replica_snapshot_failed and ignore further effects for this file
-     * until it is started again. */
+     * the disk is full, call lq_replica_snapshot_failed. Then ignore all operations on this file
+     * until the next write at offset 0. */
     LQ_EFFECT_SNAPSHOT_WRITE,
     /* Sync the temporary file of `snapshot`, rename it to its final name, and sync the directory.
      * Complete with lq_replica_snapshot_finished or lq_replica_snapshot_failed. */
     LQ_EFFECT_SNAPSHOT_FINISH,
     /* Delete the temporary file of `snapshot`. */
     LQ_EFFECT_SNAPSHOT_DROP,
-    /* Delete the finished file of `snapshot`. The I/O layer itself removes snapshots that were
-     * already on disk at startup, other than the one in use. It may keep the next older one until
-     * the next start. */
+    /* Delete the finished file of `snapshot`. Unused snapshots that were already on disk at startup
+     * are not deleted this way: the I/O layer removes those itself. It may keep the one just before
+     * the snapshot in use until the next startup. */
     LQ_EFFECT_SNAPSHOT_DELETE,
     /* Read the whole temporary file of the incoming `snapshot`, so that it can be verified before
      * it is finished. Complete with lq_replica_snapshot_loaded. Alternatively, call
@@ -241,7 +244,7 @@ enum lq_note {
     LQ_NOTE_LEADER = 3,    /* this node became the leader in term `a` */
     /* This node now serves clients, and submits their commands under incarnation number `a`. */
     LQ_NOTE_SERVING = 4,
-    /* This node may no longer submit commands as incarnation `a` (its origin was closed). */
+    /* This node's incarnation `a` has lost the right to submit commands. */
     LQ_NOTE_ORIGIN_CLOSED = 5,
     LQ_NOTE_MEMBERS = 6,   /* the membership changed at log index `a` */
     LQ_NOTE_SNAPSHOT = 7,  /* a snapshot was taken at log index `a` */
@@ -257,8 +260,8 @@ enum lq_note {
      * node, and `b` is an enum lq_change_kind. */
     LQ_NOTE_CHANGE_FAILED = 13,
     LQ_NOTE_LEVEL = 14, /* the feature level is now `a`; `b` is the last lock token */
-    /* The new cluster stays at feature level 1 because of node `a`. `b` is the reason, an enum
-     * lq_level_blocker. */
+    /* Node `a` prevents the new cluster from going above feature level 1. The reason is in `b`, an
+     * enum lq_level_blocker. */
     LQ_NOTE_LEVEL_NOT_RAISED = 15,
     /* Raising the feature level normally advances the lock token counter to the wall clock time.
      * That step was skipped, because the clock's reading, `a`, is implausible. */
@@ -317,7 +320,7 @@ enum lq_change_kind {
     LQ_CHANGE_ADD,      /* add a node as a standby; needs the address */
     LQ_CHANGE_PROMOTE,  /* make a standby a voter once it has caught up */
     LQ_CHANGE_DEMOTE,   /* make a voter a standby */
-    LQ_CHANGE_REMOVE,   /* remove a member and close its origin */
+    LQ_CHANGE_REMOVE,   /* remove a member and revoke its right to submit commands */
     LQ_CHANGE_TRANSFER, /* transfer leadership to a voter; node 0: the most up to date */
 };
 
@@ -352,9 +355,9 @@ enum lq_change_result lq_replica_raise_level(struct lq_replica *replica);
 
 /* ---- Backups. */
 
-/* Stores the name of the newest finished snapshot in `ret_name` if it covers the log up to `index`.
- * Otherwise returns false, and schedules a snapshot if `index` has been applied. Repeat the call
- * until it succeeds. */
+/* If the newest finished snapshot covers the log up to `index`, stores its name in `ret_name` and
+ * returns true. Otherwise returns false, and the caller should try again later. Such a call also
+ * schedules a new snapshot, provided that `index` has been applied. */
 bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
                               struct lq_snapshot_name *ret_name);
 
@@ -373,8 +376,8 @@ struct lq_replica_status {
     bool is_full;    /* the disk is full */
     uint8_t level;   /* the active feature level */
     uint32_t leader; /* 0: unknown */
-    /* Identifies the cluster from its creation or restore until the next restore. 0 if not known
-     * yet. */
+    /* The cluster's instance id, which is set at creation and changes with each restore from a
+     * backup. 0 if not known yet. */
     uint64_t instance;
     uint64_t term;
     uint64_t boot;        /* identifies this run of the process; 0 until it is durable */
@@ -386,7 +389,7 @@ struct lq_replica_status {
      * `held_requests` is the number of client requests that still wait to be submitted. */
     uint64_t outbox_bytes, held_requests;
     uint64_t log_bytes;
-    uint64_t queued_bytes; /* size of the pending effects and journal writes */
+    uint64_t queued_bytes; /* size of the pending I/O requests and journal writes */
 };
 
 struct lq_replica_status lq_replica_status(const struct lq_replica *replica);

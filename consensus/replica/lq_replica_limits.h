@@ -9,10 +9,10 @@
 /* Commands applied per event loop iteration. The rest wait for the next iteration. */
 #define LQ_ITERATION_COMMANDS 1024
 
-/* Limit on entries that are proposed but not yet applied. At the limit, new commands are batched
- * for a later entry. When commits are slow, the leader may exceed the limit by one entry per
- * LQ_INFLIGHT_PAUSE_MS, up to LQ_INFLIGHT_SLOW_MAX. Without this exception, a command that arrived
- * just too late for one entry would wait for two commits. */
+/* Limits on entries that are proposed but not yet applied. Once LQ_INFLIGHT_MAX entries are in
+ * flight, new commands are batched for a later entry. A command that just missed an entry then
+ * waits for two commits, which hurts when commits are slow. The leader may therefore propose one
+ * extra entry every LQ_INFLIGHT_PAUSE_MS, until LQ_INFLIGHT_SLOW_MAX entries are in flight. */
 #define LQ_INFLIGHT_MAX      4
 #define LQ_INFLIGHT_PAUSE_MS 20
 #define LQ_INFLIGHT_SLOW_MAX 64
@@ -21,8 +21,8 @@
  * size of a peer message. */
 #define LQ_ENTRY_MAX (UINT32_C(2) << 20)
 
-/* While building an entry, the leader remembers the tokens for which it has already added an
- * expiry. This is the number of slots for those tokens. */
+/* Number of slots for the fencing tokens that the leader remembers while it builds a log entry.
+ * These are the tokens for which the entry already has an EXPIRE command. */
 #define LQ_EXPIRED_SLOTS 256
 
 /* Size of one chunk of a snapshot transfer. */
@@ -37,9 +37,9 @@
  * which every potential leader must keep track of. */
 #define LQ_PING_MS 100
 
-/* Limit on linked peers that are not members according to this node's log. That log may be so old
- * that it lists none of the current members, not even the leader. A few more nodes may be about to
- * be added. */
+/* Limit on connected peers that this node's log does not list as members. The log may be so old
+ * that it lists none of the current members, so the limit must fit a whole cluster. It also leaves
+ * room for a few nodes that are about to be added. */
 #define LQ_NON_MEMBERS_MAX (LQ_MEMBERS_MAX + 3)
 
 /* Limit on the submitted commands that a leader queues for future entries. The leader drops

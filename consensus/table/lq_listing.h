@@ -51,14 +51,17 @@ struct lq_listing {
      * calls that built the page. */
     struct lq_moment as_of;
     struct lq_table_counts counts;
-    size_t n; /* number of rows; one more than the query's limit if there is another page */
+    /* Number of rows. If another page follows, there is one row more than the query's limit. */
+    size_t n;
     struct lq_row *rows[LQ_PAGE_MAX + 1];
 };
 
-/* Advances a query by examining up to `budget` locks. Returns NULL if the page is incomplete; call
- * again, on this table or on the table that replaced it. Starting another query abandons this one.
- * The table owns the returned listing, which is valid until the next call. Does not change the
- * replicated state. */
+/* Continues building the page for `query`, examining up to `budget` locks. Returns NULL if the page
+ * is not complete yet. In that case, call again with the same query, even if the table has been
+ * replaced meanwhile. A call with a different query discards the unfinished page.
+ *
+ * The table owns the returned listing, which is valid until the next call. The replicated state
+ * does not change. */
 const struct lq_listing *lq_table_list(struct lq_table *table, const struct lq_query *query,
                                        struct lq_moment now, uint64_t budget);
 

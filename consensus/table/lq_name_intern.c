@@ -87,7 +87,7 @@ static uint16_t slot_of(const uint8_t *text, uint8_t len)
         memcpy(&word, text + at, sizeof word);
         mixed = (mixed ^ word) * factor;
     }
-    if (len >= sizeof word) { /* the last word, which may overlap the previous word */
+    if (len >= sizeof word) { /* the last machine word, which may overlap the previous one */
         memcpy(&word, text + len - sizeof word, sizeof word);
     } else {
         memcpy(&word, text, len);

@@ -5,8 +5,9 @@
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
-/* Hashes the origin and sequence number that identify a waiter's acquire command. Clients cannot
- * choose the sequence numbers to cause collisions, so unkeyed Fibonacci hashing is sufficient. */
+/* Hashes the submitting node's id and the sequence number, which identify a waiter's acquire
+ * command. Clients do not control sequence numbers, so they cannot provoke collisions. Unkeyed
+ * Fibonacci hashing is therefore sufficient. */
 static uint64_t hash_command(const struct lq_origin *origin, uint64_t seq)
 {
     return lq_map_hash_u64(seq ^ ((uint64_t)origin->id.node << 40));
@@ -117,9 +118,11 @@ static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
     lq_free(waiter);
 }
 
-/* Removes and frees the consecutive waiters from `first` to `last`. Works backward, so that each
- * waiter still has its predecessor when its hash is subtracted from the digest. Only the waiter
- * after `last` gets a new predecessor. */
+/* Removes and frees the consecutive waiters from `first` to `last`.
+ *
+ * A waiter's hash in the table's state digest depends on its predecessor. The waiters are therefore
+ * removed back to front, so that each still has its predecessor when its hash is subtracted. Only
+ * the waiter after `last` gets a new predecessor, and needs a new hash. */
 static void remove_range(struct lq_table *table, struct lq_waiter *first, struct lq_waiter *last)
 {
     struct lq_lock *lock = first->lock;

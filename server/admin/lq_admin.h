@@ -88,8 +88,8 @@ struct lq_node_stats {
 /* A view of the server's state, with everything that the admin API reports. Pointers stay valid
  * until the next lq_admin_user.view call or the next event loop iteration. */
 struct lq_node_view {
-    /* This node's id, or 0 on a standalone server. In that case, only the feature level and the
-     * cluster time are set in the `replica` field below. */
+    /* This node's id, or 0 on a standalone server. A standalone server sets only the feature level
+     * and the cluster time in the `replica` field below. */
     uint32_t node;
     const char *name; /* the node's configured name */
     uint64_t cluster; /* cluster id; 0 while the node waits for `cluster init` */

@@ -1,10 +1,11 @@
 /* Jobs are admin requests with a deferred response. The connection is suspended until the job has
- * produced the response.
+ * produced the response. There are two groups of jobs:
+ * - Jobs that read the lock table or the history. Each call of lq_admin_run advances only the
+ *   oldest of them. This keeps event loop iterations short, however many requests are waiting.
+ * - Jobs that wait for the cluster. Each call of lq_admin_run polls all of them.
  *
- * Each call of lq_admin_run advances only the oldest of the jobs that read the lock table or the
- * history, so an event loop iteration stays short however many requests are waiting. Jobs that wait
- * for the cluster are polled in every call. If a job times out or the server stops, the client gets
- * an error response that depends on the kind of job. */
+ * If a job times out or the server stops, the client gets an error response that depends on the
+ * kind of job. */
 #include "lq_admin_impl.h"
 #include "lq_clock.h"
 #include "lq_mem.h"

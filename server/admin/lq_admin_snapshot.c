@@ -1,9 +1,9 @@
 /* GET /v1/snapshot: downloads the cluster's state as a file (docs/backup.md).
  *
- * The file is an ordinary snapshot, which the node writes incrementally to its data directory; the
- * request only triggers one. A job waits for the snapshot and opens it, after which the node is
- * free to replace the file. One block is sent per call of MHD_run, and the event loop never waits
- * for the disk. */
+ * The request triggers an ordinary snapshot, which the node writes incrementally to its data
+ * directory. The response is deferred until that file is finished. The file is then opened, so the
+ * node may replace it without disturbing the download. Each call of MHD_run sends one block, and
+ * the event loop never waits for the disk. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_log.h"

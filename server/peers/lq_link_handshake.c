@@ -65,8 +65,8 @@ static void send_refusal(struct lq_conn *conn, uint8_t reason)
     lq_conn_linger(conn);
 }
 
-/* Sends a REFUSAL and closes. If the peer is too old to know `reason`, only closes, because the
- * peer would log the unknown reason as this node's error. */
+/* Sends a REFUSAL and closes the connection. No REFUSAL is sent if the peer's release is too old to
+ * know `reason`, because the peer would log the unknown reason as an error by this node. */
 static void refuse_or_close(struct lq_conn *conn, uint8_t reason)
 {
     if (reason > LQ_REFUSAL_DUPLICATE && conn->hello.level <= 1) {
@@ -123,7 +123,7 @@ static void refuse_verdict(struct lq_conn *conn, enum lq_link_verdict verdict)
     struct lq_link_refusal_text text;
     lq_link_refusal_of_other(verdict, &mine, &conn->hello, &text);
     if (verdict == LQ_LINK_OLD_LEVEL && peer != NULL) {
-        /* Record the reason for the link's status, because no other code would. */
+        /* Record the reason here, or it would be missing from the link's status. */
         lq_links_set_reason(peer, text.why);
     }
     refuse(conn, lq_link_refusal_reason(verdict), &text);
@@ -221,8 +221,8 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
     struct lq_link_refusal_text text;
     char key[LQ_LIMITER_KEY], cluster[20];
     if (refusal->cluster != links->options.cluster && verdict != LQ_LINK_WRONG_CLUSTER) {
-        /* Ignore the refusal. From a node of another cluster, only WRONG_CLUSTER is a valid reason.
-         */
+        /* Ignore this refusal. A node of another cluster can validly refuse only with
+         * WRONG_CLUSTER. */
         verdict = LQ_LINK_OK;
     }
     if (verdict != LQ_LINK_OK) {
@@ -387,8 +387,8 @@ static enum lq_link_policy break_tie(const struct lq_conn *conn, uint64_t now_ms
     });
 }
 
-/* Accepts or refuses an incoming connection that lq_link_policy_decide has preferred over any
- * competing one. */
+/* Accepts or refuses an incoming connection. The caller has already dealt with any competing
+ * connection to the same peer (lq_link_policy_decide). */
 static void decide(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
@@ -414,8 +414,8 @@ static void decide(struct lq_conn *conn)
 
 static void review_held(struct lq_conn *conn, uint64_t now_ms)
 {
-    /* A HELLO addressed to another node bypasses the choice between competing connections, so that
-     * it is refused as misdirected and not as a duplicate. */
+    /* A HELLO that is addressed to another node must be refused as misdirected. Skip the check for
+     * competing connections, which might refuse it as a duplicate instead. */
     bool is_misdirected = conn->hello.to != conn->links->options.node;
     switch (is_misdirected ? LQ_LINK_POLICY_TAKE : break_tie(conn, now_ms)) {
     case LQ_LINK_POLICY_TAKE:

@@ -11,9 +11,12 @@
 
 struct lq_handshaker;
 
-/* Starts the thread. `on_progress` is called from the loop when lq_handshaker_take has a connection
- * or lq_handshaker_count has dropped. With `max` connections pending, the oldest is closed to make
- * room. Logs the error and returns NULL if no thread or descriptor is available. */
+/* Starts the handshake thread. Logs the error and returns NULL if no thread or descriptor is
+ * available.
+ *
+ * The event loop calls `on_progress` when a connection is ready for lq_handshaker_take, or when
+ * lq_handshaker_count has decreased. If a connection is added while `max` are pending, the oldest
+ * is closed to make room. */
 struct lq_handshaker *lq_handshaker_start(struct lq_security *security, enum lq_port_kind port,
                                           size_t max, void (*on_progress)(void *context),
                                           void *context);

@@ -122,10 +122,11 @@ static uint64_t iterate_for(struct lq_bench_load *load, uint64_t now_ns, double 
     return now_ns;
 }
 
-/* Returns whether the measurement has enough results to report; a short one may have none if the
- * disk stalls. It needs at least as many results as there are concurrent request loops (slots). If
- * any acquire/release pair completed, it also needs an acquire latency sample. A pair does not
- * guarantee one, because its acquire may predate the measurement. */
+/* Returns whether the measurement has enough results to report. A short measurement may have none
+ * if the disk stalls. There are two conditions:
+ * - There is at least one result per concurrent request loop (slot).
+ * - If any acquire/release pair completed, there is at least one acquire latency sample. A
+ *   completed pair may have no sample, because its acquire may predate the measurement. */
 static bool has_results(const struct lq_bench_load *load)
 {
     const struct lq_bench_load_counts *counts = &load->counts;

@@ -32,8 +32,8 @@ static void end_lookups(void *context)
     }
 }
 
-/* The thread pool runs only a few lookups at a time. Unless the queued ones are canceled, they keep
- * the loop alive one after another. */
+/* The thread pool runs only a few lookups at a time and queues the rest. Closing the client must
+ * cancel the queued lookups. Otherwise the event loop could not exit until all of them had run. */
 START_TEST(closing_ends_lookups_that_have_not_begun)
 {
     struct loquet_uv *client;

@@ -123,7 +123,10 @@ class Init(Case):
         self.assertStates([node], "awaits_init")
 
     def test_it_is_refused_while_later_members_run(self):
-        """Init is refused even if it lists only the empty nodes and runs immediately after they start."""
+        """The initial members lose their disks while members that joined later keep running.
+
+        `cluster init` must be refused, even if it is sent only to the empty nodes and right after they start.
+        """
         self.start(self.first)
         created = self.init(self.first)["cluster_id"]
         later = self.grow(4, 5)

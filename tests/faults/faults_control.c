@@ -1,6 +1,7 @@
-/* Fault rules. STATE/control is a shared page of rules that a test writes (through lqfaults.py)
- * while the process runs. The test fills in a rule and sets `armed` last. Every operation checks
- * all rules. */
+/* The rules that decide which operations fail or stall. They are in the file STATE/control, a page
+ * of shared memory that a test writes (through lqfaults.py) while the process runs. The test fills
+ * in a rule and sets its `armed` field last. Every intercepted operation is checked against all
+ * rules. */
 #include "faults.h"
 
 #include <errno.h>

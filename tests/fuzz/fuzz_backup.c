@@ -1,6 +1,8 @@
-/* Compares the CLI's snapshot file parser with the server's. The input is used three ways: as a
- * whole file, as the state inside a valid file, and as edits to a valid file whose checksums are
- * then recomputed. */
+/* Compares the CLI's snapshot file parser with the server's. The fuzzer's input is used in three
+ * ways:
+ * - as a whole snapshot file;
+ * - as the serialized state inside an otherwise valid file;
+ * - as edits to a valid file, whose checksums are then recomputed. */
 #include "lq_backup_verify.h"
 #include "lq_check.h"
 #include "lq_cursor.h"

@@ -18,8 +18,8 @@
 
 enum event {
     EVENT_BYTES, /* a length byte, then that many bytes to send unchanged */
-    /* Sends a valid request, selected by the next three bytes. Half of the pings are probes for
-     * protocol features. */
+    /* Sends a valid request, selected by the next three bytes. Half of the PING requests are the
+     * special PING that asks the server for newer protocol features. */
     EVENT_REQUEST,
     EVENT_WINDOW, /* argument n: the client accepts n bytes of responses; 255 means unlimited */
     EVENT_EOF,
@@ -101,8 +101,8 @@ static void send_request(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
-/* Sends one of the requests for shared locks (opcodes S, L, W and X) or a client name (I). Some
- * field values are deliberately out of range. */
+/* Sends a SHARE, EXTEND, EXTEND_ONLY, WHO or INFO request, selected by the next four input bytes.
+ * Some field values are deliberately out of range. */
 static void send_shared(struct input *input, struct lq_rig_client *client)
 {
     static const char ops[] = "SSLWIX";

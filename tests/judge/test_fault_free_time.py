@@ -1,4 +1,4 @@
-"""Tests the accounting of unexcused time (time outside all faults and their grace periods). Times are in seconds."""
+"""Tests the accounting of fault-free time (time outside all faults and their grace periods). Times are in seconds."""
 
 import types
 import unittest

@@ -80,7 +80,8 @@ bool sim_is_calm(const struct sim *sim);
 uint64_t sim_calm_us(const struct sim *sim);
 uint64_t sim_end_us(const struct sim *sim);
 
-/* Returns the longest lease that every node accepts as leader. Nodes may differ in max_lease. */
+/* Returns the longest lease that is accepted whichever node is the leader. Each node may have a
+ * different max_lease. */
 uint32_t sim_safe_lease_ms(const struct sim *sim);
 
 /* Returns whether clients should use keys and names of the maximum length. */
@@ -94,9 +95,9 @@ struct lq_replica_options;
 /* Returns the replica options that all nodes share. */
 const struct lq_replica_options *sim_replica_options(const struct sim *sim);
 
-/* Returns how long the node's event loop recently stalled between reading the clock and sending its
- * responses. Returns 0 if the last stall was over 5 ms ago, because the delayed responses have
- * arrived by then. */
+/* A node's event loop can stall between reading the clock and sending its responses. Returns the
+ * length of the last such stall. Returns 0 if that stall was over 5 ms ago, because the delayed
+ * responses have arrived by then. */
 uint64_t sim_lag_us(const struct sim *sim, uint32_t node);
 
 /* Returns the target number of requests per simulated minute, summed over all clients. */

@@ -1,7 +1,7 @@
-/* Checks lease durations in real time. The exact start of a lease is unknown, but it has two
- * bounds. It is no earlier than the sending of any request that precedes the grant in the log, and
- * no later than the moment when a node first applies the grant's entry. The checks use these
- * bounds, so they raise no false alarms. */
+/* Checks lease durations in real time. The exact start of a lease is unknown, so the checks use two
+ * bounds, which avoids false alarms:
+ * - The lease starts after all the requests that precede its grant in the log were sent.
+ * - It starts no later than when a node first applies the grant's log entry. */
 #include "lq_entry.h"
 #include "lq_heap.h"
 #include "lq_journal.h"
@@ -16,8 +16,8 @@
 /* The shortest a lease can last in real time on a fast clock that is read in whole milliseconds. */
 #define SHORT_US(lease_ms) ((uint64_t)(lease_ms)*990 - 2000)
 
-/* Extra delay allowed for an expiry when no fault occurred. It covers detecting the expiry, one
- * commit on a slow disk, and one unexplained leader change. */
+/* How late a lease may expire when no fault occurred. This allows for detecting the expiry, one
+ * commit on a slow disk, and one leader change that no fault caused. */
 #define LATE_US (UINT64_C(1500) * SIM_MS)
 
 /* The cluster must recover within this time after the last disturbance. */
@@ -166,9 +166,9 @@ void sim_leases_measure(struct sim_checks *checks, const struct lq_command *comm
     }
 }
 
-/* Returns whether the entry ends with as many EXPIRE commands as one entry may hold (see
- * lq_entry_builder.c). If so, further expiries are legitimately delayed: the leader proposes them
- * only after applying this entry, however long the commit takes. */
+/* Returns whether the log entry ends with the maximum number of EXPIRE commands (see
+ * lq_entry_builder.c). If so, other leases may legitimately expire late. The leader proposes their
+ * EXPIRE commands only after it has applied this entry, however long that takes. */
 static bool is_batch_full(const struct sim_checks *checks)
 {
     const struct lq_replica_options *options = sim_replica_options(checks->sim);

@@ -1,5 +1,5 @@
-"""Tests a restored cluster that runs alongside the cluster it replaces, which runs an older release. Also tests
-clients that cannot tell the two clusters apart."""
+"""Tests a cluster that is restored from a backup while the original cluster is still running an older release. Also
+tests clients that cannot tell the two clusters apart."""
 
 from upgradecase import RELEASES, TODAY, V0_2_0, for_releases, wait_until
 

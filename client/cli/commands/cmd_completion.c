@@ -253,9 +253,9 @@ static void print_zsh_options(unsigned set, const char *indent)
     }
 }
 
-/* Prints the _arguments spec of one command. Arguments without completion get an empty word list.
- * An action of a single space would display a message instead, and zsh would then stop completing
- * options. */
+/* Prints one command's spec for zsh's _arguments function. An argument that cannot be completed
+ * gets an empty word list, "()". The alternative, a single space, would make zsh display a message
+ * and stop completing options. */
 static void print_zsh_command(const struct lq_cli_command *command)
 {
     (void)printf("        %s)\n            _arguments -S \\\n", command->name);

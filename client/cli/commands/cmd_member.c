@@ -114,8 +114,9 @@ static uint32_t joining(const struct job *job)
     return job->address == NULL ? 0 : job->new_node != 0 ? job->new_node : job->node;
 }
 
-/* Prints the configuration for the new node. This happens as soon as the leader accepts the change,
- * because `loquet member replace` cannot finish until the operator has started that node. */
+/* Prints the configuration for the new node as soon as the leader accepts the change. Printing it
+ * later would not work, because `loquet member replace` cannot finish until the operator has
+ * started the new node. */
 static void print_configuration(void *context, const char *cluster_id)
 {
     const struct job *job = context;
@@ -267,8 +268,9 @@ static enum lq_exit refuse_standalone(const struct job *job)
                        job->action->name);
 }
 
-/* Transfers leadership. Without NODE, the client chooses the target itself, so that the request is
- * idempotent. If the leader chose, a retry would make the new leader transfer again. */
+/* Transfers leadership. If the user gave no NODE, this command picks the target itself, which makes
+ * the request safe to retry. If the choice were left to the leader, a retry could reach the new
+ * leader and cause a second transfer. */
 static enum lq_exit run_transfer(struct job *job)
 {
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];

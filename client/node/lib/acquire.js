@@ -31,8 +31,8 @@ class Acquisition {
   constructor(pool, params) {
     this.#pool = pool;
     this.#params = params;
-    // One deadline covers the whole call. Without a wait, the single attempt gets the default timeout (the "one
-    // deadline" and "one attempt without a wait" rules).
+    // One deadline covers the whole call (the "one deadline" rule). A non-waiting acquire makes a single attempt, with
+    // the default timeout (the "one attempt without a wait" rule).
     this.#deadline = now() + (params.wait || REQUEST_MS);
     this.#signals = params.signal ? [params.signal, pool.closing] : [pool.closing];
     this.#isLong = params.lease > LEASE_AT_ONCE_MS;
@@ -117,8 +117,8 @@ class Acquisition {
         await this.#checkInstances();
         continue;
       }
-      // Do not retry an acquire that may have been executed. If the acquire does not wait for the lock, retry it only
-      // if it was never sent (the "never resend an acquire" and "prefer a ready server" rules).
+      // Do not retry an acquire that may have been executed (the "never resend an acquire" rule). Retry a non-waiting
+      // acquire only if it was never sent (the "prefer a ready server" rule).
       const mustNotResend = outcome.uncertain || (wait === 0 && !outcome.failure.unsent);
       if (mustNotResend || !mayRetry(request, outcome.failure)) throw errorOf(key, 'acquired', outcome);
     }

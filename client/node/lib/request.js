@@ -26,8 +26,8 @@ class Request {
   /**
    * @param {(now: number, level: number) => Frame} render builds the frame for a feature level; has no side effects
    * @param {number} deadline
-   * @param {'wait' | 'once' | 'persistent'} kind 'wait' uses the connections for waiting acquires.
-   *   'once' fails after every server has been tried. The other kinds keep trying until the deadline.
+   * @param {'wait' | 'once' | 'persistent'} kind A 'once' request fails after every server has been tried. The other
+   *   kinds keep trying until the deadline. A 'wait' request is sent on a connection reserved for waiting acquires.
    */
   constructor(render, deadline, kind) {
     this.render = render;

@@ -1,4 +1,4 @@
-"""A quarantine or a missing leader must be reported as "unavailable", never as "held"."""
+"""If the cluster is in quarantine or has no leader, a client must report "unavailable", never "lock held"."""
 
 import asyncio
 

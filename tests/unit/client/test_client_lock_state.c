@@ -40,8 +40,9 @@ static void end(enum loquet_result result, uint32_t lease_s, uint64_t began_ms, 
     lq_lock_state_end_renewal(&state, core, lease_s * 1000, began_ms, &outcome);
 }
 
-/* Renews manually for 100 s with an immediate response, and returns the guaranteed expiry. The
- * renewal may report success only if the full 100 s are guaranteed. */
+/* Renews manually for 100 s, with an immediate response. Checks that the renewal reports success
+ * only if the full 100 s are guaranteed. Returns the time until which the lock is certainly held.
+ */
 static uint64_t end_after_a_long_one(struct lq_channel *channel, uint64_t now_ms)
 {
     begin(100, now_ms);
@@ -216,8 +217,8 @@ START_TEST(not_held_is_final)
     struct lq_operation_outcome renewed = outcome;
     expect(LOQUET_NOT_HELD, 2100);
     lq_lock_state_end_renewal(&state, core, 30000, 2000, &outcome);
-    /* The successful renewal records its outcome last, after the other renewal's NOT_HELD. The lock
-     * must stay lost. */
+    /* The other renewal has already reported NOT_HELD. Recording this renewal's success afterwards
+     * must not make the lock count as held again. */
     lq_lock_state_end_renewal(&state, core, 30000, 2000, &renewed);
     ck_assert(!lq_lock_state_is_certain(&state, 2100));
     ck_assert(!lq_lock_state_start_auto_renew(&state, core, 2100));
@@ -296,8 +297,9 @@ START_TEST(lost_when_shorter_renewal_may_expire)
 }
 END_TEST
 
-/* An automatic renewal for a short lease is resent, and the caller then renews for a long lease.
- * The unanswered first copy may still be executed, so only the short lease is guaranteed. */
+/* An automatic renewal for a short lease gets no response and is sent again. The caller then renews
+ * for a long lease. The server may still execute the unanswered first copy, so only the short lease
+ * is guaranteed. */
 START_TEST(stray_auto_renewal_is_remembered)
 {
     struct lq_channel *channel;

@@ -256,8 +256,8 @@ START_TEST(refused_after_the_deadline)
 }
 END_TEST
 
-/* A renewal that the server rejects with FAILED and the release that follows it count as never
- * sent. They are resent to another server in the same order. */
+/* A renewal is followed by a release, and the server rejects the renewal with FAILED. The client
+ * treats both requests as never sent, and sends them to another server in the same order. */
 START_TEST(releases_and_renewals_go_elsewhere)
 {
     struct lq_frame renewal, release;
@@ -408,8 +408,8 @@ START_TEST(end_of_a_server_that_stops)
 }
 END_TEST
 
-/* When an acquire without a wait fails for lack of a leader, the cause may be just a brief
- * election, so the client keeps using the same server. */
+/* A non-waiting acquire fails because there is no leader. The cause may be just a brief election,
+ * so the client sends its next request to the same server. */
 START_TEST(refused_single_attempt_does_not_affect_others)
 {
     struct lq_frame frame;

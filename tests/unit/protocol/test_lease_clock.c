@@ -149,8 +149,9 @@ START_TEST(recovers_from_a_pause_between_reads)
 }
 END_TEST
 
-/* The clock measures how long the machine was suspended. It must discard every measurement during
- * which the process was paused, however often that happens. */
+/* The lease clock measures how long the machine has been suspended. If the process is paused in the
+ * middle of a measurement, the clock must discard that measurement. Here that happens many times in
+ * a row. */
 START_TEST(an_interrupted_sample_is_retaken)
 {
     struct machine machine = machine_new(100000);
@@ -169,8 +170,9 @@ START_TEST(an_interrupted_sample_is_retaken)
 }
 END_TEST
 
-/* Reads the time in a tight loop. The process is paused during every measurement of the suspended
- * time, but the pause is slightly too short for the clock to discard the measurement. */
+/* Reads the time in a tight loop. The process is paused whenever the clock measures how long the
+ * machine has been suspended. Each pause is just short enough that the clock still accepts the
+ * measurement. */
 START_TEST(never_goes_back)
 {
     struct machine machine = machine_new(_i == 0 ? 100000 : -100000);
@@ -202,7 +204,8 @@ START_TEST(samples_once_per_millisecond)
 }
 END_TEST
 
-/* Simulates a time namespace that starts at zero, on a machine whose clock was slewed for years. */
+/* The lease clock must be positive even in a Linux time namespace whose clocks start at zero, on a
+ * machine whose clock has been slewed for years. */
 START_TEST(starts_above_zero)
 {
     struct machine machine = machine_new(0);
@@ -217,9 +220,11 @@ START_TEST(starts_above_zero)
 }
 END_TEST
 
-/* Under random pauses and suspends, the clock never goes backward and never runs ahead. It lags by
- * at most the duration of the call, plus the precision of a sample (1 ms, or 1.1 ms on a slewed
- * clock), plus the slew during a pause. */
+/* Under random pauses and suspends, the clock never goes backward and never runs ahead. Its lag is
+ * at most the sum of:
+ * - the duration of the call;
+ * - the precision with which suspended time is measured (1 ms, or 1.1 ms on a slewed clock);
+ * - the slew that accumulates during a pause. */
 START_TEST(is_bounded_at_random)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);

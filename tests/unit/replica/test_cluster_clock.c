@@ -28,8 +28,8 @@ struct node {
     uint64_t term; /* the highest term seen */
     uint64_t rate_ppm, offset_us;
     bool is_leading;
-    /* The term of the leader whose time was sampled, and the send time of the last ping that it
-     * echoed. */
+    /* `heard_term` is the term of the leader whose time this node sampled. `ping_us` is when this
+     * node sent the last ping that this leader echoed. */
     uint64_t heard_term, ping_us;
     /* The latest cluster time received from the leader that created the log's last entry, and the
      * local time of its arrival. */
@@ -66,7 +66,8 @@ static uint64_t own(const struct world *world, const struct node *node)
     return own_at(node, world->now_us);
 }
 
-/* Returns how far a timestamp is ahead of a clock that runs 1% fast, in units of 10 ns. */
+/* Returns how far a timestamp is ahead of a reference clock, in units of 10 ns. The reference clock
+ * runs 1% faster than real time. */
 static int64_t lead_of(uint64_t stamp_ms, uint64_t at_us)
 {
     return (int64_t)(stamp_ms * 100000) - (int64_t)(at_us * 101);
@@ -99,9 +100,9 @@ static void stamp(struct world *world, struct node *node)
     world->n_stamps++;
 }
 
-/* Checks that a new leader loses little time. Its clock starts behind the old leader's last
- * reported time by at most the message delay plus 3% of the time since that message. This holds as
- * long as the log ends with an entry of the old leader. */
+/* Checks that little cluster time is lost when the leader changes. The new leader last received a
+ * time T from the old leader. Its own clock must start no earlier than T plus 97% of the time that
+ * has passed since. The check applies only if the log ends with an entry of the old leader. */
 static void check_loss(const struct world *world, const struct node *node)
 {
     uint64_t silence_ms = own(world, node) - node->good_own_ms;
@@ -109,9 +110,10 @@ static void check_loss(const struct world *world, const struct node *node)
     LQ_FAST_ASSERT(node->good_ms == 0 || base_ms + 2 >= node->good_ms + silence_ms * 97 / 100);
 }
 
-/* Checks the reported ages of the current leader's entries. An age must not be below the true age,
- * nor far above what message delays explain. The tolerance is 3 ms, because both clocks are read in
- * whole milliseconds and a new leader's clock pauses for one. */
+/* Checks the ages that the node's clock reports for the current leader's entries. A reported age
+ * must not be below the true age. It may be higher, but only by about as much as message delays
+ * explain. The tolerance is 3 ms: both clocks are read in whole milliseconds, and a new leader's
+ * clock pauses for 1 ms. */
 static void check_ages(struct world *world, struct node *node)
 {
     uint64_t own_ms = own(world, node);
@@ -339,8 +341,9 @@ START_TEST(an_estimate_advances_at_98_percent)
 }
 END_TEST
 
-/* The clock follows the leader that created the last log entry, because the leases were started on
- * that leader's time. This holds even if another leader's time was further ahead. */
+/* A node may have heard different cluster times from different leaders. Its clock follows the
+ * leader that created the last log entry, even if another leader's time was further ahead. The
+ * reason is that the leases in the log were started on the clock of that entry's leader. */
 START_TEST(the_time_of_the_last_entrys_leader_counts)
 {
     struct lq_cluster_clock clock;
@@ -368,7 +371,8 @@ START_TEST(an_age_needs_an_echoed_ping)
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1000), 100);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 203);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 4000, 1100), 0);
-    lq_cluster_clock_sample_leader(&clock, 700, 1050); /* delayed, so its bound is looser */
+    /* This sample was delayed in transit, so it does not improve the estimate. */
+    lq_cluster_clock_sample_leader(&clock, 700, 1050);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 203);
     lq_cluster_clock_sample_leader(&clock, 550, 1050);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 202);

@@ -227,7 +227,7 @@ START_TEST(invalid_timeout_now_messages)
     follow();
     check_ignored(3, &message, NULL); /* node 3 is not the leader */
     message.last_index = 7;
-    check_ignored(2, &message, NULL); /* the last index differs from node 1's */
+    check_ignored(2, &message, NULL); /* The message's last log index differs from node 1's. */
     message.last_index = 0;
     message.last_term = 0;
     check_ignored(2, &message, NULL);
@@ -295,7 +295,9 @@ START_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
     for (uint64_t rejected = 0; rejected <= last + 2; rejected++) {
         for (uint64_t index = 0; index <= last + 2; index++) {
             if (rejected == 0 && index > match) {
-                continue; /* a success past the end of the log is not ignored: libraft clamps it */
+                /* Skip success responses above `match`. They are not ignored, even past the end of
+                 * the log, where libraft clamps the index. */
+                continue;
             }
             message.rejected = rejected;
             message.last_index = index;

@@ -85,8 +85,8 @@ END_TEST
 
 /* ---- RequestVote responses. */
 
-/* The engine must drop vote responses unless it is a candidate. libraft would read its candidate
- * state even as a follower or leader. */
+/* A node that is not a candidate must drop vote responses before they reach libraft. Otherwise
+ * libraft would read its candidate-only fields while it is a follower or leader. */
 START_TEST(a_non_candidate_ignores_vote_results)
 {
     lq_engines_start_all(&engines, 1);
@@ -123,7 +123,7 @@ START_TEST(pre_votes_do_not_elect_a_leader)
     ck_assert(lq_engine_skip_timeout(one->engine));
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_CANDIDATE);
     ck_assert_uint_eq(lq_engine_term(one->engine), 1);
-    give_vote(2, 2, false); /* a real vote, requested before a restart */
+    give_vote(2, 2, false); /* a real vote, as if node 1 had requested it before restarting */
     give_vote(4, 2, true);  /* from a non-member */
     give_vote(3, 3, true);  /* a pre-vote for a term other than the next one */
     ck_assert_uint_eq(lq_engine_term(one->engine), 1);
@@ -140,8 +140,9 @@ START_TEST(pre_votes_do_not_elect_a_leader)
 }
 END_TEST
 
-/* By default, libraft would start one real election after another, and depose the leader when the
- * partition heals. */
+/* After a failed election, a node must go back to pre-voting. By default, libraft would start one
+ * real election after another. A partitioned node would thus raise its term, and depose the leader
+ * when the partition heals. */
 START_TEST(a_failed_election_returns_to_pre_vote)
 {
     const struct lq_message *request;
@@ -164,7 +165,8 @@ START_TEST(a_failed_election_returns_to_pre_vote)
 }
 END_TEST
 
-/* A transfer permits its target to disrupt the leader for one election only. */
+/* The target of a leadership transfer may request votes even though the leader is alive. That
+ * permission must end with its first election. */
 START_TEST(a_failed_transfer_does_not_disrupt_later)
 {
     const struct lq_message *request;
@@ -205,7 +207,8 @@ END_TEST
 
 /* ---- Sole voters. */
 
-/* libraft would let a sole voter lead in its current term, which may have had another leader. */
+/* A sole voter must start a new term to become the leader. libraft would let it lead in the current
+ * term, but that term may already have had another leader. */
 START_TEST(the_sole_voter_elects_itself_in_a_new_term)
 {
     struct lq_message append = {

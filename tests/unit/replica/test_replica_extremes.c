@@ -195,8 +195,8 @@ static void acquire_many(unsigned n)
     unsigned limit = (unsigned)PICK(1, 2, UINT16_MAX), wait_ms = (unsigned)PICK(0, 1500);
     for (unsigned i = 0; i < n; i++) {
         unsigned key = i % n_keys;
-        /* A queued writer makes the readers behind it wait, until ADMIT commands grant them the
-         * lock. */
+        /* Queue a writer first, so that the later readers must wait behind it. They get the lock
+         * later, through ADMIT commands. */
         bool is_writer = i < n_keys && wait_ms > 0;
         lq_rig_send_text(sender(), "S %u 1000 %u %u %s", wait_ms, is_writer ? 1 : limit, key + 1,
                          key_text(key));
@@ -311,8 +311,8 @@ START_TEST(extreme_requests_under_extreme_options)
 }
 END_TEST
 
-/* A follower has larger journal segments than the leader. It forwards commands that fill every log
- * entry, faster than the leader can commit them. Leases must still expire. */
+/* A follower has larger journal segments than the leader. The follower forwards commands faster
+ * than the leader can commit them, so every log entry is full. Leases must still expire. */
 START_TEST(full_entries_do_not_starve_expiry)
 {
     struct lq_rig_client *client;

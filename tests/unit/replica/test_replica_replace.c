@@ -105,7 +105,7 @@ static bool is_origin_open(uint32_t at, uint32_t node)
 
 /* ---- Successful replacements. */
 
-/* Includes the case in which the old node is the leader. */
+/* Replaces voter number `_i`. In one of the runs, that voter is the leader. */
 START_TEST(a_voter_is_replaced)
 {
     uint32_t old_node = (uint32_t)_i, other = old_node == 2 ? 3 : 2;

@@ -107,8 +107,9 @@ START_TEST(old_clients_get_busy_or_error)
 }
 END_TEST
 
-/* An older client gets no response to a rejected renewal. The response to the release that follows
- * ("N 4 k") must be withheld too, or the client would take it for the renewal's response. */
+/* An older client sends a renewal and then a release. The renewal is rejected, and such a client
+ * gets no response for that. The server must also withhold the release's "not held" response, or
+ * the client would mistake it for the response to the renewal. */
 START_TEST(no_response_follows_an_omitted_one)
 {
     lq_script_begin("K 5 4 k; R 4 k");

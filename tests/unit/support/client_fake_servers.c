@@ -410,9 +410,9 @@ static void break_conn(int index)
 
 /* ---- Servers that lose and regain their leader. */
 
-/* Sends INFO on each connection to the server at `address`, if the client opted in to INFO in its
- * handshake. If the server is not ready, a random part of its waiting acquires get FAILED, and the
- * others stay queued. */
+/* Sends an INFO frame on each connection to the server at `address` that opted in to INFO during
+ * the handshake. If the server is not ready, each of its waiting acquires randomly either gets
+ * FAILED or stays queued. */
 static void broadcast_info(size_t address)
 {
     for (int i = 0; i < model.n_conns; i++) {

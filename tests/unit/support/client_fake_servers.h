@@ -47,12 +47,12 @@ struct call {
     bool given_up, done, told;
     enum loquet_result result; /* valid once `done` is set */
     bool begun;                /* the client began to write the request, and got no FAILED since */
-    bool may_resend;           /* FAILED or an equivalent ERROR said that it was not executed */
-    bool answered;             /* the last frame sent for this request was answered */
-    bool is_checked;           /* the client asked whether its long lease is allowed */
-    uint64_t owner;            /* the owner ID last sent, or the initial one if none was sent */
-    bool cancel;               /* the client began to write a CANCEL for this request */
-    int wire_conn;             /* the connection that it was written to */
+    bool may_resend; /* a FAILED or ERROR frame showed that the request was not executed */
+    bool answered;   /* the last frame sent for this request was answered */
+    bool is_checked; /* the client asked a server whether this lease length is allowed */
+    uint64_t owner;  /* the owner ID last sent, or the initial one if none was sent */
+    bool cancel;     /* the client began to write a CANCEL for this request */
+    int wire_conn;   /* the connection that it was written to */
     uint64_t wire_number;
     bool is_renewing;    /* a renewal of this grant is in progress */
     bool has_stray;      /* the network delayed a RENEW or EXTEND of this grant */
@@ -71,7 +71,7 @@ struct call {
     bool released, release_seen;
     uint64_t delivered_ms; /* when the grant reached the client; 0 if it has not */
     size_t delivered_faults;
-    /* offset in the client's input stream at which the grant or FAILED frame ends */
+    /* The connection's `in_total` once this call's grant or FAILED frame had fully arrived. */
     uint64_t delivered_end;
 };
 
@@ -108,7 +108,7 @@ struct conn {
     struct model_answer answers[MODEL_ANSWERS];
     size_t n_answers;
     uint64_t ordered_ms; /* keeps responses to releases and renewals in order */
-    uint64_t info_ms;    /* orders INFO frames and handshake responses; see send_frame */
+    uint64_t info_ms;    /* like `ordered_ms`, for INFO frames and handshake responses */
     bool stopped;        /* the server has stopped reading, and ERROR follows its responses */
     uint8_t in[8192];    /* bytes that have arrived at the client */
     size_t in_len;
@@ -175,8 +175,8 @@ void grant(struct call *call);
 
 void serve(int index, const struct lq_frame *frame);
 
-/* Executes the requests that have arrived at the server on connection `index`. Their keys are
- * stored as indexes into `model_keys`, because the frames are short-lived. */
+/* Executes the requests that have arrived at the server on connection `index`. A request's key is
+ * stored as an index into `model_keys`, because the frame that holds the key is short-lived. */
 void serve_pipe(int index);
 
 /* Handles the close of a connection on the server's side. */

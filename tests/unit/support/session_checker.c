@@ -16,8 +16,8 @@ struct watched {
     struct lq_pending pending;
     size_t n_checked;        /* bytes of the client's responses checked so far */
     bool has_received_error; /* an ERROR frame was received */
-    /* The session has delayed this client's input at some point, so timing and order are not
-     * checked. */
+    /* The server has at some point postponed reading this client's requests. The timing and order
+     * of their responses are therefore not checked. */
     bool was_paused;
     bool is_loss_recorded; /* record_lost has run for the closed connection */
 };
@@ -206,8 +206,8 @@ static void record_lost(struct lq_watch *watch, const struct watched *watched)
     }
 }
 
-/* Returns true if the session is delaying the client's input, or was until this event loop
- * iteration. The checker then cannot tell when a request executes. */
+/* Returns true if the server is postponing this client's requests, or did so until this event loop
+ * iteration. In that case, the checker cannot tell when a request executes. */
 static bool was_held_back(const struct watched *watched)
 {
     for (size_t i = 0; i < watched->pending.n; i++) {

@@ -1,6 +1,6 @@
-/* Tests of shared locks, that is, semaphores and read-write locks (docs/protocol.md): which
- * acquires are granted and which wait, and that every event that frees a slot admits the head of
- * the queue. */
+/* Tests shared locks, that is, semaphores and read-write locks (docs/protocol.md). The tests check
+ * which acquires are granted and which wait. They also check that the first waiter is admitted
+ * whenever a slot becomes free. */
 #include "lq_feature_level.h"
 #include "lq_heap.h"
 #include "lq_test.h"
@@ -42,7 +42,7 @@ START_TEST(the_lowest_limit_bounds_the_holders)
     DO("S 1 0 5000 3 1 k; S 1 0 5000 9 2 k; S 2 0 5000 3 3 k",
        "1/1 granted 1; 1/2 granted 2; 2/1 granted 3");
     DO("S 1 0 5000 9 4 k; S 1 0 5000 3 5 k", "1/3 timeout; 1/4 timeout");
-    /* An acquire is also refused if it would exceed the holder limit that it requests itself. */
+    /* The new acquire's own holder limit counts too. Here it is 2, and two holders remain. */
     DO("R 1 1 k; S 1 0 5000 2 6 k", "1/5 released; 1/6 timeout");
     DO("S 1 0 5000 9 7 k; R 2 3 k; S 1 0 5000 9 8 k; S 1 0 5000 9 9 k",
        /* Once the holder with limit 3 has released the lock, a fourth holder may join. */
@@ -148,8 +148,8 @@ START_TEST(expired_shared_grants_end_together)
 }
 END_TEST
 
-/* In standalone mode each EXPIRE ends one grant, so the server can stop when its budget for the
- * iteration is used up. */
+/* In standalone mode, each EXPIRE command ends just one grant. The server can therefore stop
+ * between grants when it reaches its work limit for one event loop iteration. */
 START_TEST(a_standalone_table_expires_shared_grants_singly)
 {
     static const uint8_t secret[16] = {1};

@@ -32,18 +32,18 @@ class Failure(NamedTuple):
 
 
 class RetryPolicy(enum.Enum):
-    """When to stop looking for a server before the deadline."""
+    """When a request gives up looking for a usable server, even though its deadline has not passed."""
 
     ONE_ROUND = enum.auto()  # Stop after every server has failed once.
     UNLESS_DENIED = enum.auto()  # Stop if TLS fails with every server.
-    ENDLESS = enum.auto()  # Never stop early, since a rejected certificate may be replaced in time.
+    ENDLESS = enum.auto()  # Never stop early, since a rejected certificate may be replaced before the deadline.
 
 
 class Request:
     # Parameters. The creator sets those that apply to the opcode.
     lease_ms = 0
     limit = 1
-    # If set, a renewal is sent as extend-only (X) with this lease to servers at feature level 3.
+    # If set, and the server is at feature level 3, a renewal is sent as an EXTEND_ONLY frame with this lease.
     extend_ms: int | None = None
     waits = False
     policy = RetryPolicy.UNLESS_DENIED

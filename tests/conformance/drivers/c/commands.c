@@ -14,10 +14,9 @@ static bool contains(const struct loquet_why *why, const char *phrase)
     return strstr(why->text, phrase) != NULL;
 }
 
-/*
- * Returns the driver protocol's result word for a request that was definitely not executed. The
- * library has fewer result codes than there are words, so the error text decides between some.
- */
+/* Returns the word that this driver reports ("held", "busy" and so on) for a request that was
+ * definitely not executed. One result code of the library can stand for several words, so the error
+ * text is checked too. */
 static const char *refusal(enum loquet_result result, const struct loquet_why *why)
 {
     if (result == LOQUET_TIMEOUT && contains(why, "is held")) {
