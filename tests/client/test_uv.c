@@ -106,7 +106,7 @@ static enum loquet_result release(struct loquet_uv_ticket *ticket)
     return seen.result;
 }
 
-START_TEST(pair)
+START_TEST(acquire_and_release)
 {
     struct loquet_uv_ticket *ticket = take("k", 30);
 
@@ -179,7 +179,7 @@ START_TEST(ping)
 }
 END_TEST
 
-START_TEST(names)
+START_TEST(host_name_is_resolved)
 {
     int closed = 0;
     const char *port = strrchr(server.endpoint, ':');
@@ -197,7 +197,7 @@ START_TEST(names)
 }
 END_TEST
 
-START_TEST(name_without_address)
+START_TEST(unresolvable_host_name_fails)
 {
     int closed = 0;
 
@@ -211,7 +211,7 @@ START_TEST(name_without_address)
 }
 END_TEST
 
-START_TEST(giving_up)
+START_TEST(canceling_an_acquire)
 {
     struct loquet_uv_ticket *holder = take("k", 30);
     struct loquet_uv_wait *wait = acquire("k", 60000, 30);
@@ -267,7 +267,7 @@ START_TEST(auto_renewed_then_lost_by_response)
 }
 END_TEST
 
-START_TEST(lost_by_the_clock)
+START_TEST(lock_is_lost_when_lease_expires)
 {
     struct loquet_uv_ticket *ticket = take("k", 2);
     uint64_t ends_ms = loquet_uv_ticket_ends_ms(ticket);
@@ -306,7 +306,7 @@ static void end_releaser(void *context)
 }
 
 /* Any callback on the loop may submit requests until the close has completed. */
-START_TEST(calls_until_it_is_closed)
+START_TEST(requests_may_be_submitted_while_closing)
 {
     int closed = 0;
 
@@ -393,16 +393,16 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, pair);
+    tcase_add_test(tcase, acquire_and_release);
     tcase_add_test(tcase, invalid_arguments);
     tcase_add_test(tcase, renewal);
     tcase_add_test(tcase, ping);
-    tcase_add_test(tcase, names);
-    tcase_add_test(tcase, name_without_address);
-    tcase_add_test(tcase, giving_up);
+    tcase_add_test(tcase, host_name_is_resolved);
+    tcase_add_test(tcase, unresolvable_host_name_fails);
+    tcase_add_test(tcase, canceling_an_acquire);
     tcase_add_test(tcase, auto_renewed_then_lost_by_response);
-    tcase_add_test(tcase, lost_by_the_clock);
-    tcase_add_test(tcase, calls_until_it_is_closed);
+    tcase_add_test(tcase, lock_is_lost_when_lease_expires);
+    tcase_add_test(tcase, requests_may_be_submitted_while_closing);
     tcase_add_test(tcase, closing_in_a_callback_with_others_under_way);
     tcase_add_test(tcase, closing_while_callback_always_retries);
     suite_add_tcase(suite, tcase);

@@ -34,7 +34,7 @@ static void end_lookups(void *context)
 
 /* The thread pool runs only a few lookups at a time and queues the rest. Closing the client must
  * cancel the queued lookups. Otherwise the event loop could not exit until all of them had run. */
-START_TEST(closing_ends_lookups_that_have_not_begun)
+START_TEST(closing_cancels_queued_lookups)
 {
     struct loquet_uv *client;
     uv_loop_t loop;
@@ -58,7 +58,7 @@ int main(void)
     TCase *tcase = tcase_create("uv_names");
 
     tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, closing_ends_lookups_that_have_not_begun);
+    tcase_add_test(tcase, closing_cancels_queued_lookups);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -72,7 +72,7 @@ static void expect_no_loss(uint64_t now_ms)
 
 /* ---- Manual renewals. */
 
-START_TEST(renewed_counts_from_its_sending)
+START_TEST(lease_counts_from_when_renewal_was_sent)
 {
     struct lq_channel *channel;
 
@@ -112,7 +112,7 @@ START_TEST(unsent_renewal_changes_nothing)
 END_TEST
 
 /* An unanswered short renewal may be executed after a later, long one. */
-START_TEST(stray_renewal_limits_later_leases)
+START_TEST(unanswered_renewal_limits_later_leases)
 {
     struct lq_channel *channel;
 
@@ -127,7 +127,7 @@ START_TEST(stray_renewal_limits_later_leases)
 END_TEST
 
 /* The renewal is answered only on its second attempt, so its first copy may still be executed. */
-START_TEST(resent_renewal_leaves_a_stray)
+START_TEST(first_copy_of_resent_renewal_may_still_execute)
 {
     struct lq_channel *channel;
 
@@ -143,7 +143,7 @@ START_TEST(resent_renewal_leaves_a_stray)
 }
 END_TEST
 
-START_TEST(bare_token_reports_its_stray)
+START_TEST(resent_renewal_of_unknown_lease_is_indeterminate)
 {
     struct lq_channel *channel;
 
@@ -300,7 +300,7 @@ END_TEST
 /* An automatic renewal for a short lease gets no response and is sent again. The caller then renews
  * for a long lease. The server may still execute the unanswered first copy, so only the short lease
  * is guaranteed. */
-START_TEST(stray_auto_renewal_is_remembered)
+START_TEST(unanswered_auto_renewal_limits_later_leases)
 {
     struct lq_channel *channel;
 
@@ -317,7 +317,7 @@ END_TEST
 
 /* After a long wait, the client confirms its grant with a renewal. That renewal gets no response,
  * so it may still be executed later. */
-START_TEST(confirmation_leaves_a_stray)
+START_TEST(unanswered_grant_confirmation_may_still_execute)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
@@ -360,12 +360,12 @@ int main(void)
     TCase *tcase = tcase_create("client lock state");
 
     tcase_add_checked_fixture(tcase, setup_hold, teardown_hold);
-    tcase_add_test(tcase, renewed_counts_from_its_sending);
+    tcase_add_test(tcase, lease_counts_from_when_renewal_was_sent);
     tcase_add_test(tcase, shorter_renewal_applies_while_in_flight);
     tcase_add_test(tcase, unsent_renewal_changes_nothing);
-    tcase_add_test(tcase, stray_renewal_limits_later_leases);
-    tcase_add_test(tcase, resent_renewal_leaves_a_stray);
-    tcase_add_test(tcase, bare_token_reports_its_stray);
+    tcase_add_test(tcase, unanswered_renewal_limits_later_leases);
+    tcase_add_test(tcase, first_copy_of_resent_renewal_may_still_execute);
+    tcase_add_test(tcase, resent_renewal_of_unknown_lease_is_indeterminate);
     tcase_add_test(tcase, unanswered_extension_is_harmless);
     tcase_add_test(tcase, concurrent_renewals);
     tcase_add_test(tcase, not_held_is_final);
@@ -373,8 +373,8 @@ int main(void)
     tcase_add_test(tcase, auto_renewal_resumes_after_failed_manual_one);
     tcase_add_test(tcase, answered_auto_renewal_is_harmless);
     tcase_add_test(tcase, lost_when_shorter_renewal_may_expire);
-    tcase_add_test(tcase, stray_auto_renewal_is_remembered);
-    tcase_add_test(tcase, confirmation_leaves_a_stray);
+    tcase_add_test(tcase, unanswered_auto_renewal_limits_later_leases);
+    tcase_add_test(tcase, unanswered_grant_confirmation_may_still_execute);
     tcase_add_test(tcase, grant_is_released_during_shutdown);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -147,7 +147,7 @@ END_TEST
 
 /* ---- Readiness notifications. */
 
-START_TEST(unsent_requests_leave)
+START_TEST(unsent_requests_move_to_a_ready_server)
 {
     struct lq_frame sent;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &sent), *other;
@@ -222,7 +222,7 @@ START_TEST(waiting_acquire_is_retried)
 }
 END_TEST
 
-START_TEST(wait_zero_is_over)
+START_TEST(refused_non_waiting_acquire_is_not_retried)
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
     static const enum lq_why whys[] = {LQ_WHY_NO_LEADER, LQ_WHY_STOPPING, LQ_WHY_REFUSED};
@@ -258,7 +258,7 @@ END_TEST
 
 /* A renewal is followed by a release, and the server rejects the renewal with FAILED. The client
  * treats both requests as never sent, and sends them to another server in the same order. */
-START_TEST(releases_and_renewals_go_elsewhere)
+START_TEST(refused_releases_and_renewals_try_another_server)
 {
     struct lq_frame renewal, release;
     struct lq_channel *channel, *other;
@@ -386,7 +386,7 @@ END_TEST
 
 /* If a server that supports FAILED frames ends the session with ERROR, the requests that it left
  * unanswered were not executed, so the client retries them. */
-START_TEST(end_of_a_server_that_stops)
+START_TEST(unanswered_requests_when_a_server_shuts_down)
 {
     struct lq_frame first, second, error = {.op = 'E', .key = (const uint8_t *)""};
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first);
@@ -451,19 +451,19 @@ int main(void)
     tcase_add_loop_test(tcase, reachable_server_provides_the_reason, 0, 3);
     tcase_add_loop_test(tcase, releases_and_renewals_wait_for_a_leader, 0, 4);
     tcase_add_test(tcase, ping_needs_no_leader);
-    tcase_add_test(tcase, unsent_requests_leave);
+    tcase_add_test(tcase, unsent_requests_move_to_a_ready_server);
     tcase_add_test(tcase, not_ready_applies_to_whole_address);
     tcase_add_loop_test(tcase, first_to_recover_is_used, 0, 2);
     tcase_add_loop_test(tcase, waiting_acquire_is_retried, 0, 3);
-    tcase_add_loop_test(tcase, wait_zero_is_over, 0, 3);
+    tcase_add_loop_test(tcase, refused_non_waiting_acquire_is_not_retried, 0, 3);
     tcase_add_loop_test(tcase, refused_after_the_deadline, 0, 2);
-    tcase_add_loop_test(tcase, releases_and_renewals_go_elsewhere, 0, 2);
+    tcase_add_loop_test(tcase, refused_releases_and_renewals_try_another_server, 0, 2);
     tcase_add_test(tcase, earlier_unknown_outcome_is_remembered);
     tcase_add_loop_test(tcase, unknown_reason_tries_each_server_once, 0, 2);
     tcase_add_loop_test(tcase, a_single_server_is_waited_for, 0, 2);
     tcase_add_test(tcase, a_single_server_that_refuses);
     tcase_add_test(tcase, error_without_a_leader);
-    tcase_add_loop_test(tcase, end_of_a_server_that_stops, 0, 2);
+    tcase_add_loop_test(tcase, unanswered_requests_when_a_server_shuts_down, 0, 2);
     tcase_add_test(tcase, refused_single_attempt_does_not_affect_others);
     tcase_add_loop_test(tcase, unsolicited_failed_frames, 0, 3);
     suite_add_tcase(suite, tcase);

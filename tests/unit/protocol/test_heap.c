@@ -63,7 +63,7 @@ static void check_first(const struct lq_heap *heap, const struct item *items, si
     }
 }
 
-START_TEST(an_empty_heap_has_no_first)
+START_TEST(an_empty_heap_has_no_minimum)
 {
     struct lq_heap heap;
     lq_heap_init(&heap);
@@ -106,7 +106,7 @@ START_TEST(matches_an_array_on_random_operations)
 END_TEST
 
 /* A heap of several segments yields its members in order, even after many removals and updates. */
-START_TEST(many_come_out_in_order)
+START_TEST(a_large_heap_yields_members_in_order)
 {
     const size_t n = 30000;
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 100);
@@ -175,9 +175,9 @@ static Suite *heap_suite(void)
     Suite *suite = suite_create("heap");
     TCase *tcase = tcase_create("heap");
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, an_empty_heap_has_no_first);
+    tcase_add_test(tcase, an_empty_heap_has_no_minimum);
     tcase_add_loop_test(tcase, matches_an_array_on_random_operations, 0, 40);
-    tcase_add_test(tcase, many_come_out_in_order);
+    tcase_add_test(tcase, a_large_heap_yields_members_in_order);
     tcase_add_test(tcase, unused_segments_are_freed);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -225,7 +225,7 @@ END_TEST
  * - the duration of the call;
  * - the precision with which suspended time is measured (1 ms, or 1.1 ms on a slewed clock);
  * - the slew that accumulates during a pause. */
-START_TEST(is_bounded_at_random)
+START_TEST(error_is_bounded_under_random_pauses)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct machine machine = machine_new((int64_t)lq_rand_below(&rand, 200001) - 100000);
@@ -266,7 +266,7 @@ static Suite *lease_clock_suite(void)
     tcase_add_loop_test(tcase, never_goes_back, 0, 2);
     tcase_add_test(tcase, samples_once_per_millisecond);
     tcase_add_test(tcase, starts_above_zero);
-    tcase_add_loop_test(tcase, is_bounded_at_random, 0, 50);
+    tcase_add_loop_test(tcase, error_is_bounded_under_random_pauses, 0, 50);
     tcase_add_test(tcase, slew_is_computed);
     suite_add_tcase(suite, tcase);
     return suite;

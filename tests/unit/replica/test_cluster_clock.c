@@ -344,7 +344,7 @@ END_TEST
 /* A node may have heard different cluster times from different leaders. Its clock follows the
  * leader that created the last log entry, even if another leader's time was further ahead. The
  * reason is that the leases in the log were started on the clock of that entry's leader. */
-START_TEST(the_time_of_the_last_entrys_leader_counts)
+START_TEST(clock_follows_the_leader_of_the_last_entry)
 {
     struct lq_cluster_clock clock;
     lq_cluster_clock_init(&clock, 5, 100000, 0);
@@ -382,7 +382,7 @@ START_TEST(an_age_needs_an_echoed_ping)
 END_TEST
 
 /* Leadership alternates between two nodes, each time just before the new leader's clock ticks. */
-START_TEST(roundings_do_not_add_up)
+START_TEST(rounding_errors_do_not_accumulate)
 {
     struct lq_cluster_clock clocks[2];
     uint64_t now_us = 999, cluster_ms = 0;
@@ -426,9 +426,9 @@ static Suite *cluster_clock_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, time_never_runs_ahead_nor_back, 0, 20);
     tcase_add_test(tcase, an_estimate_advances_at_98_percent);
-    tcase_add_test(tcase, the_time_of_the_last_entrys_leader_counts);
+    tcase_add_test(tcase, clock_follows_the_leader_of_the_last_entry);
     tcase_add_test(tcase, an_age_needs_an_echoed_ping);
-    tcase_add_test(tcase, roundings_do_not_add_up);
+    tcase_add_test(tcase, rounding_errors_do_not_accumulate);
     tcase_add_test(tcase, extreme_values_do_not_overflow);
     suite_add_tcase(suite, tcase);
     return suite;

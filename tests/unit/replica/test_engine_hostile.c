@@ -238,7 +238,7 @@ START_TEST(invalid_timeout_now_messages)
 END_TEST
 
 /* The node has no configuration yet. */
-START_TEST(a_blank_node_survives_any_message)
+START_TEST(an_unconfigured_node_survives_any_message)
 {
     static const uint8_t kinds[] = {LQ_MESSAGE_VOTE, LQ_MESSAGE_VOTE_RESULT,
                                     LQ_MESSAGE_APPEND_RESULT, LQ_MESSAGE_TIMEOUT_NOW};
@@ -420,7 +420,7 @@ static Suite *engine_suite(void)
     tcase_add_test(tcase, impossible_terms);
     tcase_add_test(tcase, messages_of_earlier_terms);
     tcase_add_test(tcase, invalid_timeout_now_messages);
-    tcase_add_test(tcase, a_blank_node_survives_any_message);
+    tcase_add_test(tcase, an_unconfigured_node_survives_any_message);
     tcase_add_test(tcase, a_leader_ignores_entries_of_its_own_term);
     tcase_add_test(tcase, a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows);
     tcase_add_loop_test(tcase, random_messages, 0, 10);

@@ -36,7 +36,7 @@ static void heartbeat(uint32_t from, uint64_t term)
 
 /* ---- Elections. */
 
-START_TEST(three_elect_one_and_keep_it)
+START_TEST(three_nodes_elect_a_stable_leader)
 {
     uint32_t leader;
     uint64_t term;
@@ -363,7 +363,7 @@ END_TEST
 
 /* To skip an election timeout, the engine permanently moves libraft's clock ahead. This must not
  * affect later timeouts. */
-START_TEST(skipped_time_changes_no_timing_later)
+START_TEST(skipping_a_timeout_does_not_affect_later_timeouts)
 {
     uint32_t leader, next;
     uint64_t term;
@@ -405,7 +405,7 @@ static Suite *engine_suite(void)
     TCase *tcase = tcase_create("votes");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, three_elect_one_and_keep_it);
+    tcase_add_test(tcase, three_nodes_elect_a_stable_leader);
     tcase_add_test(tcase, a_leader_without_a_quorum_steps_down);
     tcase_add_test(tcase, a_partitioned_node_does_not_disrupt_the_leader);
     tcase_add_test(tcase, a_non_candidate_ignores_vote_results);
@@ -422,7 +422,7 @@ static Suite *engine_suite(void)
     tcase_add_test(tcase, no_fast_election_during_a_real_election);
     tcase_add_test(tcase, no_fast_election_after_voting_for_another_node);
     tcase_add_test(tcase, no_fast_election_before_the_log_is_durable);
-    tcase_add_test(tcase, skipped_time_changes_no_timing_later);
+    tcase_add_test(tcase, skipping_a_timeout_does_not_affect_later_timeouts);
     tcase_add_test(tcase, a_standby_never_becomes_a_candidate);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -210,7 +210,7 @@ END_TEST
 
 /* ---- The new node has the old node's address, for example after a disk was lost. */
 
-START_TEST(at_the_same_address)
+START_TEST(a_voter_is_replaced_at_the_same_address)
 {
     lq_nodes_kill(&nodes, 3);
     lq_nodes_start(&nodes, 4);
@@ -222,7 +222,7 @@ START_TEST(at_the_same_address)
 }
 END_TEST
 
-START_TEST(at_the_same_address_with_new_leaders)
+START_TEST(same_address_replacement_survives_leader_changes)
 {
     lq_nodes_kill(&nodes, 3);
     lq_nodes_start(&nodes, 4);
@@ -239,7 +239,7 @@ START_TEST(at_the_same_address_with_new_leaders)
 }
 END_TEST
 
-START_TEST(a_leader_at_the_same_address)
+START_TEST(a_leader_is_replaced_at_the_same_address)
 {
     lq_nodes_start(&nodes, 4);
     replace_and_wait(1, 4, "node1:1");
@@ -247,7 +247,7 @@ START_TEST(a_leader_at_the_same_address)
 }
 END_TEST
 
-START_TEST(a_standby_at_the_same_address)
+START_TEST(a_standby_is_replaced_at_the_same_address)
 {
     change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
     lq_nodes_kill(&nodes, 3);
@@ -320,7 +320,7 @@ START_TEST(invalid_requests_are_refused)
 }
 END_TEST
 
-START_TEST(one_at_a_time)
+START_TEST(a_concurrent_replacement_is_refused)
 {
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
@@ -347,7 +347,7 @@ START_TEST(an_address_in_use_is_refused)
 }
 END_TEST
 
-START_TEST(an_id_that_was_here_before_is_refused)
+START_TEST(a_removed_node_id_cannot_be_reused)
 {
     lq_nodes_start(&nodes, 4);
     replace_and_wait(3, 4, "node4:1");
@@ -463,16 +463,16 @@ static Suite *replace_suite(void)
     tcase_add_test(tcase, a_standby_is_replaced_by_a_standby);
     tcase_add_test(tcase, a_member_takes_the_place_of_another);
     tcase_add_loop_test(tcase, a_new_leader_resumes_a_repeated_replacement, 0, 30);
-    tcase_add_test(tcase, at_the_same_address);
-    tcase_add_loop_test(tcase, at_the_same_address_with_new_leaders, 0, 30);
-    tcase_add_test(tcase, a_leader_at_the_same_address);
-    tcase_add_test(tcase, a_standby_at_the_same_address);
+    tcase_add_test(tcase, a_voter_is_replaced_at_the_same_address);
+    tcase_add_loop_test(tcase, same_address_replacement_survives_leader_changes, 0, 30);
+    tcase_add_test(tcase, a_leader_is_replaced_at_the_same_address);
+    tcase_add_test(tcase, a_standby_is_replaced_at_the_same_address);
     tcase_add_test(tcase, a_new_leader_does_not_resume_unprompted);
     tcase_add_test(tcase, late_messages_from_an_earlier_boot_are_ignored);
     tcase_add_test(tcase, invalid_requests_are_refused);
-    tcase_add_test(tcase, one_at_a_time);
+    tcase_add_test(tcase, a_concurrent_replacement_is_refused);
     tcase_add_test(tcase, an_address_in_use_is_refused);
-    tcase_add_test(tcase, an_id_that_was_here_before_is_refused);
+    tcase_add_test(tcase, a_removed_node_id_cannot_be_reused);
     tcase_add_test(tcase, a_failed_promotion_is_logged);
     tcase_add_test(tcase, a_failed_transfer_is_logged);
     tcase_add_loop_test(tcase, an_uncommitted_change_is_not_reported_done, 0, 3);

@@ -149,7 +149,7 @@ START_TEST(inspect_prints_json)
 }
 END_TEST
 
-START_TEST(blank_directory_is_inspected)
+START_TEST(empty_directory_is_inspected)
 {
     remove_tree(data_path);
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
@@ -188,7 +188,7 @@ START_TEST(damage_exits_2)
 }
 END_TEST
 
-START_TEST(a_torn_end_may_be_a_running_node)
+START_TEST(torn_journal_warns_that_a_node_may_be_running)
 {
     static const uint8_t zeros[LQ_SECTOR];
     struct lq_journal_write last;
@@ -228,7 +228,7 @@ static void check_new_datadir(uint32_t node)
     ck_assert_int_eq(n_directories(), 2);
 }
 
-START_TEST(a_survivor_is_recovered)
+START_TEST(a_surviving_data_directory_is_recovered)
 {
     struct lq_buffer before = read_file(segment_of(1)), after;
     if (_i == 1) { /* an existing empty directory, with a trailing slash */
@@ -390,11 +390,11 @@ static Suite *offline_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, inspect_prints_text);
     tcase_add_test(tcase, inspect_prints_json);
-    tcase_add_test(tcase, blank_directory_is_inspected);
+    tcase_add_test(tcase, empty_directory_is_inspected);
     tcase_add_loop_test(tcase, unreadable_directory_exits_1, 0, 2);
     tcase_add_loop_test(tcase, damage_exits_2, 0, 3);
-    tcase_add_test(tcase, a_torn_end_may_be_a_running_node);
-    tcase_add_loop_test(tcase, a_survivor_is_recovered, 0, 2);
+    tcase_add_test(tcase, torn_journal_warns_that_a_node_may_be_running);
+    tcase_add_loop_test(tcase, a_surviving_data_directory_is_recovered, 0, 2);
     tcase_add_test(tcase, a_backup_is_restored);
     tcase_add_test(tcase, new_cluster_can_be_inspected);
     tcase_add_loop_test(tcase, bad_options_are_refused, 0, 5);

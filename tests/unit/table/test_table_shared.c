@@ -83,7 +83,7 @@ static const struct {
     {"G 1 2 k; X 1 k", "1/4 released; expired; 2/1 granted 3"},
 };
 
-START_TEST(every_event_that_makes_room)
+START_TEST(a_freed_slot_admits_the_first_waiter)
 {
     DO(BLOCKED, "1/1 granted 1; 1/2 granted 2; 2/1 queued; 1/3 queued");
     AFTER(3001, events[_i].event, events[_i].outcomes);
@@ -91,7 +91,7 @@ START_TEST(every_event_that_makes_room)
 }
 END_TEST
 
-START_TEST(what_makes_no_room)
+START_TEST(commands_that_free_no_slot_admit_no_waiter)
 {
     DO(BLOCKED "; S 1 900 5000 9 5 k",
        "1/1 granted 1; 1/2 granted 2; 2/1 queued; 1/3 queued; 1/4 queued");
@@ -263,8 +263,9 @@ static Suite *table_shared_suite(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, the_lowest_limit_bounds_the_holders);
     tcase_add_test(tcase, read_write_lock);
-    tcase_add_loop_test(tcase, every_event_that_makes_room, 0, sizeof events / sizeof *events);
-    tcase_add_test(tcase, what_makes_no_room);
+    tcase_add_loop_test(tcase, a_freed_slot_admits_the_first_waiter, 0,
+                        sizeof events / sizeof *events);
+    tcase_add_test(tcase, commands_that_free_no_slot_admit_no_waiter);
     tcase_add_test(tcase, closing_an_origin_admits_no_waiter);
     tcase_add_test(tcase, each_holder_has_its_own_lease);
     tcase_add_test(tcase, expired_shared_grants_end_together);
