@@ -15,7 +15,7 @@ struct lq_sd_notify_user {
     void *context;
     const struct lq_node_view *(*view)(void *context);
     /* Returns the name of a stalled disk thread, or NULL if there is none. A thread is stalled if
-     * it is still working on the job that it had when this callback last returned NULL. */
+     * it has been working on the same job ever since this callback last returned NULL. */
     const char *(*stalled)(void *context);
 };
 

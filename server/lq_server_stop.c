@@ -22,8 +22,8 @@
 #include <signal.h>
 #include <string.h>
 
-/* Timeout for resolving pending requests during shutdown. It is longer than an election, in case
- * the node that takes over the leadership fails at that very moment. */
+/* Timeout for resolving pending requests during shutdown. The node that takes over as leader may
+ * itself fail at that moment, so the timeout is longer than an election. */
 #define RESPOND_MS 2000
 
 /* Time for clients to read their last responses. It is short enough that shutdown takes at most a
@@ -109,7 +109,8 @@ static void advance_flushing(struct lq_server *server, uint64_t now_ms)
         return;
     }
     if (!close_conns(server)) {
-        server->stop_at_ms = now_ms; /* close the rest in the next iteration */
+        /* Close the remaining connections in the next event loop iteration. */
+        server->stop_at_ms = now_ms;
     } else if (server->node == NULL) {
         lq_server_close(server);
     } else {
@@ -142,7 +143,8 @@ void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms)
         if (close_conns(server)) {
             lq_server_close(server);
         } else {
-            /* Schedule another iteration to close the rest; no other event may trigger one. */
+            /* Schedule another event loop iteration to close the remaining connections. Without
+             * this, the loop might never wake up. */
             server->stop_at_ms = now_ms;
         }
         return;

@@ -174,15 +174,16 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
     if (outcome->result == LOQUET_CLOSED || outcome->result == LOQUET_INVALID) {
         return; /* the renewal changed nothing */
     }
-    /* also records an automatic renewal that is still unanswered */
+    /* If an automatic renewal is still unanswered, this call also records that a server may yet
+     * execute it. */
     lq_lock_state_stop_auto_renew(state, core);
     if (outcome->result == LOQUET_RENEWED) {
         renewed(state, lease_ms, outcome);
     } else if (outcome->result == LOQUET_NOT_HELD) {
         state->lost = state->loss_confirmed = true;
     } else if (outcome->n_stray > 0) {
-        /* A renewal that could shorten the lease got no response. (n_stray does not count
-         * EXTEND_ONLY requests, which never shorten a lease.) */
+        /* A renewal that could shorten the lease got no response. `outcome->n_stray` counts such
+         * renewals. It leaves out EXTEND_ONLY requests, which never shorten a lease. */
         renewal_unknown(state, lease_ms, began_ms);
     }
     if (kept && !state->loss_confirmed) {

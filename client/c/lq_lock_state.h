@@ -16,8 +16,8 @@ struct lq_lock_state {
     struct lq_lease_info known;
     uint32_t lease_ms;
     /* The shortest lease requested by any renewal that got no response, or UINT32_MAX if there is
-     * none. `known.stray_ms` is similar, but also counts answered renewals that ran concurrently,
-     * because their order of execution is unknown. */
+     * none. `known.stray_ms` is the same minimum over a larger set. That set also includes answered
+     * renewals that overlapped in time, because a server may have executed them in either order. */
     uint32_t unanswered_ms;
     bool kept;
     bool lost, released;
@@ -25,7 +25,8 @@ struct lq_lock_state {
     unsigned n_releasing; /* number of releases in progress */
     unsigned n_renewing;  /* number of manual renewals in progress */
     uint32_t renewing_ms; /* the shortest lease that a manual renewal in progress requests */
-    /* the earliest expiry that a manual renewal in progress could cause, or LQ_NEVER */
+    /* A manual renewal in progress may shorten the lease. This is the earliest expiry that could
+     * result, or LQ_NEVER. */
     uint64_t cap_ms;
     struct lq_lease lease;
     size_t key_len;
@@ -66,9 +67,9 @@ void lq_lock_state_begin_renewal(struct lq_lock_state *state, struct lq_core *co
 /* Records the outcome of the manual renewal that started at `began_ms`. Changes RENEWED to
  * INDETERMINATE in two cases:
  * - An unanswered renewal for a shorter lease may still override this renewal.
- * - This is the first renewal of a ticket from loquet_ticket_make, and it was resent after an
- *   attempt got no response. Other processes that use the token cannot know that a server may still
- *   execute that attempt. */
+ * - This is the first renewal of a ticket from loquet_ticket_make, and it had to be resent because
+ *   an attempt got no response. A server may still execute the unanswered attempt, and other
+ *   processes that use the token cannot know that. */
 void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core, uint32_t lease_ms,
                                uint64_t began_ms, struct lq_operation_outcome *outcome);
 
@@ -76,8 +77,8 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
 void lq_lock_state_begin_release(struct lq_lock_state *state, struct lq_core *core);
 void lq_lock_state_end_release(struct lq_lock_state *state, enum loquet_result result);
 
-/* Returns the conservative expiry of the lease, or 0 if it is unknown or the lock is lost or
- * released. */
+/* Returns a conservative estimate of when the lease expires. Returns 0 if the expiry is unknown, or
+ * if the lock is lost or released. */
 uint64_t lq_lock_state_ends_ms(const struct lq_lock_state *state);
 
 /* Returns whether the lock is certainly held now. */

@@ -1,10 +1,10 @@
 /* The state file of `loquet fence`. It stores the highest token seen, in one fixed-length line:
  *
- *   "loquet-fence 1 " | token, 20 digits | " " | XXH3 of the preceding bytes, 16 hex digits | "\n"
+ *     "loquet-fence 1 " | token, 20 digits | " " | XXH3 of the preceding bytes, 16 hex digits | "\n"
  *
- * The file is created atomically, so an empty file is corrupt. Updates overwrite it in place,
- * within one sector, because flock(2) locks the inode and not the name. All functions return 0 or
- * an errno value. */
+ * The file is created atomically, so an empty file is corrupt. Updates must not replace the file,
+ * because flock(2) locks the inode and not the name. They overwrite the line in place instead,
+ * which fits in one sector. All functions return 0 or an errno value. */
 #ifndef LQ_FENCE_FILE_H
 #define LQ_FENCE_FILE_H
 

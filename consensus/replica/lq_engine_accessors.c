@@ -140,8 +140,8 @@ bool lq_engine_may_skip_timeout(const struct lq_engine *engine, uint32_t dead_le
     if (raft->state == RAFT_LEADER) {
         return false;
     }
-    /* A vote for a node other than this one or the dead leader means that an election is already in
-     * progress. */
+    /* If this node has voted for anyone but itself or the dead leader, then an election is already
+     * in progress. */
     return (raft->follower_state.current_leader.id == 0 ||
             raft->follower_state.current_leader.id == dead_leader) &&
            (raft->voted_for == 0 || raft->voted_for == dead_leader ||

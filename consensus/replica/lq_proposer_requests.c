@@ -18,8 +18,8 @@
 
 static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 
-/* A grant that is older than this, or than a quarter of its lease, is renewed before the client
- * receives it. */
+/* Maximum age of a grant that is passed straight to the client. For a short lease, the maximum is a
+ * quarter of the lease. An older grant is renewed first. */
 #define FRESH_MS 500
 
 /* Upper bound on a normal round-trip time. Anything longer is attributed to a fault rather than to
@@ -91,7 +91,8 @@ bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
     return false;
 }
 
-/* Flags the pending renewals that have the same session and token as the later request `next`. */
+/* Sets `is_followed` on every pending renewal that has the same session and token as `next`, a
+ * newer request. */
 static void mark_followed(struct lq_proposer *proposer, const struct lq_request *next)
 {
     struct lq_map_node *node = lq_map_chain(&proposer->by_token, lq_map_hash_u64(next->token));
@@ -155,13 +156,15 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* ---- Handling the outcomes of applied commands. */
 
-/* Returns whether the outcome is recent enough to report to the client, which normally means
- * younger than `limit_ms`.
+/* Returns whether the outcome is recent enough to report to the client. An outcome younger than
+ * `limit_ms` always is.
  *
- * On a slow network, renewing the lock would only yield another outcome that is just as old. So an
- * older outcome is accepted too, if a quarter of its lease remains and its age is normal for this
- * cluster. Normal means below three usual RTTs, or below 1.5 times the usual commit time. The
- * second bound covers slow disks, and a nearby leader with a distant quorum. */
+ * On a slow network every outcome is older than that, so renewing the lock to get a newer one would
+ * not help. An older outcome is therefore accepted if both of these hold:
+ * - At least a quarter of its lease remains.
+ * - Its age is normal for this cluster: below three times the usual round-trip time, or below 1.5
+ *   times the usual commit time. The commit time matters if disks are slow, or if the leader is
+ *   near this node but far from its quorum. */
 static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome *outcome,
                              uint64_t limit_ms)
 {
@@ -188,9 +191,10 @@ static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_outcome
     return is_recent_enough(replica, outcome, outcome->lease_ms / 2);
 }
 
-/* Submits a renewal to confirm that the lock is still held, because the request's outcome is too
- * old to report. The renewal's outcome may be too old as well, so this repeats until the request
- * times out. The session is then closed, and a grant that the client never received is released. */
+/* Submits a renewal to confirm that the lock is still held. This is needed when the request's
+ * outcome is too old to report. If the renewal's outcome is too old as well, another renewal
+ * follows, and so on. If the request times out first, its session is closed, and any grant that the
+ * client never received is released. */
 static void confirm(struct lq_replica *replica, struct lq_request *request, uint64_t token)
 {
     const struct lq_caller *caller = request->caller;
@@ -209,9 +213,9 @@ static void confirm(struct lq_replica *replica, struct lq_request *request, uint
     }
 }
 
-/* Handles a grant, or the renewal that confirms a late grant. Responds to the client if the outcome
- * is recent, and otherwise renews the lock first. If the client has disconnected, the session hub
- * releases the lock at once. */
+/* Handles the outcome of a granted acquire, or of the renewal that confirm() sent for it. If the
+ * outcome is recent, responds to the client. Otherwise renews the lock first. If the client has
+ * disconnected, no renewal is sent, and the session hub releases the lock at once. */
 static void granted(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
@@ -222,10 +226,10 @@ static void granted(struct lq_replica *replica, struct lq_request *request,
     }
 }
 
-/* Responds to a renewal if enough of its lease remains, and otherwise repeats the renewal. The
- * renewal cannot be repeated if its session has sent a later request for the same token, because
- * responses must stay in order. In that case the outcome is reported as unknown (LQ_ANSWER_LOST).
- */
+/* Handles the outcome of a successful renewal. If enough of the lease remains, responds to the
+ * client. Otherwise the renewal has to be repeated. But if the session has since sent another
+ * request for the same token, repeating would reorder the responses. The outcome is then reported
+ * as unknown (LQ_ANSWER_LOST). */
 static void renewed(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
@@ -303,7 +307,8 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
         return; /* a duplicate outcome, or the outcome of a cancel */
     }
     if (lq_request_is_change(request) && replica->proposer.changes.next != &request->in_held) {
-        /* an earlier outcome is missing; both will come in order when this node applies the log */
+        /* An earlier request has no outcome yet, so ignore this outcome for now. This node gets
+         * both outcomes, in order, when it applies the log. */
         return;
     }
     switch ((enum lq_outcome_kind)outcome->kind) {

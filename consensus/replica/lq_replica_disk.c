@@ -124,8 +124,8 @@ void lq_replica_observe(struct lq_replica *replica, lq_replica_on_applied *on_ap
     replica->on_applied_context = context;
 }
 
-/* ---- Graceful shutdown: first end this node's right to submit commands (close its origin), then
- * transfer leadership. */
+/* ---- Graceful shutdown. The node first gives up its right to submit commands, and then transfers
+ * leadership. */
 
 void lq_replica_leave(struct lq_replica *replica)
 {

@@ -247,9 +247,9 @@ static void begin_boot(struct lq_replica *replica, const struct lq_boot_history 
     lq_rollback_check_own(replica);
 }
 
-/* Queues the first journal batch of this boot: any records that the snapshot requires, then the
- * boot number. The BOOT record comes last, so that any record after it shows that this boot did
- * real work. */
+/* Queues the first journal batch of this boot (this run of the process). The batch has any records
+ * that the snapshot requires, then the BOOT record with the boot number. BOOT comes last, so any
+ * later record in the journal shows that this boot did more than start up. */
 static void put_first_records(struct lq_replica *replica, bool needs_restart)
 {
     const struct lq_journal_tail tail = replica->store.journal.state.tail;
@@ -266,7 +266,9 @@ static void put_first_records(struct lq_replica *replica, bool needs_restart)
     } else if (name->index > tail.mark.index) {
         lq_replica_put_held(replica, &mark);
     }
-    if (tracks_active_boots(replica)) { /* see lq_boot_history.h */
+    /* An extra BOOT record means that this boot will record in the journal when it starts to use
+     * its boot number. Older releases do not record that (lq_boot_history.h). */
+    if (tracks_active_boots(replica)) {
         lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT,
                                                                  .boot = replica->boot - 1});
     }
@@ -291,8 +293,9 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_summ
         return;
     }
     if (tail.term > 0 && is_sole_voter(replica, &summary->members)) {
-        /* Start a new term. Otherwise libraft would let this sole voter lead in its old term,
-         * although a standby may have an entry of that term that is missing from this disk. */
+        /* This node is the only voter, so libraft would let it lead again in its old term. But a
+         * standby may have an entry of that term that is missing from this node's disk. Start a new
+         * term instead. */
         tail.term++;
         tail.vote = replica->options.node;
         lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_TERM,

@@ -64,9 +64,9 @@ enum lq_snapfile_fault {
 /* Returns an error message for the operator. */
 const char *lq_snapfile_fault_text(enum lq_snapfile_fault fault);
 
-/* Reads a whole file. Stores its header in `ret_head` and its checksum in `ret_check`, and
- * decompresses the state into `state`, which must be empty. The state is limited by both the length
- * in the trailer and `state_max`. No allocation is based on unverified input. */
+/* Reads a whole file. Stores its header in `ret_head` and its checksum in `ret_check`. Decompresses
+ * the table state into `state`, which must be empty. The decompressed size may exceed neither
+ * `state_max` nor the length in the file's trailer. No allocation is based on unverified input. */
 enum lq_snapfile_fault lq_snapfile_read(const uint8_t *bytes, size_t len, uint64_t state_max,
                                         struct lq_snapfile_head *ret_head, struct lq_buffer *state,
                                         uint64_t *ret_check);

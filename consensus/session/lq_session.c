@@ -76,9 +76,10 @@ static void stop_stall_timer(struct lq_session *session)
     }
 }
 
-/* Stops or requests the timeout for a client that is not reading its responses. The timer cannot
- * start here, because I/O events carry no timestamp. The session is added to hub->stalled instead,
- * and the next event loop iteration starts the timer. */
+/* Updates the timeout that aborts a client that is not reading its responses. If the client is not
+ * stalled, stops the timer. Otherwise the timer must run, but it cannot be started here, because
+ * I/O events carry no timestamp. So the session is added to hub->stalled, and the next event loop
+ * iteration starts the timer. */
 void lq_session_update_stall_timer(struct lq_session *session)
 {
     if (!is_stalled(session)) {
@@ -359,8 +360,8 @@ void lq_session_abort(struct lq_session *session)
     lq_session_touch(session);
 }
 
-/* Discards the rest of a partially written frame. The other unsent bytes still count toward
- * `hub->unread_total` until they are freed, because a dead client's output still uses memory. */
+/* Discards the rest of a partially written frame, and subtracts it from `hub->unread_total`. The
+ * unsent frames after it still use memory, so they stay in that total until they are freed. */
 static void drop_partial_frame(struct lq_session *session)
 {
     size_t before = session->out.unread;
@@ -408,9 +409,9 @@ static void advance_ending(struct lq_session *session)
     if (session->n_pending == 0) {
         finish(session);
     } else if (!lq_list_is_empty(&session->requests)) {
-        /* The work budget of this event loop iteration ran out before all requests were canceled,
-         * so continue later. Once all are canceled, the session is instead rescheduled when the
-         * backend answers the last request. */
+        /* Some requests are not canceled yet, because this event loop iteration has used up its
+         * work budget. Continue later. (If all were canceled, there would be nothing to schedule:
+         * the backend's answer to the last request reschedules the session.) */
         lq_session_schedule_progress(session);
     }
 }

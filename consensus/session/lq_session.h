@@ -44,13 +44,14 @@ enum lq_session_action {
  * returns. The session is valid until lq_session_closed. */
 struct lq_session *lq_session_new(struct lq_hub *hub, void *link);
 
-/* Sets the address by which the client is identified in output for operators. `known` is the
+/* Sets the client's address, which identifies the client in output for operators. `known` is the
  * address as text. Call at most once, before any input. */
 void lq_session_set_client(struct lq_session *session, const char *known);
 
-/* Like lq_session_set_client, for a client with a certificate. The caller owns `names` (see
- * lq_acl.h) and must keep it valid until lq_session_closed. The first name is displayed. The ACL
- * does not apply to clients without a certificate. */
+/* Like lq_session_set_client, but for a client with a certificate. `names` holds the certificate's
+ * names (see lq_acl.h), and the first of them identifies the client in output. The caller owns
+ * `names` and must keep it valid until lq_session_closed. Only clients with a certificate are
+ * subject to the ACL. */
 void lq_session_set_names(struct lq_session *session, const char *names);
 
 void *lq_session_link(const struct lq_session *session);

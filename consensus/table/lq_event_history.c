@@ -39,7 +39,7 @@ struct ring {
     size_t size;
     size_t at; /* head % size */
     /* Position of the next record, counted in bytes without wrapping. It starts at 2 * size, so
-     * that position 0 always looks overwritten and can end a chain. */
+     * position 0 always counts as overwritten. A link to position 0 therefore ends a hash chain. */
     uint64_t head;
     uint64_t next_mark, n_marks;
     uint64_t chains[CHAINS];
@@ -237,10 +237,10 @@ static bool is_wanted(const struct lq_history_search *search, const struct recor
            !is_outdated(search, &record->facts);
 }
 
-/* A late renewal is one that was refused because the lock was lost. Of the late renewals of
- * `token`, the results keep only the latest and the earliest, which shows by how much the client
- * missed its deadline. This function drops the second one from the results, to make room for an
- * older one. */
+/* Drops a late renewal of `token` from the results, to make room for an older one. A late renewal
+ * is one that was refused because the lock was lost. The results keep only two per token: the
+ * newest, and the oldest, which shows by how much the client missed its deadline. The search runs
+ * from newest to oldest, so the second one in the results is dropped. */
 static void drop_late_between(struct lq_history_search *search, uint64_t token)
 {
     struct lq_buffer *found = &search->found;

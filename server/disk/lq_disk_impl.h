@@ -1,9 +1,12 @@
 /* Internal declarations for disk I/O, private to lq_disk*.c.
  *
- * lq_disk_submit creates an operation from an effect and appends it to a worker's queue. The worker
- * executes the operation, records the result and appends it to the finished list. lq_disk_take
- * returns the result to the loop, and recycles the operation on its next call. Operations are thus
- * allocated and freed by the loop's thread, and only one thread owns an operation at a time. */
+ * The replica describes each I/O request in a struct lq_effect. lq_disk_submit turns the request
+ * into an operation and appends it to a worker thread's queue. The worker executes the operation,
+ * records the result and appends the operation to the finished list. lq_disk_take returns the
+ * result to the event loop. The next call to lq_disk_take recycles the operation.
+ *
+ * Operations are thus allocated and freed by the event loop's thread, and only one thread owns an
+ * operation at a time. */
 #ifndef LQ_DISK_IMPL_H
 #define LQ_DISK_IMPL_H
 
@@ -22,7 +25,8 @@
 #define LQ_DISK_SPARE_FILLING "spare-making.tmp"
 #define LQ_DISK_SPARE_READY   "spare-ready.tmp"
 
-/* Number of journal writes after startup before a node preallocates the next segment. */
+/* After startup, a node waits for this many journal writes before it preallocates the next segment.
+ */
 #define LQ_DISK_WARMUP_WRITES 256
 
 struct lq_disk_op {
@@ -30,7 +34,7 @@ struct lq_disk_op {
     struct lq_effect effect; /* what to do; its data is in `bytes` below, not in `effect.bytes` */
     uint8_t *bytes;          /* owned: the data to write, or the buffer to read into */
     size_t capacity;
-    /* The outcome of the operation follows. */
+    /* The remaining fields hold the outcome of the operation. */
     /* if false, the operation goes back to the free list without reporting a result */
     bool has_result;
     struct lq_disk_result result;
@@ -125,9 +129,11 @@ void lq_disk_worker_add(struct lq_disk_worker *worker, struct lq_disk_op *op);
 /* Wakes the worker to check for background work. */
 void lq_disk_worker_poke(struct lq_disk_worker *worker);
 
-/* Decides whether the worker should repeat a call that returned `error` (0 for success). If the
- * disk is full, notifies the event loop, sleeps and returns true. Returns false if the workers are
- * being stopped. Use this only for calls that redo all of their work, never to repeat just a sync
+/* Decides whether the worker should repeat a call that returned `error`. Returns false on success
+ * (0) and on any error other than a full disk. If the disk is full, notifies the event loop and
+ * sleeps. It then returns true, unless the workers are being stopped.
+ *
+ * Use this only for calls that redo all of their work. Never use it to repeat just a sync
  * (docs/decisions/0016). */
 bool lq_disk_worker_retry(struct lq_disk_worker *worker, int error);
 

@@ -2,13 +2,15 @@
  * segments.
  *
  * The spare file is filled with real zeros. If its space were only reserved, every journal write
- * would also update file system metadata. Filling takes a while and is done in chunks, so that it
- * does not delay journal writes. It starts in the background as soon as the previous spare file is
- * used, and pauses after each chunk for as long as the chunk took. When the replica requests a new
- * segment (LQ_EFFECT_ALLOCATE), the file is either ready or is finished at full speed.
+ * would also update file system metadata.
+ *
+ * Filling starts in the background as soon as the previous spare file is used. To avoid delaying
+ * journal writes, the worker writes one chunk at a time, and then pauses for as long as the chunk
+ * took. If the replica requests a new segment (LQ_EFFECT_ALLOCATE) before the file is ready, the
+ * worker finishes it without pauses.
  *
  * If background filling runs out of space, the file is silently discarded. The next request for a
- * segment tries again and reports a full disk. */
+ * segment tries again, and reports a full disk if it fails too. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_datadir_impl.h"

@@ -177,8 +177,8 @@ static int open_finished(struct lq_disk *disk, const struct lq_snapshot_name *sn
     return lq_file_open(disk->dir->fd, name, O_RDONLY, &disk->reading.fd);
 }
 
-/* Reads part of a finished snapshot. A failed read returns 0 bytes; the peer then gets another
- * snapshot, or this one later. */
+/* Reads part of a finished snapshot, for sending to a peer. A failed read returns 0 bytes. The node
+ * then sends that peer another snapshot, or tries this one again later. */
 static void read_finished(struct lq_disk *disk, struct lq_disk_op *op)
 {
     size_t len = 0;

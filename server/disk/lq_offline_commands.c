@@ -1,6 +1,6 @@
 /* Disaster recovery, from a surviving node's data directory (recover) or from a backup (restore).
- * This file reads the old state, has lq_disaster_recovery build the new state and lq_offline_write
- * store it, and prints the next steps for the operator. */
+ * This file reads the old state and prints the next steps for the operator. In between, it calls
+ * lq_disaster_recovery to build the new state, and lq_offline_write to store it. */
 #include "lq_offline_commands.h"
 
 #include "lq_address.h"
@@ -148,7 +148,7 @@ static void print_restored(const struct lq_offline_options *options,
     print_next_steps(options, recovered, cluster, out);
 }
 
-/* ---- Recover. */
+/* ---- Recovering from a surviving node's data directory. */
 
 /* Reads the old directory under a shared lock, which ensures that no node is running on it. */
 static struct lq_recovery *read_survivor(const char *path, FILE *out)
@@ -198,7 +198,7 @@ int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
     return is_done ? 0 : 1;
 }
 
-/* ---- Restore. */
+/* ---- Restoring from a backup. */
 
 static int read_stdin(struct lq_buffer *bytes)
 {

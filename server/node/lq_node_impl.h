@@ -35,13 +35,13 @@ struct lq_node {
     struct lq_links *links;
     struct lq_datadir_creation creation; /* contents of the `creation` file in the data directory */
     uint64_t members_hash;               /* hash of the configured initial members */
-    /* connections that check whether the old cluster still runs after a restore (lq_quarantine.h)
-     */
+    /* After a restore, these connections check whether the old cluster is still running
+     * (lq_quarantine.h). */
     struct lq_links *probes;
     uint64_t probes_ms; /* when to refresh the list of addresses to probe */
-    /* After a restore, the new cluster probes the members of the old one. These fields hold the ID
-     * of a restored cluster that recently probed this node, and the time until which the node's
-     * status shows that ID. */
+    /* After a restore, the new cluster probes the members of the old one. `probed_by` is the ID of
+     * a restored cluster that recently probed this node. The node's status shows that ID until
+     * `probed_until_ms`. */
     uint64_t probed_by, probed_until_ms;
     struct lq_limiter other_cluster_limiter; /* rate-limits log lines about other clusters */
     uint64_t now_ms;                         /* time of the current event loop iteration */
@@ -75,8 +75,9 @@ bool lq_node_identify(struct lq_node *node, const struct lq_config *config);
 void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
                               struct lq_replica_options *options);
 
-/* Checks that the configured initial members did not change between `loquet cluster init` and the
- * first Raft log entry. If they did, logs an error and returns false. */
+/* Checks that the configured initial members are still the same as when `loquet cluster init` ran.
+ * The check applies until the first Raft log entry is written. If the members have changed, logs an
+ * error and returns false. */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery);
 
 /* Handles a peer's HELLO; see lq_links_user.hello_received. */
@@ -104,7 +105,7 @@ void lq_node_record_probe(struct lq_node *node, uint64_t cluster);
 /* Reports completed disk operations to the replica. */
 void lq_node_poll_disk(struct lq_node *node);
 
-/* Executes all pending effects of the replica. */
+/* Executes all I/O requests (effects) that the replica has queued. */
 void lq_node_run_effects(struct lq_node *node);
 
 /* ---- lq_node_stats.c */

@@ -9,8 +9,9 @@
 /* Size of each buffer (piece) in the queue, unless a single append is larger. */
 #define PIECE_BYTES ((size_t)64 << 10)
 
-/* `bytes` is allocated at full capacity from the start. The last piece is never empty, except that
- * an empty queue keeps one piece for the next message. */
+/* One buffer of the queue. `bytes` is allocated at its full capacity from the start. If the queue
+ * has data, its last piece is not empty. An empty queue keeps one empty piece for the next message.
+ */
 struct piece {
     struct lq_list in_pieces;
     struct lq_buffer bytes;

@@ -1,10 +1,11 @@
-/* The operations of an encrypted stream. GnuTLS reads from a memory buffer, and its writes never
- * block on a full socket. Reading a request and writing its response therefore take one system call
- * each, as they do without TLS.
+/* The operations of an encrypted stream.
  *
- * Bytes count as written only when the kernel has accepted their whole record, because the peer
- * cannot decrypt a partial record. So just as on a plain stream, the server knows exactly whether a
- * grant was sent. */
+ * GnuTLS reads from a memory buffer, and its writes never block on a full socket. Reading a request
+ * and writing its response therefore take one system call each, as they do without TLS.
+ *
+ * The peer cannot decrypt a partial TLS record. Bytes therefore count as written only when the
+ * kernel has accepted their whole record. This lets the server know exactly whether a grant was
+ * sent, as it does on a plain stream. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_tls_impl.h"
@@ -215,8 +216,8 @@ static enum lq_stream_result tls_write(struct lq_stream *stream, const struct lq
 
 /* ---- Setup and teardown. */
 
-/* Sends close_notify only if no record is partially sent. Such a record was not counted as written,
- * so it must never be completed. */
+/* Sends close_notify, unless a TLS record is partially sent. Sending the alert would complete that
+ * record. The record was not counted as written, so the peer must never receive all of it. */
 static void tls_shutdown(struct lq_stream *stream)
 {
     if (stream->tls->is_established && stream->tls->out.len == 0) {

@@ -113,8 +113,8 @@ static bool verify_peer(struct lq_tls *tls, const struct lq_pem *chain,
                         "the certificate does not name the host %s", tls->host));
 }
 
-/* Verifies the peer's chain. A missing certificate is detected at the end of the handshake instead,
- * because this callback may never run. */
+/* Verifies the peer's certificate chain. If the peer sends no certificate, GnuTLS may not call this
+ * callback at all. That case is therefore checked at the end of the handshake. */
 static int on_certificate(gnutls_session_t session)
 {
     struct lq_tls *tls = gnutls_transport_get_ptr(session);

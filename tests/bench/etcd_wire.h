@@ -29,7 +29,8 @@ size_t lq_bench_etcd_put_create(struct lq_bench_etcd_buffer buffer, struct lq_be
 
 struct lq_bench_etcd_created {
     bool succeeded; /* the key did not exist before */
-    /* The transaction's revision. On success, this is also the key's creation revision. */
+    /* The store's revision after the transaction. If the key was created, this is also its creation
+     * revision. */
     int64_t revision;
     int64_t oldest; /* creation revision of the oldest key with the prefix; 0 if not requested */
 };

@@ -111,7 +111,10 @@ async def direct(injector, schedule, done):
 
 
 async def connect(client):
-    """Warms up a client. Clients connect on first use, which can outlast a user's shortest wait when all start at once."""
+    """Makes a client connect before the workload starts.
+
+    Clients connect on first use. If all start at once, connecting can take longer than the workload's shortest wait.
+    """
     lock = await client.acquire("warm-up", wait=10).gives("ok")
     await client.release(lock).gives("ok")
 
@@ -137,10 +140,10 @@ async def record(cluster, chosen, schedule, seed):
 
 
 def would_be_caught(events, name):
-    """Tests the checker: returns whether it would find a violation if driver `name` had kept claiming locks after
-    releasing them.
+    """Returns whether the history checker finds a violation once the releases of driver `name` are removed from `events`.
 
-    If not, the driver never contended with another, and the run proves nothing about it.
+    Without its releases, the driver appears to hold locks that others were granted. If the checker finds no violation
+    even then, the driver never contended with another driver, and the run proves nothing about it.
     """
     def is_its(event):
         return event.get("client", "").startswith(name + "/")

@@ -46,7 +46,7 @@ struct sim_handovers {
     uint64_t index;
     struct sim_handover items[SIM_HANDOVERS];
     size_t n;
-    /* Number of trailing `items` added by the latest consecutive commands for one key. */
+    /* How many of the last `items` come from the current run of EXPIRE commands for one key. */
     size_t n_new;
 };
 
@@ -86,14 +86,17 @@ struct sim_grant {
     uint64_t lower_us, upper_us;
     uint64_t due_ms;   /* cluster time when the checker first saw the lease expired, or 0 */
     bool is_delivered; /* the client received the grant */
-    bool is_unwanted; /* granted, but the client got TIMEOUT instead because it was disconnecting */
+    /* The lock was granted while the client was disconnecting, so the client got TIMEOUT instead.
+     */
+    bool is_unwanted;
     bool is_release_acked;         /* a client received a successful release response */
     unsigned n_releases;           /* number of release requests sent */
     uint64_t release_us, renew_us; /* when the first release and first renewal were sent, or 0 */
     enum sim_fact_kind end;        /* how the grant ended; 0 while it is held */
     uint64_t end_us;
-    /* When a renewal last succeeded, or 0. The next three fields hold when a release last failed,
-     * when a renewal last failed, and when an extend-only renewal last had no effect. */
+    /* These four fields hold the time of the latest event of a kind, or 0. In order: a successful
+     * renewal, a failed release, a failed renewal, and an extend-only renewal that had no effect.
+     */
     uint64_t renewed_us;
     uint64_t not_released_us, not_renewed_us, unchanged_us;
 };
@@ -166,8 +169,9 @@ struct sim_checks {
     /* ---- sim_check_nodes.c */
     struct sim_hash_table leaders; /* maps each term to its leader */
     uint64_t term;                 /* highest term that had a leader */
-    /* The cluster time from which the leader of `term` can expire leases: the timestamp of the
-     * leader's first entry or, until that entry is applied, the time of its election. */
+    /* The cluster time from which the leader of `term` can expire leases. This is the timestamp of
+     * the leader's first entry. Until that entry is applied, the time of the election is used
+     * instead. */
     uint64_t term_cluster_ms;
     bool has_term_entry;
 
@@ -188,8 +192,8 @@ static inline bool sim_depends_on_holders(const struct lq_command *command)
            command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO;
 }
 
-/* Checks that an entry does not grant a key to a waiter that the same entry then cancels. Call this
- * when a command is applied for the first time. */
+/* Checks that no log entry both grants an expired key to a waiter and then cancels that waiter.
+ * Call this when a command is applied for the first time. */
 void sim_handover_command(struct sim_checks *checks, uint64_t index,
                           const struct lq_command *command, const struct lq_outcome *outcomes,
                           size_t n_outcomes);
@@ -240,8 +244,8 @@ void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_leases_command(struct sim_checks *checks, const struct lq_command *command,
                         const struct lq_stamp *stamp);
 
-/* Adds a newly applied command's size to the size of the current entry. An EXPIRE command also
- * counts toward the batch of EXPIRE commands that ends the entry. */
+/* Adds the size of a newly applied command to the measured size of its log entry. If it is an
+ * EXPIRE command, also counts it in the run of EXPIRE commands at the end of the entry. */
 void sim_leases_measure(struct sim_checks *checks, const struct lq_command *command);
 
 /* Checks the entry's timestamp, and checks that no lease is overdue for expiry. Called when the
@@ -249,8 +253,8 @@ void sim_leases_measure(struct sim_checks *checks, const struct lq_command *comm
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry);
 void sim_leases_end(struct sim_checks *checks);
 
-/* Records that a request sent at `sent_us` is now in the log, so later entries cannot have been
- * timestamped before that time. */
+/* Records that a request that was sent at `sent_us` is now in the log. All later entries must have
+ * received their timestamp at or after `sent_us`. */
 void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us);
 
 void sim_nodes_check_iteration(struct sim_observed_node *node);

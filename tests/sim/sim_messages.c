@@ -45,11 +45,12 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
     struct sim_network *network = &sim->network;
     struct sim_path *path = &network->paths[from][to];
     unsigned copies = occurs(sim, network->duplication) ? 2 : 1;
-    /* Never lose or reorder a message to a node whose disk rollback the sender has detected. The
-     * LAST_BOOT message, which reveals the rollback, relies on TCP's reliable, ordered delivery. */
+    /* If the sender has detected that the receiver's disk was rolled back, do not lose or reorder
+     * its messages. The sender reports the rollback in a LAST_BOOT message, which relies on TCP's
+     * reliable, ordered delivery. */
     bool is_to_rolled_back = sim->nodes[to].detected_by[from];
-    /* Check that the receiver's release can read the message, unless the connection is stale. Such
-     * a message is for a dead process, which may have run a different release. */
+    /* Check that the receiver's software release can read the message. Skip the check on a stale
+     * connection: it leads to a dead process, which may have run a different release. */
     if (network->paths[to][from].connection == path->connection) {
         sim_upgrade_check_message(sim, from, to, body, len);
     }

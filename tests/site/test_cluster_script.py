@@ -39,7 +39,8 @@ class ClusterScript(Case):
         shell.type(f"{CLUSTER} start && eval \"$({CLUSTER} env)\"")
         self.assertNotIn("bootstrap", shell.type("loquet status"))
         shell.type(f"{CLUSTER} kill 1 2 3 && rm -r 'my cluster'/node?/data")
-        shell.type(f"timeout 3 {CLUSTER} start", status=124)  # 3 s is longer than create_delay_ms
+        # 3 s is longer than create_delay_ms, so the empty nodes would have had time to create a cluster.
+        shell.type(f"timeout 3 {CLUSTER} start", status=124)
         self.assertEqual(shell.type("loquet status", status=77).count("run loquet cluster init"), 3)
 
     @isolated

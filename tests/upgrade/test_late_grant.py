@@ -1,10 +1,10 @@
 """Tests that an unknown outcome can occur without any fault. A client that reads its grant after its wait deadline
-releases the lock and reports an unknown outcome, as docs/protocol.md requires. No grace period after a restart
-covers this case.
+releases the lock and reports an unknown outcome, as docs/protocol.md requires. This can happen at any time, not only
+shortly after a restart.
 
-A restart makes it more likely. When a 0.1.0 node stops, it can commit a grant that its client never receives, and
-the key stays held for the whole lease. Waiters queue up immediately, so a waiter whose wait equals that lease is
-granted the key exactly at its deadline.
+A restart does make such a late grant more likely. When a 0.1.0 node stops, it can commit a grant that its client
+never receives. The key then stays held for the whole lease, and other clients start waiting for it at once. If a
+client's wait is as long as that lease, it is granted the key exactly at its deadline.
 """
 
 import os

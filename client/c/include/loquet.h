@@ -214,15 +214,16 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
  *
  * RENEWED means that loquet_ticket_ends_ms now reports the new expiry. NOT_HELD means that the lock
  * is lost. After INDETERMINATE, the ticket assumes the earlier of the old and the requested expiry.
- * After CLOSED or INVALID, nothing has changed. While the call is in progress, automatic renewal is
- * paused, and if the requested expiry is earlier than the old one, the ticket already assumes it.
+ * After CLOSED or INVALID, nothing has changed. While the call is in progress, the ticket also
+ * assumes the earlier of the two expiries, and automatic renewal is paused.
  *
  * A renewal that was sent but not answered may still be executed later, even after a newer renewal.
- * From feature level 3 on, such a delayed renewal cannot shorten the lease unless it was sent in
- * order to shorten it. If a delayed renewal could shorten the lease, the ticket from then on
- * assumes the shorter of the two leases, and any renewal that requests a longer lease returns
- * INDETERMINATE. The first renewal of a ticket from loquet_ticket_make also returns INDETERMINATE
- * if one of its own attempts goes unanswered and may become such a delayed renewal. */
+ * Such a delayed renewal could shorten the lease. From feature level 3 on, that is possible only if
+ * the renewal was meant to shorten it. Once a delayed renewal could shorten the lease, the ticket
+ * assumes the shorter lease. Any renewal that requests a longer lease then returns INDETERMINATE.
+ *
+ * For a ticket from loquet_ticket_make, the first renewal returns INDETERMINATE in one more case:
+ * one of its own attempts got no response, and could shorten the lease later. */
 enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
                                 struct loquet_why *ret_why);
 

@@ -224,9 +224,9 @@ static json_int_t level_field(const struct lq_health_node *node, const char *nam
     return json_integer_value(json_object_get(json_object_get(node->json, "level"), name));
 }
 
-/* Determines the feature level, and adds notes on what prevents raising it. The data comes from the
- * node with the newest release, because the leader may run an older release that does not know the
- * highest level. */
+/* Determines the cluster's feature level, and adds notes on what prevents an upgrade to a higher
+ * level. The data comes from the node with the newest release. The leader is not a reliable source,
+ * because it may run an older release that does not know the highest level. */
 static void check_level(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
 {
     const struct lq_health_node *best = best_of(health, nodes, n);

@@ -118,7 +118,9 @@ struct lq_locks_json_history {
     uint64_t reach_ms, loss_reach_ms;
     /* Time since the recording of events was last interrupted, or LQ_LOCKS_JSON_NONE. */
     uint64_t gap_ago_ms;
-    bool is_gap_start; /* the interruption was a server start, not skipped log entries */
+    /* True if event recording was last interrupted because the server started, and false if it was
+     * because the server skipped log entries. */
+    bool is_gap_start;
     size_t n;
     struct lq_locks_json_event events[LQ_LOCKS_JSON_ROWS_MAX]; /* newest first */
 };

@@ -55,8 +55,8 @@ static enum lq_exit release_on_signal(const struct lq_cli *cli, struct lq_driver
     return LQ_EXIT_SIGNAL + (enum lq_exit)signal;
 }
 
-/* Prints the token, which passes ownership of the lock to the reader. Releases the lock if printing
- * fails or a signal arrives. */
+/* Prints the token. From then on, whoever reads the output is responsible for the lock. Releases
+ * the lock if printing fails or a signal arrives. */
 static enum lq_exit deliver_token(const struct lq_cli *cli, struct lq_driver *driver,
                                   const struct lq_signals *signals, const struct lq_held_lock *held)
 {

@@ -1,10 +1,10 @@
 /* `loquet bench` measures how many acquire/release pairs per second this machine achieves against a
- * server or cluster.
+ * server or cluster. Each connection is a client of the public library. It has its own thread and
+ * its own key, so there is no lock contention. All clients connect before timing starts.
  *
- * Each connection is a client of the public library with its own thread and its own key, so there
- * is no lock contention. All clients connect before timing starts. When the time is up or a signal
- * arrives, pairs in progress are completed before the result is printed, with a short timeout after
- * a signal. Time during which the process was stopped (Ctrl-Z) is not counted. */
+ * The run ends when the time is up or a signal arrives. The pairs in progress are then completed,
+ * and the result is printed. After a signal, those pairs get only a short time to complete. Time
+ * during which the process was stopped (Ctrl-Z) is not counted. */
 #include "lq_blocking_request.h"
 #include "lq_cli_tls.h"
 #include "lq_error_text.h"
@@ -177,7 +177,8 @@ static enum lq_exit open_all(struct bench *bench)
     return LQ_EXIT_OK;
 }
 
-/* Adds the time since the last sample, or only TICK_MS if the process was stopped in between. */
+/* Adds the time since the last clock reading to `bench->took_us`. If the process was stopped in
+ * between, adds only TICK_MS. */
 static void count_time(struct bench *bench)
 {
     uint64_t now_us = lq_time_now_us(), passed_us = now_us - bench->ticked_us;

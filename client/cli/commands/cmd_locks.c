@@ -76,10 +76,10 @@ static uint64_t last_age_ms(const struct lq_locks_json_page *page)
     return LQ_LOCKS_JSON_NONE;
 }
 
-/* Returns true if --all should stop. A key moves to the end of the listing when it gets a new
- * holder, so under load the pages may never run out. The listing therefore stops at locks that were
- * granted after the first page was fetched. Because ages may be unavailable, it also stops after
- * twice as many locks as the table had then. */
+/* Returns true if --all should stop fetching pages. A key moves to the end of the listing when it
+ * gets a new holder, so under load the pages may never run out. The listing therefore stops when it
+ * reaches locks that were granted after it began. The age of a lock is not always known, so there
+ * is a second limit: twice the number of locks that the table had when the listing began. */
 static bool has_caught_up(const struct listing *listing)
 {
     const struct lq_locks_json_page *page = &listing->page;

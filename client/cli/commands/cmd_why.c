@@ -1,8 +1,10 @@
 /* `loquet why` collects what all nodes know about a key, and lq_loss_reason.c turns that into a
  * sentence.
  *
- * The lock is fetched before the histories, so a grant that ends in between appears in both instead
- * of neither. Slow nodes are skipped at first, and are waited for only if the other nodes have no
+ * The lock's current state is fetched first, and the event histories second. A grant that ends
+ * between the two queries then appears in both. In the opposite order it would appear in neither.
+ *
+ * Slow nodes are skipped at first. The command waits for them only if the other nodes have no
  * explanation. */
 #include "lq_check.h"
 #include "lq_format.h"

@@ -37,8 +37,9 @@ static void measure(struct lq_screen *screen)
     screen->height = size.ws_row > 0 ? size.ws_row : 24;
 }
 
-/* Returns true in a background job, which must not touch the keyboard. The kernel would stop the
- * job, and because signals are blocked, TERM could then not terminate it. */
+/* Returns true if this process is a background job. Such a job must not read from or configure the
+ * terminal, or the kernel would stop it. SIGTERM could not end the stopped job, because this
+ * process blocks that signal. */
 static bool is_in_background(void)
 {
     pid_t group = tcgetpgrp(STDIN_FILENO);

@@ -2,10 +2,12 @@
 //
 //   opening --pong--> open --retire()--> retired --nothing is awaited--> closed
 //
-// A failure closes the connection from any state. While it is opening, only the probe is sent, because a frozen server
-// still accepts data and a TLS server has yet to verify the client certificate. If a server at feature level 3 reports
-// that it is not ready, the client asks why by renewing token 0, which holds no lock. The FAILED response shows whether
-// the cluster is in quarantine.
+// A failure closes the connection from any state. While it is opening, the client sends only the probe (the initial
+// ping). Requests wait for the pong, because a frozen server still accepts data, and a TLS server may yet reject the
+// client certificate.
+//
+// A server at feature level 3 may report that it is not ready. To learn why, the client renews token 0, which holds no
+// lock. The FAILED response shows whether the cluster is in quarantine.
 'use strict';
 
 const net = require('node:net');
@@ -313,8 +315,8 @@ class Connection {
     }
     const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);
     request.settle({ failure });
-    // Fail over if the server has no leader. Do not fail over for an acquire without a wait, because even a brief
-    // election makes such an acquire fail.
+    // Fail over if the server has no leader. The failure of an acquire without a wait is not reason enough, because
+    // even a brief election makes such an acquire fail.
     if (failure.leaderless && request.kind !== 'once' && this.usable) {
       this.ready = false;
       this.#pool.onFailure(this, failure);

@@ -17,7 +17,8 @@ const { renewFrame } = require('./wire');
 
 /**
  * `uncertain` means that an attempt got no response, so it may have been executed, or may be executed later.
- * `mayShorten` means that this attempt was a plain renewal (K or L) with a lease, so it may override a later renewal.
+ * `mayShorten` means that the unanswered attempt was a renewal that sets the lease outright (a K or L frame). If it is
+ * executed late, it may shorten the lease of a later renewal.
  * @typedef {({response: Response, sentAt: number, failure?: undefined} | {response?: undefined, failure: Failure})
  *   & {uncertain: boolean, mayShorten: boolean}} Result
  */
@@ -99,10 +100,13 @@ async function sendIdempotent(pool, frame, {
 }
 
 /**
- * Renews a lease. Uses extend-only (X) if the server supports it, so that a delayed duplicate cannot shorten the lease.
- * If `shorten` is set and the lease is then still longer than requested, sends one plain renewal (K or L), without
- * retries. If `capped` is set, a server below feature level 3 is asked to keep the current lease length instead of
- * using `lease`.
+ * Renews a lease. Sends an extend-only renewal (an X frame) if the server supports it, because a delayed duplicate of
+ * that frame cannot shorten the lease.
+ *
+ * An extend-only renewal leaves a longer lease unchanged. If that happens and `shorten` is set, a plain renewal (a K or
+ * L frame) follows, and is never retried.
+ *
+ * `capped` affects only servers below feature level 3: they are asked to keep the current lease length, not `lease`.
  * @param {Pool} pool
  * @param {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} renewal
  * @param {{deadline?: number, signals?: AbortSignal[]}} options

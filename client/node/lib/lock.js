@@ -120,7 +120,8 @@ class Lock {
     // Wait for a pending renewal, so that it cannot arrive after a renewal by the process that adopts the lock.
     while (this.#renewal) await this.#renewal.done;
     this.check();
-    // Refuse: an unanswered renewal may still shorten the lease, and the adopting process would not know that.
+    // Do not detach if an unanswered renewal may still shorten the lease. The process that adopts the lock would not
+    // know about that renewal.
     if (this.#unansweredLease < Infinity) throw unansweredRenewalError(this.key, 'was not detached');
     this.#end();
     this.#detached = true;
@@ -129,7 +130,7 @@ class Lock {
 
   /** Ignores a failed release: the work was done under the lock, and the lease will expire. */
   async [asyncDispose]() {
-    // The application may have called release() and ignored the result.
+    // If the application already called release(), it may have ignored the result. So check that result here too.
     if (this.held || (this.#release && !this.#loss)) {
       const { response, uncertain } = await this.#releaseOnce();
       if (response?.op === 'N' && !uncertain && !this.#unansweredRelease) this.#lose(NOT_HELD, { certain: true });

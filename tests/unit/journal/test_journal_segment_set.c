@@ -265,8 +265,8 @@ START_TEST(a_torn_batch_that_was_dropped_does_not_come_back)
 }
 END_TEST
 
-/* The remains of a torn batch may be deallocated and read as zeros, but corruption in them is still
- * detected. */
+/* The leftover sectors of a torn batch may be deallocated and then read as zeros, which the scan
+ * accepts. Any other change to those sectors is reported as corruption. */
 START_TEST(the_remains_of_a_torn_batch_are_zeros_or_what_they_were)
 {
     uint8_t whole[4 * LQ_SECTOR];
@@ -283,8 +283,8 @@ START_TEST(the_remains_of_a_torn_batch_are_zeros_or_what_they_were)
 }
 END_TEST
 
-/* Starting a segment during a write must abort, because the new header could refer to a batch that
- * a crash then tears. */
+/* Starting a segment while a write is in flight must abort the process. The new segment's header
+ * could otherwise refer to a batch that a crash leaves half written. */
 START_TEST(starting_a_segment_during_a_write_aborts)
 {
     struct lq_journal_write header, seal;

@@ -86,7 +86,7 @@ static const struct example examples[] = {
     {&lq_responses,
      BYTES("F\n\n\n\n\n\n\n\n\n\nk\n"),
      {.op = 'F', .failed_op = 10, .code = 10, .owner = FEEDS, KEY("k")}},
-    /* Frames in which every header byte that can be a line feed is one. The decoder must not
+    /* These frames have a line feed in every header byte that allows one. The decoder must not
      * mistake those bytes for the end of the frame. */
     {&lq_requests,
      BYTES("A\n\n\n\n\n\n\n\n\n\nk\n"),
@@ -286,8 +286,8 @@ START_TEST(the_earlier_fault_wins)
     expect_bad(&lq_requests, bytes, sizeof bytes, LQ_WIRE_KEY_TOO_LONG);
     bytes[sizeof bytes - 1] = '\n';
     expect_bad(&lq_requests, bytes, sizeof bytes, LQ_WIRE_KEY_TOO_LONG);
-    /* These opcodes have no lease field, so a zero byte where ACQUIRE or RENEW has its lease is not
-     * an error. */
+    /* In an ACQUIRE or RENEW request, a lease byte of 0 is an error. The frames below have no lease
+     * field, so a 0 at the same offset is valid. */
     expect_more(&lq_requests, BYTES("R\0\0"));
     expect_more(&lq_responses, BYTES("K\0"));
     expect_more(&lq_responses, BYTES("A\0\0"));

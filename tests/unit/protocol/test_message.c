@@ -254,8 +254,8 @@ START_TEST(encoding_round_trips)
 }
 END_TEST
 
-/* Only the raw bytes of SUBMIT and CHUNK may vary in length, since they extend to the end of the
- * body. */
+/* SUBMIT and CHUNK end in raw bytes that extend to the end of the body, so their length may vary.
+ * Every other message must have its exact length. */
 START_TEST(truncated_or_extended_bodies_are_rejected)
 {
     struct lq_rand rand = lq_rand_of(seed, 2);

@@ -172,8 +172,9 @@ static void replace_from(uint64_t index)
     ck_assert_uint_eq(lq_raftlog_last(&one->log).term, 3);
 }
 
-/* The membership change is at index 4. libraft on its own would record it at index 2, the first new
- * entry, and would then wrongly roll it back when entry 5 is replaced. */
+/* The membership change is at index 4, in a message whose first new entry is at index 2. Left to
+ * itself, libraft would record the change at index 2. It would then wrongly roll the change back
+ * when entry 5 is replaced. */
 START_TEST(a_change_after_other_new_entries_has_its_own_index)
 {
     feed_change_in_the_middle(1);
@@ -208,8 +209,9 @@ START_TEST(a_change_that_arrives_committed_is_permanent)
 }
 END_TEST
 
-/* One message has two changes. The first is committed, whether or not the commit index shows it.
- * Rolling back the second must restore the configuration of the first. */
+/* One message carries two membership changes. A leader starts a change only after the previous one
+ * is committed. So the first change is committed, even if the message's commit index is lower.
+ * Rolling back the second change must restore the configuration of the first. */
 START_TEST(a_roll_back_finds_the_members_of_the_change_before)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_STANDBY);
@@ -239,10 +241,11 @@ START_TEST(a_roll_back_finds_the_members_of_the_change_before)
 }
 END_TEST
 
-/* A restarted leader does not know its commit index, so a lagging voter gets three membership
- * changes in one message with an older commit index. When the third change is overwritten, the
- * voter must use the second configuration in elections. Otherwise a single vote from the original
- * three members could elect a leader in a cluster of five. */
+/* A restarted leader does not know its commit index. It sends a lagging voter three membership
+ * changes in one message, with a commit index that covers none of them. The first two changes grow
+ * the cluster from three voters to five, and the third is later overwritten. The voter must then
+ * hold elections with five voters. If it fell back to the original three, one vote besides its own
+ * would make it the leader. */
 START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_VOTER);

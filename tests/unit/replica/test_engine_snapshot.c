@@ -68,7 +68,8 @@ END_TEST
 START_TEST(a_node_restarts_from_a_snapshot)
 {
     lead_far(40);
-    take_snapshot(30, 15); /* whichever node leads has the entries that node 3 lacks */
+    /* Keep 15 entries, so that any leader can still send node 3 the entries that it lacks. */
+    take_snapshot(30, 15);
     lq_engines_stop(&engines, 1);
     one->start.snapshot.index = 30;
     lq_engines_start(&engines, 1);

@@ -76,8 +76,9 @@ START_TEST(only_the_second_probe_learns_the_instance)
 }
 END_TEST
 
-/* An acquire that reached no leader gets FAILED (F), because a timeout (T) would suggest that
- * another client holds the lock. Clients that do not understand FAILED still get a timeout. */
+/* An acquire whose wait expires before it reaches a leader gets FAILED (F). A TIMEOUT response (T)
+ * would wrongly suggest that another client holds the lock. Older clients do not understand FAILED,
+ * so they still get TIMEOUT. */
 START_TEST(a_wait_that_no_leader_saw_is_not_reported_as_held)
 {
     lq_nodes_kill(&nodes, 1);
@@ -132,7 +133,8 @@ START_TEST(a_partitioned_node_is_not_ready)
 }
 END_TEST
 
-/* After a long pause, the node still has its peers' messages to read, so it stays ready. */
+/* A node that resumes after a long pause finds messages from its peers waiting. It therefore never
+ * reports that it is not ready. */
 START_TEST(a_pause_does_not_change_readiness)
 {
     nodes.nodes[2].is_paused = true;
@@ -176,9 +178,9 @@ START_TEST(an_acquire_that_does_not_wait_has_its_answer_within_a_second)
 }
 END_TEST
 
-/* The first request for each token may have reached a leader, so the partitioned node cannot reject
- * it and does not respond yet. Later requests for the same token must wait too, because responses
- * for a token stay in order. */
+/* The node is partitioned. Its first requests, for tokens 1 and 2, may have reached a leader, so
+ * the node can neither reject them nor respond yet. Later requests for those tokens must wait too,
+ * because the responses for one token stay in order. */
 START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 {
     lq_nodes_partition(&nodes, 2, true);

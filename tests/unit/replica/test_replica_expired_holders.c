@@ -1,7 +1,8 @@
-/* Tests expired holders. If a holder's lease ended before the timestamp of a log entry, then in
- * that entry the holder cannot block an acquire, appear in a holder query (W) or release its lock.
- * This must be true regardless of which entries are uncommitted when the leader builds that entry.
- * Each test runs at every feature level that has shared locks. */
+/* Tests holders whose lease has ended. Suppose that a lease ended before the timestamp of a log
+ * entry. The commands in that entry must then treat the holder as gone: it does not block an
+ * acquire, it does not appear in a holder query, and it cannot release its lock. This must be true
+ * no matter which earlier entries are still uncommitted when the leader builds the entry. Each test
+ * runs at every feature level that has shared locks. */
 #include "lq_feature_level.h"
 #include "lq_force_release.h"
 #include "lq_test.h"
@@ -116,8 +117,9 @@ START_TEST(the_first_holder_is_being_expired)
 }
 END_TEST
 
-/* Uncommitted renewals make more leases look expired than the leader can list individually in an
- * entry. Only the last holder's lease has really ended. */
+/* All holders but the last have a renewal that is not committed yet, so their leases only appear to
+ * have ended. They are too many for the leader to list one by one in a log entry. Only the last
+ * holder's lease has really ended. */
 START_TEST(all_but_one_of_many_holders_are_being_renewed)
 {
     enum { N = 100 };

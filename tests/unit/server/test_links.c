@@ -277,8 +277,8 @@ END_TEST
 
 /* ---- Closing a link on request, membership changes and host names. */
 
-/* Unlinking sends the queued data first and reports no `down` locally. The link is then
- * reestablished. */
+/* lq_links_unlink sends the queued data before it closes the link. Only the peer is told that the
+ * link is down. The link is then reestablished. */
 START_TEST(unlink_delivers_queued_messages)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
@@ -405,7 +405,8 @@ START_TEST(active_link_does_not_time_out)
 }
 END_TEST
 
-/* After a pause of this process, timers run before the input that arrived meanwhile is read. */
+/* When this process resumes after a pause, its timers fire before it reads the input that arrived
+ * during the pause. That must not time out the link. */
 START_TEST(own_pause_does_not_time_out_a_link)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];

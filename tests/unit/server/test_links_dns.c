@@ -38,7 +38,7 @@ START_TEST(a_node_stops_while_a_name_is_looked_up)
 {
     rig_done(&rig);
     ck_assert(sem_post(&answered) == 0); /* the lookup's result is discarded */
-    /* wait for the lookup, which could otherwise consume the next test's sem_post */
+    /* Wait until the lookup has finished. Otherwise it could consume the next test's sem_post. */
     ck_assert(sem_wait(&heard) == 0);
 }
 END_TEST

@@ -89,7 +89,7 @@ static void finish_writing(void)
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
 }
 
-/* ---- Tokens. */
+/* ---- Reserving and issuing tokens. */
 
 START_TEST(more_are_reserved_before_they_are_needed)
 {
@@ -105,8 +105,7 @@ END_TEST
 START_TEST(no_token_is_issued_before_it_is_reserved)
 {
     (void)start();
-    /* Startup reserves only the first token and STEP more, so the other acquires are not granted.
-     */
+    /* Startup reserves STEP + 1 tokens, so only that many acquires are granted. */
     ck_assert_uint_eq(acquire_keys(STEP + 50), STEP + 1);
     ck_assert_uint_eq(acquire_keys(1), 0); /* the next reservation is still being written */
     finish_writing();

@@ -128,8 +128,9 @@ START_TEST(bad_frame_after_held_back_input)
 }
 END_TEST
 
-/* An acquire that was delayed by the request limit starts waiting once input is resumed. The
- * malformed frame that follows must cancel that wait. */
+/* The server holds back an acquire because the client has too many pending requests. When input
+ * resumes, that acquire starts to wait for the lock. The malformed frame after it must cancel the
+ * wait. */
 START_TEST(bad_frame_after_a_held_back_acquire)
 {
     begin_with_requests_max(3);

@@ -1,6 +1,6 @@
-/* Checks that a warmed-up server allocates nothing per request, except once for a new key and once
- * or twice for a waiting acquire (the waiter, and its key's queue). The fixture's own allocations
- * are not counted. */
+/* Counts the allocations of a warmed-up server. A new key takes one allocation. A waiting acquire
+ * takes one or two: for the waiter, and for its key's queue. Other requests allocate nothing. The
+ * fixture's own allocations are not counted. */
 #include "lq_mem.h"
 #include "lq_test.h"
 #include "support/session_frame_notation.h"

@@ -1,6 +1,6 @@
 """Refuses acquires while the client is connected to two separate clusters, which would grant the same keys independently.
 
-Each creation or restore of a cluster yields a new cluster instance, and servers report the ID of theirs.
+Each creation or restore of a cluster yields a new cluster instance. Each server reports the ID of its instance.
 """
 
 from __future__ import annotations
@@ -33,7 +33,8 @@ def conflict(connections: Iterable[Connection]) -> str | None:
 async def check_instances(connections: list[Connection], deadline: float) -> None:
     """Pings all connections and closes the dead ones.
 
-    Returns once the remaining instance IDs agree. Raises Unavailable if two instances respond or the deadline passes.
+    Returns once the remaining connections all report the same cluster instance. Raises Unavailable if servers of two
+    different instances respond, or if the deadline passes.
     """
     began = now()
     while text := conflict(connections):
