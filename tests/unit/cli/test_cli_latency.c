@@ -47,7 +47,7 @@ START_TEST(bucket_error_is_bounded)
 }
 END_TEST
 
-START_TEST(one_in_a_hundred_is_slow)
+START_TEST(percentiles_with_one_outlier)
 {
     static struct lq_latency other;
     for (int i = 0; i < 50; i++) {
@@ -71,7 +71,7 @@ int main(void)
     tcase_add_test(tcase, nothing_was_measured);
     tcase_add_test(tcase, short_times_are_exact);
     tcase_add_test(tcase, bucket_error_is_bounded);
-    tcase_add_test(tcase, one_in_a_hundred_is_slow);
+    tcase_add_test(tcase, percentiles_with_one_outlier);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

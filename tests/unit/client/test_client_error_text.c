@@ -35,7 +35,7 @@ START_TEST(only_successes_have_no_message)
 }
 END_TEST
 
-START_TEST(outages_differ_from_decisions)
+START_TEST(only_unavailability_counts_as_an_outage)
 {
     static const enum lq_why outages[] = {LQ_WHY_DIAL,     LQ_WHY_EOF,       LQ_WHY_PING_TIMEOUT,
                                           LQ_WHY_NOT_SENT, LQ_WHY_NO_LEADER, LQ_WHY_STOPPING};
@@ -123,7 +123,7 @@ int main(void)
 
     tcase_add_test(tcase, every_error_has_a_message);
     tcase_add_test(tcase, only_successes_have_no_message);
-    tcase_add_test(tcase, outages_differ_from_decisions);
+    tcase_add_test(tcase, only_unavailability_counts_as_an_outage);
     tcase_add_test(tcase, messages_report_uncertainty);
     tcase_add_loop_test(tcase, holder_descriptions, 0, 5);
     tcase_add_test(tcase, holders_are_safe_to_print);

@@ -91,7 +91,7 @@ static enum lq_journal_fault fault_of_boot(uint64_t boot)
     return fault_of(&(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = boot});
 }
 
-START_TEST(entries)
+START_TEST(entry_records_are_validated)
 {
     static const uint8_t bytes[] = "bytes";
     struct lq_journal_record record = entry_of(10, 5, bytes, sizeof bytes);
@@ -115,7 +115,7 @@ START_TEST(entries)
 }
 END_TEST
 
-START_TEST(terms_votes_and_boots)
+START_TEST(term_vote_and_boot_records_are_validated)
 {
     ck_assert_int_eq(fault_of_term(5, 2), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_term(6, 0), LQ_JOURNAL_OK);
@@ -131,7 +131,7 @@ START_TEST(terms_votes_and_boots)
 }
 END_TEST
 
-START_TEST(marks)
+START_TEST(snapshot_position_records_are_validated)
 {
     enum lq_journal_kind mark = LQ_JOURNAL_MARK, restart = LQ_JOURNAL_RESTART;
     ck_assert_int_eq(fault_of_mark(mark, 4, 1), LQ_JOURNAL_OK);
@@ -183,7 +183,7 @@ START_TEST(malformed_records)
 }
 END_TEST
 
-START_TEST(heads_of_batches)
+START_TEST(batch_headers_are_validated)
 {
     const uint8_t boot[] = {LQ_JOURNAL_BOOT, 0, 0, 0, 0, 0, 0, 0, 9};
     struct lq_writer writer;
@@ -214,7 +214,7 @@ END_TEST
 
 /* A batch length that extends past the segment is rejected, even if the batch header's checksum is
  * correct. */
-START_TEST(lengths_of_batches)
+START_TEST(batch_length_past_the_segment_is_rejected)
 {
     static const uint32_t lens[] = {LQ_SECTOR_BODY * 12, LQ_SECTOR_BODY * 14, 1U << 20, 1U << 31,
                                     UINT32_MAX - 28,     UINT32_MAX};
@@ -290,7 +290,7 @@ START_TEST(invalid_headers)
 END_TEST
 
 /* Flipping any bit of a header or seal, including a reserved bit, invalidates it. */
-START_TEST(bits_of_headers_and_seals)
+START_TEST(bit_flip_invalidates_segment_header_or_trailer)
 {
     const struct lq_journal_seal seal = {
         .number = 1, .salt = 2, .end = 512, .seq = 3, .successor_salt = 4};
@@ -352,14 +352,14 @@ int main(void)
     TCase *tcase = tcase_create("forged");
     tcase_set_timeout(tcase, 60);
     (void)lq_test_seed();
-    tcase_add_test(tcase, entries);
-    tcase_add_test(tcase, terms_votes_and_boots);
-    tcase_add_test(tcase, marks);
+    tcase_add_test(tcase, entry_records_are_validated);
+    tcase_add_test(tcase, term_vote_and_boot_records_are_validated);
+    tcase_add_test(tcase, snapshot_position_records_are_validated);
     tcase_add_test(tcase, malformed_records);
-    tcase_add_test(tcase, heads_of_batches);
-    tcase_add_test(tcase, lengths_of_batches);
+    tcase_add_test(tcase, batch_headers_are_validated);
+    tcase_add_test(tcase, batch_length_past_the_segment_is_rejected);
     tcase_add_test(tcase, invalid_headers);
-    tcase_add_test(tcase, bits_of_headers_and_seals);
+    tcase_add_test(tcase, bit_flip_invalidates_segment_header_or_trailer);
     tcase_add_test(tcase, a_newer_format_version_is_reported);
     tcase_add_test(tcase, every_fault_has_a_text);
     suite_add_tcase(suite, tcase);

@@ -23,7 +23,7 @@ static void build(struct rig *rig, size_t n)
     expect(&rig->files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
 }
 
-START_TEST(a_segment_missing_anywhere_is_found)
+START_TEST(missing_segment_is_detected)
 {
     static const enum lq_journal_fault faults[] = {
         LQ_JOURNAL_OLDEST_MISSING, LQ_JOURNAL_SEGMENT_MISSING, LQ_JOURNAL_SEGMENT_MISSING,
@@ -72,7 +72,7 @@ START_TEST(deleted_segments_leave_no_gap)
 }
 END_TEST
 
-START_TEST(a_segment_under_the_name_of_another_is_found)
+START_TEST(misnamed_segment_is_detected)
 {
     struct rig rig;
     struct files files;
@@ -89,7 +89,7 @@ START_TEST(a_segment_under_the_name_of_another_is_found)
 END_TEST
 
 /* Replaces a segment with an older copy of itself, as if restored from a backup. */
-START_TEST(an_older_copy_of_a_sealed_segment_is_found)
+START_TEST(older_copy_of_a_sealed_segment_is_detected)
 {
     struct rig rig;
     struct files old;
@@ -107,7 +107,7 @@ START_TEST(an_older_copy_of_a_sealed_segment_is_found)
 END_TEST
 
 /* Two journals diverge in segment 2. From there on, no segment of one is accepted in the other. */
-START_TEST(segments_of_a_diverged_journal_are_found)
+START_TEST(segments_of_a_diverged_journal_are_rejected)
 {
     struct rig rig;
     struct files other, mixed;
@@ -138,7 +138,7 @@ START_TEST(segments_of_a_diverged_journal_are_found)
 }
 END_TEST
 
-START_TEST(segments_of_another_node_or_cluster_are_found)
+START_TEST(segments_of_another_node_or_cluster_are_rejected)
 {
     struct lq_journal_header header;
     struct rig rig;
@@ -169,7 +169,7 @@ END_TEST
         expect(&rig.files, LQ_JOURNAL_CORRUPT, fault);                                             \
     } while (0)
 
-START_TEST(a_header_that_does_not_continue_the_previous_segment_is_found)
+START_TEST(header_must_continue_the_previous_segment)
 {
     struct lq_journal_header good;
     struct rig rig;
@@ -201,7 +201,7 @@ END_TEST
         expect(&rig.files, LQ_JOURNAL_CORRUPT, fault);                                             \
     } while (0)
 
-START_TEST(a_seal_of_another_segment_is_found)
+START_TEST(trailer_of_another_segment_is_detected)
 {
     struct lq_journal_seal good;
     struct rig rig;
@@ -267,7 +267,7 @@ END_TEST
 
 /* The leftover sectors of a torn batch may be deallocated and then read as zeros, which the scan
  * accepts. Any other change to those sectors is reported as corruption. */
-START_TEST(the_remains_of_a_torn_batch_are_zeros_or_what_they_were)
+START_TEST(torn_batch_may_be_zeroed_but_not_corrupted)
 {
     uint8_t whole[4 * LQ_SECTOR];
     struct rig rig;
@@ -304,17 +304,17 @@ int main(void)
     TCase *tcase = tcase_create("stale");
     tcase_set_timeout(tcase, 60);
     (void)lq_test_seed();
-    tcase_add_loop_test(tcase, a_segment_missing_anywhere_is_found, 0, 4);
+    tcase_add_loop_test(tcase, missing_segment_is_detected, 0, 4);
     tcase_add_test(tcase, an_unreferenced_newest_segment_may_be_missing);
     tcase_add_test(tcase, deleted_segments_leave_no_gap);
-    tcase_add_test(tcase, a_segment_under_the_name_of_another_is_found);
-    tcase_add_test(tcase, an_older_copy_of_a_sealed_segment_is_found);
-    tcase_add_test(tcase, segments_of_a_diverged_journal_are_found);
-    tcase_add_test(tcase, segments_of_another_node_or_cluster_are_found);
-    tcase_add_test(tcase, a_header_that_does_not_continue_the_previous_segment_is_found);
-    tcase_add_test(tcase, a_seal_of_another_segment_is_found);
+    tcase_add_test(tcase, misnamed_segment_is_detected);
+    tcase_add_test(tcase, older_copy_of_a_sealed_segment_is_detected);
+    tcase_add_test(tcase, segments_of_a_diverged_journal_are_rejected);
+    tcase_add_test(tcase, segments_of_another_node_or_cluster_are_rejected);
+    tcase_add_test(tcase, header_must_continue_the_previous_segment);
+    tcase_add_test(tcase, trailer_of_another_segment_is_detected);
     tcase_add_test(tcase, a_torn_batch_that_was_dropped_does_not_come_back);
-    tcase_add_test(tcase, the_remains_of_a_torn_batch_are_zeros_or_what_they_were);
+    tcase_add_test(tcase, torn_batch_may_be_zeroed_but_not_corrupted);
     tcase_add_test_raise_signal(tcase, starting_a_segment_during_a_write_aborts, SIGABRT);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -214,7 +214,7 @@ static void expect_more(const struct lq_direction *direction, const uint8_t *byt
     ck_assert_int_eq(direction->decode(bytes, len, &frame, &used), LQ_DECODED_MORE);
 }
 
-START_TEST(reports_fault_with_its_byte)
+START_TEST(error_is_reported_at_the_first_invalid_byte)
 {
     const struct fault *fault = &faults[_i];
 
@@ -270,7 +270,7 @@ START_TEST(key_length_is_bounded_for_every_op)
 END_TEST
 
 /* If a frame has several errors, the decoder reports the one at the earliest byte. */
-START_TEST(the_earlier_fault_wins)
+START_TEST(earliest_error_in_a_frame_is_reported)
 {
     uint8_t bytes[LQ_FRAME_MAX + 1];
 
@@ -343,10 +343,10 @@ static Suite *frame_suite(void)
 
     tcase_add_loop_test(ops, decodes_and_encodes_example, 0, N_EXAMPLES);
     tcase_add_test(ops, every_op_has_an_example);
-    tcase_add_loop_test(bad, reports_fault_with_its_byte, 0, N_FAULTS);
+    tcase_add_loop_test(bad, error_is_reported_at_the_first_invalid_byte, 0, N_FAULTS);
     tcase_add_test(bad, every_other_op_is_unknown_at_once);
     tcase_add_test(bad, key_length_is_bounded_for_every_op);
-    tcase_add_test(bad, the_earlier_fault_wins);
+    tcase_add_test(bad, earliest_error_in_a_frame_is_reported);
     tcase_add_test(bad, every_code_has_its_text);
     tcase_add_test_raise_signal(bad, encoding_a_response_as_a_request_aborts, SIGABRT);
     tcase_add_test_raise_signal(bad, encoding_a_ping_with_a_key_aborts, SIGABRT);

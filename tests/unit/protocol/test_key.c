@@ -83,7 +83,7 @@ START_TEST(every_pair_of_bytes)
 }
 END_TEST
 
-START_TEST(edges_of_three_and_four_bytes)
+START_TEST(boundary_bytes_in_three_and_four_byte_sequences)
 {
     size_t n = N_EDGES;
 
@@ -100,7 +100,7 @@ END_TEST
 
 /* The check skips ASCII eight bytes at a time, so place valid and invalid characters at every
  * offset. */
-START_TEST(a_character_at_every_place)
+START_TEST(characters_are_validated_at_every_offset)
 {
     static const char *const inserts[] = {"\x80",
                                           "\xC3\xA9",
@@ -201,8 +201,8 @@ static Suite *key_suite(void)
 
     tcase_set_timeout(utf8, 60);
     tcase_add_test(utf8, every_pair_of_bytes);
-    tcase_add_test(utf8, edges_of_three_and_four_bytes);
-    tcase_add_test(utf8, a_character_at_every_place);
+    tcase_add_test(utf8, boundary_bytes_in_three_and_four_byte_sequences);
+    tcase_add_test(utf8, characters_are_validated_at_every_offset);
     tcase_add_test(utf8, random_bytes);
     tcase_add_test(valid, key_length_is_bounded);
     tcase_add_test(valid, a_line_feed_anywhere_is_invalid);

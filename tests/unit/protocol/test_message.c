@@ -422,7 +422,7 @@ END_TEST
 
 /* ---- Randomly corrupted messages. */
 
-START_TEST(changed_bytes_are_refused_or_written_the_same)
+START_TEST(corrupted_message_is_rejected_or_round_trips)
 {
     struct lq_rand rand = lq_rand_of(seed, 5);
     for (uint64_t round = 0; round < lq_test_number("LQ_OPS", 20000); round++) {
@@ -455,7 +455,7 @@ int main(void)
     tcase_add_test(tests, entry_size_matches_the_encoding);
     tcase_add_test(tests, the_largest_body_is_read);
     tcase_add_test_raise_signal(tests, encoding_an_oversized_body_aborts, SIGABRT);
-    tcase_add_test(tests, changed_bytes_are_refused_or_written_the_same);
+    tcase_add_test(tests, corrupted_message_is_rejected_or_round_trips);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

@@ -175,7 +175,7 @@ static void replace_from(uint64_t index)
 /* The membership change is at index 4, in a message whose first new entry is at index 2. Left to
  * itself, libraft would record the change at index 2. It would then wrongly roll the change back
  * when entry 5 is replaced. */
-START_TEST(a_change_after_other_new_entries_has_its_own_index)
+START_TEST(change_in_mid_message_is_recorded_at_its_index)
 {
     feed_change_in_the_middle(1);
     replace_from(5);
@@ -212,7 +212,7 @@ END_TEST
 /* One message carries two membership changes. A leader starts a change only after the previous one
  * is committed. So the first change is committed, even if the message's commit index is lower.
  * Rolling back the second change must restore the configuration of the first. */
-START_TEST(a_roll_back_finds_the_members_of_the_change_before)
+START_TEST(rollback_restores_the_previous_configuration)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_STANDBY);
     struct lq_buffer first, second;
@@ -339,7 +339,7 @@ START_TEST(a_change_that_replaces_a_change_is_noticed)
 }
 END_TEST
 
-START_TEST(members_are_found_again_at_a_start)
+START_TEST(configuration_is_restored_after_restart)
 {
     feed_change_in_the_middle(1);
     lq_engines_stop(&engines, 1);
@@ -409,14 +409,14 @@ static Suite *engine_suite(void)
     tcase_add_test(tcase, one_change_at_a_time);
     tcase_add_test(tcase, a_removed_leader_steps_down);
     tcase_add_test(tcase, a_demoted_leader_steps_down);
-    tcase_add_test(tcase, a_change_after_other_new_entries_has_its_own_index);
+    tcase_add_test(tcase, change_in_mid_message_is_recorded_at_its_index);
     tcase_add_test(tcase, a_change_is_rolled_back_when_it_is_replaced);
     tcase_add_test(tcase, a_change_is_rolled_back_when_an_earlier_entry_is_replaced);
     tcase_add_test(tcase, a_change_that_arrives_committed_is_permanent);
-    tcase_add_loop_test(tcase, a_roll_back_finds_the_members_of_the_change_before, 0, 2);
+    tcase_add_loop_test(tcase, rollback_restores_the_previous_configuration, 0, 2);
     tcase_add_test(tcase, a_roll_back_under_an_old_commit_index_does_not_split_the_cluster);
     tcase_add_test(tcase, a_change_that_replaces_a_change_is_noticed);
-    tcase_add_test(tcase, members_are_found_again_at_a_start);
+    tcase_add_test(tcase, configuration_is_restored_after_restart);
     tcase_add_test(tcase, an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster);
     tcase_add_test(tcase, a_promotion_of_a_dead_node_is_given_up);
     suite_add_tcase(suite, tcase);

@@ -84,7 +84,7 @@ START_TEST(a_node_restarts_from_a_snapshot)
 }
 END_TEST
 
-START_TEST(a_follower_within_the_kept_log_needs_no_snapshot)
+START_TEST(follower_within_the_retained_log_needs_no_snapshot)
 {
     lead_far(40);
     take_snapshot(40, 15);
@@ -97,7 +97,7 @@ END_TEST
 
 /* The leader's engine repeatedly calls on_snapshot_wanted for the same snapshot. It sends no
  * snapshot data itself. */
-START_TEST(a_follower_behind_the_kept_log_needs_the_snapshot)
+START_TEST(follower_behind_the_retained_log_needs_a_snapshot)
 {
     lead_far(40);
     take_snapshot(35, 30);
@@ -122,7 +122,7 @@ static bool install(uint32_t from)
                              &members, 1);
 }
 
-START_TEST(a_snapshot_replaces_everything_once_it_is_whole)
+START_TEST(complete_snapshot_replaces_the_log)
 {
     lead_far(40);
     take_snapshot(35, 30);
@@ -183,7 +183,7 @@ START_TEST(a_snapshot_from_a_non_leader_is_refused)
 }
 END_TEST
 
-START_TEST(a_snapshot_that_the_log_has_anyway_is_refused)
+START_TEST(snapshot_of_applied_entries_is_refused)
 {
     lead_far(40);
     take_snapshot(35, 15);
@@ -238,7 +238,7 @@ START_TEST(an_installation_survives_a_change_of_leaders)
 }
 END_TEST
 
-START_TEST(members_of_a_snapshot_are_in_force)
+START_TEST(snapshot_configuration_takes_effect)
 {
     struct lq_members members;
     lead_far(40);
@@ -272,15 +272,15 @@ static Suite *engine_suite(void)
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, compaction_keeps_the_trailing_entries);
     tcase_add_test(tcase, a_node_restarts_from_a_snapshot);
-    tcase_add_test(tcase, a_follower_within_the_kept_log_needs_no_snapshot);
-    tcase_add_test(tcase, a_follower_behind_the_kept_log_needs_the_snapshot);
-    tcase_add_test(tcase, a_snapshot_replaces_everything_once_it_is_whole);
+    tcase_add_test(tcase, follower_within_the_retained_log_needs_no_snapshot);
+    tcase_add_test(tcase, follower_behind_the_retained_log_needs_a_snapshot);
+    tcase_add_test(tcase, complete_snapshot_replaces_the_log);
     tcase_add_test(tcase, a_write_that_completes_during_an_installation_is_dropped);
     tcase_add_test(tcase, a_snapshot_from_a_non_leader_is_refused);
-    tcase_add_test(tcase, a_snapshot_that_the_log_has_anyway_is_refused);
+    tcase_add_test(tcase, snapshot_of_applied_entries_is_refused);
     tcase_add_test(tcase, a_snapshot_whose_last_entry_is_in_the_log_is_refused);
     tcase_add_test(tcase, an_installation_survives_a_change_of_leaders);
-    tcase_add_test(tcase, members_of_a_snapshot_are_in_force);
+    tcase_add_test(tcase, snapshot_configuration_takes_effect);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -45,7 +45,7 @@ static void lose_quorum(void)
 
 /* ---- INFO frames. */
 
-START_TEST(a_node_without_a_leader_since_its_start)
+START_TEST(new_node_without_a_leader_is_not_ready)
 {
     lq_nodes_done(&nodes);
     lq_nodes_init(&nodes, 3);
@@ -65,7 +65,7 @@ END_TEST
 
 /* Only a client that sends the feature level 3 probe gets the cluster's instance id (a D frame) and
  * is told of level 3. Clients of release 0.2.0 would understand neither. */
-START_TEST(only_the_second_probe_learns_the_instance)
+START_TEST(only_a_level_3_probe_gets_the_instance_id)
 {
     char expected[80];
     (void)snprintf(expected, sizeof expected, "D %" PRIu64 "; I 3 1 ; P probe3",
@@ -79,7 +79,7 @@ END_TEST
 /* An acquire whose wait expires before it reaches a leader gets FAILED (F). A TIMEOUT response (T)
  * would wrongly suggest that another client holds the lock. Older clients do not understand FAILED,
  * so they still get TIMEOUT. */
-START_TEST(a_wait_that_no_leader_saw_is_not_reported_as_held)
+START_TEST(acquire_that_reached_no_leader_gets_failed)
 {
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
@@ -201,7 +201,7 @@ END_TEST
 /* ---- Graceful shutdown. The order of commands in the Raft log decides whether a waiting acquire
  * is granted or canceled. */
 
-START_TEST(waiters_of_a_node_that_stops_leave_the_queue_and_know_it)
+START_TEST(shutdown_cancels_waiters_and_responds_to_them)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     lq_rig_send_text(holder, "A 0 60 7 key");
@@ -261,16 +261,16 @@ static Suite *proposer_ready_suite(void)
     TCase *tcase = tcase_create("ready");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_node_without_a_leader_since_its_start);
-    tcase_add_test(tcase, a_wait_that_no_leader_saw_is_not_reported_as_held);
-    tcase_add_test(tcase, only_the_second_probe_learns_the_instance);
+    tcase_add_test(tcase, new_node_without_a_leader_is_not_ready);
+    tcase_add_test(tcase, acquire_that_reached_no_leader_gets_failed);
+    tcase_add_test(tcase, only_a_level_3_probe_gets_the_instance_id);
     tcase_add_test(tcase, an_election_does_not_change_readiness);
     tcase_add_test(tcase, a_partitioned_node_is_not_ready);
     tcase_add_test(tcase, a_pause_does_not_change_readiness);
     tcase_add_test(tcase, requests_that_no_leader_saw_are_rejected);
     tcase_add_test(tcase, an_acquire_that_does_not_wait_has_its_answer_within_a_second);
     tcase_add_test(tcase, requests_that_a_leader_may_have_seen_stay_pending);
-    tcase_add_test(tcase, waiters_of_a_node_that_stops_leave_the_queue_and_know_it);
+    tcase_add_test(tcase, shutdown_cancels_waiters_and_responds_to_them);
     tcase_add_test(tcase, a_grant_that_precedes_the_cancel_is_delivered);
     tcase_add_test(tcase, an_unknown_outcome_gets_no_response);
     suite_add_tcase(suite, tcase);

@@ -260,7 +260,7 @@ START_TEST(later_boot_replaces_the_old_link)
 }
 END_TEST
 
-START_TEST(a_peer_that_was_never_there_is_refused)
+START_TEST(unstarted_peer_is_reported_as_connection_refused)
 {
     struct node *a = &rig.nodes[1];
     node_start(a);
@@ -317,7 +317,7 @@ START_TEST(a_link_may_be_closed_while_it_is_read)
 }
 END_TEST
 
-START_TEST(a_member_that_is_dropped_keeps_its_link)
+START_TEST(removed_member_keeps_its_link)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     start(2);
@@ -424,7 +424,7 @@ END_TEST
 
 /* Closes the links at random points during setup, with connections in every state. A sanitizer
  * detects any leaks. */
-START_TEST(closing_leaves_nothing)
+START_TEST(closing_during_setup_leaks_nothing)
 {
     for (int round = 0; round < 60; round++) {
         int fds[3];
@@ -472,13 +472,13 @@ int main(void)
     tcase_add_loop_test(tests, killed_peer_is_reported_at_once, 0, 2);
     tcase_add_test(tests, a_peer_that_comes_back_is_linked_again);
     tcase_add_loop_test(tests, later_boot_replaces_the_old_link, 1, 3);
-    tcase_add_test(tests, a_peer_that_was_never_there_is_refused);
+    tcase_add_test(tests, unstarted_peer_is_reported_as_connection_refused);
     tcase_add_loop_test(tests, unlink_delivers_queued_messages, 1, 3);
     tcase_add_test(tests, a_link_may_be_closed_while_it_is_read);
-    tcase_add_test(tests, a_member_that_is_dropped_keeps_its_link);
+    tcase_add_test(tests, removed_member_keeps_its_link);
     tcase_add_test(tests, moved_member_is_reconnected);
     tcase_add_test(tests, names_are_resolved);
-    tcase_add_test(tests, closing_leaves_nothing);
+    tcase_add_test(tests, closing_during_setup_leaks_nothing);
     tcase_add_test(tests, silent_link_is_reconnected);
     tcase_add_test(tests, active_link_does_not_time_out);
     tcase_add_test(tests, own_pause_does_not_time_out_a_link);

@@ -43,7 +43,7 @@ START_TEST(a_node_stops_while_a_name_is_looked_up)
 }
 END_TEST
 
-START_TEST(a_name_that_comes_late_is_used)
+START_TEST(slow_dns_result_is_used)
 {
     node_start(&rig.nodes[2]);
     ck_assert(sem_post(&answered) == 0);
@@ -59,7 +59,7 @@ int main(void)
     tcase_set_timeout(tests, 30);
     tcase_add_checked_fixture(tests, setup, NULL);
     tcase_add_test(tests, a_node_stops_while_a_name_is_looked_up);
-    tcase_add_test(tests, a_name_that_comes_late_is_used);
+    tcase_add_test(tests, slow_dns_result_is_used);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

@@ -91,7 +91,7 @@ static void finish_writing(void)
 
 /* ---- Reserving and issuing tokens. */
 
-START_TEST(more_are_reserved_before_they_are_needed)
+START_TEST(tokens_are_reserved_ahead_of_use)
 {
     (void)start();
     for (int i = 0; i < 50; i++) {
@@ -275,7 +275,7 @@ static Suite *suite_of_reserve(void)
     Suite *suite = suite_create("reserve");
     TCase *tcase = tcase_create("reserve");
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, more_are_reserved_before_they_are_needed);
+    tcase_add_test(tcase, tokens_are_reserved_ahead_of_use);
     tcase_add_test(tcase, no_token_is_issued_before_it_is_reserved);
     tcase_add_test(tcase, write_pending_for_two_checks_is_stalled);
     tcase_add_test(tcase, tokens_increase_after_a_restart);

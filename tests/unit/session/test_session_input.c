@@ -98,7 +98,7 @@ static char *sorted(char *answers)
 
 /* If the server gets all pieces before it executes any request, the responses and their order do
  * not depend on the split. */
-START_TEST(any_cut_gives_the_same_answers)
+START_TEST(split_input_gives_identical_responses)
 {
     const char *end = ends[_i];
     struct lq_rig_bytes bytes = conversation(end, strlen(end));
@@ -121,7 +121,7 @@ END_TEST
 
 /* If the server executes requests between the pieces, the responses are the same but their order
  * may differ. */
-START_TEST(any_pieces_give_the_same_answers)
+START_TEST(execution_between_reads_only_reorders_responses)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     const char *end = ends[_i];
@@ -147,7 +147,7 @@ END_TEST
 
 /* A partial frame can wait indefinitely without affecting other clients, and executes once it is
  * complete. */
-START_TEST(half_a_frame_waits_for_its_rest)
+START_TEST(partial_frame_executes_once_complete)
 {
     lq_rig_send(a, "A\0\x05\0\0\0\0\0\0\0\x07ke", 13);
     lq_rig_run_until_idle(rig);
@@ -300,9 +300,9 @@ static Suite *session_input_suite(void)
     TCase *tcase = tcase_create("input");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, any_cut_gives_the_same_answers, 0, (int)N_ENDS);
-    tcase_add_loop_test(tcase, any_pieces_give_the_same_answers, 0, (int)N_ENDS);
-    tcase_add_test(tcase, half_a_frame_waits_for_its_rest);
+    tcase_add_loop_test(tcase, split_input_gives_identical_responses, 0, (int)N_ENDS);
+    tcase_add_loop_test(tcase, execution_between_reads_only_reorders_responses, 0, (int)N_ENDS);
+    tcase_add_test(tcase, partial_frame_executes_once_complete);
     tcase_add_loop_test(tcase, bad_frame_gets_its_error_code, 0, (int)N_FAULTS);
     tcase_add_test(tcase, a_key_is_too_long_at_1025);
     tcase_add_test(tcase, an_error_has_a_text);

@@ -62,7 +62,7 @@ START_TEST(limit_counts_unsubmitted_requests)
 }
 END_TEST
 
-START_TEST(a_cancel_does_not_count)
+START_TEST(cancel_is_exempt_from_the_request_limit)
 {
     begin_with_requests_max(1);
     lq_rig_send_text(a, "C 7 k; C 8 k; A 0 5 7 k; C 7 k; C 8 k");
@@ -245,7 +245,7 @@ END_TEST
 
 /* A client that stops reading is aborted after a timeout. After a long idle period, that timeout
  * must start at the current time, not at the time of the previous event loop iteration. */
-START_TEST(the_stall_time_counts_from_now)
+START_TEST(stall_timeout_excludes_earlier_idle_time)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
@@ -378,7 +378,7 @@ static Suite *session_limits_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, acquire_over_the_limit_is_busy);
     tcase_add_test(tcase, limit_counts_unsubmitted_requests);
-    tcase_add_test(tcase, a_cancel_does_not_count);
+    tcase_add_test(tcase, cancel_is_exempt_from_the_request_limit);
     tcase_add_test(tcase, releases_over_the_limit_are_held_back);
     tcase_add_test(tcase, held_back_input_resumes_incrementally);
     tcase_add_test(tcase, bad_frame_after_held_back_input);
@@ -388,7 +388,7 @@ static Suite *session_limits_suite(void)
     tcase_add_test(tcase, reading_pauses_while_answers_pile_up);
     tcase_add_test(tcase, a_client_that_does_not_read_is_aborted);
     tcase_add_test(tcase, stall_timer_runs_while_over_the_limit);
-    tcase_add_test(tcase, the_stall_time_counts_from_now);
+    tcase_add_test(tcase, stall_timeout_excludes_earlier_idle_time);
     tcase_add_test(tcase, a_finished_session_is_aborted_when_nothing_is_read);
     tcase_add_test(tcase, total_unread_limit_pauses_slow_clients);
     tcase_add_test(tcase, total_unread_limit_aborts_slow_clients);

@@ -75,7 +75,7 @@ static void send_pairs(struct lq_rig_client *client, unsigned i, unsigned round)
     }
 }
 
-START_TEST(a_pair_allocates_its_key)
+START_TEST(acquire_and_release_allocate_only_the_key)
 {
     struct lq_hub_counters counters;
     uint64_t allocations = count_allocations(send_pairs, &counters);
@@ -183,7 +183,7 @@ static void send_expired(struct lq_rig_client *client, unsigned i, unsigned roun
     }
 }
 
-START_TEST(a_take_over_allocates_its_key)
+START_TEST(acquiring_an_expired_key_allocates_once_at_most)
 {
     struct lq_hub_counters counters;
     uint64_t allocations = count_allocations(send_expired, &counters);
@@ -198,11 +198,11 @@ static Suite *session_memory_suite(void)
     TCase *tcase = tcase_create("memory");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_pair_allocates_its_key);
+    tcase_add_test(tcase, acquire_and_release_allocate_only_the_key);
     tcase_add_test(tcase, other_requests_allocate_nothing);
     tcase_add_test(tcase, a_waiter_allocates_twice_at_most);
     tcase_add_test(tcase, a_cancelled_waiter_allocates_twice_at_most);
-    tcase_add_test(tcase, a_take_over_allocates_its_key);
+    tcase_add_test(tcase, acquiring_an_expired_key_allocates_once_at_most);
     suite_add_tcase(suite, tcase);
     return suite;
 }
