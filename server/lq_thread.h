@@ -9,9 +9,9 @@
  * errno. */
 int lq_thread_start(pthread_t *ret_thread, void *(*run)(void *), void *argument);
 
-/* Calls `work` on a new thread, and then `on_done` from the loop, which stays alive until then. If
- * no thread can be created, `work` runs inside this call. libuv's thread pool is not used because
- * it would abort the process in that case. */
+/* Calls `work` on a new thread, and then `on_done` from the event loop. The loop stays alive until
+ * then. If no thread can be created, `work` runs inside this call. This function avoids libuv's
+ * thread pool, which aborts the process if it cannot create a thread. */
 void lq_thread_offload(uv_loop_t *loop, void (*work)(void *), void (*on_done)(void *),
                        void *context);
 

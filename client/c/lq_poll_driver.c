@@ -24,7 +24,7 @@ struct lq_driver_link {
     short wanted;    /* the events last requested from the watcher */
     bool dialing;
     bool ready;              /* poll reported an event */
-    uint64_t read_iteration; /* the iteration in which the socket was last read */
+    uint64_t read_iteration; /* the event loop iteration in which the socket was last read */
 };
 
 void lq_driver_init(struct lq_driver *driver)
@@ -228,9 +228,9 @@ void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *end
     lq_server_set_endpoints(&driver->cluster, endpoints);
 }
 
-/* Performs one dial or write for the core, and returns false if there is none to perform. A loop
- * over this function terminates, because the core backs off after all addresses have failed, and
- * skips sockets whose send buffer is full. */
+/* Performs one dial or write for the core. Returns false if there was nothing to do. Repeated calls
+ * eventually return false: the core pauses dialing after all addresses have failed, and does not
+ * write to sockets whose send buffer is full. */
 static bool serve_core(struct lq_driver *driver)
 {
     struct lq_core *core = driver->cluster.core;

@@ -28,8 +28,9 @@ bool lq_cli_tls_days_left(int *ret_days);
 /* The state and result of one TLS handshake. */
 struct lq_handshake {
     char host[LQ_HOST_MAX + 1]; /* set by the caller: the name to verify */
-    bool is_complete; /* the client has finished; the server may still reject the client */
-    enum lq_why why;  /* why one side rejected the other, or LQ_WHY_NOTHING */
+    /* the client's side of the handshake is done; the server may still reject the client */
+    bool is_complete;
+    enum lq_why why; /* why one side rejected the other, or LQ_WHY_NOTHING */
     int code;
 };
 

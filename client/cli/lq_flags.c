@@ -219,7 +219,8 @@ static const char *parse_all(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
-/* The limit is two days, because a quarantine must outlast the longest lease of one day. */
+/* A quarantine (a period without grants, in which old leases expire) must outlast the longest
+ * lease, which is one day. The limit is therefore two days. */
 static const char *parse_quarantine(struct lq_cli *cli, const char *value)
 {
     return parse_time_up_to(value, 2 * DAY_MS, "the maximum is two days", &cli->quarantine_ms);

@@ -51,9 +51,9 @@ func (p *pool) checkInstances(isOver func() bool) *Error {
 	}
 }
 
-// pingInstances pings the connections that have received nothing since the time began, and closes those that do not
-// respond. It returns suspected if any two connections have different cluster instance IDs, and also proven if two such
-// connections have both responded.
+// pingInstances pings each connection that has been silent since the time in began, and closes those that do not
+// respond. If two connections have different cluster instance IDs, it returns that conflict in suspected. If two such
+// connections have both responded, it also returns the conflict in proven.
 func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
 	p.mu.Lock()
 	defer p.unlock()

@@ -59,8 +59,8 @@ func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
 
 // add starts using a new connection. If its server is not ready, reason says why. The caller must hold p.mu.
 func (p *pool) add(c *conn, reason byte) {
-	// Close an earlier suspended connection to this server, so that they do not pile up. The pool keeps dialing a
-	// server that is not ready, because its address may be a load balancer for several servers.
+	// The pool keeps dialing an address whose server is not ready, because the address may be a load balancer for
+	// several servers. To keep unused connections from piling up, close an earlier one to the same address.
 	spare := func(other *conn) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
 	if i := slices.IndexFunc(p.conns[c.class], spare); i >= 0 {
 		p.conns[c.class][i].close(c.noLeader())
@@ -77,8 +77,8 @@ func (p *pool) add(c *conn, reason byte) {
 		c.suspend(c.noLeader())
 	case reason == reasonQuarantine:
 		c.suspendExceptReleases(c.quarantine())
-	// The cluster may be in quarantine even though the server gave another reason, such as a missing permission. So
-	// keep sending releases, which a quarantine allows.
+	// Any other reason, such as a missing permission, may hide the fact that the cluster is in quarantine. A cluster in
+	// quarantine still accepts releases, so keep sending them.
 	default:
 		c.suspendExceptReleases(c.noLeader())
 	}
@@ -125,12 +125,13 @@ func (c *conn) connect(timeout time.Duration) (reason byte, err error) {
 	return reason, c.socket.SetDeadline(time.Time{})
 }
 
-// handshake sends the probe pings and waits for the pong before anything else is sent. The kernel of a frozen server
-// still accepts data, and a TLS server verifies the client certificate only after the client has finished its
-// handshake. In both cases an acquire sent earlier would have an unknown outcome.
+// handshake sends pings and waits for the pong. No request may be sent earlier, because a successful write proves
+// little: the kernel of a frozen server still accepts data, and a TLS server may still reject the client certificate.
+// In both cases an acquire would have an unknown outcome.
 //
-// A cluster in quarantine is not ready, but accepts releases. If a server at feature level 3 is not ready, handshake
-// therefore asks why: it renews token 0, which holds no lock, and returns the reason from the FAILED response.
+// If a server at feature level 3 is not ready, handshake also finds out why, because a cluster in quarantine still
+// accepts releases. It sends a renewal for token 0, which holds no lock, and returns the reason from the FAILED
+// response.
 func (c *conn) handshake() (reason byte, err error) {
 	probe, probe3 := requestFrame{op: opPing, number: probeNonce}, requestFrame{op: opPing, number: probe3Nonce}
 	reasonQuery := requestFrame{op: opExtendOnly}

@@ -214,8 +214,8 @@ func parseHolder(b []byte) *Holder {
 		Limit:   int(wire.Uint16(b[5:])),
 		Waiters: int(wire.Uint32(b[7:])),
 	}
-	// ms is how long the lock has been held. Values from 2^43 up do not fit in a Duration and are ignored. One of them
-	// means "unknown".
+	// ms is how long the lock has been held. Values from 2^43 up do not fit in a Duration and are ignored. This
+	// includes the maximum uint64, which the server sends if it does not know.
 	if ms := wire.Uint64(b[11:]); ms < 1<<43 {
 		h.Held = time.Duration(ms) * time.Millisecond
 	}

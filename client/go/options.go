@@ -80,8 +80,8 @@ func checkKey(key string) *Error {
 
 func isBasicLease(lease time.Duration) bool { return lease <= maxBasic && lease%time.Second == 0 }
 
-// isLong reports whether the lease is so long that it must be acquired short and then extended (the "start with a short
-// lease" rule).
+// isLong reports whether the lease is too long to request directly. Such a lock is acquired with a short lease, which
+// is then extended (the "start with a short lease" rule).
 func (o *acquireParams) isLong() bool { return o.lease > maxBasic }
 
 // acquireFrame builds the acquire request. It uses the basic frame, which all servers support, whenever the parameters

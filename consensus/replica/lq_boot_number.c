@@ -2,20 +2,20 @@
 
 #include "lq_planted_faults.h"
 
-/* A new disk's first boot number is at most FIRST_MAX. This leaves the other half of the range, up
- * to END, for later boots. The range is limited because a node's incarnation number holds the boot
- * number in 32 bits. */
+/* Boot numbers must fit in 32 bits, because they are part of a node's incarnation number. A new
+ * disk starts at a number up to FIRST_MAX, which leaves the numbers from there to END for later
+ * boots. */
 #define FIRST_MAX (UINT64_C(1) << 30)
 #define END       (UINT64_C(1) << 31)
 
-/* Each start raises the boot number by a random amount of at most 1/STEP_PART of the remaining
- * range, so that the range is never exhausted. At one start per second, the numbers approach END
- * after a month. The chance that a disk and an old copy of it pick the same next number is at most
- * 1 in 8192. */
+/* Each start raises the boot number by a random amount. The amount is at most 1/STEP_PART of the
+ * distance to END, so that the numbers never run out. At one start per second, they come close to
+ * END after a month. The chance that a disk and an old copy of it pick the same next number is at
+ * most 1 in 8192. */
 #define STEP_PART (UINT64_C(1) << 17)
 
-/* The largest increase of the boot number after an inactive boot (one whose number cannot be in any
- * Raft log). It is small, so that the bitmap lq_boot.near covers several such boots. */
+/* The largest increase of the boot number when the previous number cannot be in any Raft log. It is
+ * small, so that several such boots in a row fit in the 64-bit bitmap lq_boot.near. */
 #define SMALL_STEP_MAX 32
 
 /* The smallest increase of the boot number. Each start uses two numbers, one for each BOOT record

@@ -6,11 +6,12 @@
  *   real disk      boot 70001 | ... boot 78113 | ... boot 83090 ...
  *   old copy       boot 70001 | ... boot 74250 ...     peers know 83090, which the copy lacks
  *
- * Boot numbers grow by random amounts, and a node's HELLO summarizes its earlier boots. A boot is
- * "active" once it may have asked the leader to accept its commands (to open its origin). Only that
- * request puts a boot number into a Raft log. Restarts and votes do not make a boot active, so a
- * rolled-back disk reports the same last active boot no matter how often it restarts.
- * See docs/decisions/0025-disk-rollback-detection.md. */
+ * Boot numbers grow by random amounts, and a node's HELLO summarizes its earlier boots.
+ *
+ * A boot number enters the Raft log only when the node asks the leader for the right to submit
+ * commands. A boot that may have made this request is called "active". Restarting or voting does
+ * not make a boot active. A rolled-back disk therefore reports the same last active boot, no matter
+ * how often it restarts. See docs/decisions/0025-disk-rollback-detection.md. */
 #ifndef LQ_BOOT_NUMBER_H
 #define LQ_BOOT_NUMBER_H
 
@@ -29,9 +30,9 @@ struct lq_boot {
     uint64_t since;  /* number of the first boot that followed boot `before` */
     uint64_t near;   /* recent boots: bit i is set if the disk had boot number `boot` - 1 - i */
     uint8_t level;   /* feature level of the HELLO that this came from; 0 if from the journal */
-    /* Whether this boot's number may appear in a Raft log. The journal records this flag, but a
-     * HELLO does not carry it. If `boot` is 0, true means that earlier boots may appear in a log,
-     * but their numbers are unknown. */
+    /* Whether this boot's number may appear in a Raft log. This flag is stored in the journal, but
+     * is not sent in a HELLO. If `boot` is 0, the flag instead means that the disk had earlier
+     * boots with unknown numbers, which may appear in a log. */
     bool is_active;
 };
 
@@ -50,9 +51,9 @@ struct lq_boot lq_boot_of(const struct lq_hello *hello);
  * May return false positives, but no false negatives. */
 bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot);
 
-/* Like lq_boot_may_include, for a boot number that was found in a Raft log. If the HELLO's sender
- * tracks which of its boots may appear in a log (the active boots), the check uses that and is
- * stricter. */
+/* Like lq_boot_may_include, for a `boot` that was found in a Raft log. From LQ_BOOT_ACTIVE_LEVEL
+ * on, a node reports which of its boots can be in a log. For such a node, only those boots match.
+ */
 bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot);
 
 /* Returns whether `info` explicitly lists `boot`. Unlike lq_boot_may_include, this has no false

@@ -2,10 +2,10 @@
 #include "lq_cluster_clock.h"
 
 /* The clock rates of two nodes differ by at most a factor of 101 / 99, or 2.02%. A lower bound on
- * another node's time therefore advances at 98% of the local clock, and an upper bound at 103%. The
- * lower bound rounds down, which also drops the millisecond that may not have fully elapsed: two
- * readings that differ by n ms are more than n - 1 ms apart, and 98% of n, rounded down, is at most
- * n - 1. */
+ * another node's time therefore advances at 98% of the local clock, and an upper bound at 103%.
+ *
+ * Two clock readings that differ by n ms may be only slightly more than n - 1 ms apart. The lower
+ * bound allows for this by rounding down: 98% of n, rounded down, is at most n - 1. */
 #define SLOWER_PERCENT (2 * LQ_CLOCK_RATE_PERCENT)
 #define FASTER_PERCENT (2 * LQ_CLOCK_RATE_PERCENT + 1)
 
@@ -59,9 +59,9 @@ void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uin
     }
 }
 
-/* The leader's clock does not count the millisecond in which the estimate was last updated, because
- * the update may have come at the very end of that millisecond. Otherwise rounding could push
- * cluster time forward at every change of leader. */
+/* The estimate may have been updated at the very end of a millisecond, so the new leader does not
+ * count that millisecond as elapsed. Otherwise every change of leader could push cluster time
+ * forward by a rounding error. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms)
 {
     lq_cluster_clock_follow(clock, own_ms); /* in case this node still leads an earlier term */
@@ -93,10 +93,11 @@ void lq_cluster_clock_forget_leader(struct lq_cluster_clock *clock)
     clock->knows_leader = false;
 }
 
-/* Each sample is valid on its own, so the sample that gives the tighter bound is kept. A delayed
- * message gives a looser bound than the one before it. A sample that echoes an earlier ping than
- * the stored sample always replaces it. This ensures that a bogus ping time in the future does not
- * stay stored. */
+/* Every sample gives a valid upper bound on the leader's time. A new sample replaces the stored one
+ * in two cases:
+ * - Its bound is at least as tight. (The bound from a delayed message is looser.)
+ * - It echoes an earlier ping time. Without this case, a bogus ping time in the future could stay
+ *   stored. */
 void lq_cluster_clock_sample_leader(struct lq_cluster_clock *clock, uint64_t cluster_ms,
                                     uint64_t echo_own_ms)
 {

@@ -7,10 +7,11 @@
  * slightly more than twice that. An estimate therefore advances at 98% of the local clock. It then
  * stays below the leader's cluster time no matter how long the leader is silent.
  *
- * A new leader's estimate may be behind the old leader's time, and another node's estimate may be
- * ahead of the new leader's. The estimate therefore always follows the leader that created the last
- * entry in this node's log, even if another leader was further ahead. The leases in the log were
- * started by that leader's time, so a leader change never shortens a lease. */
+ * Successive leaders may disagree: a new leader may start behind the old leader's time, and behind
+ * another node's estimate. A node therefore tracks the time of one specific leader, the one that
+ * created the last entry in the node's log. It does so even if another leader was further ahead.
+ * The leases in the log were started in the tracked leader's time, so a leader change never
+ * shortens a lease. */
 #ifndef LQ_CLUSTER_CLOCK_H
 #define LQ_CLUSTER_CLOCK_H
 
@@ -25,14 +26,14 @@
 /* All `own_ms` values are readings of this node's monotonic clock, which keeps running while the
  * machine is suspended. */
 struct lq_cluster_clock {
-    /* The estimate: the cluster time of the leader of `term` was at least `cluster_ms` at `own_ms`.
-     */
+    /* The basis of this node's estimate: at local time `own_ms`, the leader of `term` had a cluster
+     * time of at least `cluster_ms`. */
     uint64_t term, cluster_ms, own_ms;
     /* On the leader, cluster time is `base_ms` plus the time elapsed since `base_own_ms`. */
     bool is_leading;
     uint64_t base_ms, base_own_ms;
-    /* The best sample from the leader's messages: its cluster time was `leader_ms` at some point at
-     * or after `ping_own_ms`. */
+    /* The tightest known upper bound on the leader's time. This node sent a ping at local time
+     * `ping_own_ms`, and the leader's cluster time was `leader_ms` at that moment or later. */
     bool knows_leader;
     uint64_t leader_ms, ping_own_ms;
 };
@@ -42,17 +43,19 @@ struct lq_cluster_clock {
 void lq_cluster_clock_init(struct lq_cluster_clock *clock, uint64_t last_term,
                            uint64_t last_stamp_ms, uint64_t own_ms);
 
-/* Records that the last entry in this node's log is from `term`, and that the cluster time of that
- * term's leader was at least `cluster_ms`. The value comes from an entry's timestamp or from a
- * message. A leader's messages count only once the log ends with an entry of its term.
+/* Updates the estimate. `term` is the term of the last entry in this node's log. `cluster_ms` is a
+ * cluster time that the leader of that term has reached, taken from an entry's timestamp or from a
+ * message. Do not pass the time from a leader's message until the log ends with an entry of that
+ * leader's term.
  *
- * Replaces an estimate from another term. Within a term, the estimate can only increase. */
+ * If `term` has changed, the estimate is replaced. Otherwise it can only increase. */
 void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uint64_t cluster_ms,
                               uint64_t own_ms);
 
-/* Starts the leader's clock for `term`, in which this node was elected, from the current estimate.
- * The caller must have just passed the log's last timestamp and the term of its last entry to
- * lq_cluster_clock_observe. Cluster time is then no earlier than any timestamp in the log. */
+/* Starts advancing cluster time from the current estimate, because this node was elected in `term`.
+ * Just before this call, pass the term of the last log entry and the log's last timestamp to
+ * lq_cluster_clock_observe. That ensures that cluster time is no earlier than any timestamp in the
+ * log. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms);
 
 /* Turns the leader's cluster time back into an estimate when it steps down. Does nothing on a
@@ -70,9 +73,10 @@ void lq_cluster_clock_forget_leader(struct lq_cluster_clock *clock);
 void lq_cluster_clock_sample_leader(struct lq_cluster_clock *clock, uint64_t cluster_ms,
                                     uint64_t echo_own_ms);
 
-/* Returns an upper bound, in ms and up to clock drift, on how long ago the leader's cluster time
- * was `stamp_ms`. The leader uses its own cluster time. Returns LQ_AGE_UNKNOWN if there is no
- * sample from the current leader. */
+/* Returns an upper bound on the age of the timestamp `stamp_ms`, in ms of cluster time, which may
+ * drift slightly from real time. The leader computes the age from its own clock, and a follower
+ * from a sample of the leader's time. Returns LQ_AGE_UNKNOWN if a follower has no sample from the
+ * current leader. */
 uint64_t lq_cluster_clock_age(const struct lq_cluster_clock *clock, uint64_t stamp_ms,
                               uint64_t own_ms);
 

@@ -1,12 +1,12 @@
 /* Fast elections skip the election timeout when it is clear that there is no leader:
- * - The leader's process died: its link broke and a new connection was refused, or it reconnected
- *   with a new boot number.
- * - This node has just started, is linked to a quorum, and has seen no leader for two heartbeat
- *   intervals. In that case all nodes were down.
+ * - The leader's process died. This is known if its link broke and a new connection was refused, or
+ *   if it reconnected with a new boot number.
+ * - All nodes were down. This is assumed if this node has just started, is linked to a quorum, and
+ *   has seen no leader for two heartbeat intervals.
  *
- * libraft's clock is advanced repeatedly until there is a leader or a real election is in progress.
- * This only changes when elections start. Each one still starts with a pre-vote, which nodes that
- * hear from a leader refuse. */
+ * To skip the timeout, this node moves libraft's clock forward. It repeats that until there is a
+ * leader or a real election is in progress. Only the timing of elections changes. Each election
+ * still starts with a pre-vote, and nodes that still hear from a leader refuse the pre-vote. */
 #include "lq_replica_impl.h"
 
 /* Timing of the election attempts. Voters try in the order of their ids, which avoids split votes,
@@ -63,8 +63,8 @@ void lq_fast_election_iterate(struct lq_replica *replica)
 {
     struct lq_fast_election *fast_election = &replica->fast_election;
     if (fast_election->is_starting && lq_peers_has_quorum(replica, lq_replica_members(replica))) {
-        /* Treat the candidate that got this node's last vote as the dead leader. Otherwise that old
-         * vote would look like an election in progress. */
+        /* The vote that this node cast before it restarted would look like an election in progress,
+         * and prevent a fast election. Avoid that by treating the candidate as the dead leader. */
         begin(replica, fast_election->last_vote, 2 * (uint64_t)replica->options.heartbeat_ms);
     }
     if (!fast_election->is_active || replica->now_ms < fast_election->at_ms) {

@@ -92,9 +92,10 @@ void lq_rollback_iterate(struct lq_replica *replica);
  * node ask the leader for the right to submit commands (to open its origin). */
 bool lq_rollback_is_active(const struct lq_replica *replica);
 
-/* Saves the boot history from a peer's accepted HELLO, and sends the peer its latest boot number in
- * our log (LAST_BOOT). Call this before sending any other message on a new link, so that a
- * rolled-back peer stops before it can vote or acknowledge entries. */
+/* Handles a new link: saves the boot history from the peer's HELLO, and sends a LAST_BOOT message
+ * with the peer's latest boot number according to this node's log. Call this before sending any
+ * other message on the link. A peer with a rolled-back disk then stops before it can vote or
+ * acknowledge entries. */
 void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello);
 
@@ -102,17 +103,17 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
  * this node. Stops this node if that boot is missing from its disk's boot history. */
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
 
-/* Returns whether this node is new itself. Its log is then too short to tell whether a peer with an
- * empty disk is also new or has lost its disk. */
+/* Returns whether this node is new to the cluster. A new node's log is too short to show whether a
+ * peer with an empty disk is also new, or has lost its disk. */
 bool lq_rollback_is_new_node(const struct lq_replica *replica);
 
 /* Returns whether the peer lost its disk: it reported an empty disk, but is known to have been a
  * member before. */
 bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer);
 
-/* Returns whether the peer is an outdated process or has a rolled-back disk. This node takes the
- * peer's latest boot number from its own log or lock table, and returns true if the boot history in
- * the peer's HELLO lacks that number. */
+/* Returns whether the peer is an outdated process or has a rolled-back disk. That is so if this
+ * node's log or lock table has a latest boot number for the peer that is missing from the boot
+ * history in the peer's HELLO. */
 bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer *peer);
 
 /* ---- lq_peer_rtt.c */
@@ -120,8 +121,8 @@ bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer
 /* Adds a sample to a round-trip time (RTT) estimate. */
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms);
 
-/* Returns the lowest RTT sample of the last LQ_RTT_ROUNDS round trips, or 0 if there were fewer.
- * Unlike `rtt->ms`, this value is not raised by a single pause, blocked link or election. */
+/* Returns the lowest RTT among the last LQ_RTT_ROUNDS round trips, or 0 if there have not been that
+ * many. A single pause, blocked link or election raises `rtt->ms`, but not this value. */
 uint64_t lq_rtt_usual_ms(const struct lq_rtt *rtt);
 
 /* Returns the RTT to the nodes that commit this node's commands. On a follower, that is the RTT to
@@ -177,9 +178,9 @@ bool lq_creation_blocks_writes(const struct lq_replica *replica);
  * already exists. */
 void lq_creation_forbid(struct lq_replica *replica, uint32_t node);
 
-/* Returns whether to refuse a link to a peer. A node that is forbidden to create the cluster
- * refuses new peers, because they would count it as an initial member and create the cluster a
- * second time. */
+/* Returns whether to refuse a link to a peer. If this node has learned that the cluster already
+ * exists (lq_creation_forbid), it refuses peers that are new. They would count it as an initial
+ * member and create the cluster a second time. */
 bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new);
 
 /* Creates the cluster if that is allowed and all initial members are connected. */
@@ -189,8 +190,8 @@ void lq_creation_try(struct lq_replica *replica);
 void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello);
 
-/* Returns whether the process of `node` with the boot number `boot` connected with an empty disk
- * while this node was waiting to create the cluster (LQ_CREATION_FORMING). */
+/* Returns whether `node` connected with an empty disk and the boot number `boot` while this node
+ * was waiting to create the cluster (LQ_CREATION_FORMING). */
 bool lq_creation_was_linked_empty(const struct lq_replica *replica, uint32_t node, uint64_t boot);
 
 uint64_t lq_creation_deadline(const struct lq_replica *replica);
@@ -258,9 +259,8 @@ void lq_proposer_applied(struct lq_replica *replica, uint64_t seq);
 /* Handles the leader's request to resend the commands from `next_seq` on. */
 void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq);
 
-/* Reads from the lock table whether this node has gained or lost the right to submit commands (its
- * origin was opened or closed), and which of its commands were applied. Call this after applying an
- * entry. */
+/* Call this after applying an entry. Checks in the lock table whether this node has gained or lost
+ * the right to submit commands, and which of its commands have been applied. */
 void lq_proposer_check_origin(struct lq_replica *replica);
 
 /* Resolves the pending requests against the table of a newly installed snapshot. */

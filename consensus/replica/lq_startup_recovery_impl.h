@@ -28,8 +28,10 @@ struct lq_recovery {
     bool has_log;           /* the base of `log` has been set */
     struct lq_raftlog log;
     struct lq_boot_history boots;
-    uint64_t lease_ms;  /* the highest max_lease in the log; set by the replay */
-    bool needs_restart; /* the journal's log is discarded and must restart after the snapshot */
+    uint64_t lease_ms; /* the highest max_lease in the log; set by the replay */
+    /* the Raft log in the journal was discarded; a RESTART record must begin a new one after the
+     * snapshot */
+    bool needs_restart;
 };
 
 #endif

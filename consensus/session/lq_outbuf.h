@@ -50,9 +50,11 @@ void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_pool *pool, size_t len);
 void lq_outbuf_drop_partial(struct lq_outbuf *out);
 
 /* Discards frames up to and including the next grant, and returns that grant in `ret_answer`. The
- * grant's key is valid until the next call. Returns false if no grant is left or `*budget` is used
- * up. The budget is charged 1 for a whole chunk without grants, and 1 per frame in any other chunk.
- */
+ * grant's key is valid until the next call. Returns false if no grant is left or `*budget` has
+ * reached 0.
+ *
+ * `*budget` limits the work done. Skipping a whole chunk that has no grants costs 1. In other
+ * chunks, each frame costs 1. */
 bool lq_outbuf_take_grant(struct lq_outbuf *out, struct lq_pool *pool, uint64_t *budget,
                           struct lq_frame *ret_answer);
 

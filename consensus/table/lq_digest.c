@@ -1,9 +1,12 @@
-/* The state digest, which detects divergence between replicas. It is the sum modulo 2^64 of one
- * hash per lock and one per waiter, combined with the few global values on demand. A sum can be
- * updated incrementally and does not depend on the order of a hash map. A waiter's hash includes
- * its predecessor, so the queue order affects the digest, yet granting to the first waiter changes
- * only two hashes. The hash is unkeyed XXH3 over big-endian fields: it detects faults, not attacks.
- */
+/* The state digest, which detects divergence between replicas. The table maintains the sum, modulo
+ * 2^64, of one hash per lock and one per waiter. A sum can be updated incrementally and does not
+ * depend on the order of a hash map. When the digest is requested, the sum is combined with the
+ * table's few global values.
+ *
+ * A waiter's hash covers the waiter ahead of it in the queue. The queue order thus affects the
+ * digest, yet granting the lock to the first waiter changes only two hashes.
+ *
+ * The hash is unkeyed XXH3 over big-endian fields: it detects faults, not attacks. */
 #include "lq_check.h"
 #include "lq_cursor.h"
 #include "lq_table_impl.h"
@@ -46,8 +49,9 @@ static uint64_t digest_of_name(const struct lq_table *table, uint32_t number)
     return name == NULL ? 0 : name->digest;
 }
 
-/* Writes the lease length as one byte, as the digest of feature level 1 does. A lease that is not a
- * whole number of seconds up to 255 is written as 0, and mix_new_fields hashes it instead. */
+/* Writes the lease length as one byte, to match the digest of feature level 1. The byte holds whole
+ * seconds up to 255. Any other length is written as 0, and enters the digest through
+ * mix_new_fields. */
 static void write_length(struct lq_writer *writer, uint16_t length)
 {
     lq_write_u8(writer, length <= LQ_SECONDS_MAX ? (uint8_t)length : 0);

@@ -156,9 +156,9 @@ void lq_table_disaster_recovery(struct lq_table *table, uint64_t token_raise, ui
     table->last_token = token_floor > table->last_token ? token_floor : table->last_token;
 }
 
-/* Makes a grant stop referring to the acquire command that created it, by setting the grant's node
- * incarnation to 0, which no node uses. `table->by_command` needs no update, because its hash omits
- * the incarnation. */
+/* Disassociates a grant from the acquire command that created it. To do so, it sets the grant's
+ * node incarnation to 0, which no node uses. `table->by_command` needs no update, because its hash
+ * omits the incarnation. */
 static void detach(struct lq_table *table, struct lq_grant *grant)
 {
     lq_digest_grant_remove(table, grant);

@@ -118,8 +118,8 @@ bool lq_duration_parse(const char *text, uint64_t max_ms, uint64_t *ret_ms)
         if (at == NULL || part.unit_ms >= unit_ms || (part.unit_ms == 0 && !is_first)) {
             return false;
         }
-        /* Each unit must be smaller than the previous unit. A component without a unit has unit_ms
-         * 0, so no component can follow it. */
+        /* Units must decrease from one component to the next. A number without a unit has a unit_ms
+         * of 0, so it must be the last component. */
         unit_ms = part.unit_ms;
         sum_ms += part.ms;
         if (sum_ms > max_ms) {

@@ -20,9 +20,9 @@ static void raise_suspended(struct lq_lease_clock *lease_clock, int64_t suspende
     }
 }
 
-/* Measures how long the machine has been suspended in total, and returns a new reading of the raw
- * clock. The sample is timestamped with `raw_ns`, which the caller read beforehand. If the thread
- * is preempted while sampling, the sample therefore already counts as stale and is taken again. */
+/* Measures the machine's total suspended time, and returns a new reading of the raw clock. `raw_ns`
+ * is the raw clock just before the call, and becomes the measurement's timestamp. A measurement
+ * that is delayed by preemption thus looks stale at once, and the caller repeats it. */
 static int64_t sample(struct lq_lease_clock *lease_clock, int64_t raw_ns,
                       lq_lease_clock_read_fn *read, void *context)
 {

@@ -7,13 +7,15 @@
  *
  * The clock is monotonic and has an arbitrary epoch, so only differences are meaningful.
  *
- * A sample of the suspended time can err in one direction only. CLOCK_BOOTTIME is read first, so
- * preemption between the two reads makes the sample too small, never too large, and the largest
- * sample is kept. An overestimate would be permanent and would make a server expire leases early.
- * An underestimate lets a client trust its lease for too long, so a sample that took
- * LQ_LEASE_CLOCK_SAMPLE_NS or longer is not trusted, and the next call samples again. Until then,
- * the result is no earlier than the start of the call, apart from the slew during the preemption
- * (at most 10% of its length).
+ * The suspended time is sampled with two clock reads, and the largest sample is kept. A sample that
+ * is too large would therefore stay forever, and would make a server expire leases early. To rule
+ * that out, CLOCK_BOOTTIME is read first: preemption between the reads can then only make a sample
+ * too small.
+ *
+ * A sample that is too small lets a client trust its lease for too long. So if sampling takes
+ * LQ_LEASE_CLOCK_SAMPLE_NS or longer, it is repeated. Even with such a sample, the returned time is
+ * no earlier than the start of the call, except for an error from slewing of at most 10% of the
+ * preemption's length.
  *
  * A sample stays valid for LQ_LEASE_CLOCK_SAMPLE_NS, so most calls read only one clock. A suspend
  * cannot go unnoticed in that interval, because the kernel freezes processes well before the raw
@@ -44,8 +46,8 @@ struct lq_lease_clock {
     _Atomic int64_t sampled_ns;   /* CLOCK_MONOTONIC_RAW time of the latest sample */
 };
 
-/* Initializer for a clock without a sample. INT64_MIN is halved so that subtraction cannot
- * overflow. */
+/* Initializer for a clock that has not yet measured the machine's suspended time. INT64_MIN is
+ * halved so that subtraction cannot overflow. */
 #define LQ_LEASE_CLOCK_INIT                                                                        \
     {                                                                                              \
         INT64_MIN / 2, INT64_MIN / 2                                                               \

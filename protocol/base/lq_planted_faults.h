@@ -1,6 +1,6 @@
-/* Mutants: deliberate bugs that prove that the simulator's checks and the history checker for real
- * runs (tests/jepsen) can detect them. They exist only in test builds that define LOQUET_PLANTED.
- * In all other builds LQ_PLANTED() is 0. */
+/* Mutants are deliberate bugs. They test the checkers: the simulator's checks, and the history
+ * checker for real runs (tests/jepsen), must detect them. Mutants exist only in test builds that
+ * define LOQUET_PLANTED. In all other builds LQ_PLANTED() is 0. */
 #ifndef LQ_PLANTED_FAULTS_H
 #define LQ_PLANTED_FAULTS_H
 
@@ -25,7 +25,7 @@ enum lq_planted_fault {
     LQ_PLANT_EXPIRES_FIRST = 17,   /* expires leases before applying cancels that already arrived */
     LQ_PLANT_SLEWED_CLOCK = 18,    /* measures leases with an NTP-adjusted clock */
     LQ_PLANT_TAKEN_BACK = 19,      /* reports a cancellation before it has taken effect */
-    LQ_PLANT_KEEP_FOR_NOBODY = 20, /* does not release a grant for a closed connection */
+    LQ_PLANT_KEEP_FOR_NOBODY = 20, /* a lock granted to a disconnected client stays held */
     LQ_PLANT_OVERTAKE = 21,        /* a reader overtakes a waiting writer */
     LQ_PLANT_LIMIT_FORGOTTEN = 22, /* after a cancel, admits more waiters than a semaphore allows */
     LQ_PLANT_LEVEL_EARLY = 23,     /* writes entries of feature level 2 before it is active */

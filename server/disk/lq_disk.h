@@ -1,15 +1,17 @@
-/* Disk I/O for a running node. Executes the disk effects of a replica (lq_replica.h) on three
- * worker threads and reports their results. Each worker executes its effects in submission order
- * and never waits for another worker:
+/* Disk I/O for a running node. The replica (lq_replica.h) hands out I/O requests, called effects.
+ * This module executes them on three worker threads and reports their results. Each worker executes
+ * its effects in submission order and never waits for another worker:
  *
  *   journal     SEGMENT, WRITE   (the journal is the write-ahead log)
  *   files       ALLOCATE, DELETE
  *   snapshots   SNAPSHOT_*
  *
- * A result is reported only once the change is durable, including directory entries. A failed write
- * or sync is never retried, because the page cache cannot be trusted afterwards: LQ_DISK_FAILED is
- * the last result, and the node stops. A full disk (ENOSPC, EDQUOT) is the exception. ALLOCATE and
- * snapshot writes report it in their result, while journal writes and removals wait for space. */
+ * A result is reported only once the change is durable, including directory entries.
+ *
+ * If the disk is full (ENOSPC, EDQUOT), ALLOCATE and snapshot writes report that in their result,
+ * while journal writes and removals wait for space. A write or sync that fails for any other reason
+ * is never retried, because the page cache cannot be trusted afterwards. LQ_DISK_FAILED is then the
+ * last result, and the node stops. */
 #ifndef LQ_DISK_H
 #define LQ_DISK_H
 
@@ -60,25 +62,27 @@ struct lq_disk_counters {
  * result is available. Logs and returns NULL if a thread cannot be created. */
 struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir);
 
-/* Enables io_uring for journal writes where it is available; the log reports which method is used.
- * Call this before submitting the first effect. */
+/* Enables io_uring for journal writes if it is available, and logs which method is used. Call this
+ * before the first lq_disk_submit. */
 void lq_disk_use_uring(struct lq_disk *disk);
 
-/* Submits a disk effect: ALLOCATE, SEGMENT, WRITE, DELETE or SNAPSHOT_*. The replica keeps
- * ownership of the bytes of a WRITE or SEGMENT and must not change them until the result arrives.
- * The bytes of other effects are copied. */
+/* Submits an I/O request (an effect) of the replica: ALLOCATE, SEGMENT, WRITE, DELETE or
+ * SNAPSHOT_*. The bytes of a WRITE or SEGMENT are not copied, so the replica must leave them
+ * unchanged until the result arrives. The bytes of other requests are copied. */
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect);
 
 /* Fetches the next result. Returns false if there is none. */
 bool lq_disk_take(struct lq_disk *disk, struct lq_disk_result *ret_result);
 
-/* Returns whether an effect is blocked by a full disk. The loop is woken when this changes. */
+/* Returns whether an I/O request is waiting because the disk is full. The event loop is woken when
+ * this changes. */
 bool lq_disk_is_waiting_for_space(const struct lq_disk *disk);
 
 struct lq_disk_counters lq_disk_counters(struct lq_disk *disk);
 
-/* Returns the name of a stalled worker, or NULL if there is none. A worker is stalled if it has
- * been busy with the same operation since this function last returned NULL. Never blocks. */
+/* Returns the name of a stalled worker thread, or NULL if there is none. Each call that returns
+ * NULL records what the workers are doing. A worker is stalled if it is still busy with the
+ * recorded operation. Never blocks. */
 const char *lq_disk_stalled(struct lq_disk *disk);
 
 /* Waits for operations in progress, drops queued ones, joins the threads and closes the libuv

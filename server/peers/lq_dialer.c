@@ -4,18 +4,17 @@
  *       ^            |            |  next address  |
  *       +------------+------------+----------------+   exponential backoff with jitter
  *
- * If a peer closes the connection after the HELLO without replying, the dialer retries at once with
- * version 1 of the HELLO, the only one that release 0.1.0 supports. This fallback requires that the
- * whole HELLO was delivered and the connection was closed cleanly, because a dying process or a
- * port without a process usually fails in another way. A mistaken fallback is corrected later
- * (lq_version_probe.c).
+ * Release 0.1.0 supports only version 1 of the HELLO, and closes the connection on any other. So if
+ * a peer receives the whole HELLO and closes cleanly without replying, the dialer retries at once
+ * with version 1. Other failures do not cause this fallback, because they usually mean that the
+ * peer's process is dying or gone. A mistaken fallback is corrected later (lq_version_probe.c).
  *
  * The host name is resolved on every attempt, so a peer can change its IP address. Numeric
  * addresses need no resolver thread.
  *
- * When a link breaks, the first attempt follows immediately, because a refused connection shows at
- * once that the peer's process has exited. The dialer reports the peer as exited only if none of
- * its addresses failed in any other way. */
+ * When a link breaks, the dialer reconnects immediately to find out whether the peer's process has
+ * exited. It reports an exit if an address refuses the connection and no address fails for another
+ * reason. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -54,8 +53,9 @@ static uint64_t next_delay(const struct lq_links_peer *peer)
     return lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
 }
 
-/* Schedules a reconnect after a link broke. It is immediate at most once every `retry_max_ms`, and
- * delayed otherwise, so that a link that keeps breaking backs off. */
+/* Schedules a reconnect after a link broke. The reconnect is normally immediate. If there was
+ * already an immediate one within the last `retry_max_ms`, it is delayed, so that a link that keeps
+ * breaking backs off. */
 void lq_dialer_reconnect(struct lq_links_peer *peer)
 {
     uint64_t now_ms = lq_clock_ms(), stable_ms = peer->links->options.retry_max_ms;
@@ -100,8 +100,8 @@ void lq_dialer_stop(struct lq_links_peer *peer)
 static void give_up(struct lq_links_peer *peer, const char *why)
 {
     struct lq_links *links = peer->links;
-    /* Links that only probe a former member's address are expected to fail, so their failures are
-     * not logged or reported. */
+    /* In probe mode, this node only asks which cluster runs at a former member's address. Failures
+     * are expected then, so they are not logged or reported. */
     bool is_probe = lq_links_are_probes(links);
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);

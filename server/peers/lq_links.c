@@ -1,12 +1,13 @@
 /* The set of peer links: which nodes to connect to, event delivery to the node, and the single
  * timer.
  *
- * Each event is recorded in the struct of its peer, and lq_links_run_pending delivers it. That
- * function runs at the end of the libuv callback in which the event occurred, or from the timer if
- * the event occurred inside a call from the node. The function handles broken links first, then
- * incoming connections, then new connection attempts, and then their outcomes. As a result, a peer
- * is never dialed if its new connection has already arrived, and a broken link is reported before a
- * refused attempt to reconnect. */
+ * Each event is first recorded in the struct of its peer. lq_links_run_pending delivers it at the
+ * end of the libuv callback in which it occurred. An event that occurs while the node is calling
+ * this module is delivered later, by the timer.
+ *
+ * lq_links_run_pending works in this order: broken links, incoming connections, new connection
+ * attempts, and the outcomes of attempts. A peer is therefore never dialed if its new connection
+ * has already arrived, and a broken link is reported before a refused attempt to reconnect. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"

@@ -8,17 +8,19 @@
  * The dialer sends its HELLO first. If the accepting node finds it valid, that node replies with
  * its own HELLO and the link is up. Otherwise it sends a REFUSAL with the reason and closes.
  *
- * If both nodes dial at once, the connection dialed by the lower id is kept. A connection from a
- * later boot of the peer replaces the link. A connection from the same boot does so only once the
- * link has closed or been silent for a second, because otherwise its HELLO is a replay.
+ * If both nodes dial at once, the connection dialed by the node with the lower id is kept. If the
+ * peer has restarted (its HELLO has a higher boot number), its new connection replaces the link. A
+ * HELLO with an unchanged boot number is treated as a replay, unless the link has closed or been
+ * silent for a second.
  *
- * Peers send ten times a second, so a link that stays silent is closed and reestablished. After a
- * partition heals, TCP's retransmission backoff could otherwise keep the link silent for as long as
- * the partition lasted.
+ * Peers send ten times a second, so a link that stays silent is closed and reestablished. Without
+ * this, TCP's retransmission backoff could keep the link silent after a partition has healed, for
+ * as long as the partition lasted.
  *
- * All input is untrusted. Frame sizes are checked before memory is allocated, a connection without
- * a timely valid HELLO is closed, and the number of such connections is limited. A bad frame closes
- * the link and is logged, at most once per address per second. */
+ * All input is untrusted. Frame sizes are checked before memory is allocated. A connection that
+ * does not send a valid HELLO in time is closed, and only a limited number of connections may be
+ * waiting to send one. A bad frame closes the link and is logged, at most once per address per
+ * second. */
 #ifndef LQ_LINKS_H
 #define LQ_LINKS_H
 
@@ -62,10 +64,12 @@ struct lq_links_user {
     /* Called when a HELLO arrives on an incoming connection, before any decision about it. Returns
      * false to make the sender retry later. May be NULL. */
     bool (*hello_received)(void *context, const struct lq_hello *hello);
-    /* If this callback is set, no links are established. The members are only probed to learn their
-     * cluster (lq_cluster_id_probe.c), and the callbacks from `up` to `hello_received` are unused.
-     * Called when a probe finds a node with a non-empty data directory at `address`. `cluster` is 0
-     * if that node did not name its cluster. */
+    /* Setting this callback selects probe mode: the members are only asked which cluster they
+     * belong to (lq_cluster_id_probe.c). No links are established, and the callbacks from `up` to
+     * `hello_received` are unused.
+     *
+     * It is called when the node at `address` turns out to have a non-empty data directory.
+     * `cluster` is that node's cluster id, or 0 if it sent none. */
     void (*probed)(void *context, const char *address, uint64_t cluster);
 };
 
@@ -91,8 +95,8 @@ struct lq_links *lq_links_new(uv_loop_t *loop, const struct lq_links_options *op
  * free port. Logs the error and returns false on failure. */
 bool lq_links_listen(struct lq_links *links, const char *address);
 
-/* Sets the nodes to dial; this node itself is skipped. Links to other nodes stay open but are not
- * reestablished. Changing a member's address closes its link. */
+/* Sets the members to dial, skipping this node itself. An existing link to a non-member stays open,
+ * but is not reestablished if it breaks. Changing a member's address closes its link. */
 void lq_links_set_members(struct lq_links *links, const struct lq_members *members);
 
 /* Sets the cluster id of a node that started without one. */

@@ -40,10 +40,10 @@
 /* Maximum number of accepted connections that are not links. The oldest is closed to make room. */
 #define LQ_UNIDENTIFIED_MAX 64
 
-/* Interval between attempts to dial a peer whose release is too old to read the Raft log. A shorter
- * interval would flood the peer with log messages, one per attempt. A much longer one would delay
- * an upgraded node that replaces the peer: with its empty disk, that node does not know whom to
- * dial and has to wait to be dialed. */
+/* Interval between attempts to dial a peer whose release is too old to read the Raft log. The peer
+ * logs each attempt, so a shorter interval would flood its log. The interval must not be much
+ * longer either, because an upgraded node may replace the peer. That node starts with an empty disk
+ * and knows no addresses, so it has to wait until it is dialed. */
 #define LQ_OLD_PEER_RETRY_MS 5000
 
 /* How often a connection whose HELLO is still unanswered (state HELD) is reconsidered in the
@@ -93,8 +93,8 @@ struct lq_conn {
     bool is_dialled;
     bool is_broken;    /* a write failed; the remaining input is read before closing */
     bool has_messages; /* in UP: at least one message has arrived */
-    /* In UP: the peer recently refused this node and may do so again, so nothing is logged about
-     * the link until its first message. */
+    /* In state UP: the peer recently refused this node and may do so again. "link up" and "link
+     * down" are therefore not logged until the peer's first message arrives. */
     bool is_log_deferred;
     bool is_full;
     bool handshake_wants_read; /* in CONNECTING: the TLS handshake is waiting for input */
@@ -124,8 +124,8 @@ struct lq_conn *lq_conn_new(struct lq_links *links, struct lq_stream stream,
 /* Enters `state` with the given deadline, and updates the polled events. */
 void lq_conn_move(struct lq_conn *conn, enum lq_conn_state state, uint64_t deadline_ms);
 
-/* Writes queued data once. The rest is written when the socket becomes writable. If the write
- * fails, the loop later reads the remaining input and then ends the connection. */
+/* Makes one attempt to write the queued data. The rest is written when the socket becomes writable.
+ * After a failed write, the event loop reads the remaining input and then ends the connection. */
 void lq_conn_write(struct lq_conn *conn);
 
 /* Like lq_conn_write, but skips the write if the socket is known to be full. Called at the end of
@@ -271,9 +271,9 @@ bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, siz
  * that this node supports only version 1. */
 void lq_link_handshake_dismiss(struct lq_conn *conn);
 
-/* Logs that the peer's release is too old. Called if the peer closed the connection in response to
- * this node's HELLO while the Raft log requires a feature level above 1. Returns the reason for the
- * link status. */
+/* Logs that the peer's release is too old, and returns a text for the link status. Called when the
+ * Raft log requires a feature level above 1 and the peer has closed the connection on receiving
+ * this node's HELLO. */
 const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char *address);
 
 /* ---- lq_version_probe.c */

@@ -1,10 +1,11 @@
-/* lq_crowd ENDPOINTS COUNT: runs COUNT clients that each hold a lock through the first endpoint
- * (see test_reconnect_storm.py).
- *
- * It prints "ready" and waits for a line of input. All clients then start a 10 s lease at the same
- * moment, so that they also renew at the same moment, and it prints "kept". After that first lease
- * would have expired, the clients release their locks. It then prints the number of releases, the
- * number of reported losses, and the smallest remaining lease that it saw, in ms. */
+/* lq_crowd ENDPOINTS COUNT: the workload of test_reconnect_storm.py.
+ * 1. Runs COUNT clients that each hold a lock through the first endpoint.
+ * 2. Prints "ready" and waits for a line of input.
+ * 3. Starts a 10 s lease for all clients at once, so that they also renew at the same moment, and
+ *    prints "kept".
+ * 4. Waits until that first lease would have expired, and releases the locks.
+ * 5. Prints the number of releases, the number of locks reported lost, and the smallest remaining
+ *    lease that it saw, in ms. */
 #include "lq_core_impl.h"
 #include "lq_uv.h"
 #include "open_client.h"

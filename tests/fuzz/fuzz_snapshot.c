@@ -1,6 +1,6 @@
 /* Fuzzes restoring the lock table from a snapshot. The decoder must not read out of bounds or trust
- * unchecked values, and an accepted snapshot must serialize to the same bytes. The trailing digest
- * rejects nearly all inputs, but only after they have been parsed. */
+ * unchecked values, and an accepted snapshot must serialize to the same bytes. Nearly all inputs
+ * fail the digest check at the end, but the parser has been exercised by then. */
 #include "lq_check.h"
 #include "lq_snapshot.h"
 

@@ -1,9 +1,9 @@
-"""Ensures that fault injection tests of client libraries include time in which no fault can excuse a failure.
+"""Ensures that fault injection tests of client libraries include time in which clients must work without errors.
 
-A library may use any node, so every fault excuses the unknown outcomes, lost locks and late responses of all callers
-until its grace period ends. Faults in close succession would excuse the whole run. `Schedule` therefore alternates
-bursts of faults with quiet periods. `Unexcused` checks the "unexcused time": the part of the history outside all faults
-and their grace periods.
+During a fault, and for a grace period after it, the tests tolerate ("excuse") unknown outcomes, lost locks and late
+responses. This applies to all callers, because a library may use any node. If faults followed each other closely, errors
+would be tolerated for the whole run. `Schedule` therefore alternates bursts of faults with quiet periods. `Unexcused`
+checks the part of the history that lies outside all faults and their grace periods.
 """
 
 import collections
@@ -16,8 +16,8 @@ ROUND_S = 14  # approximate length of one round: a burst of faults, its grace pe
 # workloads renew.
 QUIET_S = 2.5
 STALL_S = 0.25  # a stall of the machine this long can cause an election, or outlast a caller's shortest wait
-# A stall of the test machine counts as a fault, so it excuses client failures until its grace period ends. This
-# limits the total time that stalls may excuse in each round.
+# A stall of the test machine counts as a fault, so client errors are tolerated until its grace period ends. The time
+# tolerated because of stalls is limited: the whole run has one budget, of this many seconds times the number of rounds.
 STALL_BUDGET_S = 8
 MONITOR_TIMEOUT_S = 30
 MIN_CALLS = 5  # each client must complete this many calls outside all faults and their grace periods
@@ -52,7 +52,7 @@ class Schedule:
     def wait_quiet(self):
         """Waits for the grace period plus QUIET_S without faults. Call it after healing a burst of faults.
 
-        Machine stalls prolong the wait, up to STALL_BUDGET_S per round in total.
+        Stalls of the test machine prolong the wait, until the run's budget for stalls is used up (see STALL_BUDGET_S).
         """
         begin = time.monotonic() + self.grace_s
         deadline = begin + QUIET_S + self.rounds * STALL_BUDGET_S + MONITOR_TIMEOUT_S
@@ -62,8 +62,9 @@ class Schedule:
             time.sleep(0.05)
 
     def stall_events(self):
-        """Yields history events that record machine stalls as faults. Stalls beyond the STALL_BUDGET_S limit are left
-        out.
+        """Yields history events that record machine stalls as faults.
+
+        Stalls that exceed the run's budget (see STALL_BUDGET_S) are left out.
         """
         for number, (begin, end) in enumerate(self._excused_stalls()):
             yield {"t": round(begin * NS), "e": "fault", "id": f"stall{number}", "what": "machine stall", "nodes": [ANY_NODE]}

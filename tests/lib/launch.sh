@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs a unit test under the command in LQ_LAUNCHER, if set, so that one build can be tested with and without valgrind.
-# Valgrind checks for leaks when each forked test case exits. The tests listed here clean up after every case, so they
-# can run in a single process, which halves the time.
+# Normally each test case is forked, and valgrind checks it for leaks when it exits. The tests with CK_FORK=no below
+# clean up after every case. They can therefore run all cases in one process, which halves the time.
 if [ -n "${LQ_LAUNCHER:-}" ]; then
     case ${1##*/} in
     test_engine* | test_replica* | test_proposer* | test_links* | test_admin* | test_members* | test_snapshot*)

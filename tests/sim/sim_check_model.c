@@ -250,8 +250,8 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
     sim_model_grant_next(model, lock);
 }
 
-/* Ends all expired leases on the key. Below feature level 3, this happens only if the command's
- * token belongs to one of the expired leases. */
+/* Ends all expired leases on the key. Below feature level 3, the command has no effect unless its
+ * token belongs to one of those leases. */
 static void expire(struct sim_model *model, struct sim_model_lock *lock,
                    const struct lq_command *command)
 {

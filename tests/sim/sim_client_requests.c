@@ -5,8 +5,8 @@
 #include "lq_limits.h"
 #include "sim_client_impl.h"
 
-/* Range of the occasional long lease in a SHARE request. The older ACQUIRE and RENEW requests can
- * only carry whole seconds. */
+/* SHARE requests occasionally ask for a long lease, of one second plus a random time up to this.
+ * Only the older ACQUIRE and RENEW requests are limited to whole seconds. */
 #define LONG_LEASE_MS 90000
 
 /* Chance that a client sends a request of feature level 2 before the cluster supports that level.
@@ -140,9 +140,9 @@ void sim_client_race_expiry(struct sim_client *client, uint32_t key)
     }
 }
 
-/* Builds a RENEW or EXTEND request. It never asks for a shorter lease than before. Otherwise a
- * delayed renewal from a lost connection could commit after a later renewal, and shorten the lease
- * that the client relies on. */
+/* Builds a RENEW or EXTEND request that never asks for a shorter lease than before. A renewal from
+ * a lost connection may be delayed and commit after a later one. If it were shorter, it would cut
+ * the lease that the client relies on. */
 static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
                          struct sim_hold *hold, struct sim_pending *request)
 {

@@ -19,16 +19,17 @@ struct sim_rollback {
     enum sim_rollback_step step;
     uint32_t node;
     uint64_t end_us; /* when the scenario ends, even if it has not reached its last step */
-    /* The boot number of the process that was started after the disk was copied, and that the
-     * rollback will erase. It is 0 until that process serves clients. */
+    /* The boot number of a run of the node that began after its disk was copied. The rollback
+     * erases this number from the disk. It is 0 until that run serves clients. */
     uint64_t later_boot;
-    uint64_t open_index; /* a Raft log that reaches this index contains the number `later_boot` */
+    uint64_t open_index; /* log index by which `later_boot` has been recorded in the Raft log */
 };
 
 struct sim_scenarios {
     bool is_running; /* while set, no other scenario, disk loss or membership change starts */
     struct sim_rollback rollback;
-    /* when nodes started on empty directories get their real disks back (sim_bootstrap.c) */
+    /* when the nodes that were started on empty directories get their real disks back
+     * (sim_bootstrap.c) */
     uint64_t mount_us;
 };
 

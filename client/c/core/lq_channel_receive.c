@@ -113,12 +113,14 @@ static enum lq_why why_not_done(uint8_t reason)
 }
 
 /* Handles a FAILED frame, which means that the request was definitely not executed.
- * - An acquire that does not wait fails. The channel stays in use, because an election may be about
- *   to finish.
+ * - An acquire that does not wait for the lock fails. The channel stays in use, because an election
+ *   may be about to finish.
  * - A request that every server would reject also fails.
- * - Any other request moves to another server. If this server is not ready, the channel is
- *   suspended. If the client does not know the frame's reason code, the channel is drained, since
- *   the next server may accept the request. */
+ * - Any other request moves to another server.
+ *
+ * In the last case, the channel is suspended if its server is not ready. If the frame's reason code
+ * is unknown to this client, the channel gets no more requests, because another server may accept
+ * them. */
 static void handle_failed(struct lq_core *core, struct lq_channel *channel,
                           struct lq_operation *request, uint8_t reason, uint64_t now_ms)
 {

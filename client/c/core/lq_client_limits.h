@@ -35,13 +35,14 @@
  * LQ_REQUEST_TIMEOUT_MS. */
 #define LQ_INSTANCE_CHECK_MS 2000
 
-/* The maximum number of waiting acquires per connection. If one of them has to be aborted by
- * closing the connection, the others fail too. 1,000 waiting acquires need 125 connections. */
+/* The maximum number of waiting acquires per connection. It is small, because aborting an acquire
+ * may require closing its connection, which makes the other acquires on it fail. With this value,
+ * 1,000 waiting acquires need 125 connections. */
 #define LQ_CHANNEL_WAITS 8
 
-/* Connections used for waiting acquires are kept for reuse: how long an idle one stays open, and
- * how many may be idle. This suits a caller that acquires in a loop, without burdening the server.
- */
+/* Connections for waiting acquires are reused. These limits are how long an idle connection stays
+ * open, and how many may be idle. They let a caller that acquires in a loop reuse its connection,
+ * without burdening the server. */
 #define LQ_CHANNEL_IDLE_MS  10000
 #define LQ_CHANNEL_IDLE_MAX 2
 
@@ -64,8 +65,9 @@
  * LQ_REQUEST_TIMEOUT_MS. */
 #define LQ_PROBE_TIMEOUT_MS 1000
 
-/* An unanswered release or renewal moves to another connection after a third of its timeout, but
- * never sooner than this, because one lost packet costs at least 200 ms. */
+/* If a release or renewal gets no response within a third of its timeout, it is resent on another
+ * connection. This is the minimum wait before resending, because one lost packet costs at least 200
+ * ms. */
 #define LQ_RESPONSE_MIN_MS 500
 
 /* Bounds of the exponential backoff after all addresses have failed. The minimum is short enough to
@@ -84,9 +86,9 @@
 /* The client shortens leases by this percentage, assuming that each clock drifts by at most 1%. */
 #define LQ_LEASE_MARGIN_PERCENT 2
 
-/* Durations are shortened by this percentage when converted to CLOCK_BOOTTIME for callers or kernel
- * timers. Time synchronization may slow that clock by up to a tenth (by a twelfth with Debian's
- * chrony configuration). */
+/* Time synchronization may slow CLOCK_BOOTTIME by up to a tenth (by a twelfth with Debian's chrony
+ * configuration). A duration is therefore shortened by this percentage when it is converted to that
+ * clock, for a caller or a kernel timer. */
 #define LQ_SLEW_PERCENT 10
 
 /* TCP drops a connection if data stays unacknowledged for 15 s. An idle connection gets two
@@ -109,16 +111,18 @@
  * servers allow. */
 #define LQ_HANDSHAKE_MS 10000
 
-/* How long the client waits for a server to verify its certificate before it tries another address.
- * A server that got this far in the handshake is busy rather than frozen. The value is half of
- * LQ_REQUEST_TIMEOUT_MS, which leaves a non-waiting acquire the other half for the next server. */
+/* How long the client waits for the server to verify the client certificate, before it tries
+ * another address. A server that got this far in the handshake is busy rather than frozen. The
+ * value is half of LQ_REQUEST_TIMEOUT_MS, so a non-waiting acquire has the other half left for the
+ * next server. */
 #define LQ_TLS_VERIFY_MS 2500
 
 /* Backoff before redialing an address after a certificate was rejected, with 25% jitter. */
 #define LQ_TLS_BACKOFF_MS 1000
 
-/* After a connection is lost, waiting acquires reconnect after a random delay of at most this. The
- * delay lets a server first complete the handshakes of a few hundred clients that need to renew. */
+/* The maximum random delay before waiting acquires reconnect after a lost connection. The delay
+ * gives priority to clients that need to renew: a server can complete a few hundred of their
+ * handshakes first. */
 #define LQ_JITTER_MS 250
 
 /* The maximum size of a certificate file. A bundle of all public CAs is about 220 kB. */
@@ -141,8 +145,8 @@
  * since. */
 #define LQ_OLD_SERVER_TTL_MS 60000
 
-/* Timeout for the holder query after a failed acquire. A live server responds in milliseconds, and
- * only callers that ask for the holder wait for it. */
+/* Timeout for asking who holds the lock after an acquire has failed. A live server responds in
+ * milliseconds. Callers that did not request this information are not delayed. */
 #define LQ_WHO_MS 250
 
 /* ---- Stopping the work that a lock protects before its lease expires (lq_renewal_plan.h). */

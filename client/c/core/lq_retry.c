@@ -26,7 +26,8 @@ static bool has_no_leader(const struct lq_operation *request)
     return is_unready(request->outcome.why);
 }
 
-/* Returns the result for a request that was unsent, unanswered or not executed. */
+/* Returns the result to report for a request that is abandoned because it was never sent, got no
+ * response, or was not executed. */
 static enum loquet_result unanswered(const struct lq_operation *request, uint64_t now_ms)
 {
     if (request->outcome.maybe_sent && request->goal != LQ_GOAL_PING) {
@@ -197,7 +198,9 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
     bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_policy_all_refuse(core);
 
     if (lq_operation_is_querying_holder(request)) {
-        return; /* already refused; its follow-up query for the holder has its own short deadline */
+        /* The acquire has already failed, and is only asking who holds the lock. That query has its
+         * own short deadline. */
+        return;
     }
     if (!explains_less(request, fault)) {
         record_fault(request, fault);

@@ -1,17 +1,19 @@
-/* The supervisor renews the lock and ensures that no process of the command outlives it. Its event
- * loop polls the frontend socket, SIGCHLD, the exec result pipe, the server connection and a timer.
+/* The supervisor is the process that `loquet run` (the frontend) forks to run the user's command.
+ * It renews the lock and ensures that no process of the command keeps running after the lock is
+ * gone. Its event loop polls the frontend socket, SIGCHLD, the exec result pipe, the server
+ * connection and a timer.
  *
- * Normally it starts the command and renews the lease after each third of its length. When the
- * group leader exits, it terminates any leftover processes, releases the lock, reports to the
- * frontend and exits.
+ * Normally it starts the command and renews the lease whenever a third of the lease has passed.
+ * When the command's main process exits, the supervisor terminates any leftover processes, releases
+ * the lock, reports to the frontend and exits.
  *
  * There are three failure cases: the lease is about to expire without a confirmed renewal, a
  * renewal is rejected, or the frontend dies. In each case the command gets TERM and then KILL, on a
  * schedule that depends on the case (lq_renewal_plan.h), and the normal shutdown follows. If the
  * lock is lost, --on-lost can let the command keep running instead.
  *
- * The lock is always released only after all of the command's processes have exited, including
- * those that started their own session. */
+ * The lock is never released until all of the command's processes have exited, including those that
+ * started their own session. */
 #include "lq_supervisor.h"
 
 #include "lq_blocking_request.h"
@@ -57,16 +59,17 @@ void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kin
 static void on_frontend_gone(struct lq_supervisor *supervisor)
 {
     supervisor->frontend_gone = true;
-    /* If TERM was already forwarded, send KILL at once. We may be nested in another `loquet run`
-     * that lost its lock, sent us TERM and then killed our frontend, which leaves no time for
-     * another grace period. */
+    /* This `loquet run` may be nested in an outer one that has lost its lock. The outer one sends
+     * TERM, waits for its grace period, and then kills our frontend. No time is left for a second
+     * grace period. So if TERM was already forwarded, send KILL at once. */
     lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), 0,
                         supervisor->term_passed_on ? 0 : LQ_SUPERVISOR_URGENT_MS);
 }
 
-/* Handles a signal forwarded by the frontend. Before the command has started, a terminating signal
- * cancels the start. During the release, it stops waiting for the response. Otherwise the signal
- * goes to the command. */
+/* Handles a signal forwarded by the frontend. The signal normally goes to the command. A
+ * terminating signal has two exceptions:
+ * - If the command has not started yet, the start is canceled.
+ * - If the lock is being released, the supervisor stops waiting for the server's response. */
 static void handle_signal(struct lq_supervisor *supervisor, int number)
 {
     bool is_ending = number != SIGTSTP && number != SIGCONT;

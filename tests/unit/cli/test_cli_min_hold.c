@@ -30,8 +30,9 @@ START_TEST(renewals_cover_the_minimum)
 }
 END_TEST
 
-/* If the command exits before the minimum hold time, the lease can simply expire. It must be
- * shortened only if --lease is longer than the minimum hold time. */
+/* If the command exits before the minimum hold time is over, the lock is not released but left to
+ * expire. A lease that would expire too late must be shortened first. That happens only if --lease
+ * is longer than the minimum hold time. */
 START_TEST(remaining_time_is_rounded_up)
 {
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);

@@ -1,5 +1,6 @@
-/* Tests the protocol handshake on a new connection. A frozen server still accepts connections, so
- * it must get no request before it answers the probe. The client also sends its name. */
+/* Tests the protocol handshake on a new connection, in which the client sends a PING (the probe)
+ * and its name. A frozen server still accepts connections, so the client must not send requests
+ * until the probe is answered. */
 #include "support/client_rig.h"
 
 static void setup_three(void)

@@ -254,7 +254,8 @@ START_TEST(expired_grant_is_not_delivered)
 }
 END_TEST
 
-/* The cleanup release is retried on other channels until the lease must have expired. */
+/* The client releases a grant that arrived too late. It retries that release on other connections
+ * until the lease has certainly expired. */
 START_TEST(cleanup_release_is_retried)
 {
     struct lq_frame frame;
@@ -274,7 +275,7 @@ START_TEST(cleanup_release_is_retried)
 }
 END_TEST
 
-/* ---- The "timeout and busy are definite" rule. */
+/* ---- The rule that a "timeout" or "busy" response means the lock was definitely not acquired. */
 
 START_TEST(timeout_and_busy_are_definitive)
 {
@@ -290,7 +291,7 @@ START_TEST(timeout_and_busy_are_definitive)
 }
 END_TEST
 
-/* ---- The "one attempt without a wait" rule. */
+/* ---- The rule that an acquire that does not wait for the lock makes only one attempt. */
 
 START_TEST(wait_zero_has_five_seconds)
 {

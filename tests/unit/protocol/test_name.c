@@ -22,7 +22,8 @@ static const struct {
     {"10.0.0.7", "web-3/4711 deploy", "10.0.0.7 web-3/4711 deploy"},
     {"2001:db8::7", "web-3", "2001:db8::7 web-3"},
     {"", "", ""},
-    /* The first word is reserved for what the server knows, so a client cannot forge it. */
+    /* The first word is reserved for the client's address or identity as the server sees it. If
+     * there is none, "?" takes its place, so a client cannot forge it. */
     {"", "10.0.0.1", "? 10.0.0.1"},
     {"a name", "b", "a_name b"},
     /* Any run of whitespace becomes one space, and both ends are trimmed. */

@@ -60,8 +60,9 @@ START_TEST(nothing_is_acknowledged_before_it_is_durable)
 }
 END_TEST
 
-/* Entries that a new leader overwrites no longer count as durable. The engine also ignores a write
- * completion that reports an index at or below the last durable one. */
+/* Entries that a new leader overwrites no longer count as durable. A write of the old entries may
+ * still complete afterwards. The engine ignores such a completion if its index is not above the
+ * last durable index. */
 START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
 {
     one->holds_writes = true;
@@ -82,8 +83,8 @@ START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
 }
 END_TEST
 
-/* A short, delayed AppendEntries with a newer commit index lowers libraft's commit index to the
- * message's last entry. The engine must hide that. */
+/* A delayed AppendEntries may carry a newer commit index, but end at an earlier entry. libraft then
+ * lowers its commit index to that entry. The commit index that the engine reports must not fall. */
 START_TEST(the_commit_index_never_falls)
 {
     append(2, 2, 2, 1, 6, 5);

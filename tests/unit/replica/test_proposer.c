@@ -251,7 +251,8 @@ START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
 }
 END_TEST
 
-/* ---- The outcome of a submitted request is never guessed. */
+/* ---- Requests that were already submitted. If no outcome arrives, the node closes the client's
+ * connection rather than guess a response. */
 
 START_TEST(numbered_acquires_stay_open_and_are_closed_five_seconds_after_their_wait)
 {

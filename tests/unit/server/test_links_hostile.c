@@ -97,7 +97,8 @@ START_TEST(closed_connection_never_becomes_a_link)
 }
 END_TEST
 
-/* The rate limit holds however often the client reconnects. */
+/* Bad connections from one address are logged at most once per second, however often the client
+ * reconnects. */
 START_TEST(strangers_of_one_address_get_one_line_a_second)
 {
     uint64_t begin_ms = lq_clock_ms(), took_s;

@@ -109,7 +109,8 @@ START_TEST(a_key_is_logged_once_per_period)
 }
 END_TEST
 
-/* Many distinct keys produce no more log lines than the limiter has slots. */
+/* However many distinct message keys arrive, the number of log lines does not exceed the size of
+ * the rate limiter's table. */
 START_TEST(distinct_keys_are_limited)
 {
     static struct lq_limiter limiter;

@@ -40,7 +40,7 @@ void disk_tear_down(void)
     root_done();
 }
 
-/* ---- Effects and results. */
+/* ---- Submitting I/O requests (effects) and awaiting their results. */
 
 void submit(struct lq_effect effect)
 {

@@ -24,7 +24,7 @@ void disk_set_up(void);
 
 void disk_tear_down(void);
 
-/* ---- Effects and results. */
+/* ---- Submitting I/O requests (effects) and awaiting their results. */
 
 void submit(struct lq_effect effect);
 

@@ -10,7 +10,9 @@ struct item {
     struct lq_deadline deadline;
     uint64_t end_ms;
     uint16_t length;
-    uint32_t exact_ms; /* duration if unrounded; if this and `length` are 0, not running */
+    /* the duration, if it was not rounded; this and `length` are both 0 if the deadline is not
+     * running */
+    uint32_t exact_ms;
 };
 
 struct checked_queue {

@@ -73,8 +73,8 @@ START_TEST(nothing_is_due)
 }
 END_TEST
 
-/* Expired leases are grouped by duration. The groups are visited round-robin, and each group in
- * order of expiry. */
+/* Expired leases are grouped by duration, and the groups take turns in the listing. Within a group,
+ * leases are listed in order of expiry. */
 START_TEST(every_length_has_its_share)
 {
     run_script("A 1 0 2 7 a; A 1 0 255 7 b; A 1 0 1 7 c; A 1 0 2 7 d; A 1 9 2 8 a");

@@ -86,8 +86,8 @@ class Runner:
     def call(self, work: Callable[[], Awaitable[T]], undo: Callable[[T], None] | None = None) -> T:
         """Runs `work` in the background thread and returns its result.
 
-        If a signal handler raises during the wait and `undo` is given, the work is cancelled, or undone if it has
-        already finished. Without `undo`, the work continues.
+        A signal handler may interrupt the wait with an exception. Without `undo`, the work then continues. With `undo`,
+        unfinished work is cancelled, and the result of finished work is passed to `undo`.
         """
         if threading.current_thread() is self._thread:
             raise Unavailable("cannot make a blocking call from the client's background thread (for example, in a finalizer)")

@@ -3,9 +3,9 @@
     granted --monitor()--> monitored --release()--> released
                                +--NOT_HELD response, expiry, close, fork--> lost
 
-A lease is counted from the time its request was sent. The lock is declared lost shortly before the lease expires, using
-only the local clock, so the application has time to stop even if the network is down. A lost lock stays lost, and is
-released only when the application calls release(), which shows that it has stopped working.
+A lease is counted from the time its request was sent. The lock is declared lost shortly before the lease expires, so
+that the application has time to stop. This needs only the local clock, so it works even if the network is down. A lost
+lock stays lost. It is not released automatically, because the application may still be using it until it calls release().
 
 Other threads may call `why_not_held` and read attributes. Everything else runs in the event loop.
 """
@@ -163,7 +163,7 @@ class Lease:
         call = IdempotentRequest("K" if fits_basic_frame(requested_ms) else "L", self.token, self.key, requested_ms, policy)
         call.extend_ms, call.must_shorten = lease_ms, must_shorten
         before = self.until
-        # A shorter lease may take effect before the response arrives.
+        # If this renewal shortens the lease, assume so now: the server applies it before the response arrives.
         self.until = min(before, now() + _valid_seconds(lease_ms))
         self._tick()
         try:

@@ -60,8 +60,8 @@ class BaseLock:
     def _handle_exit_error(self, error: LoquetError, leaving: BaseException | None) -> None:
         """Handles a failed release at the end of a `with` block.
 
-        Only Lost invalidates the work, so other errors are just logged. Lost is not raised if the block is already
-        being left because of an exit or a cancellation.
+        Lost means that the block may have run without the lock, so it is raised, unless the block is already ending
+        with Lost, a process exit or a cancellation. Other errors are only logged.
         """
         if not isinstance(error, Lost):
             logging.getLogger("loquet").warning("%s may stay locked until its lease expires: %s", quoted(self._lease.key), error)

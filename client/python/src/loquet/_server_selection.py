@@ -73,8 +73,8 @@ class Servers:
     def all_deny(self, since: float) -> bool:
         """Returns whether TLS has failed with every endpoint since the time `since`, or shortly before it.
 
-        An endpoint's other addresses may be unreachable, as is common for localhost. The result is false if some server
-        merely has no leader, because that server is worth waiting for.
+        An endpoint counts if TLS failed on one of its addresses and the others are unreachable, as is common for
+        localhost. The result is false if some server merely has no leader, because that server is worth waiting for.
         """
         denying = {server.endpoint for server in self.rotation if server.is_denied() and since < server.not_before}
         return all(each.failure and each.endpoint in denying and (each.is_denied() or not each.failure.reached) for each in self.rotation)
