@@ -126,7 +126,7 @@ END_TEST
 
 /* ---- Waits and leases. */
 
-START_TEST(odd_times)
+START_TEST(waits_and_leases_have_millisecond_precision)
 {
     struct loquet_ticket *ticket = take(1500, 1), *never = NULL;
     struct loquet_lock_request request = request_of(300, 30000, 1);
@@ -172,7 +172,7 @@ END_TEST
 
 /* The server's max_lease is one hour. A longer lease is rejected before the acquire starts
  * to wait. */
-START_TEST(longer_than_allowed)
+START_TEST(lease_above_max_lease_is_rejected)
 {
     struct loquet_ticket *ticket = take(30000, 1), *none = NULL;
     struct loquet_lock_request request = request_of(60000, HOUR_MS + 1, 1);
@@ -252,7 +252,7 @@ END_TEST
 
 /* ---- Client names. */
 
-START_TEST(name_of_the_process)
+START_TEST(default_name_identifies_the_process)
 {
     struct loquet_client *plain = _i == 0 ? open_client(server.endpoint, &why) : open_as(NULL);
     char host[HOST_NAME_MAX + 1], expected[HOST_NAME_MAX + 300];
@@ -268,7 +268,7 @@ START_TEST(name_of_the_process)
 }
 END_TEST
 
-START_TEST(odd_names)
+START_TEST(empty_multiline_and_non_ascii_names)
 {
     static const char *const names[] = {"", "two\nlines", "\xc3\xa9t\xc3\xa9"};
     static const char *const seen[] = {"", "two lines", "\xc3\xa9t\xc3\xa9"};
@@ -358,13 +358,13 @@ int main(void)
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, semaphore);
     tcase_add_test(tcase, readers_and_a_writer);
-    tcase_add_test(tcase, odd_times);
+    tcase_add_test(tcase, waits_and_leases_have_millisecond_precision);
     tcase_add_test(tcase, long_lease);
-    tcase_add_test(tcase, longer_than_allowed);
+    tcase_add_test(tcase, lease_above_max_lease_is_rejected);
     tcase_add_loop_test(tcase, refusal_names_the_holder, 0, 2);
     tcase_add_test(tcase, holders_one_by_one);
-    tcase_add_loop_test(tcase, name_of_the_process, 0, 2);
-    tcase_add_loop_test(tcase, odd_names, 0, 3);
+    tcase_add_loop_test(tcase, default_name_identifies_the_process, 0, 2);
+    tcase_add_loop_test(tcase, empty_multiline_and_non_ascii_names, 0, 3);
     tcase_add_loop_test(tcase, wrong_arguments, 0, 5);
     tcase_add_test(tcase, structs_of_other_versions);
     suite_add_tcase(suite, tcase);

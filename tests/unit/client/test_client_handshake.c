@@ -29,7 +29,7 @@ static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
     return ping;
 }
 
-START_TEST(requests_wait_for_the_answer)
+START_TEST(requests_wait_for_the_handshake_response)
 {
     static const uint32_t waits_ms[] = {0, 60000};
     struct lq_channel *channel;
@@ -79,7 +79,7 @@ END_TEST
 
 /* No server answers the handshake. The acquire was therefore never sent, and it fails definitely
  * rather than with an unknown outcome. */
-START_TEST(all_are_silent)
+START_TEST(acquire_fails_if_no_server_answers_the_handshake)
 {
     uint64_t now_ms = 1000;
     bool seen[3] = {false};
@@ -196,7 +196,7 @@ START_TEST(new_addresses_while_probing)
 }
 END_TEST
 
-START_TEST(waits_do_not_dial_too_many)
+START_TEST(waiting_acquires_open_only_the_connections_needed)
 {
     struct lq_channel *channels[3];
     struct lq_frame pings[3];
@@ -318,16 +318,16 @@ int main(void)
     TCase *tcase = tcase_create("client handshake");
 
     tcase_add_checked_fixture(tcase, setup_three, teardown);
-    tcase_add_loop_test(tcase, requests_wait_for_the_answer, 0, 2);
+    tcase_add_loop_test(tcase, requests_wait_for_the_handshake_response, 0, 2);
     tcase_add_test(tcase, silent_server_is_abandoned);
-    tcase_add_test(tcase, all_are_silent);
+    tcase_add_test(tcase, acquire_fails_if_no_server_answers_the_handshake);
     tcase_add_loop_test(tcase, probe_fails, 0, 3);
     tcase_add_test(tcase, probe_response_does_not_reset_backoff);
     tcase_add_test(tcase, canceled_while_probing);
     tcase_add_test(tcase, deadline_while_probing);
     tcase_add_test(tcase, closed_while_probing);
     tcase_add_test(tcase, new_addresses_while_probing);
-    tcase_add_test(tcase, waits_do_not_dial_too_many);
+    tcase_add_test(tcase, waiting_acquires_open_only_the_connections_needed);
     tcase_add_loop_test(tcase, the_only_address_has_more_time, 0, 2);
     tcase_add_loop_test(tcase, the_only_server_is_frozen, 0, 2);
     tcase_add_loop_test(tcase, name_is_sent_once, 0, 2);

@@ -70,7 +70,7 @@ START_TEST(longest_wait_fits)
 }
 END_TEST
 
-START_TEST(rest_of_a_frame_is_frozen)
+START_TEST(partly_written_frame_is_not_reencoded)
 {
     const uint8_t begin[] = {'A', 5, 30};
     struct lq_channel *channel;
@@ -104,7 +104,7 @@ START_TEST(queued_at_the_deadline_is_a_timeout)
 }
 END_TEST
 
-START_TEST(one_byte_may_have_been_enough)
+START_TEST(outcome_is_unknown_after_one_byte_was_written)
 {
     struct lq_channel *channel;
     (void)acquire(5000, 30, 1000);
@@ -119,7 +119,7 @@ START_TEST(one_byte_may_have_been_enough)
 }
 END_TEST
 
-START_TEST(lost_after_the_write)
+START_TEST(outcome_is_unknown_if_disconnected_after_sending)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
@@ -129,7 +129,7 @@ START_TEST(lost_after_the_write)
 }
 END_TEST
 
-START_TEST(cancel_and_the_answer_margin)
+START_TEST(cancel_is_sent_at_the_deadline_and_response_is_awaited)
 {
     static const char answers[] = {'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_TIMEOUT, LOQUET_BUSY};
@@ -147,7 +147,7 @@ START_TEST(cancel_and_the_answer_margin)
 }
 END_TEST
 
-START_TEST(grant_in_the_margin_is_released)
+START_TEST(grant_after_cancel_is_released)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -158,7 +158,7 @@ START_TEST(grant_in_the_margin_is_released)
 }
 END_TEST
 
-START_TEST(margin_over_closes_the_session)
+START_TEST(unanswered_cancel_closes_the_connection)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -173,7 +173,7 @@ START_TEST(margin_over_closes_the_session)
 }
 END_TEST
 
-START_TEST(lost_in_the_margin)
+START_TEST(outcome_is_unknown_if_disconnected_after_the_deadline)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -293,7 +293,7 @@ END_TEST
 
 /* ---- The rule that an acquire that does not wait for the lock makes only one attempt. */
 
-START_TEST(wait_zero_has_five_seconds)
+START_TEST(non_waiting_acquire_times_out_after_five_seconds)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
@@ -313,7 +313,7 @@ START_TEST(wait_zero_has_five_seconds)
 }
 END_TEST
 
-START_TEST(unsent_goes_to_another_address)
+START_TEST(unsent_acquire_goes_to_another_address)
 {
     size_t first, second;
     struct lq_channel *channel;
@@ -360,14 +360,14 @@ int main(void)
     tcase_add_test(tcase, queued_until_the_one_deadline);
     tcase_add_test(tcase, wire_wait_shrinks_and_is_rounded_up);
     tcase_add_test(tcase, longest_wait_fits);
-    tcase_add_test(tcase, rest_of_a_frame_is_frozen);
+    tcase_add_test(tcase, partly_written_frame_is_not_reencoded);
     tcase_add_test(tcase, queued_at_the_deadline_is_a_timeout);
-    tcase_add_test(tcase, one_byte_may_have_been_enough);
-    tcase_add_test(tcase, lost_after_the_write);
-    tcase_add_loop_test(tcase, cancel_and_the_answer_margin, 0, 2);
-    tcase_add_test(tcase, grant_in_the_margin_is_released);
-    tcase_add_test(tcase, margin_over_closes_the_session);
-    tcase_add_test(tcase, lost_in_the_margin);
+    tcase_add_test(tcase, outcome_is_unknown_after_one_byte_was_written);
+    tcase_add_test(tcase, outcome_is_unknown_if_disconnected_after_sending);
+    tcase_add_loop_test(tcase, cancel_is_sent_at_the_deadline_and_response_is_awaited, 0, 2);
+    tcase_add_test(tcase, grant_after_cancel_is_released);
+    tcase_add_test(tcase, unanswered_cancel_closes_the_connection);
+    tcase_add_test(tcase, outcome_is_unknown_if_disconnected_after_the_deadline);
     tcase_add_test(tcase, acquire_is_never_resent);
     tcase_add_test(tcase, grant_is_late_at_delivery);
     tcase_add_test(tcase, grant_is_in_time_at_delivery);
@@ -375,8 +375,8 @@ int main(void)
     tcase_add_test(tcase, expired_grant_is_not_delivered);
     tcase_add_test(tcase, cleanup_release_is_retried);
     tcase_add_loop_test(tcase, timeout_and_busy_are_definitive, 0, 2);
-    tcase_add_test(tcase, wait_zero_has_five_seconds);
-    tcase_add_test(tcase, unsent_goes_to_another_address);
+    tcase_add_test(tcase, non_waiting_acquire_times_out_after_five_seconds);
+    tcase_add_test(tcase, unsent_acquire_goes_to_another_address);
     tcase_add_test(tcase, each_server_is_tried_once);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -100,7 +100,7 @@ START_TEST(a_long_first_word_leaves_no_room)
 }
 END_TEST
 
-START_TEST(the_first_word)
+START_TEST(known_length_is_that_of_the_first_word)
 {
     ck_assert_uint_eq(lq_name_known_len((const uint8_t *)"ab cd ef", 8), 2);
     ck_assert_uint_eq(lq_name_known_len((const uint8_t *)"ab", 2), 2);
@@ -157,7 +157,7 @@ int main(void)
     tcase_add_loop_test(tcase, names_are_sanitized, 0, (int)(sizeof names / sizeof *names));
     tcase_add_test(tcase, long_names_are_truncated);
     tcase_add_test(tcase, a_long_first_word_leaves_no_room);
-    tcase_add_test(tcase, the_first_word);
+    tcase_add_test(tcase, known_length_is_that_of_the_first_word);
     tcase_add_test(tcase, anything_becomes_a_name);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -68,7 +68,7 @@ START_TEST(every_node_serves_the_same_locks)
 }
 END_TEST
 
-START_TEST(a_wait_ends_at_the_origin)
+START_TEST(a_follower_times_out_and_cancels_its_waiters)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
@@ -145,7 +145,7 @@ END_TEST
 
 /* ---- Without a leader, requests are held back and time out locally. */
 
-START_TEST(nothing_is_numbered_without_a_leader)
+START_TEST(nothing_is_submitted_without_a_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lose_quorum();
@@ -183,7 +183,7 @@ START_TEST(held_acquires_can_be_cancelled)
 END_TEST
 
 /* The response to the first cancel is still pending when the second cancel arrives. */
-START_TEST(two_cancels_end_two_acquires_of_one_name)
+START_TEST(two_cancels_end_two_acquires_of_one_owner)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 0 30 5 key; A 30 5 7 key; A 30 5 7 key");
@@ -254,7 +254,7 @@ END_TEST
 /* ---- Requests that were already submitted. If no outcome arrives, the node closes the client's
  * connection rather than guess a response. */
 
-START_TEST(numbered_acquires_stay_open_and_are_closed_five_seconds_after_their_wait)
+START_TEST(unanswered_acquire_disconnects_five_seconds_after_its_wait)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_partition(&nodes, 2, true);
@@ -270,7 +270,7 @@ START_TEST(numbered_acquires_stay_open_and_are_closed_five_seconds_after_their_w
 }
 END_TEST
 
-START_TEST(numbered_acquires_that_do_not_wait_are_closed_after_five_seconds)
+START_TEST(unanswered_non_waiting_acquire_disconnects_after_five_seconds)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_partition(&nodes, 2, true);
@@ -299,7 +299,7 @@ START_TEST(a_grant_after_its_session_was_closed_is_released)
 }
 END_TEST
 
-START_TEST(a_numbered_request_is_answered_once_the_leader_is_reached)
+START_TEST(a_submitted_request_is_answered_once_the_leader_is_reached)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_partition(&nodes, 2, true);
@@ -322,21 +322,21 @@ static Suite *proposer_suite(void)
     tcase_add_checked_fixture(three, set_up_three, tear_down);
     tcase_set_timeout(three, 60);
     tcase_add_test(three, every_node_serves_the_same_locks);
-    tcase_add_test(three, a_wait_ends_at_the_origin);
+    tcase_add_test(three, a_follower_times_out_and_cancels_its_waiters);
     tcase_add_test(three, a_lease_ends_through_the_log);
     tcase_add_test(three, a_grant_that_can_not_be_delivered_is_released);
     tcase_add_test(three, waits_of_a_connection_that_is_gone_leave_the_queue);
-    tcase_add_test(three, nothing_is_numbered_without_a_leader);
+    tcase_add_test(three, nothing_is_submitted_without_a_leader);
     tcase_add_test(three, held_acquires_time_out_at_the_end_of_their_wait);
     tcase_add_test(three, held_acquires_can_be_cancelled);
-    tcase_add_test(three, two_cancels_end_two_acquires_of_one_name);
+    tcase_add_test(three, two_cancels_end_two_acquires_of_one_owner);
     tcase_add_test(three, held_acquires_without_a_wait_are_busy_after_a_second);
     tcase_add_test(three, held_releases_and_renewals_close_their_session_after_ten_seconds);
     tcase_add_test(three, held_requests_go_on_in_their_order_when_there_is_a_leader);
-    tcase_add_test(three, numbered_acquires_stay_open_and_are_closed_five_seconds_after_their_wait);
-    tcase_add_test(three, numbered_acquires_that_do_not_wait_are_closed_after_five_seconds);
+    tcase_add_test(three, unanswered_acquire_disconnects_five_seconds_after_its_wait);
+    tcase_add_test(three, unanswered_non_waiting_acquire_disconnects_after_five_seconds);
     tcase_add_test(three, a_grant_after_its_session_was_closed_is_released);
-    tcase_add_test(three, a_numbered_request_is_answered_once_the_leader_is_reached);
+    tcase_add_test(three, a_submitted_request_is_answered_once_the_leader_is_reached);
     suite_add_tcase(suite, three);
     return suite;
 }

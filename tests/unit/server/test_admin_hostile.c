@@ -39,7 +39,7 @@ static const struct {
     {"127.1", false},
 };
 
-START_TEST(only_own_names_are_known)
+START_TEST(only_own_host_names_are_accepted)
 {
     struct lq_members members = {0};
     ck_assert(lq_members_add(&members, 1, "node1.example:7312", LQ_ROLE_VOTER));
@@ -63,7 +63,7 @@ START_TEST(a_host_of_any_length_is_read)
 }
 END_TEST
 
-START_TEST(requests_under_a_foreign_name_are_refused)
+START_TEST(foreign_host_header_is_refused)
 {
     static const char request[] = "POST /v1/members/2/remove HTTP/1.1\r\nHost: evil.example\r\n"
                                   "Content-Length: 0\r\n" JSON_TYPE "\r\n";
@@ -468,9 +468,10 @@ static Suite *hostile_suite(void)
     Suite *suite = suite_create("admin_hostile");
     TCase *tcase = tcase_create("admin_hostile");
     tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, only_own_names_are_known, 0, sizeof host_rows / sizeof *host_rows);
+    tcase_add_loop_test(tcase, only_own_host_names_are_accepted, 0,
+                        sizeof host_rows / sizeof *host_rows);
     tcase_add_test(tcase, a_host_of_any_length_is_read);
-    tcase_add_test(tcase, requests_under_a_foreign_name_are_refused);
+    tcase_add_test(tcase, foreign_host_header_is_refused);
     tcase_add_test(tcase, bodies_are_bounded);
     tcase_add_test(tcase, endless_body_is_disconnected);
     tcase_add_test(tcase, malformed_requests_end_without_harm);

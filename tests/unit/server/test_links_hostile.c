@@ -65,7 +65,7 @@ static const struct {
 #undef BYTES
 };
 
-START_TEST(a_stranger_is_closed_with_one_line)
+START_TEST(non_peer_is_disconnected_and_logged_once)
 {
     int fd = raw_connect(a->port);
     unsigned before = log_lines(&rig, "");
@@ -99,7 +99,7 @@ END_TEST
 
 /* Bad connections from one address are logged at most once per second, however often the client
  * reconnects. */
-START_TEST(strangers_of_one_address_get_one_line_a_second)
+START_TEST(bad_connections_from_one_address_are_logged_once_per_second)
 {
     uint64_t begin_ms = lq_clock_ms(), took_s;
     for (int i = 0; i < 200; i++) {
@@ -146,7 +146,7 @@ END_TEST
 
 /* ---- Handshake timeouts. All cases share one test, so the timeout is waited out only once. */
 
-START_TEST(silence_is_closed_in_time)
+START_TEST(silent_handshakes_time_out)
 {
     int silent = raw_connect(a->port), half = raw_connect(a->port), held, mute;
     uint64_t begin_ms = lq_clock_ms();
@@ -402,11 +402,11 @@ int main(void)
     seed = lq_test_seed();
     tcase_set_timeout(tests, 120);
     tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_loop_test(tests, a_stranger_is_closed_with_one_line, 0, N(garbage));
+    tcase_add_loop_test(tests, non_peer_is_disconnected_and_logged_once, 0, N(garbage));
     tcase_add_test(tests, closed_connection_never_becomes_a_link);
-    tcase_add_test(tests, strangers_of_one_address_get_one_line_a_second);
+    tcase_add_test(tests, bad_connections_from_one_address_are_logged_once_per_second);
     tcase_add_test(tests, idle_connections_do_not_block_peers);
-    tcase_add_test(tests, silence_is_closed_in_time);
+    tcase_add_test(tests, silent_handshakes_time_out);
     tcase_add_test(tests, a_replayed_hello_changes_nothing);
     tcase_add_test(tests, a_silent_link_is_replaced);
     tcase_add_test(tests, earlier_boot_is_refused);

@@ -54,7 +54,7 @@ START_TEST(wrong_addresses)
 }
 END_TEST
 
-START_TEST(disks)
+START_TEST(lost_and_rolled_back_disks_are_explained)
 {
     refuse(LQ_LINK_LOST_DISK, false, true);
     assert_text("came back with an empty data directory", "loquet member replace 2 NEW");
@@ -90,7 +90,7 @@ static Suite *suite_of_verdicts(void)
     TCase *tcase = tcase_create("verdict");
     tcase_add_test(tcase, different_clusters);
     tcase_add_test(tcase, wrong_addresses);
-    tcase_add_test(tcase, disks);
+    tcase_add_test(tcase, lost_and_rolled_back_disks_are_explained);
     tcase_add_test(tcase, no_text_is_truncated);
     suite_add_tcase(suite, tcase);
     return suite;

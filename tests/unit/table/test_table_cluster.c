@@ -75,7 +75,7 @@ END_TEST
 
 /* Expired leases are grouped by duration, and the groups take turns in the listing. Within a group,
  * leases are listed in order of expiry. */
-START_TEST(every_length_has_its_share)
+START_TEST(expired_leases_are_listed_round_robin_by_duration)
 {
     run_script("A 1 0 2 7 a; A 1 0 255 7 b; A 1 0 1 7 c; A 1 0 2 7 d; A 1 9 2 8 a");
     (void)lq_table_rig_after(&rig, 1, "A 1 0 1 7 e; A 2 0 1 7 f; K 1 1 1 a");
@@ -322,7 +322,7 @@ static const struct closing closings[] = {
     {"1122112211", "2/1 2/2 2/3 2/4 "},
 };
 
-START_TEST(closing_removes_runs_of_waiters)
+START_TEST(closing_an_origin_removes_consecutive_waiters)
 {
     const struct closing *closing = &closings[_i];
     size_t n_gone = strlen(closing->queue) - strlen(closing->left) / strlen("2/1 ");
@@ -414,13 +414,13 @@ static Suite *table_cluster_suite(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, nothing_is_due);
-    tcase_add_test(tcase, every_length_has_its_share);
+    tcase_add_test(tcase, expired_leases_are_listed_round_robin_by_duration);
     tcase_add_test(tcase, random_leases);
     tcase_add_test(tcase, origins_are_reported);
     tcase_add_test(tcase, acquire_status);
     tcase_add_test(tcase, acquire_status_after_expiry_and_close);
     tcase_add_test(tcase, a_snapshot_keeps_acquire_status_and_origins);
-    tcase_add_loop_test(tcase, closing_removes_runs_of_waiters, 0,
+    tcase_add_loop_test(tcase, closing_an_origin_removes_consecutive_waiters, 0,
                         (int)(sizeof closings / sizeof *closings));
     tcase_add_test(tcase, closing_during_a_snapshot);
     tcase_add_test(tcase, recovery_closes_origins_and_raises_tokens);
