@@ -244,7 +244,8 @@ log "installing ${missing[*]}"
 options=()
 if [[ ${missing[*]} == *:arm64* ]]; then
     "${root[@]}" dpkg --add-architecture arm64
-    # In Debian 13 this man page differs between architectures, so dpkg refuses to install both.
+    # In Debian 13 this man page differs between architectures. Exclude it, or dpkg refuses to install its package for
+    # both architectures.
     options=(-o DPkg::Options::=--path-exclude=/usr/share/man/man3/libpsl.3.gz)
 fi
 update_lists

@@ -37,7 +37,7 @@ enum lq_command_type {
     LQ_COMMAND_CANCEL = 4,      /* removes a queued acquire */
     LQ_COMMAND_EXPIRE = 5,      /* from the leader: a lease has expired */
     LQ_COMMAND_ORIGIN_OPEN = 6, /* from the leader: lets one run of a node submit commands */
-    /* from the leader: revokes ORIGIN_OPEN and drops that node's waiters */
+    /* from the leader: ends a node's permission to submit commands and drops its waiters */
     LQ_COMMAND_ORIGIN_CLOSE = 7,
     LQ_COMMAND_FORCE_RELEASE = 8, /* an operator's release; token 0 selects the oldest holder */
     LQ_COMMAND_WHO = 9,           /* queries the holders of a key; read-only */
@@ -50,10 +50,12 @@ enum lq_command_type {
 /* Actions of a QUARANTINE command. During a quarantine, no lock is granted. The numeric values are
  * stored in the log and must not change. */
 enum lq_quarantine_action {
-    LQ_QUARANTINE_RESTART = 1,   /* another copy of the cluster responded, so start over */
-    LQ_QUARANTINE_EXPIRE = 2,    /* end the quarantine if its time has elapsed */
-    LQ_QUARANTINE_END = 3,       /* an operator ends the quarantine */
-    LQ_QUARANTINE_FORCE_END = 4, /* like END, and stop probing the pre-restore cluster */
+    /* restart the quarantine, because another copy of the cluster responded */
+    LQ_QUARANTINE_RESTART = 1,
+    LQ_QUARANTINE_EXPIRE = 2, /* end the quarantine if its time has elapsed */
+    LQ_QUARANTINE_END = 3,    /* an operator ends the quarantine */
+    /* like LQ_QUARANTINE_END, and also stop probing the cluster that was backed up */
+    LQ_QUARANTINE_FORCE_END = 4,
 };
 
 /* A decoded command. Fields that its type does not use are 0. */

@@ -1,6 +1,7 @@
-/* The token limit is always raised on disk first; the backend gets the new limit once it is
- * durable. A failed write is retried after RETRY_MS. The first failure, running out of reserved
- * tokens, and the recovery are each logged once. */
+/* The token limit is the highest fencing token that the server may issue. A higher limit is always
+ * written to disk first, and the backend gets it once it is durable. A failed write is retried
+ * after RETRY_MS. Three events are each logged once: the first failed write, running out of
+ * reserved tokens, and the next successful write. */
 #include "lq_token_reserve.h"
 
 #include "lq_check.h"

@@ -216,7 +216,8 @@ void loquet_close(struct loquet_client *client)
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
     (void)pthread_join(client->worker, NULL); /* also waits for a running callback */
     lq_client_lock(client);
-    /* A call of loquet_ticket_free may have been waiting for a running callback to return. */
+    /* A thread in loquet_ticket_free may have been waiting for a callback to finish. Let that
+     * thread return before freeing the client. */
     wait_for_callers(client);
     lq_dns_refresh_forget(client);
     detach_tickets(client);
@@ -227,9 +228,9 @@ void loquet_close(struct loquet_client *client)
 
 /* ---- Calls. */
 
-/* Checks again, in the caller's own thread, whether a grant is too late to deliver. The thread may
- * have been woken late, or the client may be closing. A late grant is released without waiting for
- * the response. */
+/* Returns whether a grant is too late to deliver, and if so starts to release the lock in the
+ * background. The core has already checked this. But the calling thread may have been woken late
+ * since then, or the client may have started to close. */
 static bool is_late(struct loquet_client *client, const struct lq_request_params *acquire,
                     uint64_t deadline_ms, struct lq_operation_outcome *outcome,
                     struct loquet_why *ret_why)

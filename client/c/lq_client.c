@@ -12,8 +12,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* Delivering outcomes may create more work, such as releasing a late grant. One iteration repeats
- * up to this many times to do that work. If any remains, the alarm fires immediately. */
+/* The maximum number of passes in one call of lq_client_iterate. Several may be needed, because
+ * delivering outcomes can create more work, such as releasing a late grant. If work remains after
+ * the last pass, the alarm timer fires immediately. */
 #define ROUNDS_PER_ITERATION 4
 
 /* A thread that is waiting for the outcome of its request. */
@@ -155,7 +156,8 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
     if (caller->sleeping) {
         (void)pthread_cond_signal(&caller->outcome_came);
     } else if (caller->polling) {
-        wake_poller(client); /* another thread read the response while the caller was in poll */
+        /* the caller is still blocked in poll, because another thread read its response */
+        wake_poller(client);
     }
 }
 

@@ -82,8 +82,8 @@ struct lq_call_context {
     bool is_legacy; /* called through the API of release 0.1.0, which never returns LOQUET_DENIED */
 };
 
-/* Implements loquet_open_with for options in this version's layout. Takes ownership of `tls`, which
- * may be NULL, even on failure. */
+/* Implements loquet_open_with. `options` must have the struct layout of this library version. Takes
+ * ownership of `tls`, even on failure. `tls` may be NULL. */
 struct loquet_client *lq_client_open(const struct loquet_options *options,
                                      struct lq_client_tls *tls, struct loquet_why *ret_why);
 

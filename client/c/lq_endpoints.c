@@ -145,7 +145,8 @@ bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
     return true;
 }
 
-/* Returns how many addresses endpoint `i` may add while leaving room for one per later endpoint. */
+/* Returns how many addresses endpoint `i` may add to the list. One slot stays free for each
+ * endpoint after it. */
 static size_t room_for(const struct lq_endpoints *endpoints, size_t i)
 {
     return LQ_ADDRESSES_MAX - endpoints->n_addresses - (endpoints->n - 1 - i);

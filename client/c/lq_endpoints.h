@@ -52,8 +52,8 @@ size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints);
  * endpoint. Call this in endpoint order, starting with `n_addresses` set to 0. */
 void lq_endpoints_add(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found);
 
-/* Copies the addresses of endpoint `i` from `old`, because its new lookup has failed. If `old` had
- * no address for it either, the endpoint is marked with `is_missing`. */
+/* Copies the addresses of endpoint `i` from the previous list `old`. Call this if the endpoint's
+ * new DNS lookup has failed. If `old` has no address for the endpoint either, sets `is_missing`. */
 void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct lq_endpoints *old);
 
 /* Returns whether both lists have the same addresses. Order is ignored, because DNS servers often

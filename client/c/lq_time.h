@@ -24,12 +24,13 @@ uint64_t lq_time_as_boottime(uint64_t ends_ms);
  * sets errno on failure. The caller closes the descriptor. */
 int lq_alarm_open(void);
 
-/* Sets the alarm for `due_ms` on the lease clock. A time in the past fires immediately, and
- * LQ_NEVER disarms the alarm.
+/* Sets the alarm for `due_ms` on the lease clock (lq_lease_clock.h). A time in the past fires
+ * immediately, and LQ_NEVER disarms the alarm.
  *
  * Alarms use CLOCK_BOOTTIME, because a poll(2) timeout does not advance while the machine is
- * suspended. Since that clock may run slow, an alarm fires early, with a tenth of the time
- * remaining. When it fires, check the clock and set the alarm again if necessary. */
+ * suspended. CLOCK_BOOTTIME may run slow, so the alarm is set to fire after nine tenths of the
+ * delay. When it fires, the caller must check the time and set the alarm again if `due_ms` has not
+ * been reached. */
 void lq_alarm_set(int alarm_fd, uint64_t due_ms);
 
 #endif

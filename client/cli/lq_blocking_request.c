@@ -74,8 +74,9 @@ struct acquisition {
     struct lq_holder holder; /* the current holder, if the lock was not granted */
 };
 
-/* Abandons the wait on the first signal. Later signals are ignored, because a lock granted at that
- * moment must still be released. That release times out quickly if no server responds. */
+/* Cancels the acquire on the first signal. Later signals are ignored, because the lock may have
+ * been granted just before the cancel, and must then be released before the program exits. That
+ * release times out quickly if no server responds. */
 static void handle_signals(struct acquisition *acquisition, struct lq_operation *request)
 {
     int number;
@@ -195,8 +196,9 @@ static bool is_retryable_unknown(const struct lq_operation_outcome *outcome)
             why == LQ_WHY_STOPPING || why == LQ_WHY_LATE_GRANT || why == LQ_WHY_LEASE_OVER);
 }
 
-/* Returns true if the request had no effect and is worth retrying. Either the server is shutting
- * down, or an earlier attempt had an unknown outcome and the server has no leader yet. */
+/* Returns true if the request had no effect and is worth retrying. There are two such cases:
+ * - The server is shutting down.
+ * - The server has no leader yet, and an earlier attempt had an unknown outcome. */
 static bool is_temporarily_unavailable(const struct lq_operation_outcome *outcome,
                                        bool after_unknown)
 {

@@ -224,8 +224,9 @@ static void apply_entry(struct lq_replica *replica)
     }
 }
 
-/* Returns whether applying must pause. While a snapshot is overdue, entries are applied only once
- * they are durable on this node, because the snapshot would cover them. */
+/* Returns whether applying must pause until more entries are durable on this node. This happens
+ * only while a snapshot is overdue. The snapshot will cover every applied entry, so those entries
+ * must be on disk first. */
 static bool must_wait_for_disk(const struct lq_replica *replica)
 {
     return lq_snapshotter_is_overdue(replica) &&
@@ -243,9 +244,10 @@ bool lq_apply_is_ready(const struct lq_replica *replica)
     return lq_apply_has_more(replica) && replica->stop == NULL && !must_wait_for_disk(replica);
 }
 
-/* Applying a membership change may end this node's leadership. The role change is deliberately
- * handled only after the loop: the remaining entries were committed while this node was the leader,
- * and computing the age of their outcomes needs the leader's clock. */
+/* Applies committed entries. One of them may be a membership change that ends this node's
+ * leadership. The entries after it were still committed under this node's leadership, and the
+ * leader's clock is needed to compute the age of their outcomes. The role change is therefore
+ * handled only after the loop. */
 void lq_apply(struct lq_replica *replica)
 {
     while (lq_apply_is_ready(replica) && replica->n_commands < replica->n_commands_limit &&

@@ -1,14 +1,15 @@
-/* A node's own boot history, as recorded in its journal (the write-ahead log): the latest boot (run
- * of the process), and the recent active boots, whose numbers may appear in a Raft log
- * (lq_boot_number.h).
+/* A node's own boot history, as recorded in its journal (the write-ahead log). A boot is one run of
+ * the node's process (lq_boot_number.h). A boot is "active" once its number may appear in a Raft
+ * log. The history consists of the latest boot and the recent active boots.
  *
  * Releases 0.1.0 and 0.2.0 must be able to read the journal after a downgrade. The history is
  * therefore encoded in two record patterns that those releases accept and that have no effect on
  * them:
  *
- *   two BOOT records in one batch   A tracked boot with the second number, initially inactive.
- *   a TERM record that repeats      The current boot is active. The node makes this record
- *   the term and the vote           durable before it requests to open its origin.
+ *   two BOOT records in one batch   A boot starts, and is not active yet. The second record holds
+ *                                   its number.
+ *   a TERM record that repeats      The current boot becomes active. This record is durable before
+ *   the term and the vote           the node asks the leader for permission to submit commands.
  *
  * A boot with a single BOOT record was run by an earlier release, and counts as active. */
 #ifndef LQ_BOOT_HISTORY_H
@@ -29,7 +30,7 @@ struct lq_boot_history {
     uint64_t unknown_to;
     uint64_t term, vote; /* the values in the latest TERM record that was read or written */
     /* The remaining fields are used only while the journal is being read. */
-    struct lq_boot previous; /* `latest` before the last BOOT record */
+    struct lq_boot previous; /* the value of `latest` before the last BOOT record was read */
     uint64_t boot_batch;     /* sequence number of the last BOOT record's batch, from 1 */
 };
 
@@ -44,9 +45,9 @@ void lq_boot_history_end(struct lq_boot_history *boots, const struct lq_journal_
  * must not be written to the Raft log yet. */
 void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot);
 
-/* Returns whether `boot` may be an active boot of this disk, that is, one whose number may appear
- * in a Raft log. There are no false negatives, and 0 always matches. A false result for a boot
- * number found in a log therefore proves that the disk was rolled back. */
+/* Returns false only if this disk's history rules out that `boot` appears in a Raft log. If a log
+ * contains that boot number anyway, the disk was rolled back. Returns true if the history is
+ * inconclusive, and for 0. */
 bool lq_boot_history_has_active(const struct lq_boot_history *boots, uint64_t boot);
 
 #endif

@@ -60,7 +60,7 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
     struct raft_message request = {.type = RAFT_APPEND_ENTRIES};
     struct raft_append_entries *append = &request.append_entries;
     if (engine->fault != NULL) {
-        /* Passing earlier entries of the batch failed, so libraft would neither accept nor free
+        /* libraft failed on an earlier part of the batch. It would now neither accept nor free
          * these entries. */
         return;
     }
@@ -86,10 +86,12 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
     engine->step_checks = NULL;
 }
 
-/* Marks the uncommitted Raft configuration as committed before a newer one is appended at `index`.
- * This is safe even if the commit index does not show it yet, because a leader starts a change only
- * after the previous one is committed. It is needed because libraft remembers only one uncommitted
- * configuration and one to roll back to, so it could otherwise roll back one configuration too far.
+/* Tells libraft that its uncommitted Raft configuration is committed. Called before a newer
+ * configuration is appended at `index`.
+ *
+ * libraft remembers only two configurations: an uncommitted one, and the one to roll back to.
+ * Without this call, it could roll back one configuration too far. The call is safe even if the
+ * commit index lags, because a leader starts a change only after the previous change is committed.
  */
 static void commit_pending_members(struct lq_engine *engine, uint64_t index)
 {
@@ -208,10 +210,12 @@ static struct raft_server *own_server(struct lq_engine *engine)
     return NULL;
 }
 
-/* Handles a RequestVote. A standby (non-voting member) votes too: an entry that it has not received
- * yet may have made it a voter, and the cluster may need its vote before it can commit that entry.
- * The candidate knows whose votes count. libraft never grants a vote on a standby, so this function
- * temporarily sets the node's role in libraft to voter. */
+/* Handles a RequestVote. A standby (non-voting member) must vote too. It may have been promoted to
+ * voter by an entry that it has not received yet, and committing that entry may require its vote.
+ * An unneeded vote is harmless, because the candidate knows whose votes count.
+ *
+ * libraft never grants a vote on a standby, so this function temporarily sets the node's role in
+ * libraft to voter. */
 static void receive_vote(struct lq_engine *engine, uint32_t node, const struct lq_message *message)
 {
     struct raft_message vote = {.type = RAFT_REQUEST_VOTE};
@@ -230,13 +234,15 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
     feed(engine, &vote, node);
     if (own != NULL) {
         own->role = role;
-        engine->members_from = NULL; /* `members` may hold the temporary role, so copy it again */
+        /* `engine->members` may have been copied with the temporary role, so force a new copy */
+        engine->members_from = NULL;
     }
 }
 
-/* Handles a RequestVote response. It is dropped unless this node is a candidate, because libraft
- * reads `candidate_state` before it checks the role, and in other roles that memory holds unrelated
- * data. A granted pre-vote is dropped unless it is for the next term. */
+/* Handles a RequestVote response. Two kinds of response are dropped:
+ * - Any response while this node is not a candidate. libraft would read `raft.candidate_state`
+ *   before it checks the role, and in other roles that memory holds unrelated data.
+ * - A granted pre-vote that is not for the next term. */
 static void receive_vote_result(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message)
 {

@@ -1,18 +1,20 @@
-/* Decides which EXPIRE commands the leader puts before a client command, so that the command never
- * sees a lease that has ended by the entry's timestamp.
+/* Decides which EXPIRE commands the leader puts before a client command. They ensure that the
+ * client command never sees a lease that has ended by the timestamp of its log entry.
  *
- * The leader's table does not reflect the entries in flight (appended but not yet applied), so it
- * can be wrong in two ways:
+ * The leader's lock table does not reflect the entries in flight (appended but not yet applied), so
+ * it can be wrong in two ways:
  *
  * - A lease that looks expired may have been renewed, released or expired by an entry in flight.
- * - A lease that an entry in flight grants or shortens may already have ended. No lease is shorter
- *   than LQ_LEASE_MIN_MS, so this requires an entry that has been in flight for at least that long.
+ * - An entry in flight may grant or shorten a lease, and that lease may already have ended. This
+ *   can happen only after the entry has been in flight for LQ_LEASE_MIN_MS, the shortest lease.
  *
  * From feature level 3 on, one EXPIRE ends all expired leases on its key, regardless of the token
- * that it names. That covers both cases. Below level 3, an EXPIRE has an effect only if the lease
- * of its own token has ended, so the leader names every token that looks expired. If there are too
- * many such tokens, or if a lease that is still in flight may have ended, the command waits until
- * all entries are applied and the table is up to date. */
+ * that it names. That covers both cases.
+ *
+ * Below level 3, an EXPIRE ends only the lease of the token that it names, and only if that lease
+ * has expired. The leader therefore adds one EXPIRE for every token that looks expired. This is not
+ * enough if there are too many such tokens, or in the second case above. The client command then
+ * waits until all entries are applied and the table is up to date. */
 #ifndef LQ_EXPIRY_H
 #define LQ_EXPIRY_H
 

@@ -15,9 +15,11 @@
 #include "lq_feature_level.h"
 #include "lq_replica_impl.h"
 
-/* How long the first leader waits for all members to support a higher feature level. UNKNOWN_MS
- * applies if a member has not connected, and gives that member time to restart. RELEASE_MS applies
- * if a member appears to run an earlier release, and leaves time to check its version once more. */
+/* How long the first leader of a new cluster waits for all members to support a higher feature
+ * level.
+ * - UNKNOWN_MS applies if a member has not connected. It gives that member time to restart.
+ * - RELEASE_MS applies if a member appears to run an earlier release. It leaves time to check that
+ *   member's version again. */
 #define UNKNOWN_MS 3000
 #define RELEASE_MS 1000
 
@@ -29,8 +31,9 @@ uint8_t lq_levels_in_log(const struct lq_replica *replica)
     return replica->levels.logged > active ? replica->levels.logged : active;
 }
 
-/* New entries may replace existing ones, including an entry that raised the level. Applied entries
- * are never replaced. */
+/* Updates the log's feature level after entries were written from index `first` on. They may have
+ * overwritten the entry that raised the level. In that case all unapplied entries are scanned
+ * again. Applied entries are never overwritten. */
 void lq_levels_logged(struct lq_replica *replica, uint64_t first)
 {
     struct lq_levels *levels = &replica->levels;
@@ -112,8 +115,8 @@ void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us)
     replica->levels.wall_us = wall_us;
 }
 
-/* Builds the level entry. A cluster that has served clients keeps the instance id that they already
- * know. */
+/* Builds the log entry that raises the feature level. The entry also sets the cluster instance ID.
+ * If the cluster has already served clients, the ID stays the one that those clients know. */
 static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level)
 {
     const struct lq_replica_options *options = &replica->options;
@@ -168,9 +171,10 @@ bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica)
            !replica->levels.is_settled && lq_levels_is_cluster_unused(replica);
 }
 
-/* Finds the first member that is not known to support `level`, and returns the reason. A member
- * that supported the level before it went down counts as ready. `loquet cluster init` requires
- * level 3, so all initial members of an initialized cluster support that level. */
+/* Finds the first member that is not known to support feature level `level`, and returns the
+ * reason. A member that is down does not block the level if it supported that level earlier. If the
+ * cluster was created with `loquet cluster init`, no member blocks levels up to 3, because that
+ * command requires level 3 of all initial members. */
 static enum lq_level_blocker first_blocker(struct lq_replica *replica, uint8_t level,
                                            uint32_t *ret_node)
 {

@@ -34,9 +34,9 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica);
  * leader generates, such as expirations. The entry may be empty. */
 void lq_lead_propose(struct lq_replica *replica);
 
-/* Returns whether the leader needs to log an ADMIT command, which grants a lock to waiters. That is
- * the case if waiters are still eligible because an earlier command reached the maximum number of
- * grants per command. */
+/* Returns whether the leader needs to log an ADMIT command, which grants a lock to waiters. One
+ * command can make only a limited number of grants. If more waiters could have received the lock,
+ * an ADMIT continues with them. */
 bool lq_lead_is_admitting(const struct lq_replica *replica);
 
 /* Returns whether an idle leader should now log an empty entry, just to record the current cluster

@@ -8,17 +8,17 @@
  * its first leader. */
 #include "lq_proposer_impl.h"
 
-/* The node becomes not ready after failing its checks for this many election timeouts. That is
- * longer than any successful election: a silent leader is detected within two timeouts, and a split
- * vote adds two more. */
+/* The node reports "not ready" once its readiness checks have failed for this many election
+ * timeouts. A successful election takes less time: up to two timeouts to detect a silent leader,
+ * and two more after a split vote. */
 #define NOT_READY_ELECTIONS UINT64_C(6)
 
 /* Interval between checks while the node is ready. */
 #define CHECK_MS 20
 
-/* Indexes the pending releases and renewals by token. While the node is not ready, it rejects a new
- * request unless an earlier request for the same token is pending. This index finds the earlier
- * request. */
+/* Indexes the pending releases and renewals by token. A node that is not ready rejects new
+ * requests, except those whose token already has a pending request. The index is used to detect
+ * that exception. */
 static void index_changes(struct lq_proposer *proposer)
 {
     for (struct lq_list *at = proposer->changes.next; at != &proposer->changes; at = at->next) {

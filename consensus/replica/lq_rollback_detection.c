@@ -47,10 +47,10 @@ void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, ui
     }
 }
 
-/* Writes a journal record that marks the current run of this node as active, meaning that its boot
- * number may enter the Raft log. This is done as soon as a leader is known, even before this node
- * learns that it is a member. If written later, the record could queue behind a backlog of entries,
- * which would delay serving clients. */
+/* Writes a journal record that allows this run's boot number to enter the Raft log. The record is
+ * written as soon as a leader is known, without waiting until this node learns that it is a member.
+ * By then the record could be queued behind a backlog of log entries, and the node would start to
+ * serve clients later. */
 void lq_rollback_iterate(struct lq_replica *replica)
 {
     const struct lq_journal_record repeated = {
@@ -206,10 +206,12 @@ static enum lq_link_verdict check_disk(const struct lq_replica *replica,
                : LQ_LINK_ROLLED_BACK;
 }
 
-/* Returns whether `info`, the history of the peer's process runs (boots), includes a boot whose
- * HELLO this node refused as a disk rollback. That refusal may have been a mistake, caused by a
- * delayed HELLO from an intact disk. It is therefore ignored if the history also includes a later
- * boot that appears in the Raft log. */
+/* Returns whether the peer still uses a disk that this node has refused as rolled back. `info`
+ * lists the runs (boots) of the peer's process on its current disk, so it then includes the boot
+ * that was refused.
+ *
+ * A delayed HELLO can make an intact disk look rolled back. The refusal counts as such a mistake if
+ * `info` also includes a later boot that appears in the Raft log. */
 static bool has_refused_boot(const struct lq_replica *replica, const struct lq_peer *peer,
                              const struct lq_boot *info)
 {
@@ -218,9 +220,9 @@ static bool has_refused_boot(const struct lq_replica *replica, const struct lq_p
            !(logged_boot > peer->rolled_back_boot && lq_boot_includes(info, logged_boot));
 }
 
-/* Returns whether two HELLOs with the same boot number come from different disks, judging by their
- * lists of earlier boots. A version 1 HELLO has no such list, and any node may fall back to that
- * version, so it proves nothing. */
+/* Returns whether two HELLOs have the same boot number but different lists of earlier boots, which
+ * means that they come from different disks. Returns false if either HELLO has version 1. That
+ * version has no such list, and any node may fall back to it. */
 static bool is_same_boot_on_other_disk(const struct lq_boot *known, const struct lq_boot *info)
 {
     bool has_history = info->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
@@ -229,8 +231,8 @@ static bool is_same_boot_on_other_disk(const struct lq_boot *known, const struct
 }
 
 /* Returns whether the peer's disk was rolled back, judging by what the peer sent on an earlier
- * connection. If the peer's disk was empty then, or the peer had just created the cluster, it had
- * nothing to lose and is allowed to have been wiped since. */
+ * connection. Wiping the disk does not count as a rollback if the peer had nothing to lose at that
+ * time, because its disk was empty or it had just created the cluster. */
 static bool is_rolled_back(const struct lq_replica *replica, const struct lq_peer *peer,
                            const struct lq_boot *info)
 {
@@ -240,9 +242,10 @@ static bool is_rolled_back(const struct lq_replica *replica, const struct lq_pee
              is_same_boot_on_other_disk(&peer->boot_info, info)));
 }
 
-/* Decides whether to accept a peer's HELLO. A boot number below the peer's last known one normally
- * means that the HELLO was delayed. But boot numbers also start over on an empty disk, so a peer
- * with an empty disk is first checked for data loss. */
+/* Decides whether to accept a peer's HELLO. If its boot number is below the peer's last known one,
+ * the HELLO is normally just a delayed message from an earlier run. But a peer that lost its disk
+ * also has a low boot number, because the numbers start over. A HELLO that reports an empty disk is
+ * therefore checked for data loss first. */
 enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
                                              const struct lq_hello *hello)
 {

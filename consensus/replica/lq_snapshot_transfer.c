@@ -16,7 +16,7 @@
  * another for this long. */
 #define REFUSED_MS 2000
 
-/* A transfer postpones new snapshots as long as it has made progress within this time. */
+/* New snapshots are postponed during a transfer, unless the transfer has stalled for this long. */
 #define PIN_MS 10000
 
 /* Returns the size limit for a received snapshot, which is several times the configured state
@@ -37,9 +37,9 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
 {
     const struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     struct lq_peer *peer = lq_peer_find(replica, node);
-    /* A follower that has just installed a snapshot may need a second one. This happens if this
-     * leader itself received the first snapshot from a peer. The leader then has no log entry at
-     * that snapshot's index, so libraft cannot continue from there. */
+    /* A new transfer may start even if the follower has just installed a snapshot. That is needed
+     * if this leader itself received that snapshot from a peer. The leader then has no log entry at
+     * the snapshot's index, so libraft cannot continue from there with AppendEntries. */
     if (peer == NULL || !peer->is_linked ||
         (peer->sending.is_active && !peer->sending.is_installed) ||
         replica->now_ms < peer->refused_until_ms || newest->name.index < point.index) {
@@ -106,10 +106,12 @@ static void send_chunk(struct lq_replica *replica, struct lq_peer *peer, const u
                  NULL, NULL, false);
 }
 
-/* Returns whether the follower has the whole file. It responds again only after installing the
- * snapshot. The transfer stays active until the follower has caught up, so that the entries after
- * the snapshot are kept (lq_snapshotter.c). Otherwise the follower could need one snapshot after
- * another. */
+/* Returns whether the follower has received the whole file. The follower then sends no response
+ * until it has installed the snapshot.
+ *
+ * The transfer stays active until the follower has caught up, because an active transfer prevents
+ * compaction of the entries after the snapshot (lq_snapshotter.c). Without those entries, the
+ * follower could need one snapshot after another. */
 static bool is_complete(const struct lq_snapshot_sending *sending)
 {
     return sending->wanted == sending->total;

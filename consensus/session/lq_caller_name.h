@@ -13,9 +13,9 @@ struct lq_caller {
     uint8_t name[];
 };
 
-/* Creates a caller with one reference. `known` is the identity that the server established, and
- * `claim` is the name that the client reports. Returns NULL (an anonymous client) if the name would
- * be empty. */
+/* Creates a client name with one reference. `known` is the client's address or verified identity,
+ * and `claim` is the name that the client reports. Returns NULL (an anonymous client) if the name
+ * would be empty. */
 struct lq_caller *lq_caller_new(const uint8_t *known, size_t known_len, const uint8_t *claim,
                                 size_t claim_len);
 

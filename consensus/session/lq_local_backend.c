@@ -223,8 +223,9 @@ static bool in_quarantine(const struct lq_local *local)
     return local->quarantine_end_ms != 0;
 }
 
-/* Returns true if the lease exceeds max_lease. The table checks this too, but a request that is
- * held back should fail now and not after the quarantine. */
+/* Returns true if the requested lease exceeds max_lease. The lock table checks this too, but only
+ * when it applies the request. During a quarantine, the client would have to wait until the
+ * quarantine ends to get that error. */
 static bool is_too_long(const struct lq_local *local, const struct lq_request *request)
 {
     uint64_t max_ms = local->stamp.limits.lease_ms;
@@ -255,9 +256,9 @@ static struct lq_request *take_held(struct lq_local *local, struct lq_list *memb
     return LQ_CONTAINER(member, struct lq_request, in_held);
 }
 
-/* Once the quarantine period has elapsed, applies the acquires that were held back during it, in
- * order and one batch per event loop iteration. The quarantine ends only when none is left, so that
- * new acquires cannot overtake them. */
+/* Ends the quarantine once its time has elapsed. The acquires that were held back are applied
+ * first, in arrival order and one batch per event loop iteration. The quarantine stays active until
+ * all of them are applied, so that new acquires cannot overtake them. */
 static void end_quarantine(struct lq_local *local)
 {
     if (!in_quarantine(local) || local->backend.now_ms < local->quarantine_end_ms) {
@@ -290,8 +291,8 @@ static bool expire_due(struct lq_local *local, enum lq_lease_filter which)
     return true;
 }
 
-/* Grants locks to one batch of the waiters whose lock now has room for them. Batching matters
- * because 10,000 readers may be waiting for one writer. */
+/* Grants locks to waiters that can now hold them, one batch per call. Batching matters because
+ * 10,000 readers may be waiting for one writer. */
 static void admit(struct lq_local *local)
 {
     struct lq_command admit;

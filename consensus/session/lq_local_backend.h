@@ -27,9 +27,10 @@ struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t
 /* Frees the backend, but not the requests that it still holds. Accepts NULL. */
 void lq_local_free(struct lq_backend *backend);
 
-/* Returns the highest token that is issued or reserved: the last token issued, plus one for each
- * waiter. An acquire that would raise this above the token limit gets BUSY, so even a later grant
- * to a waiter stays within the limit. */
+/* Returns the highest fencing token that is issued or reserved. Each waiter reserves one token, so
+ * this is the last token issued plus the number of waiters. An acquire gets BUSY if it would push
+ * this value above the token limit. Granting a lock to a waiter can therefore never exceed that
+ * limit. */
 uint64_t lq_local_tokens(const struct lq_backend *backend);
 
 /* Raises the token limit: tokens up to and including `last_token` may now be issued. */

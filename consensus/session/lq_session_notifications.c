@@ -117,9 +117,10 @@ void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *
                                                .key_len = frame->key_len});
 }
 
-/* Rejects a request, with FAILED if the client supports that frame. An older client gets BUSY for
- * an acquire. Its protocol has no way to reject a release or renewal, so its connection is closed
- * instead. NOT_HELD would be wrong, because the client may still hold the lock. */
+/* Rejects a request with a FAILED frame, if the client supports that frame. For an older client:
+ * - An acquire is rejected with BUSY.
+ * - A release or renewal is rejected by closing the connection, because the old protocol has no
+ *   suitable response. NOT_HELD would be wrong, because the client may still hold the lock. */
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
                        enum lq_wire_reason reason)
 {
@@ -134,8 +135,9 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
     } else if (request->op == LQ_OP_ACQUIRE) {
         lq_session_put_busy(session, &frame);
     } else if (session->n_changes > 1) {
-        /* More releases or renewals are pending. Abort at once, or the client would mistake the
-         * next response for the response to this request. */
+        /* This request gets no response, and other releases or renewals are pending. Abort the
+         * connection at once. Otherwise the client would take the next response as the response to
+         * this request. */
         lq_session_abort(session);
     } else {
         lq_session_end(session,

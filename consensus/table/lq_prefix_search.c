@@ -1,10 +1,10 @@
-/* Locks are listed in token order, and new locks are only appended. The part of the list that a
- * search has scanned can therefore only lose locks, and the search's results stay correct as long
- * as it is notified of each removal. Searches are cached, so a client that repeats a query every
- * second pays only for the locks added since.
+/* The table's list of locks is in token order, and new locks are only appended. So once a search
+ * has scanned part of the list, the only possible change to that part is the removal of a lock. The
+ * search is notified of removals, which keeps its results correct.
  *
- * Locks that a search points to are flagged, so that removing any other lock costs nothing extra.
- */
+ * Searches are cached. If a client repeats a query every second, only the locks added in between
+ * are scanned. A lock is flagged if a search points to it, so removing an unflagged lock needs no
+ * notification. */
 #include "lq_prefix_search.h"
 
 #include "lq_mem.h"

@@ -4,9 +4,9 @@
 
 #include <stdlib.h>
 
-/* Consolidation runs after CONSOLIDATE_FREES calls to lq_free. Allocating CONSOLIDATE_BYTES makes
- * the allocator sort its free chunks: the size is above that of any exact-size bin, but too small
- * to be served directly by the kernel. */
+/* lq_mem_consolidate acts once lq_free has been called CONSOLIDATE_FREES times. It then allocates
+ * CONSOLIDATE_BYTES, which makes the allocator sort its free chunks. That size is too large for the
+ * allocator's exact-size bins, but too small to be served directly by the kernel. */
 #define CONSOLIDATE_FREES 128
 #define CONSOLIDATE_BYTES ((size_t)256 << 10)
 

@@ -90,7 +90,9 @@ static bool read_snapshots(struct reading *reading)
             skip_snapshot(reading, file);
         }
     }
-    lq_buffer_done(&reading->bytes); /* a snapshot can be much larger than a segment */
+    /* free the buffer now, because a snapshot can be much larger than the journal segments that are
+     * read next */
+    lq_buffer_done(&reading->bytes);
     return reading->accepted == reading->files.n ||
            check_snapshot_name(reading, &reading->files.items[reading->accepted]);
 }

@@ -1,13 +1,14 @@
 /* Journal writes through io_uring. The event loop submits direct writes, which bypass the page
- * cache, and polls for their completion, so no thread is involved (docs/decisions/0028).
+ * cache, and polls for their completion. No other thread is involved (docs/decisions/0028).
  *
- * The journal worker still handles the rare cases: switching segments, the first write after
- * startup, and a batch that is very large or reaches the segment's last block. After each of these,
- * the worker prepares the next io_uring write. The worker and io_uring are never active at the same
- * time, so disk->journal belongs to whichever is active.
+ * The journal's worker thread still handles the rare cases: switching segments, the first write
+ * after startup, and a batch that is very large or reaches the segment's last block. After each of
+ * these, the worker prepares the next io_uring write. The worker and io_uring are never active at
+ * the same time, so disk->journal belongs to whichever is active.
  *
- * Writes cover whole blocks. A batch is preceded by the existing contents of its first block and
- * followed by the zeros that are already on disk. The page cache would write the same bytes. */
+ * A direct write must cover whole blocks, so each batch is padded. The padding in front repeats the
+ * existing contents of the batch's first block. The padding at the end repeats the zeros that are
+ * already on disk. A write through the page cache would write the same bytes. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_datadir_impl.h"

@@ -7,14 +7,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* How long a new incoming connection waits for another connection to the same peer to close. This
- * exceeds any round-trip time, so if the peer has closed the other connection, this node knows by
- * then. */
+/* If a peer connects while another connection to it exists, this node waits up to this long for the
+ * other connection to close. The time exceeds any round-trip time. If the peer has closed the other
+ * connection, this node will therefore have noticed by then. */
 #define LQ_LINK_POLICY_HOLD_MS 1000
 
-/* The existing link counts as alive if it receives data at least this long after the new
- * connection's HELLO. Earlier data proves nothing: a peer closes its link before dialing again, but
- * data may still be unread on the dead link. */
+/* When a peer sends a HELLO on a new connection, the existing link to it may be dead. That link
+ * counts as alive only if it receives data at least this long after the HELLO. Data that arrives
+ * sooner proves nothing, because the peer may have sent it before closing the link. */
 #define LQ_LINK_POLICY_ALIVE_MS 100
 
 enum lq_link_policy {
@@ -37,18 +37,19 @@ struct lq_link_policy_state {
 
 /* Decides what to do with a new incoming connection.
  *
- * If both nodes dial at once, the connection dialed by the lower id wins. The node with the higher
- * id accepts that connection and closes its own, while the node with the lower id leaves the other
- * connection unanswered.
+ * If both nodes dial at once, the connection dialed by the node with the lower id wins. The node
+ * with the higher id accepts that connection and closes its own. The node with the lower id does
+ * not respond on the losing connection.
  *
- * A peer dials only while it has no link. If this node still has one, there are three cases. The
- * peer has lost the link, which will then close or stay silent. Or the peer has restarted, which
- * its boot counter shows. Or the HELLO is a replay by a third party, in which case the link stays
- * alive and is kept. */
+ * A peer dials only while it has no link. If this node still has a link to that peer, there are
+ * three possible causes:
+ * - The peer has lost the link. The link will then close or stay silent.
+ * - The peer has restarted. The boot counter in its HELLO shows this.
+ * - A third party has replayed the HELLO. The link then stays alive and is kept. */
 enum lq_link_policy lq_link_policy_decide(const struct lq_link_policy_state *state);
 
-/* Returns the delay that follows `delay_ms` (0 before the first attempt), doubling from `min_ms` up
- * to `max_ms`. */
+/* Returns the next backoff delay, given the previous delay `delay_ms`. Pass 0 to get the first
+ * delay. Delays start at `min_ms` and double up to `max_ms`. */
 uint64_t lq_backoff_next(uint64_t delay_ms, uint64_t min_ms, uint64_t max_ms);
 
 /* Returns a delay between half of `delay_ms` and all of it, chosen by `random`. */

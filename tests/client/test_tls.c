@@ -209,7 +209,7 @@ START_TEST(files_are_read_again)
 }
 END_TEST
 
-/* ---- Forks. */
+/* ---- Forking while another thread uses TLS. */
 
 static bool visit(void)
 {

@@ -77,7 +77,9 @@ def grant(request, token):
 
 
 def answer(request, op):
-    """Encodes a response that only echoes the request's number and key: its opcode `op` is T, B, R, N, K, X or P."""
+    """Encodes a response that only echoes the request's number and key. `op` is its opcode: T (timeout), B (busy),
+    R (released), N (not held), K (renewed), X (lease unchanged) or P (ping).
+    """
     return struct.pack(">cQ", op.encode(), request.number) + request.key + b"\n"
 
 

@@ -95,7 +95,7 @@ class Engine(lqshell.Shell):
 
     def services(self):
         if HAS_TOOLS:
-            # a warning would make the output invalid JSON
+            # This also detects warnings from docker-compose, because they would make the output invalid JSON.
             return json.loads(self.type("docker-compose config --format json"))["services"]
         return yaml.safe_load(pathlib.Path(self.variables()["COMPOSE_FILE"]).read_text())["services"]
 

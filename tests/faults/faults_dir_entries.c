@@ -57,8 +57,9 @@ static uint64_t create_backup(const char *path)
     return backup;
 }
 
-/* Marks the parent directory of `path` as changed. A changed directory is written again in full, so
- * its next sync also persists the entries that an earlier failed sync dropped. */
+/* Marks the parent directory of `path` as changed. In the simulated file system, the next sync
+ * writes a changed directory in full. That sync therefore also persists any entries that an earlier
+ * failed sync dropped. */
 static void dirty_parent(const char *path)
 {
     char dir[LQ_FAULTS_PATH];

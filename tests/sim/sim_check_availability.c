@@ -20,8 +20,8 @@
 /* Interval between scans for overdue requests. */
 #define WATCH_US (UINT64_C(500) * SIM_MS)
 
-/* A node may close sessions after 5 s without a commit. On a fast clock, that is this much real
- * time. */
+/* A node may close sessions after 5 s without a commit. Its clock may run fast, so in real time
+ * that can happen slightly sooner. */
 #define OUTAGE_US (UINT64_C(4900) * SIM_MS)
 
 bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
@@ -95,9 +95,10 @@ static uint64_t tolerated_outage_us(const struct sim_checks *checks,
     if (request->op == LQ_OP_RELEASE) {
         return OUTAGE_US;
     }
-    /* If a grant was delayed, the node renews it before sending it to the client, which takes a
-     * round trip. The node closes the session if that renewal is too late, or once half of the
-     * renewed lease has passed. */
+    /* If a grant was delayed, the node renews the lease before it sends the grant to the client.
+     * That renewal takes a round trip. The node closes the session if the renewal completes too
+     * late, or once half of the renewed lease has passed. The tolerated outage is therefore just
+     * under half of the lease at most. */
     return lease_us * 9 / 20 < most_us ? lease_us * 9 / 20 : most_us;
 }
 
@@ -113,9 +114,9 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
         uint64_t us = tolerated_outage_us(checks, request);
         tolerated_us = us < tolerated_us ? us : tolerated_us;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
-        /* The node may close the session if the client reads slowly. It may also do so if a new
-         * leader has a lower max_lease, because that leader could reject the renewal with which the
-         * node confirms a delayed response. */
+        /* The node may close the session in two more cases. The client may be reading too slowly.
+         * Or the requested lease may exceed a new leader's max_lease. The node renews a delayed
+         * grant before delivering it, and that leader could reject the renewal. */
         if (request->is_slow_reader || request->may_exceed_max_lease) {
             return;
         }
@@ -131,8 +132,9 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
 }
 
 /* A node reports "not ready" after it has been unable to commit for 1.5 s on its own clock. A
- * short-lived leader may still have committed something during that time, so the check requires
- * only ELECTION_US without commits within the last NOT_READY_US. */
+ * short-lived leader may still have committed something during that time. The checker therefore
+ * looks at the last NOT_READY_US, and accepts the report if the periods without commits add up to
+ * ELECTION_US. */
 #define NOT_READY_US (UINT64_C(1600) * SIM_MS)
 #define ELECTION_US  (UINT64_C(1100) * SIM_MS)
 

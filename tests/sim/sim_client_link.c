@@ -71,9 +71,10 @@ static void end_pending(struct sim_link *link)
     }
 }
 
-/* Checks an ERROR frame, which is legitimate in three cases: the client provoked it; the node is
- * stopping; or the node has no leader and the client never announced support for FAILED responses
- * (with a protocol probe). */
+/* Checks an ERROR frame, which is legitimate in three cases:
+ * - The client provoked it.
+ * - The node is stopping.
+ * - The node has no leader, and the client never announced that it supports FAILED responses. */
 static void on_error(struct sim_link *link, const struct lq_frame *frame)
 {
     bool is_fair = frame->code == LQ_WIRE_SHUTTING_DOWN ||

@@ -14,8 +14,10 @@ struct sim_pending {
     uint64_t id;      /* assigned by the checker */
     uint8_t op;       /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
     uint8_t frame_op; /* opcode sent instead of `op`: SHARE, EXTEND or EXTEND_ONLY; 0 if none */
-    bool keeps_lease; /* renew for the current lease length, which is at least `lease_ms` */
-    bool is_invalid;  /* a field is out of range */
+    /* renewal: send 0 as the lease, which reuses the current length; that length is at least
+     * `lease_ms` */
+    bool keeps_lease;
+    bool is_invalid;           /* a field is out of range */
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
     /* acquire: a second acquire was sent for its key (sim_client_repeat_acquire) */
     bool was_repeated;
@@ -92,7 +94,8 @@ void sim_link_flush(struct sim_link *link);
 /* Flushes the link and sends EOF. */
 void sim_link_half_close(struct sim_link *link);
 
-/* Pauses reading, with buffer space for `bytes` more bytes. UINT64_MAX resumes reading. */
+/* Makes the client stop reading. The node can then send only `bytes` more bytes before the buffer
+ * is full. Pass UINT64_MAX to resume reading. */
 void sim_link_limit_reading(struct sim_link *link, uint64_t bytes);
 
 /* sim_link_close aborts the connection, and sim_link_vanish simulates the loss of the client's

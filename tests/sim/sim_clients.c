@@ -10,8 +10,8 @@
 /* Maximum interval between client ticks, and the fixed interval in the fault-free phase. */
 #define TICK_MAX_US (UINT64_C(300) * SIM_MS)
 
-/* Liveness probes start PROBE_AFTER_US after faults stop, but at least PROBE_BEFORE_US before the
- * run ends. */
+/* Liveness probes start PROBE_AFTER_US after the faults stop. They start earlier if that would
+ * leave less than PROBE_BEFORE_US until the end of the run. */
 #define PROBE_AFTER_US  (UINT64_C(12) * SIM_S)
 #define PROBE_BEFORE_US (UINT64_C(8) * SIM_S)
 

@@ -82,8 +82,8 @@ class Fallback(UpgradeCase):
         wait_until(what, is_done)
 
     def test_healthy_nodes_keep_running(self):
-        """If a node was restarted without reaching any peer, its older and newer HELLO formats differ in content. 0.2.0
-        mistakes that for a disk rollback.
+        """Two nodes are restarted without reaching any peer. The two versions of such a node's HELLO then differ in
+        content. When the node falls back to version 1, release 0.2.0 mistakes the difference for a disk rollback.
         """
         one, two, released = self.nodes()
         self.cluster.stop()

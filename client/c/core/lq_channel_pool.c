@@ -52,7 +52,8 @@ void lq_channel_pool_refresh(struct lq_core *core, struct lq_channel *channel)
     bool ready = lq_channel_has_output(channel) && !channel->is_full;
 
     list_if(&core->ready, &channel->ready, ready);
-    /* Busy channels go to the front and are filled first, so that idle channels can time out. */
+    /* Busy channels go to the front of the list, so they get new requests first. This lets idle
+     * channels stay unused until they time out. */
     list_if(channel->is_idle ? &core->with_room : core->with_room.next, &channel->with_room,
             with_room);
     set_timer(core, channel, due_ms(channel));
@@ -66,9 +67,11 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
     channel->is_idle = idle;
 }
 
-/* Updates whether the channel is idle, that is, kept open without requests. A few of the channels
- * that carry waiting acquires may stay idle for a while. So may channels that are suspended because
- * their server is not ready, since the server uses them to announce that it is ready again. */
+/* Updates whether the channel is idle, that is, kept open without requests. Two kinds of channel
+ * may stay idle for a while:
+ * - a few of the channels for waiting acquires;
+ * - channels that are suspended because their server is not ready. The server announces on such a
+ *   channel when it is ready again. */
 static void update_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_suspended;

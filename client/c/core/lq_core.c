@@ -328,7 +328,7 @@ void *lq_core_io(const struct lq_channel *channel)
     return channel->io;
 }
 
-/* ---- Time. */
+/* ---- Timers. */
 
 void lq_core_tick(struct lq_core *core, uint64_t now_ms)
 {

@@ -100,7 +100,8 @@ enum lq_why {
     LQ_WHY_CERT_WITHDRAWN, /* the server no longer accepts this connection's certificate */
     LQ_WHY_QUARANTINE,     /* after a restart or restore, servers accept only releases */
     LQ_WHY_TWO_INSTANCES,  /* servers report different cluster instance IDs; see `conflict` */
-    LQ_WHY_STRAY_RENEWAL,  /* renewed, but an unanswered renewal may still shorten the lease */
+    /* the lease was renewed, but an earlier, unanswered renewal may still shorten it */
+    LQ_WHY_STRAY_RENEWAL,
 };
 
 /* One holder of a lock, as reported by a server. */
@@ -124,13 +125,14 @@ struct lq_request_params {
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */
     uint32_t lease_ms;
-    bool extends_only; /* RENEW: true if the renewal need not shorten a longer lease */
+    bool extends_only; /* RENEW: if true, a lease that already ends later may be left unchanged */
     uint32_t wait_ms;  /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
     uint16_t limit;    /* ACQUIRE: the maximum number of holders; 0 means 1 */
     uint16_t index;    /* WHO: which holder to return, from 0 for the oldest */
-    /* WHO: receives the response. ACQUIRE: if not NULL, receives the holder when the lock is
-     * held, which may delay the outcome by LQ_WHO_MS. It must stay valid until the outcome is
-     * taken or the core is freed. */
+    /* Receives information about the lock's holder. A WHO request stores its response here. For an
+     * ACQUIRE it is optional: if it is set and another client holds the lock, the core queries the
+     * holder, which may delay the outcome by LQ_WHO_MS. The memory must stay valid until the
+     * outcome is taken or the core is freed. */
     struct lq_holder *holder;
     uint64_t deadline_ms; /* the request's deadline; unused for ACQUIRE */
     /* Failed addresses are dialed again until this time. With 0, each address is tried once. */
@@ -161,12 +163,13 @@ struct lq_operation_outcome {
     uint64_t ends_ms; /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
     bool maybe_sent; /* a server may have received part of the request; always false for WHO */
-    /* The number of unanswered copies of the renewal that could shorten the lease (RENEW, or EXTEND
-     * with a nonzero lease). A server may still execute them, which restarts the lease. */
+    /* The number of times that this renewal was sent without getting a response. A server may still
+     * execute such a frame, which restarts the lease. Only frames that could shorten the lease are
+     * counted: RENEW, and EXTEND with a nonzero lease. */
     unsigned n_stray;
     enum lq_why why; /* LQ_WHY_NOTHING if and only if the request succeeded */
-    /* For LQ_WHY_HELD and LQ_WHY_FULL: the server is an old release, which sends the same
-     * response when it has no leader. */
+    /* For LQ_WHY_HELD and LQ_WHY_FULL: the real cause may be that the cluster has no leader. The
+     * server runs an old release, which sends the same response in both cases. */
     bool may_lack_leader;
     uint8_t error_code;          /* for LQ_WHY_ERROR_FRAME: an enum lq_wire_error */
     int code;                    /* for LQ_WHY_DIAL, LQ_WHY_BROKEN: errno, or 0 for a timeout */
@@ -225,9 +228,11 @@ void lq_core_last_error(const struct lq_operation *request,
  * a late grant" rule). */
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
-/* Releases, in the background, a grant that must not reach the caller. The release is normally
- * retried for LQ_REQUEST_TIMEOUT_MS. That time is LQ_LEASE_FIRST_MS for a long lease, and
- * LQ_CLEANUP_RELEASE_MS while the client is closing. It never exceeds the lease. */
+/* Releases a lock in the background, because its grant must not reach the caller. A failed release
+ * is retried for a limited time, which never exceeds the lease:
+ * - LQ_CLEANUP_RELEASE_MS if the client is closing;
+ * - otherwise LQ_LEASE_FIRST_MS if the lease is longer than LQ_LEASE_DIRECT_MAX_MS;
+ * - otherwise LQ_REQUEST_TIMEOUT_MS. */
 void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
                            uint64_t token, uint64_t now_ms);
 
@@ -264,9 +269,10 @@ void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now
 /* Returns an open channel that has bytes to write and is not known to be full, or NULL. */
 struct lq_channel *lq_core_next_output(struct lq_core *core);
 
-/* Returns the bytes to write now, at most LQ_CHANNEL_OUT_MAX. `ret_len` is 0 if there are none.
- * Each call encodes all completely unwritten frames again. An acquire therefore carries its
- * remaining wait (the "recompute the wait" rule), and no request is sent after its deadline. */
+/* Returns the bytes to write now, at most LQ_CHANNEL_OUT_MAX. `ret_len` is 0 if there are none. A
+ * frame is encoded again on each call, until its first byte has been written. This keeps the
+ * remaining wait time in an acquire up to date, and ensures that no request is sent after its
+ * deadline. */
 const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                               size_t *ret_len);
 
@@ -304,7 +310,7 @@ void lq_core_drop_all(struct lq_core *core, uint64_t now_ms);
 void lq_core_set_io(struct lq_channel *channel, void *io);
 void *lq_core_io(const struct lq_channel *channel);
 
-/* ---- Time. */
+/* ---- Timers. */
 
 void lq_core_tick(struct lq_core *core, uint64_t now_ms);
 
@@ -333,9 +339,9 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
                                 const struct lq_request_params *lock,
                                 const struct lq_lease_info *known);
 
-/* Pauses automatic renewal while the caller renews the lock manually, possibly for a shorter lease.
- * The lock counts as lost at `lost_ms` at the latest. Pass LQ_NEVER as `lost_ms` to resume
- * automatic renewal. */
+/* Pauses automatic renewal while the caller renews the lock manually. The manual renewal may
+ * shorten the lease, so the core treats the lock as lost no later than `lost_ms`. Pass LQ_NEVER as
+ * `lost_ms` to resume automatic renewal. */
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms);
 
 /* Stops automatic renewal. Does nothing if the lock is not being renewed. */

@@ -70,7 +70,8 @@ struct lq_core {
     char name[LQ_NAME_MAX + 1]; /* the name sent to servers; "" for none */
     /* Two channels report different cluster instance IDs, so acquires stay queued. */
     bool has_conflict;
-    /* The channels were pinged to find out whether both cluster instances still respond. */
+    /* Two cluster instance IDs were seen, and all channels were pinged to find out whether both
+     * clusters are still running. */
     bool is_checking;
     bool is_shut;
 };

@@ -8,9 +8,9 @@ static struct lq_channel *channel_at(struct lq_list *link)
     return LQ_CONTAINER(link, struct lq_channel, link);
 }
 
-/* Finds two channels that lead to different cluster instances. Ignores a channel whose deadline for
- * answering the liveness PING (`check_by_ms`) is after `until_ms`. The deadline is 0 once the
- * channel has answered. */
+/* Finds two channels that lead to different cluster instances. A channel that was pinged must
+ * respond by `channel->check_by_ms`, which becomes 0 once it has responded. Channels for which that
+ * deadline is later than `until_ms` are ignored. */
 static bool find_conflict(struct lq_core *core, uint64_t until_ms, struct lq_conflict *ret_conflict)
 {
     const struct lq_channel *first = NULL;

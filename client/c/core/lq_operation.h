@@ -39,15 +39,16 @@ enum lq_phase {
 };
 
 struct lq_operation {
-    struct lq_list link;        /* in a queue, a channel's `sent` list, or the `done` list */
-    struct lq_list all;         /* in the core's list of all requests */
-    struct lq_heap_node timer;  /* in the core's heap while the request has a deadline */
-    struct lq_channel *channel; /* the channel it is queued or was sent on, or NULL */
-    struct lq_lease *lease;     /* set for the role LQ_OPERATION_LEASE */
+    struct lq_list link;       /* in a queue, a channel's `sent` list, or the `done` list */
+    struct lq_list all;        /* in the core's list of all requests */
+    struct lq_heap_node timer; /* in the core's heap while the request has a deadline */
+    /* the channel on which the request is queued or was sent, or NULL */
+    struct lq_channel *channel;
+    struct lq_lease *lease; /* set for the role LQ_OPERATION_LEASE */
     enum lq_operation_role role;
     enum lq_goal goal;
-    /* The type of frame that the request is currently sending or awaiting a response to: ACQUIRE,
-     * RELEASE, RENEW, PING, WHO, or EXTEND (which asks whether the servers allow a long lease). */
+    /* The type of frame that the request is sending, or whose response it awaits: ACQUIRE, RELEASE,
+     * RENEW, PING, WHO or EXTEND. Here, EXTEND only asks whether the servers allow a long lease. */
     enum lq_op step;
     /* The opcode on the wire. SHARE may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
      * RENEW. */
@@ -58,8 +59,8 @@ struct lq_operation {
     /* The lease must be shortened, which EXTEND_ONLY cannot do. The current frame is therefore a
      * RENEW or EXTEND, and is never resent. */
     bool is_shortening;
-    /* The lease is longer than the servers' max_lease allows. Below feature level 3, the renewal
-     * therefore asks to reuse the lease's current duration. */
+    /* The requested lease exceeds the servers' max_lease. Below feature level 3, the renewal then
+     * names no duration, so that the server reuses the lease's current duration. */
     bool is_capped;
     bool sent_before;     /* whether an earlier attempt may have reached a server */
     unsigned n_refused;   /* number of FAILED responses with a reason unknown to this client */
@@ -79,7 +80,9 @@ struct lq_operation {
     uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
     struct lq_holder *holder; /* receives the lock's holder; NULL if not wanted */
-    size_t refused_by; /* the address that sent TIMEOUT, while an acquire queries the holder */
+    /* index of the address that rejected this acquire with TIMEOUT; saved while the client asks who
+     * holds the lock */
+    size_t refused_by;
     struct lq_operation_outcome outcome;
     uint16_t key_len;
     uint8_t key[];

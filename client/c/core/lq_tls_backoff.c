@@ -71,8 +71,9 @@ void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
     const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
 
     if (dial->n == 1 || !lq_dial_all_failed(dial, dial->failures - dial->n)) {
-        /* Do not lengthen the backoff, because another attempt may succeed: a sole address may be a
-         * load balancer for several servers, and otherwise some address has not failed yet. */
+        /* Another attempt may succeed, so do not lengthen the backoff. Either some address has not
+         * failed yet, or there is only one address, which may be a load balancer for several
+         * servers. */
         return;
     }
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {

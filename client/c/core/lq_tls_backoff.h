@@ -1,11 +1,11 @@
-/* Limits how often the client starts TLS handshakes. A handshake costs the server about a
- * millisecond of CPU time, and a rejection usually persists. It does no I/O.
+/* Limits how often the client starts TLS handshakes, because each costs the server about a
+ * millisecond of CPU time. This module does no I/O.
  *
- * Rejections: if either side rejects the other, the address is backed off for about a second.
- * During that time, an attempt to dial it fails with the same error without connecting.
+ * Rejections: if the client or the server rejects a handshake, a retry would usually fail too. For
+ * about a second, dialing that address therefore fails with the same error, without connecting.
  *
- * Jitter: after a connection is lost, redialing for waiting acquires is delayed at random, so that
- * all clients' renewals reach the servers first. */
+ * Jitter: after a connection is lost, waiting acquires reconnect only after a random delay. This
+ * lets the lease renewals of all clients reach the servers first. */
 #ifndef LQ_TLS_BACKOFF_H
 #define LQ_TLS_BACKOFF_H
 
@@ -41,9 +41,9 @@ bool lq_tls_policy_all_refuse(const struct lq_core *core);
 void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
                               uint64_t now_ms);
 
-/* Lengthens the reconnect backoff during a leader election. This applies if all addresses have
- * failed but the client still has a TLS connection to a server that is not ready. That server will
- * report when the election is over, and more handshakes would only delay the election. */
+/* Lengthens the reconnect backoff during a leader election, which more TLS handshakes would only
+ * delay. The client assumes an election if all addresses have failed and it still has a TLS
+ * connection to a server that is not ready. That server will report when the election is over. */
 void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms);
 
 /* Cancels the random reconnect delay if it would leave a newly queued acquire too little time to

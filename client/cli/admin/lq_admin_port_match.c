@@ -23,7 +23,7 @@ static uint64_t make_nonce(void)
     if (getrandom(&nonce, sizeof nonce, GRND_NONBLOCK) != (ssize_t)sizeof nonce) {
         nonce = lq_time_now_us() ^ (uint64_t)getpid() << 40;
     }
-    return nonce | 1; /* neither 0 nor LQ_PROBE_NONCE */
+    return nonce | 1; /* an odd nonce cannot equal 0 or the reserved LQ_PROBE_NONCE */
 }
 
 static void fail(struct lq_server_nonce *probe, struct lq_server_nonce_link *link,
@@ -100,9 +100,10 @@ static ssize_t as_socket(struct lq_server_nonce_link *link, int result)
     return result > 0 ? result : -1;
 }
 
-/* Sends the ping, which always fits in the buffer of a new connection. A failed connect is detected
- * here. If sending fails after a completed TLS handshake, the connection is still read, because the
- * server may have sent a reason before it closed. */
+/* Sends the ping, which always fits in the send buffer of a new connection. If connecting failed,
+ * this send reports the error. A send error after a completed TLS handshake is ignored for now: the
+ * server may have sent a reason before it closed the connection, and the next read fetches that
+ * reason. */
 static void send_ping(struct lq_server_nonce *probe, struct lq_server_nonce_link *link)
 {
     ssize_t len = link->ssl == NULL

@@ -15,15 +15,16 @@
 #include <string.h>
 
 #define CONNECT_MS 2000
-/* abort a download that stalls this long; a node starts sending or refuses within 8 s */
+/* A download is aborted if it stalls for this long. A node starts to send, or rejects the request,
+ * within 8 s. */
 #define STALL_S 15L
 #define POLL_MS 1000
 /* response size limit; over twice the largest /v1/history response */
 #define ANSWER_MAX    ((size_t)1 << 20)
 #define URL_MAX_BYTES (sizeof "https://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
 
-/* An aborted TLS handshake is retried at most REPEATS_MAX times, and only within REPEAT_MS of
- * lq_http_new. */
+/* An aborted TLS handshake is retried at most REPEATS_MAX times. No retry starts later than
+ * REPEAT_MS after the call of lq_http_new. */
 #define REPEATS_MAX 7
 #define REPEAT_MS   1500
 
@@ -108,7 +109,8 @@ static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_s
         return NULL;
     }
     SET(call, URL, url);
-    /* Ignore the environment's proxy. A libcurl without proxy support lacks the option. */
+    /* Ignore any proxy set in the environment. The result is not checked, because a libcurl without
+     * proxy support rejects this option. */
     (void)curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
     SET(call, NOSIGNAL, 1L);
     SET(call, QUICK_EXIT, 1L); /* do not wait for a hung DNS lookup at exit */
@@ -306,12 +308,12 @@ static void await(const struct lq_http *http, uint64_t wait_ms)
                                       wait_ms < POLL_MS ? (int)wait_ms : POLL_MS, NULL));
 }
 
-/* Retries an aborted TLS handshake, which is safe because no request has been sent yet. Returns
- * whether a retry was started.
+/* Retries an aborted TLS handshake, and returns whether a retry was started. This is safe, because
+ * no request has been sent yet.
  *
- * Retrying helps to diagnose an admin port that does not use TLS. Such a port normally replies to
- * the handshake in plaintext, which reveals the mismatch. But it may also close the connection
- * silently, as releases up to 0.2.0 do one time in eight. */
+ * The retry helps to diagnose an admin port that does not use TLS. Such a port normally replies to
+ * the handshake in plaintext, from which the client can tell that TLS is off. Releases up to 0.2.0
+ * instead close the connection without a reply, one time in eight. */
 static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
 {
     struct lq_http_call *call;

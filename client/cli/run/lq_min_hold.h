@@ -1,6 +1,7 @@
 /* Implements --keep-at-least, which holds the lock for a minimum time after the grant, even if the
- * command exits or the host crashes. The lease is never allowed to expire before that time, and
- * when the command exits early, the lock is left to expire instead of being released. No I/O. */
+ * command exits or the host crashes. Every lease is therefore requested to last at least until that
+ * time. If the command exits earlier, the lock is not released but left to expire. This module does
+ * no I/O. */
 #ifndef LQ_MIN_HOLD_H
 #define LQ_MIN_HOLD_H
 
@@ -21,10 +22,10 @@ void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t 
  * is longer. */
 uint32_t lq_min_hold_lease_ms(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t now_ms);
 
-/* Returns how long the lock is certainly held after the request sent at `sent_ms`: `lease_ms`, or
- * the rest of the minimum hold if that is longer. That time was rounded up to whole seconds in the
- * request, but the added time does not count, because a later renewal whose response is lost may
- * remove it. */
+/* Returns how long the lock is certain to be held, counting from the request sent at `sent_ms`.
+ * This is `lease_ms` or the remaining --keep-at-least time, whichever is longer. The request
+ * rounded the remaining time up to whole seconds, but the result is not rounded. A later renewal
+ * could take the extra fraction away, and the client would not know if the response were lost. */
 uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,
                                 uint64_t sent_ms);
 

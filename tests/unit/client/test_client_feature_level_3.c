@@ -198,8 +198,8 @@ START_TEST(acquire_learns_of_the_quarantine_unsent)
 }
 END_TEST
 
-/* The client sends releases to a server in quarantine. It does so even if it cannot learn why the
- * server is not ready, because its query for the reason was denied for lack of permission. */
+/* The client sends a release to a server that is in quarantine. In the second case, the client
+ * lacks permission to ask why the server is not ready, and sends the release anyway. */
 START_TEST(release_gets_through)
 {
     struct lq_channel *channel;
@@ -239,7 +239,9 @@ START_TEST(ready_during_the_inquiry)
 }
 END_TEST
 
-/* Bit 0 of the loop index `_i` selects the FAILED reason, and bit 1 whether the caller cancels. */
+/* A FAILED response arrives after the client has sent CANCEL. Bit 0 of the loop index `_i` selects
+ * the reason in that response. Bit 1 selects whether the caller canceled the acquire or its wait
+ * timed out. */
 START_TEST(f_after_the_cancel_is_not_held)
 {
     bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;

@@ -109,10 +109,11 @@ START_TEST(error_with_several_pending_requests)
 }
 END_TEST
 
-/* ---- After a long wait, a renewal restarts the lease. */
+/* ---- A grant that arrives after a long wait is confirmed by a renewal, which restarts the lease.
+ */
 
-/* Grants an acquire after `waited_ms` of a one-minute wait. Returns the renewal that
- * confirms it. */
+/* Starts an acquire that may wait for one minute, and grants it after `waited_ms`. Returns the
+ * renewal frame that the client then sends to confirm the grant. */
 static struct lq_frame confirming(uint32_t lease_s, uint64_t waited_ms,
                                   struct lq_channel **ret_channel)
 {

@@ -222,8 +222,8 @@ static bool may_begin(const uint8_t *at, size_t len)
                : at[4] == 2 && at[5] < 8 && (at[5] & 3) != 3 && at[6] >= 2 && at[7] == 0;
 }
 
-/* Flipping any bit of the first eight bytes is rejected, unless the result is another valid HELLO.
- */
+/* A HELLO with any bit flipped in its first eight bytes is rejected, unless the flip produces
+ * another valid HELLO. */
 START_TEST(no_bit_of_its_first_bytes_may_differ)
 {
     struct lq_rand rand = lq_rand_of(seed, 4);
@@ -340,8 +340,8 @@ START_TEST(a_refusal_is_read_as_written)
 }
 END_TEST
 
-/* Flipping any bit of the first eight bytes is rejected, unless the result is another valid reason.
- */
+/* A REFUSAL with any bit flipped in its first eight bytes is rejected, unless the flip produces
+ * another valid reason code. */
 START_TEST(no_bit_of_a_refusal_may_differ)
 {
     struct lq_refusal wanted = {.reason = LQ_REFUSAL_LOST_DISK, .cluster = 9}, refusal;

@@ -59,8 +59,9 @@ static void restore(uint8_t level, uint64_t max_lease_ms, const char *key, uint3
     lq_table_free(table);
 }
 
-/* The old table's leases are 10 s and 20 s long. 2^26 ms is about 18.6 hours, and is stored without
- * rounding. */
+/* Test cases for the quarantine length. The backed-up lock table holds leases of 10 s and 20 s.
+ * Some cases add a lease of 2^26 ms (about 18.6 hours), a length that is stored without rounding.
+ */
 static const struct {
     uint64_t recorded_ms, given_ms, wanted_ms;
     const char *key;

@@ -134,8 +134,8 @@ START_TEST(not_ready_during_shutdown)
 }
 END_TEST
 
-/* The node learns of its removal, and time then advances. lq_hub_iterate still runs, and must do no
- * harm. */
+/* The node learns that it was removed from the cluster, and its clock then jumps ahead. Calling
+ * lq_hub_iterate on the removed node must still be safe. */
 START_TEST(not_ready_after_removal)
 {
     const struct lq_message removed = {.kind = LQ_MESSAGE_REMOVED, .index = 1000};

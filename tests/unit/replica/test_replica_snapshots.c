@@ -10,7 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The retry delay after a snapshot fails on a full disk, as in lq_snapshotter.c. */
+/* The delay before a snapshot is retried after it failed on a full disk. Matches lq_snapshotter.c.
+ */
 #define RETRY_MS 5000
 
 /* How long a follower may take to catch up, including libraft's retries of a failed transfer. */
@@ -117,8 +118,9 @@ static void start_again(uint32_t id)
 
 /* ---- Local snapshots. */
 
-/* Runs until node 2 has stored the entry that makes a snapshot due, but has not applied it. Then
- * stalls its disk, and runs until it is waiting for the snapshot to be finished. */
+/* Leaves node 2 in the middle of taking a snapshot. First runs the cluster until node 2 has stored,
+ * but not applied, the entry that triggers a snapshot. Then stalls node 2's disk, and runs until
+ * the node is waiting for the disk to finish the snapshot file. */
 static void hold_an_own_snapshot(void)
 {
     struct lq_replica_status status = {0};
@@ -219,8 +221,8 @@ START_TEST(the_two_newest_files_stay)
         take_locks(1);
     }
     ck_assert_uint_ge(before, 3 * SNAPSHOT_ENTRIES);
-    /* A restarted node tracks only its newest snapshot file, so the older file stays on disk until
-     * the next start. */
+    /* A restarted node tracks only its newest snapshot file. It therefore does not delete the older
+     * file until it restarts again. */
     start_again(3);
     take_locks(3 * SNAPSHOT_ENTRIES);
     lq_nodes_advance(&nodes, 1000);
@@ -463,8 +465,9 @@ START_TEST(a_good_file_that_can_not_be_finished_comes_again)
 }
 END_TEST
 
-/* Loading a large file is slow, and the leader takes more snapshots in the meantime. It still keeps
- * the log, so that one transfer is enough. */
+/* The follower is slow to load a large snapshot, and the leader takes more snapshots in the
+ * meantime. The leader must not compact the entries that the follower needs next, so one transfer
+ * is enough. */
 START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
 {
     struct lq_nodes_file *file;
@@ -480,9 +483,10 @@ START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
 }
 END_TEST
 
-/* A leader that itself caught up from a snapshot has no log entries up to that snapshot. If it
- * sends that snapshot to a follower and takes a newer one meanwhile, libraft cannot continue from
- * the first, so the follower receives both. */
+/* The leader itself caught up from a snapshot, so it has no log entries up to that snapshot's
+ * index. It sends that snapshot to a follower and takes a newer one meanwhile. libraft cannot
+ * continue with log entries after the first snapshot, so the follower receives the newer snapshot
+ * too. */
 START_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
 {
     lq_nodes_done(&nodes);

@@ -466,8 +466,11 @@ START_TEST(invalid_entries_are_refused)
 }
 END_TEST
 
-/* The cases are an unknown entry type (0), an unknown feature level (1), and the current feature
- * level read by an earlier release (2) and by this release (3). Only the last is accepted. */
+/* The loop index `_i` selects what the log contains:
+ * - 0: an unknown entry type, which is refused.
+ * - 1: an unknown feature level, which is refused.
+ * - 2: the current feature level, which an earlier release refuses.
+ * - 3: the current feature level, which this release accepts. */
 START_TEST(data_from_a_later_release_is_refused)
 {
     static const uint8_t something[] = "something";

@@ -40,7 +40,7 @@ static void register_many(size_t n)
     lq_local_rig_drop_answers(&rig);
 }
 
-/* ---- Answers. */
+/* ---- Results of requests. */
 
 START_TEST(each_request_is_answered)
 {
@@ -325,7 +325,8 @@ START_TEST(many_shared_holders_expire_on_time)
 }
 END_TEST
 
-/* If a batch ends exactly at the last key, one empty batch follows and the sweep finishes. */
+/* The sweep for expired locks works in batches. If a batch ends exactly at the last key, one empty
+ * batch follows and the sweep finishes. */
 START_TEST(sweep_of_exactly_one_batch)
 {
     lq_local_rig_begin(&rig, START);

@@ -94,8 +94,8 @@ struct lq_channel *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now
  * `channel`, or a new connection if `channel` is NULL. */
 void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms);
 
-/* Expects the outcome of a late grant: the caller gets INDETERMINATE, and the core releases the
- * grant. */
+/* Checks how a grant that arrived too late is handled: the caller must get INDETERMINATE, and the
+ * client must release the lock. */
 void expect_late(uint64_t now_ms);
 
 #endif

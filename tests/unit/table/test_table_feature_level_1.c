@@ -81,8 +81,8 @@ static void open_or_close(struct history *history, uint32_t node)
     apply(history, &command);
 }
 
-/* Expires all contended locks that are due or, one time in five, applies a possibly stale EXPIRE.
- */
+/* Expires all overdue leases on locks that have waiters. One time in five, it instead applies
+ * `command` as an EXPIRE, whether or not that lease is overdue. */
 static void expire(struct history *history, struct lq_command command)
 {
     struct lq_command due;

@@ -70,7 +70,7 @@ START_TEST(a_closed_origin_cannot_reopen)
        "1.2/0 opened; 1/0 refused; 1.2/0 opened; 1.2/1 granted 1; 1/2 skipped");
     /* Closing an older incarnation of the node has no effect. */
     DO("Q 1.1; A 1.2/2 0 5 2 b", "1/0 closed; 1.2/2 granted 2");
-    /* Neither does closing an incarnation that has not been opened yet. */
+    /* Closing a newer incarnation that has not been opened yet has no effect either. */
     DO("Q 1.3; A 1.2/3 0 5 2 c", "1.3/0 closed; 1.2/3 granted 3");
     DO("O 1.3; O 1.2; A 1.3/1 0 5 2 d", "1.3/0 opened; 1.2/0 refused; 1.3/1 granted 4");
     DO("Q 5; O 5.0; A 5.0/1 0 5 1 e", "5/0 closed; 5.0/0 opened; 5.0/1 granted 5");
