@@ -119,7 +119,7 @@ static const struct {
     {"", "", "speaks only TLS"},
 };
 
-START_TEST(wrong_client)
+START_TEST(wrong_credentials_are_denied)
 {
     server_start(&server);
     options.cert = wrong[_i].cert;
@@ -272,7 +272,7 @@ int main(void)
 
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, wrong_client, 0, sizeof wrong / sizeof *wrong);
+    tcase_add_loop_test(tcase, wrong_credentials_are_denied, 0, sizeof wrong / sizeof *wrong);
     tcase_add_test(tcase, plain_server);
     tcase_add_test(tcase, permission_denied);
     tcase_add_loop_test(tcase, unusable_options, 0, sizeof unusable / sizeof *unusable);

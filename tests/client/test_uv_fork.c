@@ -162,7 +162,7 @@ static void on_exit_of_child(uv_signal_t *handle, int signum)
     seen.n++;
 }
 
-START_TEST(the_parent_goes_on)
+START_TEST(a_fork_does_not_affect_the_parent)
 {
     struct loquet_uv_ticket *ticket;
     uv_signal_t signal;
@@ -204,7 +204,7 @@ static Suite *fork_suite(void)
     TCase *tcase = tcase_create("fork");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, the_parent_goes_on);
+    tcase_add_test(tcase, a_fork_does_not_affect_the_parent);
     suite_add_tcase(suite, tcase);
     return suite;
 }

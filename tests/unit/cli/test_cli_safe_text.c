@@ -29,7 +29,7 @@ START_TEST(unsafe_characters_are_escaped)
 }
 END_TEST
 
-START_TEST(is_cut_between_characters)
+START_TEST(text_is_truncated_at_a_character_boundary)
 {
     char shown[8];
     lq_text_escape(shown, 6, "caf\u00e9s");
@@ -43,7 +43,7 @@ START_TEST(is_cut_between_characters)
 }
 END_TEST
 
-START_TEST(widths)
+START_TEST(width_counts_terminal_columns)
 {
     ck_assert_uint_eq(lq_text_width("abc"), 3);
     ck_assert_uint_eq(lq_text_width("caf\u00e9"), 4);
@@ -72,7 +72,7 @@ START_TEST(non_ascii_characters_are_named)
 }
 END_TEST
 
-START_TEST(dashes_and_blanks)
+START_TEST(unicode_dashes_and_spaces_are_detected)
 {
     ck_assert(lq_text_has_unicode_dash("\u2013\u2013wait"));
     ck_assert(!lq_text_has_unicode_dash("--wait"));
@@ -94,7 +94,7 @@ static const struct {
     {"\u212bngstr", "NFC"},   {"\xff", NULL},
 };
 
-START_TEST(keys_that_mislead)
+START_TEST(misleading_keys_get_a_warning)
 {
     const char *warning = lq_text_key_warning(keys[_i].key);
     if (keys[_i].expected == NULL) {
@@ -123,7 +123,7 @@ START_TEST(keys_are_shell_quoted)
 }
 END_TEST
 
-START_TEST(the_middle_is_left_out)
+START_TEST(shortening_elides_the_middle)
 {
     char plain[] = "0123456789";
 
@@ -147,13 +147,13 @@ int main(void)
 
     tcase_add_loop_test(tcase, unsafe_characters_are_escaped, 0,
                         (int)(sizeof texts / sizeof *texts));
-    tcase_add_test(tcase, is_cut_between_characters);
-    tcase_add_test(tcase, widths);
+    tcase_add_test(tcase, text_is_truncated_at_a_character_boundary);
+    tcase_add_test(tcase, width_counts_terminal_columns);
     tcase_add_test(tcase, non_ascii_characters_are_named);
-    tcase_add_test(tcase, dashes_and_blanks);
-    tcase_add_loop_test(tcase, keys_that_mislead, 0, (int)(sizeof keys / sizeof *keys));
+    tcase_add_test(tcase, unicode_dashes_and_spaces_are_detected);
+    tcase_add_loop_test(tcase, misleading_keys_get_a_warning, 0, (int)(sizeof keys / sizeof *keys));
     tcase_add_test(tcase, keys_are_shell_quoted);
-    tcase_add_test(tcase, the_middle_is_left_out);
+    tcase_add_test(tcase, shortening_elides_the_middle);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

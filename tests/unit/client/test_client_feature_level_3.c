@@ -11,7 +11,7 @@ static void expect_why(enum loquet_result result, enum lq_why why, uint64_t now_
 
 /* ---- Extend-only renewals. */
 
-START_TEST(renewal_is_resent_as_x)
+START_TEST(renewal_is_resent_as_extend_only)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -45,7 +45,7 @@ static struct lq_channel *shortening(struct lq_frame *ret_frame)
     return channel;
 }
 
-START_TEST(answer_x_is_followed_by_a_shortening)
+START_TEST(unchanged_response_is_followed_by_a_shortening_renewal)
 {
     struct lq_frame frame;
     struct lq_channel *channel = shortening(&frame);
@@ -92,7 +92,7 @@ START_TEST(refused_shortening_changed_nothing)
 }
 END_TEST
 
-START_TEST(answer_x_to_a_k_is_a_fault)
+START_TEST(unchanged_response_to_a_plain_renewal_closes_the_channel)
 {
     struct lq_channel *channel;
 
@@ -160,7 +160,7 @@ START_TEST(silent_instance_is_dropped)
 }
 END_TEST
 
-START_TEST(unsent_acquire_is_recalled)
+START_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
 {
     struct lq_channel *common, *waiting;
 
@@ -189,7 +189,7 @@ static struct lq_channel *connect_unready(uint8_t reason, uint64_t now_ms)
     return channel;
 }
 
-START_TEST(acquire_learns_of_the_quarantine_unsent)
+START_TEST(acquire_fails_in_quarantine_without_being_sent)
 {
     (void)acquire(0, 30, 0);
     expect_silence(connect_unready(LQ_REASON_QUARANTINE, 0), 0);
@@ -200,7 +200,7 @@ END_TEST
 
 /* The client sends a release to a server that is in quarantine. In the second case, the client
  * lacks permission to ask why the server is not ready, and sends the release anyway. */
-START_TEST(release_gets_through)
+START_TEST(release_is_sent_during_quarantine)
 {
     struct lq_channel *channel;
 
@@ -225,7 +225,7 @@ START_TEST(release_waits_for_a_leader)
 }
 END_TEST
 
-START_TEST(ready_during_the_inquiry)
+START_TEST(server_becomes_ready_while_asked_why_it_is_not)
 {
     struct lq_channel *channel;
     struct lq_frame inquiry;
@@ -242,7 +242,7 @@ END_TEST
 /* A FAILED response arrives after the client has sent CANCEL. Bit 0 of the loop index `_i` selects
  * the reason in that response. Bit 1 selects whether the caller canceled the acquire or its wait
  * timed out. */
-START_TEST(f_after_the_cancel_is_not_held)
+START_TEST(failed_response_after_cancel_is_not_reported_as_lock_held)
 {
     bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;
     struct lq_operation *request = acquire(1000, 30, 0);
@@ -270,20 +270,20 @@ int main(void)
     TCase *tcase = tcase_create("client level 3");
 
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, renewal_is_resent_as_x);
-    tcase_add_test(tcase, answer_x_is_followed_by_a_shortening);
+    tcase_add_test(tcase, renewal_is_resent_as_extend_only);
+    tcase_add_test(tcase, unchanged_response_is_followed_by_a_shortening_renewal);
     tcase_add_test(tcase, shortening_is_not_resent_after_a_loss);
     tcase_add_test(tcase, shortening_does_not_fail_over);
     tcase_add_test(tcase, refused_shortening_changed_nothing);
-    tcase_add_test(tcase, answer_x_to_a_k_is_a_fault);
+    tcase_add_test(tcase, unchanged_response_to_a_plain_renewal_closes_the_channel);
     tcase_add_test(tcase, two_live_instances_refuse_acquires);
     tcase_add_test(tcase, silent_instance_is_dropped);
-    tcase_add_test(tcase, unsent_acquire_is_recalled);
-    tcase_add_test(tcase, acquire_learns_of_the_quarantine_unsent);
-    tcase_add_loop_test(tcase, release_gets_through, 0, 2);
+    tcase_add_test(tcase, unsent_acquire_is_requeued_on_an_instance_conflict);
+    tcase_add_test(tcase, acquire_fails_in_quarantine_without_being_sent);
+    tcase_add_loop_test(tcase, release_is_sent_during_quarantine, 0, 2);
     tcase_add_test(tcase, release_waits_for_a_leader);
-    tcase_add_test(tcase, ready_during_the_inquiry);
-    tcase_add_loop_test(tcase, f_after_the_cancel_is_not_held, 0, 4);
+    tcase_add_test(tcase, server_becomes_ready_while_asked_why_it_is_not);
+    tcase_add_loop_test(tcase, failed_response_after_cancel_is_not_reported_as_lock_held, 0, 4);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

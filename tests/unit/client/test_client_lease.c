@@ -19,7 +19,7 @@ static void teardown_lease(void)
 
 /* ---- Release and renew. */
 
-START_TEST(release_is_repeated)
+START_TEST(release_is_resent)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -40,7 +40,7 @@ START_TEST(release_is_repeated)
 }
 END_TEST
 
-START_TEST(renewal_counts_from_its_sending)
+START_TEST(renewed_lease_starts_when_the_renewal_is_sent)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -56,7 +56,7 @@ START_TEST(renewal_counts_from_its_sending)
 }
 END_TEST
 
-START_TEST(unanswered_is_indeterminate)
+START_TEST(unanswered_release_or_renewal_is_indeterminate)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING};
     struct lq_channel *channel;
@@ -128,7 +128,7 @@ static struct lq_frame confirming(uint32_t lease_s, uint64_t waited_ms,
     return frame;
 }
 
-START_TEST(long_wait_is_confirmed)
+START_TEST(grant_after_a_long_wait_is_confirmed_by_a_renewal)
 {
     struct lq_channel *common;
     struct lq_frame frame = confirming(30, 15001, &common);
@@ -138,7 +138,7 @@ START_TEST(long_wait_is_confirmed)
 }
 END_TEST
 
-START_TEST(half_a_lease_needs_no_confirmation)
+START_TEST(grant_within_half_a_lease_needs_no_renewal)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
@@ -147,7 +147,7 @@ START_TEST(half_a_lease_needs_no_confirmation)
 }
 END_TEST
 
-START_TEST(unconfirmed_keeps_the_earlier_end)
+START_TEST(unconfirmed_grant_keeps_its_original_expiry)
 {
     struct lq_channel *common;
     (void)confirming(30, 16000, &common);
@@ -166,7 +166,7 @@ START_TEST(unconfirmed_expired_grant_is_released)
 }
 END_TEST
 
-START_TEST(refused_confirmation)
+START_TEST(grant_is_not_delivered_if_its_renewal_is_refused)
 {
     struct lq_channel *common;
     struct lq_frame frame = confirming(1, 16000, &common);
@@ -177,7 +177,7 @@ START_TEST(refused_confirmation)
 }
 END_TEST
 
-START_TEST(given_up_while_being_confirmed)
+START_TEST(cancel_during_confirmation_releases_the_grant)
 {
     struct lq_frame frame;
     struct lq_operation *request = acquire(60000, 30, 1000);
@@ -259,7 +259,7 @@ START_TEST(refused_renewal_is_a_certain_loss)
 }
 END_TEST
 
-START_TEST(loss_by_the_clock)
+START_TEST(lock_is_lost_when_renewals_go_unanswered)
 {
     uint64_t now_ms;
     struct lq_channel *channel;
@@ -286,7 +286,7 @@ START_TEST(loss_by_the_clock)
 }
 END_TEST
 
-START_TEST(loss_without_a_tick)
+START_TEST(lease_expiry_is_reported_without_a_timer_tick)
 {
     keep(30, 1000);
     expect_no_loss(1000 + 28399);
@@ -331,7 +331,7 @@ END_TEST
 
 /* ---- Shutting down the client with requests in progress. */
 
-START_TEST(shut_ends_everything)
+START_TEST(shutdown_completes_all_requests)
 {
     struct lq_frame waiting, zero, release;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &waiting), *common;
@@ -392,24 +392,24 @@ int main(void)
     TCase *tcase = tcase_create("client lease");
 
     tcase_add_checked_fixture(tcase, setup_lease, teardown_lease);
-    tcase_add_test(tcase, release_is_repeated);
-    tcase_add_test(tcase, renewal_counts_from_its_sending);
-    tcase_add_loop_test(tcase, unanswered_is_indeterminate, 0, 3);
+    tcase_add_test(tcase, release_is_resent);
+    tcase_add_test(tcase, renewed_lease_starts_when_the_renewal_is_sent);
+    tcase_add_loop_test(tcase, unanswered_release_or_renewal_is_indeterminate, 0, 3);
     tcase_add_test(tcase, server_without_renewals);
     tcase_add_test(tcase, error_with_several_pending_requests);
-    tcase_add_test(tcase, long_wait_is_confirmed);
-    tcase_add_test(tcase, half_a_lease_needs_no_confirmation);
-    tcase_add_test(tcase, unconfirmed_keeps_the_earlier_end);
+    tcase_add_test(tcase, grant_after_a_long_wait_is_confirmed_by_a_renewal);
+    tcase_add_test(tcase, grant_within_half_a_lease_needs_no_renewal);
+    tcase_add_test(tcase, unconfirmed_grant_keeps_its_original_expiry);
     tcase_add_test(tcase, unconfirmed_expired_grant_is_released);
-    tcase_add_test(tcase, refused_confirmation);
-    tcase_add_test(tcase, given_up_while_being_confirmed);
+    tcase_add_test(tcase, grant_is_not_delivered_if_its_renewal_is_refused);
+    tcase_add_test(tcase, cancel_during_confirmation_releases_the_grant);
     tcase_add_test(tcase, auto_renewal_repeats);
     tcase_add_test(tcase, refused_renewal_is_a_certain_loss);
-    tcase_add_test(tcase, loss_by_the_clock);
-    tcase_add_test(tcase, loss_without_a_tick);
+    tcase_add_test(tcase, lock_is_lost_when_renewals_go_unanswered);
+    tcase_add_test(tcase, lease_expiry_is_reported_without_a_timer_tick);
     tcase_add_test(tcase, auto_renewal_stopped_during_renewal);
     tcase_add_test(tcase, auto_renewal_stopped_before_loss_is_reported);
-    tcase_add_test(tcase, shut_ends_everything);
+    tcase_add_test(tcase, shutdown_completes_all_requests);
     tcase_add_test(tcase, all_channels_are_dropped);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

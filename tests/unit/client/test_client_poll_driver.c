@@ -192,7 +192,7 @@ static void serve_one(uint8_t op)
 
 /* ---- Tests. */
 
-START_TEST(refused)
+START_TEST(refused_connection_is_reported)
 {
     close_fd(&listener);
     ck_assert_ptr_nonnull(submit(LQ_GOAL_ACQUIRE, "k"));
@@ -201,7 +201,7 @@ START_TEST(refused)
 }
 END_TEST
 
-START_TEST(invalid)
+START_TEST(invalid_arguments_are_rejected)
 {
     ck_assert_ptr_null(submit(LQ_GOAL_ACQUIRE, "a\nb"));
     ck_assert_str_ne(why.text, "");
@@ -225,7 +225,7 @@ END_TEST
 
 /* An acquire must not be written to an idle connection that the server has closed, because it could
  * not be resent. */
-START_TEST(idle_connection_that_ended)
+START_TEST(acquire_avoids_a_closed_idle_connection)
 {
     ck_assert_ptr_nonnull(submit(LQ_GOAL_PING, ""));
     accept_peer();
@@ -241,7 +241,7 @@ END_TEST
 
 /* After lq_driver_drop, as used after a fork, the sockets are closed and the driver
  * can reconnect. */
-START_TEST(dropped)
+START_TEST(driver_reconnects_after_dropping_its_sockets)
 {
     char byte;
 
@@ -261,7 +261,7 @@ START_TEST(dropped)
 END_TEST
 
 /* A request does not wait for a host name whose lookup has failed. */
-START_TEST(missing_address)
+START_TEST(failed_dns_lookup_is_not_awaited)
 {
     static struct lq_endpoints awaited, missing;
     uint64_t began_ms = lq_time_now_ms();
@@ -279,7 +279,7 @@ END_TEST
 
 /* Host names are resolved again while no server is reachable. If the lookup returns the same
  * addresses in a different order, the request must still report which address failed. */
-START_TEST(same_addresses)
+START_TEST(reordered_addresses_keep_the_error_report)
 {
     static struct lq_endpoints first, again, other;
     struct lq_request_params params = {
@@ -311,7 +311,7 @@ START_TEST(same_addresses)
 END_TEST
 
 /* Sends more than the socket buffer holds, to a server that does not read for a while. */
-START_TEST(full_socket)
+START_TEST(sending_resumes_after_a_full_socket_buffer)
 {
     enum { N = 6000 };
     char key[LQ_KEY_MAX + 1];
@@ -337,7 +337,7 @@ START_TEST(full_socket)
 END_TEST
 
 /* Requests that were waiting for a DNS lookup share one connection once the address is known. */
-START_TEST(address_that_is_awaited)
+START_TEST(requests_share_a_connection_after_a_dns_lookup)
 {
     static struct lq_endpoints known, awaited;
     struct pollfd pollfd = {.fd = listener, .events = POLLIN};
@@ -392,15 +392,15 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, refused);
-    tcase_add_test(tcase, invalid);
+    tcase_add_test(tcase, refused_connection_is_reported);
+    tcase_add_test(tcase, invalid_arguments_are_rejected);
     tcase_add_test(tcase, granted_and_released);
-    tcase_add_test(tcase, idle_connection_that_ended);
-    tcase_add_test(tcase, dropped);
-    tcase_add_test(tcase, missing_address);
-    tcase_add_test(tcase, same_addresses);
-    tcase_add_test(tcase, full_socket);
-    tcase_add_test(tcase, address_that_is_awaited);
+    tcase_add_test(tcase, acquire_avoids_a_closed_idle_connection);
+    tcase_add_test(tcase, driver_reconnects_after_dropping_its_sockets);
+    tcase_add_test(tcase, failed_dns_lookup_is_not_awaited);
+    tcase_add_test(tcase, reordered_addresses_keep_the_error_report);
+    tcase_add_test(tcase, sending_resumes_after_a_full_socket_buffer);
+    tcase_add_test(tcase, requests_share_a_connection_after_a_dns_lookup);
     tcase_add_test(tcase, self_connection);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -81,7 +81,7 @@ START_TEST(lengths_are_validated_at_once)
 END_TEST
 
 /* Feeds a stream one byte at a time. Each frame is returned exactly when its last byte arrives. */
-START_TEST(frames_come_out_with_their_last_byte)
+START_TEST(a_frame_is_returned_when_its_last_byte_arrives)
 {
     struct lq_rand rand = lq_rand_of(seed, 1);
     struct lq_buffer out;
@@ -224,7 +224,7 @@ static bool may_begin(const uint8_t *at, size_t len)
 
 /* A HELLO with any bit flipped in its first eight bytes is rejected, unless the flip produces
  * another valid HELLO. */
-START_TEST(no_bit_of_its_first_bytes_may_differ)
+START_TEST(bit_flips_in_a_hello_header_are_rejected)
 {
     struct lq_rand rand = lq_rand_of(seed, 4);
     struct lq_hello hello = draw(&rand, levels[_i]);
@@ -342,7 +342,7 @@ END_TEST
 
 /* A REFUSAL with any bit flipped in its first eight bytes is rejected, unless the flip produces
  * another valid reason code. */
-START_TEST(no_bit_of_a_refusal_may_differ)
+START_TEST(bit_flips_in_a_refusal_are_rejected)
 {
     struct lq_refusal wanted = {.reason = LQ_REFUSAL_LOST_DISK, .cluster = 9}, refusal;
     struct lq_buffer out;
@@ -380,16 +380,16 @@ int main(void)
     seed = lq_test_seed();
     tcase_add_loop_test(tests, lengths_are_validated_at_once, 0,
                         (int)(sizeof lengths / sizeof *lengths));
-    tcase_add_test(tests, frames_come_out_with_their_last_byte);
+    tcase_add_test(tests, a_frame_is_returned_when_its_last_byte_arrives);
     tcase_add_loop_test(tests, a_hello_is_read_as_written, 0, N_LEVELS);
     tcase_add_test(tests, version_1_keeps_only_its_own_fields);
     tcase_add_loop_test(tests, a_hello_has_its_exact_length, 0, N_LEVELS);
-    tcase_add_loop_test(tests, no_bit_of_its_first_bytes_may_differ, 0, N_LEVELS);
+    tcase_add_loop_test(tests, bit_flips_in_a_hello_header_are_rejected, 0, N_LEVELS);
     tcase_add_test(tests, reserved_bytes_must_be_zero);
     tcase_add_test(tests, boot_numbers_must_be_ordered);
     tcase_add_test(tests, node_ids_and_boot_must_be_nonzero);
     tcase_add_test(tests, a_refusal_is_read_as_written);
-    tcase_add_test(tests, no_bit_of_a_refusal_may_differ);
+    tcase_add_test(tests, bit_flips_in_a_refusal_are_rejected);
     tcase_add_test(tests, a_refusal_does_not_decode_as_hello_or_message);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);

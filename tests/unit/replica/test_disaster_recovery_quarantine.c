@@ -97,7 +97,7 @@ START_TEST(quarantine_outlasts_every_known_or_allowed_lease)
 }
 END_TEST
 
-START_TEST(a_quarantine_that_was_not_over_is_inherited)
+START_TEST(an_unfinished_quarantine_is_inherited)
 {
     options.address = "new:1";
     options.quarantine_ms = 5 * HOUR_MS;
@@ -135,7 +135,7 @@ static Suite *quarantine_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, quarantine_outlasts_every_known_or_allowed_lease, 0,
                         (int)(sizeof lengths / sizeof *lengths));
-    tcase_add_test(tcase, a_quarantine_that_was_not_over_is_inherited);
+    tcase_add_test(tcase, an_unfinished_quarantine_is_inherited);
     tcase_add_loop_test(tcase, the_other_members_are_probed_unless_it_is_a_drill, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -41,7 +41,7 @@ static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
                                                                                : LQ_NODES_PASS;
 }
 
-START_TEST(holders_of_all_nodes)
+START_TEST(clients_of_different_nodes_share_a_lock)
 {
     struct lq_rig_client *one = lq_nodes_connect(&nodes, 1), *two = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *three = lq_nodes_connect(&nodes, 3);
@@ -130,7 +130,7 @@ START_TEST(a_query_that_times_out_fails_definitely)
 }
 END_TEST
 
-START_TEST(refusals_keep_the_order_of_their_token)
+START_TEST(rejections_keep_the_response_order_for_a_token)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 0 60 7 key");
@@ -146,7 +146,7 @@ START_TEST(refusals_keep_the_order_of_their_token)
 }
 END_TEST
 
-START_TEST(without_a_leader)
+START_TEST(requests_fail_without_a_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_kill(&nodes, 1);
@@ -173,7 +173,7 @@ END_TEST
 
 /* At feature level 1, shared acquires (S), millisecond renewals (L) and holder queries (W) are
  * refused, and all other requests work. Client names are not stored in the log. */
-START_TEST(a_cluster_of_level_1)
+START_TEST(feature_level_1_refuses_newer_requests)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_session_set_client(client->session, "10.0.0.7");
@@ -199,13 +199,13 @@ int main(void)
     TCase *level_2 = new_case(suite, "level 2", set_up);
     TCase *level_1 = new_case(suite, "level 1", set_up_level_1);
     TCase *capped = new_case(suite, "max_lease", set_up_short_leases);
-    tcase_add_test(level_2, holders_of_all_nodes);
+    tcase_add_test(level_2, clients_of_different_nodes_share_a_lock);
     tcase_add_test(level_2, queries_are_served_from_the_local_table);
     tcase_add_test(level_2, a_query_omits_expired_holders);
     tcase_add_test(level_2, a_query_that_times_out_fails_definitely);
-    tcase_add_test(level_2, refusals_keep_the_order_of_their_token);
-    tcase_add_test(level_2, without_a_leader);
-    tcase_add_test(level_1, a_cluster_of_level_1);
+    tcase_add_test(level_2, rejections_keep_the_response_order_for_a_token);
+    tcase_add_test(level_2, requests_fail_without_a_leader);
+    tcase_add_test(level_1, feature_level_1_refuses_newer_requests);
     tcase_add_test(capped, the_leaders_lease_limit_applies);
     return lq_test_run(suite);
 }

@@ -113,7 +113,7 @@ static const struct {
     {no_outbox, "limit"},
 };
 
-START_TEST(each_fault_is_named)
+START_TEST(each_invalid_option_is_named)
 {
     struct lq_replica_options options = valid_options();
     const char *text;
@@ -152,7 +152,8 @@ static Suite *options_suite(void)
 {
     Suite *suite = suite_create("replica_options");
     TCase *tcase = tcase_create("options");
-    tcase_add_loop_test(tcase, each_fault_is_named, 0, (int)(sizeof faults / sizeof faults[0]));
+    tcase_add_loop_test(tcase, each_invalid_option_is_named, 0,
+                        (int)(sizeof faults / sizeof faults[0]));
     tcase_add_test(tcase, the_defaults_are_valid);
     tcase_add_test(tcase, boundary_values_are_valid);
     suite_add_tcase(suite, tcase);

@@ -170,7 +170,7 @@ START_TEST(only_a_not_member_refusal_stops_the_node)
 }
 END_TEST
 
-START_TEST(how_a_leader_sees_its_peers)
+START_TEST(a_leader_reports_the_status_of_its_peers)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     struct lq_replica_peer peer;
@@ -230,7 +230,7 @@ static Suite *suite_of_ready(void)
     tcase_add_test(tcase, not_ready_during_shutdown);
     tcase_add_test(tcase, not_ready_after_removal);
     tcase_add_test(tcase, only_a_not_member_refusal_stops_the_node);
-    tcase_add_test(tcase, how_a_leader_sees_its_peers);
+    tcase_add_test(tcase, a_leader_reports_the_status_of_its_peers);
     tcase_add_test(tcase, a_node_with_a_stalled_disk_keeps_pinging);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -140,7 +140,7 @@ static void hold_an_own_snapshot(void)
     ck_assert_ptr_nonnull(lq_nodes_temporary_file(&nodes, 2));
 }
 
-START_TEST(a_snapshot_is_taken_once_when_it_is_wanted)
+START_TEST(a_requested_snapshot_is_taken_once)
 {
     struct lq_replica *replica = nodes.nodes[2].replica;
     struct lq_snapshot_name name = {0};
@@ -162,7 +162,7 @@ START_TEST(a_snapshot_is_taken_once_when_it_is_wanted)
 }
 END_TEST
 
-START_TEST(an_own_snapshot_without_room_is_tried_again_later)
+START_TEST(a_local_snapshot_is_retried_after_a_full_disk)
 {
     uint64_t newest, oldest, first = lq_nodes_status(&nodes, 2).first_index;
     hold_an_own_snapshot();
@@ -443,7 +443,7 @@ START_TEST(a_corrupt_incoming_file_is_discarded)
 END_TEST
 
 /* The file is valid, but finishing it fails because the disk is full. */
-START_TEST(a_good_file_that_can_not_be_finished_comes_again)
+START_TEST(a_valid_file_is_resent_if_the_disk_fills_at_the_end)
 {
     uint64_t newest, oldest;
     struct lq_nodes_file *file;
@@ -511,7 +511,7 @@ START_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
 }
 END_TEST
 
-START_TEST(a_snapshot_leaves_time_for_commits)
+START_TEST(commits_continue_while_a_snapshot_is_taken)
 {
     struct lq_snapshot_name name;
     uint64_t index;
@@ -538,9 +538,9 @@ static Suite *snapshots_suite(void)
     TCase *tcase = tcase_create("snapshots");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, an_own_snapshot_without_room_is_tried_again_later);
-    tcase_add_test(tcase, a_snapshot_is_taken_once_when_it_is_wanted);
-    tcase_add_test(tcase, a_snapshot_leaves_time_for_commits);
+    tcase_add_test(tcase, a_local_snapshot_is_retried_after_a_full_disk);
+    tcase_add_test(tcase, a_requested_snapshot_is_taken_once);
+    tcase_add_test(tcase, commits_continue_while_a_snapshot_is_taken);
     tcase_add_test(tcase, a_spurious_failure_report_is_ignored);
     tcase_add_test(tcase, the_two_newest_files_stay);
     tcase_add_test(tcase, no_snapshot_is_taken_below_a_lost_one);
@@ -549,7 +549,7 @@ static Suite *snapshots_suite(void)
     tcase_add_test(tcase, a_transfer_restarts_after_a_full_disk);
     tcase_add_test(tcase, a_disk_that_stays_full_only_delays_the_transfer);
     tcase_add_test(tcase, a_corrupt_incoming_file_is_discarded);
-    tcase_add_test(tcase, a_good_file_that_can_not_be_finished_comes_again);
+    tcase_add_test(tcase, a_valid_file_is_resent_if_the_disk_fills_at_the_end);
     tcase_add_test(tcase, entries_after_a_snapshot_are_kept_until_it_is_installed);
     tcase_add_test(tcase, a_second_snapshot_is_sent_if_the_log_cannot_continue);
     suite_add_tcase(suite, tcase);

@@ -180,7 +180,7 @@ START_TEST(an_empty_disk_is_blank)
 }
 END_TEST
 
-START_TEST(a_clean_journal_is_all_there)
+START_TEST(an_intact_journal_is_fully_recovered)
 {
     struct lq_recovery_summary facts;
     write_log(40);
@@ -198,7 +198,7 @@ START_TEST(a_clean_journal_is_all_there)
 }
 END_TEST
 
-START_TEST(the_newest_members_count_and_replaced_ones_do_not)
+START_TEST(an_overwritten_configuration_is_ignored)
 {
     write_log(10);
     put_members(11, 4, 4);
@@ -214,7 +214,7 @@ START_TEST(the_newest_members_count_and_replaced_ones_do_not)
 }
 END_TEST
 
-START_TEST(a_torn_last_batch_is_left_out)
+START_TEST(a_torn_last_batch_is_discarded)
 {
     write_log(4);
     put_entry(5, 4);
@@ -262,7 +262,7 @@ START_TEST(a_missing_segment_is_refused)
 }
 END_TEST
 
-START_TEST(the_disk_of_another_is_refused)
+START_TEST(a_disk_of_another_node_or_cluster_is_refused)
 {
     write_log(4);
     lq_recovery_free(recovery);
@@ -271,7 +271,7 @@ START_TEST(the_disk_of_another_is_refused)
 }
 END_TEST
 
-START_TEST(the_snapshot_of_another_cluster_is_not_taken)
+START_TEST(a_snapshot_of_another_cluster_is_rejected)
 {
     struct lq_buffer file = snapshot_at(5, 4, 8);
     ck_assert(!lq_recovery_snapshot(recovery, file.bytes, file.len));
@@ -279,7 +279,7 @@ START_TEST(the_snapshot_of_another_cluster_is_not_taken)
 }
 END_TEST
 
-START_TEST(a_damaged_snapshot_is_not_taken)
+START_TEST(a_damaged_snapshot_is_rejected)
 {
     struct lq_buffer file = snapshot_at(5, 4, 7);
     for (size_t i = 0; i < file.len; i++) {
@@ -312,7 +312,7 @@ START_TEST(a_snapshot_within_the_log_keeps_the_log)
 END_TEST
 
 /* The snapshot file was renamed, but the journal has no MARK record for it yet. */
-START_TEST(a_snapshot_without_its_mark_keeps_the_log)
+START_TEST(a_snapshot_not_yet_recorded_in_the_journal_keeps_the_log)
 {
     write_log(40);
     ck_assert(offer_snapshot(20, 4));
@@ -371,7 +371,7 @@ START_TEST(a_missing_snapshot_is_refused)
 }
 END_TEST
 
-START_TEST(a_missing_snapshot_that_was_marked_is_refused)
+START_TEST(a_missing_snapshot_recorded_in_the_journal_is_refused)
 {
     write_log(40);
     put_mark(20, 4);
@@ -405,7 +405,7 @@ START_TEST(an_older_snapshot_is_refused_if_a_gap_follows_it)
 }
 END_TEST
 
-START_TEST(old_segments_that_were_deleted_are_not_missed)
+START_TEST(recovery_succeeds_after_old_segments_are_deleted)
 {
     write_log(40);
     put_mark(30, 4);
@@ -503,26 +503,26 @@ static Suite *recovery_suite(void)
     TCase *tcase = tcase_create("recovery");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, an_empty_disk_is_blank);
-    tcase_add_test(tcase, a_clean_journal_is_all_there);
-    tcase_add_test(tcase, the_newest_members_count_and_replaced_ones_do_not);
-    tcase_add_test(tcase, a_torn_last_batch_is_left_out);
+    tcase_add_test(tcase, an_intact_journal_is_fully_recovered);
+    tcase_add_test(tcase, an_overwritten_configuration_is_ignored);
+    tcase_add_test(tcase, a_torn_last_batch_is_discarded);
     tcase_add_test(tcase, a_corrupt_batch_is_refused);
     tcase_add_test(tcase, a_corrupt_batch_before_good_ones_is_refused);
     tcase_add_test(tcase, a_missing_segment_is_refused);
-    tcase_add_loop_test(tcase, the_disk_of_another_is_refused, 0, 2);
-    tcase_add_test(tcase, the_snapshot_of_another_cluster_is_not_taken);
-    tcase_add_test(tcase, a_damaged_snapshot_is_not_taken);
+    tcase_add_loop_test(tcase, a_disk_of_another_node_or_cluster_is_refused, 0, 2);
+    tcase_add_test(tcase, a_snapshot_of_another_cluster_is_rejected);
+    tcase_add_test(tcase, a_damaged_snapshot_is_rejected);
     tcase_add_loop_test(tcase, data_from_a_later_release_is_refused, 0, 4);
     tcase_add_test(tcase, a_snapshot_within_the_log_keeps_the_log);
-    tcase_add_test(tcase, a_snapshot_without_its_mark_keeps_the_log);
+    tcase_add_test(tcase, a_snapshot_not_yet_recorded_in_the_journal_keeps_the_log);
     tcase_add_test(tcase, a_snapshot_ahead_of_the_journal_replaces_the_log);
     tcase_add_test(tcase, a_snapshot_that_contradicts_the_log_replaces_it);
     tcase_add_test(tcase, the_log_continues_after_an_installed_snapshot);
     tcase_add_test(tcase, a_missing_snapshot_is_refused);
-    tcase_add_test(tcase, a_missing_snapshot_that_was_marked_is_refused);
+    tcase_add_test(tcase, a_missing_snapshot_recorded_in_the_journal_is_refused);
     tcase_add_test(tcase, an_older_snapshot_is_enough_if_the_log_continues_from_it);
     tcase_add_test(tcase, an_older_snapshot_is_refused_if_a_gap_follows_it);
-    tcase_add_test(tcase, old_segments_that_were_deleted_are_not_missed);
+    tcase_add_test(tcase, recovery_succeeds_after_old_segments_are_deleted);
     tcase_add_test(tcase, a_snapshot_without_a_journal_is_refused);
     tcase_add_loop_test(tcase, invalid_entries_are_refused, 0, 4);
     suite_add_tcase(suite, tcase);

@@ -24,7 +24,7 @@ START_TEST(an_allocated_file_is_filled_with_zeros)
 }
 END_TEST
 
-START_TEST(spare_becomes_a_segment_with_a_header)
+START_TEST(preallocated_file_becomes_a_segment_with_a_header)
 {
     struct lq_buffer bytes;
     next_segment();
@@ -77,7 +77,7 @@ END_TEST
 
 /* ALLOCATE requests a different size than was preallocated, as it does after a configuration
  * change. */
-START_TEST(spare_of_another_size_is_recreated)
+START_TEST(preallocated_file_of_another_size_is_recreated)
 {
     struct stat status;
     next_segment();
@@ -90,7 +90,7 @@ START_TEST(spare_of_another_size_is_recreated)
 END_TEST
 
 /* Round trip: the next start recovers everything that was written. */
-START_TEST(a_thousand_batches_are_found_again)
+START_TEST(a_thousand_batches_are_recovered)
 {
     uint64_t term = 0;
     struct lq_recovery *recovery;
@@ -162,7 +162,7 @@ START_TEST(offset_0_restarts_a_snapshot)
 }
 END_TEST
 
-START_TEST(own_and_incoming_do_not_mix)
+START_TEST(local_and_incoming_snapshots_are_kept_separate)
 {
     write_snapshot_at(5, false, 0, "own");
     write_snapshot_at(5, true, 0, "incoming");
@@ -259,17 +259,17 @@ static Suite *disk_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, disk_set_up, disk_tear_down);
     tcase_add_test(tcase, an_allocated_file_is_filled_with_zeros);
-    tcase_add_test(tcase, spare_becomes_a_segment_with_a_header);
+    tcase_add_test(tcase, preallocated_file_becomes_a_segment_with_a_header);
     tcase_add_test(tcase, previous_segment_is_sealed);
     tcase_add_test(tcase, a_batch_is_written_where_it_belongs);
     tcase_add_test(tcase, an_old_segment_is_removed);
-    tcase_add_test(tcase, spare_of_another_size_is_recreated);
-    tcase_add_test(tcase, a_thousand_batches_are_found_again);
+    tcase_add_test(tcase, preallocated_file_of_another_size_is_recreated);
+    tcase_add_test(tcase, a_thousand_batches_are_recovered);
     tcase_add_test(tcase, journal_resumes_after_restart);
     tcase_add_test(tcase, segment_of_an_earlier_boot_is_sealed);
     tcase_add_loop_test(tcase, a_snapshot_is_written_in_pieces, 0, 2);
     tcase_add_test(tcase, offset_0_restarts_a_snapshot);
-    tcase_add_test(tcase, own_and_incoming_do_not_mix);
+    tcase_add_test(tcase, local_and_incoming_snapshots_are_kept_separate);
     tcase_add_test(tcase, dropped_snapshot_is_removed);
     tcase_add_test(tcase, superseded_snapshot_is_removed);
     tcase_add_test(tcase, finished_snapshots_are_read_in_chunks);

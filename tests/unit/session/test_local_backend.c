@@ -357,7 +357,7 @@ static void begin_in_quarantine(void)
     begin_with(&options);
 }
 
-START_TEST(quarantine_holds_back)
+START_TEST(quarantine_delays_acquires)
 {
     struct lq_request *first, *second, *third;
     begin_in_quarantine();
@@ -423,7 +423,7 @@ static Suite *local_suite(void)
     tcase_add_test(tcase, many_shared_holders_expire_on_time);
     tcase_add_test(tcase, sweep_of_exactly_one_batch);
     tcase_add_test(tcase, idle_backend_has_no_deadline);
-    tcase_add_test(tcase, quarantine_holds_back);
+    tcase_add_test(tcase, quarantine_delays_acquires);
     tcase_add_test(tcase, quarantine_ends_without_waiters);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -27,7 +27,7 @@ START_TEST(an_origin_that_was_never_opened_is_skipped)
 }
 END_TEST
 
-START_TEST(only_the_next_seq_takes_effect)
+START_TEST(only_the_next_sequence_number_takes_effect)
 {
     DO("A 1/0 0 5 7 k; A 1/2 0 5 7 k; A 1/18446744073709551615 0 5 7 k",
        "1/0 skipped; 1/2 skipped; 1/18446744073709551615 skipped");
@@ -38,7 +38,7 @@ START_TEST(only_the_next_seq_takes_effect)
 END_TEST
 
 /* A refused or queued command consumes its sequence number like any other. */
-START_TEST(every_outcome_uses_its_seq_up)
+START_TEST(every_command_consumes_its_sequence_number)
 {
     DO("A 1/1 0 5 1 k; A 1/2 0 5 2 k; A 1/3 9 5 3 k; R 1/4 9 k; K 1/5 5 9 k; C 1/6 99; F 1/7 j",
        "1/1 granted 1; 1/2 timeout; 1/3 queued; 1/4 not held; 1/5 not held; 1/6 not queued; "
@@ -48,7 +48,7 @@ START_TEST(every_outcome_uses_its_seq_up)
 }
 END_TEST
 
-START_TEST(origins_have_seqs_of_their_own)
+START_TEST(each_origin_has_its_own_sequence_numbers)
 {
     DO("A 1/1 0 5 1 a; A 2/1 0 5 2 b; A 2/2 9 5 3 a; A 1/2 9 5 4 a",
        "1/1 granted 1; 2/1 granted 2; 2/2 queued; 1/2 queued");
@@ -105,7 +105,7 @@ START_TEST(closing_removes_the_waiters_only)
 }
 END_TEST
 
-START_TEST(closing_twice_is_closed)
+START_TEST(closing_an_origin_twice_is_harmless)
 {
     DO("Q 1; Q 1; Q 4; A 1/1 0 5 1 a", "1/0 closed; 1/0 closed; 4/0 closed; 1/1 skipped");
     /* Closing node 4 before it was ever opened had no effect, so it can still be opened. */
@@ -129,14 +129,14 @@ static Suite *table_origins_suite(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, an_origin_that_was_never_opened_is_skipped);
-    tcase_add_test(tcase, only_the_next_seq_takes_effect);
-    tcase_add_test(tcase, every_outcome_uses_its_seq_up);
-    tcase_add_test(tcase, origins_have_seqs_of_their_own);
+    tcase_add_test(tcase, only_the_next_sequence_number_takes_effect);
+    tcase_add_test(tcase, every_command_consumes_its_sequence_number);
+    tcase_add_test(tcase, each_origin_has_its_own_sequence_numbers);
     tcase_add_test(tcase, reopening_an_open_origin_changes_nothing);
     tcase_add_test(tcase, a_closed_origin_cannot_reopen);
     tcase_add_test(tcase, a_new_incarnation_replaces_the_old);
     tcase_add_test(tcase, closing_removes_the_waiters_only);
-    tcase_add_test(tcase, closing_twice_is_closed);
+    tcase_add_test(tcase, closing_an_origin_twice_is_harmless);
     tcase_add_test(tcase, grants_outlive_their_origin);
     suite_add_tcase(suite, tcase);
     return suite;
