@@ -54,8 +54,8 @@ void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
     conn->session = lq_session_new(server->hub, conn);
     identify_client(conn);
     lq_client_conn_serve(conn);
-    /* Read immediately, because this client may have sent its requests or its EOF before the
-     * requests that are pending on other connections. */
+    /* Read immediately, to preserve the order of events. This client's requests or EOF may be older
+     * than the input that is waiting on other connections. */
     read_up_to(conn, FIRST_READS);
 }
 
@@ -101,9 +101,11 @@ static void set_interest(struct lq_client_conn *conn, int interest)
     }
 }
 
-/* Updates the events to poll for. Disconnects are polled even while reading is paused, unless the
- * client is known to have only half-closed. Input that TLS has buffered does not make the socket
- * readable, so in that case we poll for writability to wake the loop. */
+/* Updates the events to poll for. Polls for a disconnect even while reading is paused, unless the
+ * client is already known to have half-closed.
+ *
+ * The TLS layer may have buffered input, which does not make the socket readable. In that case,
+ * polls for writability as a way to wake the loop. */
 static void update_interest(struct lq_client_conn *conn, bool is_blocked)
 {
     int interest = is_blocked ? UV_WRITABLE : 0;
@@ -163,8 +165,8 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
         lq_client_conn_close(conn);
         return;
     }
-    /* A blocked connection needs liveness checks (lq_server_watch), but write_once has already
-     * started them. */
+    /* A connection with unsent output needs liveness checks (lq_server_watch). There is no need to
+     * start them here, because write_once already has. */
     conn->is_blocked = has_more;
     if (action == LQ_SESSION_ACTION_CLOSE && !has_more) {
         linger(conn);
@@ -206,9 +208,9 @@ static bool read_once(struct lq_client_conn *conn)
  * receive buffer. */
 #define LAST_READS 1024
 
-/* Reads until no input is left, at most `n_reads` times. A closed or half-closed connection is
- * drained this way, so that its EOF is handled in the same event loop iteration as its last
- * requests. */
+/* Reads until no input is left, but at most `n_reads` times. If the client has closed or
+ * half-closed the connection, its last requests and its EOF are thus handled in the same event loop
+ * iteration. */
 static void read_up_to(struct lq_client_conn *conn, int n_reads)
 {
     for (int i = 0; i < n_reads && conn->session != NULL && lq_session_wants_input(conn->session);
@@ -220,7 +222,8 @@ static void read_up_to(struct lq_client_conn *conn, int n_reads)
     }
 }
 
-/* Consumes the input of one system call. With TLS, that may take several stream reads. */
+/* Processes all the input that one read from the socket delivers. The TLS layer may return that
+ * input in several pieces. */
 static void read_available(struct lq_client_conn *conn)
 {
     while (read_once(conn) && conn->stream.has_input) {

@@ -156,8 +156,9 @@ func (p *pool) allRefuseTLS() bool {
 	return true
 }
 
-// failHopeless fails a queued request if every server has failed since the request was queued, and retrying is
-// pointless: either the request tries each server only once, or TLS has failed with every endpoint.
+// failHopeless fails the queued requests that are not worth retrying. A request is failed if both of these hold:
+//   - Every server has failed since the request was queued.
+//   - The request tries each server only once, or TLS has failed with every endpoint.
 func (p *pool) failHopeless() {
 	oldest, refused := p.failures, p.allRefuseTLS()
 	for _, s := range p.servers {

@@ -15,9 +15,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Upper bounds on the input. No real cluster reaches a log index or term of POINT_MAX, so a file
- * that exceeds it is invalid. The bounds on tokens and boot counters leave headroom for the new
- * cluster. */
+/* Upper bounds on the values in the old cluster's files. POINT_MAX applies to log indexes and
+ * terms; no real cluster reaches it, so a larger value is invalid. TOKEN_MAX and BOOT_MAX leave
+ * room for the new cluster's fencing tokens and boot counters to grow. */
 #define POINT_MAX (UINT64_C(1) << 61)
 #define TOKEN_MAX (UINT64_MAX / 4)
 #define BOOT_MAX  (UINT32_MAX / 2)
@@ -159,8 +159,9 @@ static void write_segment(struct lq_disaster_recovery *result, uint64_t boot,
     lq_journal_done(&journal);
 }
 
-/* Advances the token counter past every token of the old cluster, normally to the wall clock time.
- * Returns true if the clock was behind the counter, so that a fixed amount was added instead. */
+/* Advances the token counter past every token of the old cluster. Normally sets the counter to the
+ * wall clock time and returns false. If the clock is behind the counter, adds
+ * LQ_DISASTER_RECOVERY_TOKENS instead and returns true. */
 static bool advance_tokens(struct lq_table *table,
                            const struct lq_disaster_recovery_options *options)
 {

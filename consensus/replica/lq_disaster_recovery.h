@@ -24,8 +24,9 @@
  *   of an earlier recovery from the same state. If the clock is behind the last token, the token
  *   advances by LQ_DISASTER_RECOVERY_TOKENS instead, which does not protect against an earlier
  *   recovery.
- * - All origins are closed, which drops their waiters. The boot counter starts at or above every
- *   earlier boot number of this node id, so the next boot is a new origin.
+ * - No node incarnation (origin) of the old cluster may submit commands any longer, and all waiters
+ *   are dropped. The counter of this node's starts (the boot counter) is set at or above every
+ *   value that this node id has used, so the next start is a new incarnation.
  * - Locks stay held, and leases resume from the time of the last entry. Downtime does not count, so
  *   leases end late rather than early.
  * - The new cluster is at feature level 3. It stays in quarantine until every lease of the old
@@ -40,8 +41,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* How far the token counter advances if the wall clock is behind it. This is more tokens than a
- * cluster issues in 10 days at a million grants per second. */
+/* Recovery normally sets the fencing token counter to the wall clock time. If the clock is behind
+ * the counter, this amount is added instead. It is more tokens than a cluster issues in 10 days at
+ * a million grants per second. */
 #define LQ_DISASTER_RECOVERY_TOKENS (UINT64_C(1) << 40)
 
 struct lq_disaster_recovery_options {
@@ -71,8 +73,8 @@ struct lq_disaster_recovery {
     uint64_t last_token;            /* all new tokens are greater */
     uint8_t old_level;              /* the old cluster's feature level (lq_feature_level.h) */
     uint64_t lease_ms; /* the longest lease that a client of the old cluster may hold */
-    /* The old cluster's max_lease option was neither stored nor given by the operator, so its
-     * default was assumed. */
+    /* True if the old cluster's max_lease option was assumed to have its default value, because the
+     * files did not record it and the operator did not give it. */
     bool is_lease_assumed;
     uint64_t quarantine_ms;
     /* The old members. The new cluster probes their addresses to detect whether the old cluster is

@@ -1,9 +1,11 @@
-/* Builds the leader's log entries. An entry holds control commands (such as allowing a node to
- * submit commands), then the queued batches of client commands (segments) in arrival order, then
- * lease expiries. A client that canceled or disconnected therefore leaves the wait queue before the
- * key is granted to the next waiter. The exception is a command, such as an acquire or release,
- * that touches an expired lease: the EXPIRE for that lease goes directly before the command
- * (lq_expiry.h).
+/* Builds the leader's log entries. An entry holds, in this order:
+ * 1. control commands, such as the one that allows a node to submit commands;
+ * 2. the queued batches of client commands (segments), in arrival order;
+ * 3. lease expiries (EXPIRE commands).
+ *
+ * Because expiries come last, a client that canceled or disconnected leaves the wait queue before
+ * the key is granted to the next waiter. An EXPIRE is placed earlier if a client command touches
+ * the expired lease: it then goes directly before that command (lq_expiry.h).
  *
  * An entry has two size limits. Client commands, expiries and admissions (grants to waiters) may
  * each use about `options.entry_bytes`. In addition, the whole entry must stay within the hard
@@ -73,8 +75,9 @@ static struct leader_segment leader_segment_of(const struct draft *draft)
                                        lead->entry.len + draft->replica->options.entry_bytes};
 }
 
-/* Returns whether an EXPIRE or ADMIT may be added. If not even the first one fits, reserves the
- * next entry for these commands, so that client commands cannot starve them. */
+/* Returns whether the entry has room for `command`, which is an EXPIRE or ADMIT. Client commands
+ * may have filled the entry, so that not even one such command fits. In that case the next entry is
+ * reserved for EXPIREs and ADMITs, so that they are not starved. */
 static bool has_room(const struct leader_segment *segment, const struct lq_command *command)
 {
     if (!fits(segment->draft, LQ_SEGMENT_HEADER + LQ_EXPIRE_BYTES(command->key_len))) {
@@ -127,10 +130,13 @@ static void visit_expired(void *context, const struct lq_command *expire)
 
 /* ---- Lease expiry. */
 
-/* Schedules the expiry of leases that have ended. They are expired in the next event loop
- * iteration, after all commands that have arrived by then. If the process was paused, input that is
- * still in the sockets is therefore processed before keys are granted again. Schedules nothing
- * while earlier expiries are in flight, because those would be proposed twice. */
+/* Schedules EXPIRE commands for the leases that have ended. The EXPIREs are added in the next event
+ * loop iteration, after all client commands that have arrived by then. This delay matters if the
+ * process was paused: it must read the input in its sockets before it grants the keys to new
+ * holders.
+ *
+ * Does nothing while earlier EXPIREs are proposed but not yet applied, because the same leases
+ * would be found again. */
 static void record_expired(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
@@ -142,8 +148,9 @@ static void record_expired(struct lq_replica *replica)
     }
 }
 
-/* Adds EXPIREs for the leases that record_expired found. Does nothing until all client commands
- * that had arrived by then are in an entry. */
+/* Adds EXPIRE commands for the ended leases that record_expired() found. Client commands that were
+ * already queued when it found them must go first, so nothing is added until they have all left the
+ * queue. */
 static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
@@ -161,8 +168,9 @@ static void add_expired(struct draft *draft)
 
 /* ---- Admitting waiters. */
 
-/* One command grants a lock to (admits) only a limited number of waiters. Each ADMIT command
- * continues with the next waiters, once the previous ADMIT has been applied. */
+/* Returns whether the leader should propose an ADMIT command. One command grants a lock to only a
+ * limited number of waiters, and an ADMIT grants it to the next ones. A new ADMIT is proposed only
+ * after the previous ADMIT has been applied. */
 bool lq_lead_is_admitting(const struct lq_replica *replica)
 {
     struct lq_command admit;
@@ -257,8 +265,8 @@ static void drop_segment(struct lq_lead *lead)
     lq_free(queued);
 }
 
-/* Moves queued segments into the entry, up to entry_bytes. The first segment may exceed that limit.
- */
+/* Moves queued batches of client commands (segments) into the entry, until they would exceed
+ * `options.entry_bytes`. The first batch is exempt from that limit. */
 static void add_segments(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
@@ -276,9 +284,9 @@ static void add_segments(struct draft *draft)
 
 /* ---- Proposing. */
 
-/* Handles an entry that libraft refused. Drops the queued commands, which their nodes will resend.
- * The sequence number expected from each node (its cursor) is then read from the lock table again.
- */
+/* Handles an entry that libraft refused. Drops the queued commands; the nodes that submitted them
+ * will resend them. Also forgets which sequence number is expected next from each node, so that
+ * these numbers are read from the lock table again. */
 static void on_refused(struct lq_lead *lead)
 {
     lead->n_cursors = 0;

@@ -23,14 +23,16 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
     return is_accepted;
 }
 
-/* Proposes a new configuration if libraft can accept a change and a quorum of the new voters is up.
- * Without that quorum the change cannot commit, and may even stall the cluster. The removed or
- * demoted node would lack the new entry, so neither that node nor this leader could win an election
- * until the nodes that are down return.
+/* Proposes `members` as the new configuration, if libraft can accept a change now. There are two
+ * more conditions.
  *
- * The new configuration must have at least two voters, unless this leader is its only voter. If
- * another node became the sole voter, it would lead without an election, in a term that already had
- * a leader. */
+ * A quorum of the new voters must be up. Otherwise the change cannot commit, and may even stall the
+ * cluster. This leader would need that quorum to be reelected. The removed or demoted node could
+ * not win an election either, because it lacks the new entry. The stall would last until the nodes
+ * that are down return.
+ *
+ * If only one voter remains, it must be this leader. Any other sole voter would lead without an
+ * election, in a term that already had a leader. */
 static enum lq_change_result change_list(struct lq_replica *replica,
                                          const struct lq_members *members)
 {
@@ -69,9 +71,9 @@ static enum lq_change_result add(struct lq_replica *replica, uint32_t node, cons
     return change_list(replica, &members);
 }
 
-/* Returns whether the current process of `node` has registered itself in the Raft log, with an
- * ORIGIN_OPEN command. If so, the node is up, and the cluster knows the boot number that identifies
- * this run of its process. */
+/* Returns whether the running process of `node` has registered in the Raft log, with an ORIGIN_OPEN
+ * command. If so, the node is up, and the cluster knows which run of the node this is (its boot
+ * number). */
 static bool has_origin(struct lq_replica *replica, uint32_t node)
 {
     const struct lq_peer *peer = lq_peer_find(replica, node);
@@ -164,8 +166,9 @@ static enum lq_change_result transfer(struct lq_replica *replica, uint32_t node)
     return LQ_CHANGE_STARTED;
 }
 
-/* Reports DONE only once the current configuration is committed. Without a quorum it never will be,
- * and the next leader may have a different configuration. */
+/* Returns `result`, but changes DONE to STARTED while the current configuration is uncommitted. An
+ * uncommitted configuration may never reach a quorum, and the next leader may have a different one.
+ */
 static enum lq_change_result when_committed(const struct lq_replica *replica,
                                             enum lq_change_result result)
 {

@@ -73,7 +73,8 @@ struct lq_request {
     /* ---- Owned by the backend. */
     /* indexes the request by sequence number until its outcome arrives */
     struct lq_map_node by_seq;
-    struct lq_list in_held;  /* list node, used while the backend delays assigning `seq` */
+    /* links the request into a backend queue, such as that of requests not yet given a `seq` */
+    struct lq_list in_held;
     struct lq_list in_timer; /* in the list of requests ordered by timeout */
     uint64_t timeout_at_ms;  /* when the backend stops waiting for the outcome */
     uint64_t seq;
@@ -98,15 +99,15 @@ static inline bool lq_op_is_change(uint8_t op)
     return op == LQ_OP_RELEASE || op == LQ_OP_RENEW || lq_op_renews_in_ms(op);
 }
 
-/* Returns true for a release or a renewal. Such requests carry a token, and those for the same
- * token get their responses in order. */
+/* Returns true for a release or a renewal. Such a request names a lock by its fencing token.
+ * Requests for the same token are answered in order. */
 static inline bool lq_request_is_change(const struct lq_request *request)
 {
     return request->op == LQ_OP_RELEASE || request->op == LQ_OP_RENEW;
 }
 
-/* Returns the command type for a renewal. EXTEND_ONLY keeps its own type, so that a retry cannot
- * shorten the lease either. */
+/* Returns the command type for a renewal. An EXTEND_ONLY request must never shorten the lease, so
+ * it becomes an EXTEND_ONLY command even when it is retried. */
 static inline uint8_t lq_request_renewal_type(const struct lq_request *request)
 {
     return request->frame_op == LQ_OP_EXTEND_ONLY ? LQ_COMMAND_EXTEND_ONLY : LQ_COMMAND_RENEW;

@@ -45,10 +45,11 @@ struct lq_session {
     struct lq_list cancelling; /* pending requests that are being canceled or are not cancelable */
     uint64_t n_pending;        /* length of `requests` plus `cancelling`; excludes CANCEL frames */
     uint64_t n_changes;        /* how many of `n_pending` are releases and renewals */
-    /* upper bound on the pending requests that have yet to be checked against a reloaded ACL */
+    /* After an ACL reload: at most this many pending requests still need a permission check. */
     uint64_t n_unchecked;
-    uint64_t n_unsubmitted;       /* requests not yet submitted to the backend */
-    struct lq_list in_stalled;    /* in hub->stalled if the client just stopped reading */
+    uint64_t n_unsubmitted; /* requests not yet submitted to the backend */
+    /* links the session into `hub->stalled` when its client stops reading responses */
+    struct lq_list in_stalled;
     struct lq_heap_node by_stall; /* deadline by which a stalled client must read its responses */
     uint8_t *carry; /* undecoded input: a partial frame, or frames that are held back */
     size_t carry_len;
@@ -62,7 +63,7 @@ struct lq_hub {
     struct lq_hub_options options;
     struct lq_backend *backend;
     const struct lq_acl *acl; /* NULL allows everything */
-    uint64_t now_ms;          /* time of the latest iteration */
+    uint64_t now_ms;          /* time of the latest event loop iteration */
     uint64_t last_session_id;
     uint64_t n_sessions;
     uint64_t n_responsive; /* sessions that can still send responses */
@@ -71,8 +72,8 @@ struct lq_hub {
     bool is_shutting_down; /* set by lq_hub_announce_shutdown */
     uint64_t instance;     /* instance ID last reported to clients */
     uint64_t unread_total;
-    /* In the latest event loop iteration, the responses that clients have not read yet
-     * (`unread_total`) had reached their size limit. */
+    /* True if the total size of the responses that clients have not read (`unread_total`) was at or
+     * above its limit in the latest event loop iteration. */
     bool is_over_total;
     struct lq_hub_counters counters;
     struct lq_list sessions; /* all sessions, including those whose connection is closed */
@@ -146,7 +147,8 @@ void lq_requests_time_out(struct lq_hub *hub);
  * the remaining budget. */
 uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
-/* Releases the lock of a grant frame that was never sent. The release has no response. */
+/* Releases the lock that `grant` would have given to the client, because that frame was never sent.
+ * The client gets no response for this release. */
 void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant);
 
 /* ---- lq_force_release.c */
@@ -163,7 +165,8 @@ static inline bool lq_session_can_respond(const struct lq_session *session)
     return session->state == LQ_SESSION_OPEN || session->state == LQ_SESSION_ENDING;
 }
 
-/* Returns true if the client ended the session, as opposed to a malformed frame or the server. */
+/* Returns true if the client ended the session or the connection is gone. Returns false while the
+ * server is ending the session with an error, for example because of a malformed frame. */
 static inline bool lq_session_ended_by_client(const struct lq_session *session)
 {
     return session->state == LQ_SESSION_GONE ||
@@ -219,9 +222,9 @@ uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
 
 /* ---- lq_session_notifications.c: status notifications and rejections. */
 
-/* Responds to a PING, or stores the client name from an INFO frame. A PING with an opt-in nonce
- * (LQ_PROBE_NONCE) also subscribes the client to this server's readiness, which is sent now and on
- * every change. */
+/* Responds to a PING, or stores the client name from an INFO frame. A client can subscribe to this
+ * server's readiness by sending a PING with a special nonce (LQ_PROBE_NONCE). The server then
+ * reports its readiness at once, and again on every change. */
 void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_frame *frame);
 
 /* Reports that `request` was not executed and never will be, using a frame that the client

@@ -1,7 +1,6 @@
-/* Locks and their holders. A lock exists from its first grant until its last holder is released or
- * expires with no waiter queued, so a lock always has either one exclusive holder or some shared
- * holders. This file updates the maps, heaps, state size and digest together to keep them
- * consistent. */
+/* Locks and their holders. A lock always has either one exclusive holder or some shared holders. It
+ * is created by its first grant, and deleted when its last holder leaves and no waiter is queued.
+ * This file updates the maps, heaps, state size and digest together to keep them consistent. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"

@@ -204,9 +204,12 @@ static uint32_t rounded_ms(uint64_t lease_ms)
     return lq_deadline_ms(lq_deadline_length_class((uint32_t)lease_ms));
 }
 
-/* Returns true if a renewal that reuses the grant's current duration exceeds max_lease. This check
- * exists from feature level 3. It allows for rounding, because the grant's lease was rounded up: a
- * requested lease just below max_lease may have become slightly longer than max_lease. */
+/* A renewal with a lease of 0 reuses the grant's current lease duration. Returns true if the
+ * command is such a renewal and that duration exceeds max_lease. Always false below feature level
+ * 3.
+ *
+ * Leases are rounded up when they are granted, so a valid lease may have become slightly longer
+ * than max_lease. Such a lease is accepted. */
 static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
 {
     uint64_t max_ms = apply->stamp->limits.lease_ms;
@@ -270,9 +273,9 @@ static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
     }
 }
 
-/* Returns the grant that an EXPIRE ends, or NULL. The grant must have the command's token and must
- * not have been renewed in the meantime. From feature level 3 the token is only a hint, and the
- * command ends any expired lease of its key. */
+/* Returns the grant that an EXPIRE command ends, or NULL. Below feature level 3, this is the grant
+ * with the command's token, if its lease is still expired (it may have been renewed). From level 3
+ * on, the token is only a hint, and any expired grant of the key qualifies. */
 static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_lock *lock)
 {
     struct lq_grant *grant = find_grant(apply, lock);
@@ -452,9 +455,9 @@ void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *e
 {
     LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
     if (table->level < 3 && entry->level >= 3) {
-        /* Only the entry that raises a new cluster's feature level requests a quarantine (a period
-         * without grants). A quarantined table must have no waiters, so the request is ignored if
-         * there are any. */
+        /* `entry` can request a quarantine (a period without grants), but does so only in a new
+         * cluster. A quarantined table must have no waiters, so the request is ignored if there are
+         * any. */
         table->instance = (struct lq_instance){.id = entry->instance,
                                                .max_lease_ms = entry->max_lease_ms,
                                                .quarantine_ms = entry->quarantine_ms,

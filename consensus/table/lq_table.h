@@ -3,9 +3,13 @@
  * standalone server applies commands directly, and a cluster applies them from the committed Raft
  * log. The same commands with the same timestamps produce the same state on every replica.
  *
- * The state consists of the held keys, each with its grants and a FIFO queue of waiters; the last
- * fencing token; the cluster time; and the latest origin of each node. Everything else (hash maps,
- * heaps) is derived from that state and is not compared between replicas.
+ * The state consists of:
+ * - the held keys, each with its grants and a FIFO queue of waiters;
+ * - the last fencing token and the cluster time;
+ * - for each node, the latest incarnation that was allowed to submit commands (its "origin").
+ *
+ * Everything else (hash maps, heaps) is derived from that state and is not compared between
+ * replicas.
  *
  * docs/protocol.md specifies the semantics under Acquire, Release, Expiry, Renew and Cancel. All
  * times are in milliseconds of cluster time. */
@@ -49,7 +53,7 @@ enum lq_outcome_kind {
     LQ_OUTCOME_RELEASED = 5,   /* RELEASE, FORCE_RELEASE: the grant has ended */
     LQ_OUTCOME_NOT_HELD = 6,   /* RELEASE, RENEW, FORCE_RELEASE: no such grant exists */
     LQ_OUTCOME_RENEWED = 7,    /* RENEW, EXTEND_ONLY: the lease was restarted */
-    LQ_OUTCOME_CANCELLED = 8,  /* addressed to an ACQUIRE that a CANCEL removed from the queue */
+    LQ_OUTCOME_CANCELLED = 8,  /* ACQUIRE: a later CANCEL removed it from the queue */
     LQ_OUTCOME_NOT_QUEUED = 9, /* CANCEL: the acquire is no longer queued */
     LQ_OUTCOME_SKIPPED = 10,   /* no effect: `seq` is out of order, or the node may not submit */
     LQ_OUTCOME_OPENED = 11,    /* ORIGIN_OPEN: the node incarnation may now submit commands */
@@ -58,8 +62,8 @@ enum lq_outcome_kind {
      * it already could not. */
     LQ_OUTCOME_CLOSED = 13,
     LQ_OUTCOME_EXPIRED = 14, /* EXPIRE: all expired grants of the key were ended */
-    /* EXPIRE had no effect, because the lease that its token names has not expired. From feature
-     * level 3, this outcome means that no lease of the key has expired. */
+    /* EXPIRE: no effect. Below feature level 3, the command's token names no expired lease. From
+     * level 3 on, the key has no expired lease at all. */
     LQ_OUTCOME_STALE = 15,
     /* LOOK (a holder query): read the result with lq_table_holder before the next command. */
     LQ_OUTCOME_WHO = 16,
@@ -112,10 +116,11 @@ void lq_table_free(struct lq_table *table);
  * the whole table is freed, or if `table` is NULL. The table must not be used between calls. */
 bool lq_table_free_part(struct lq_table *table, uint64_t budget);
 
-/* Applies one command and appends its outcomes: first the command's own outcome, then those for
- * other commands, such as GRANTED for a waiter. A successful CANCEL yields the CANCELLED outcome of
- * its target instead of an outcome of its own. Aborts if the command is malformed, because the
- * decoder has already validated it. */
+/* Applies one command and appends the results to `outcomes`. The command's own outcome comes first.
+ * Outcomes for earlier commands follow, such as GRANTED for a waiter. A successful CANCEL has no
+ * outcome of its own: the acquire that it canceled gets CANCELLED instead.
+ *
+ * The command must be well formed, as the decoder guarantees. Otherwise the process aborts. */
 void lq_table_apply(struct lq_table *table, const struct lq_command *command,
                     const struct lq_stamp *stamp, struct lq_outcomes *outcomes);
 
@@ -141,9 +146,9 @@ void lq_table_apply_prefetched(struct lq_table *table, const struct lq_prefetch 
 
 /* ---- Queries. */
 
-/* Selects the leases of all locks, or only those of locks with waiters. A standalone server expires
- * contended locks on time and sweeps the others periodically. A cluster expires all locks on time.
- */
+/* Selects the leases of all locks, or only those of locks with waiters. A standalone server needs
+ * the distinction: it expires locks with waiters on time, but other locks only in a periodic sweep.
+ * A cluster expires all locks on time. */
 enum lq_lease_filter {
     LQ_LEASES_ALL,
     LQ_LEASES_CONTENDED,
@@ -177,10 +182,13 @@ struct lq_expired {
 void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size_t key_len,
                           uint64_t time_ms, struct lq_expired *ret_expired);
 
-/* Calls `visit` with an EXPIRE command for up to `max` leases that have expired at `time_ms`, and
- * returns their number. Does not change the table. The order is the same on all replicas. If more
- * than `max` leases have expired, some of every lease duration are visited. The commands' keys are
- * valid until the next command is applied. `visit` must not apply a command. */
+/* Calls `visit` with an EXPIRE command for each lease that has expired at `time_ms`, up to `max`
+ * times. Returns the number of calls, and does not change the table. All replicas visit the leases
+ * in the same order. Leases are grouped by duration and the groups take turns, so that `max`
+ * starves no group.
+ *
+ * The commands' keys are valid until the next command is applied. `visit` must not apply a command.
+ */
 size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t max,
                         void (*visit)(void *context, const struct lq_command *expire),
                         void *context);
@@ -243,8 +251,9 @@ uint64_t lq_key_hash(const struct lq_table *table, const uint8_t *key, size_t ke
  * command's key is valid until the next command is applied. */
 bool lq_table_admit(const struct lq_table *table, struct lq_command *ret_admit);
 
-/* Calls `visit` with ADMIT commands for keys that can admit more waiters, until their queues total
- * about LQ_ADMIT_MAX waiters. Returns the number of commands. Does not change the table. */
+/* Calls `visit` with an ADMIT command for each key whose waiters could be granted now. Stops once
+ * the visited keys have at least LQ_ADMIT_MAX waiters in total. Returns the number of calls, and
+ * does not change the table. */
 size_t lq_table_admit_all(const struct lq_table *table,
                           void (*visit)(void *context, const struct lq_command *admit),
                           void *context);
@@ -260,9 +269,9 @@ struct lq_table_counts {
 };
 struct lq_table_counts lq_table_counts(const struct lq_table *table);
 
-/* A node's current origin, that is, the incarnation of the node under which it submits commands. An
- * origin may submit only while it is open. The current one is the highest that the node ever
- * opened. */
+/* The state of a node's latest origin. An origin is an incarnation of a node that was given
+ * permission to submit commands ("opened"). It can submit until that permission is withdrawn
+ * ("closed"). The latest origin is the one with the highest incarnation number. */
 struct lq_origin_state {
     struct lq_origin_id id;
     bool is_open;
@@ -291,8 +300,9 @@ enum lq_acquire_status {
     LQ_ACQUIRE_GONE, /* the acquire was not applied, was refused or canceled, or its grant ended */
 };
 
-/* Returns the status of the acquire (`origin`, `seq`) of `key`. If the acquire holds the key, also
- * fills `ret` with a GRANTED outcome, whose timestamp is that of the latest renewal, if any. */
+/* Returns the status of an acquire of `key`. The acquire is identified by its submitter, `origin`,
+ * and its sequence number, `seq`. If it holds the key, `ret` receives a GRANTED outcome. If the
+ * lease has been renewed, that outcome has the timestamp of the latest renewal. */
 enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
                                                struct lq_origin_id origin, uint64_t seq,
                                                const uint8_t *key, size_t key_len,
@@ -303,23 +313,26 @@ enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
 
 uint8_t lq_table_level(const struct lq_table *table);
 
-/* Sets the feature level, which must not decrease, and raises the last token to the entry's token
- * if that is higher. The first entry of level 3 also initializes the cluster instance state. */
+/* Raises the feature level to that of `entry`, which must not be lower than the current level. Also
+ * raises the last fencing token to the token in `entry`, if that is higher. When the table first
+ * reaches level 3, this initializes its struct lq_instance. */
 void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *entry);
 
-/* ---- The cluster instance: a cluster from its creation, restore or forced recovery until the next
- * one. Feature level 3 added this state, and all fields are 0 at lower levels. */
+/* ---- The cluster instance. Creating a cluster starts an instance, and each restore or forced
+ * recovery starts a new one. Feature level 3 added this state, and all fields are 0 at lower
+ * levels. */
 
-/* A restored cluster probes for other instances of itself, such as the cluster that it replaces. If
- * one responds, the quarantine (the period without grants) restarts after this delay, because that
- * instance may keep granting locks until the next probe. This value is part of the state machine.
- */
+/* A restored cluster periodically probes whether the cluster that it replaces, or another copy of
+ * that cluster, is still running. If so, the other cluster may keep granting locks until the next
+ * probe. The restored cluster therefore restarts its quarantine (a period without grants), counting
+ * from this many ms later. All replicas must agree on this value. */
 #define LQ_QUARANTINE_RESTART_MS 5000
 
 struct lq_instance {
     uint64_t id;
-    uint64_t max_lease_ms;        /* from the latest log entry; 0 if no limit is known */
-    uint64_t quarantine_ms;       /* quarantine duration; kept after it ends, in case it restarts */
+    uint64_t max_lease_ms; /* from the latest log entry; 0 if no limit is known */
+    /* length of the quarantine; stays set afterward, in case the quarantine restarts */
+    uint64_t quarantine_ms;
     uint64_t quarantine_since_ms; /* cluster time at which the quarantine starts */
     bool is_quarantined;          /* only releases succeed, and all wait queues are empty */
     /* The table was restored from a backup or from a surviving node. Forcing the quarantine to end
@@ -349,9 +362,11 @@ const struct lq_instance *lq_table_instance(const struct lq_table *table);
  * for restores. */
 void lq_table_set_instance(struct lq_table *table, const struct lq_instance *instance);
 
-/* Stores the leader's max_lease from an entry header. Does nothing below feature level 3. Also
- * ignores 0, because an entry created at level 1 has no max_lease and may be committed after the
- * level was raised. */
+/* Stores the leader's max_lease option, which comes from the header of a log entry. Does nothing
+ * below feature level 3.
+ *
+ * A value of 0 is ignored. It comes from an entry that was created at level 1, which has no
+ * max_lease, but committed after the level was raised. */
 void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms);
 
 /* Returns the longest lease of any holder or waiter, or 0 if there is none. Visits every waiter. */
@@ -359,18 +374,23 @@ uint32_t lq_table_longest_lease_ms(const struct lq_table *table);
 
 /* ---- Disaster recovery: forced recovery and restoring from a backup. */
 
-/* Closes all origins (the node incarnations that may submit commands), which drops their waiters.
- * Raises the last fencing token by `token_raise`, or to `token_floor` if that is higher, because
- * the old cluster may have issued more tokens after this state. Locks stay held and their leases
- * keep running. This change bypasses the log, so it must be applied to the same state on all
- * replicas, or on the one replica that the others copy. */
+/* Prepares the table for use in a new cluster:
+ * - No existing node incarnation (origin) may submit commands any longer. All waiters are dropped.
+ * - The last fencing token grows by `token_raise`, or to `token_floor` if that is higher. This
+ *   skips tokens that the old cluster may have issued since this state was saved.
+ * - Locks stay held, and their leases keep running.
+ *
+ * This change bypasses the log. Apply it to the same state on all replicas, or apply it to one
+ * replica that the others then copy. */
 void lq_table_disaster_recovery(struct lq_table *table, uint64_t token_raise, uint64_t token_floor);
 
-/* Frees all node ids for reuse in a new cluster by deleting the origins (the per-node records of
- * submitted commands). Call it after lq_table_disaster_recovery. Only `first` remains, as a closed
- * origin, because a table without origins is treated as never used. Locks stay held, but no longer
- * refer to the commands that acquired them, because a new node with a reused id would issue
- * commands with the same ids. */
+/* Makes all node ids reusable in a new cluster. Call it after lq_table_disaster_recovery.
+ *
+ * Deletes the origins, which are the per-node records of submitted commands. A table without
+ * origins would count as never used, so one origin, `first`, is left. It cannot submit commands.
+ *
+ * Locks stay held, but they forget the ids of the commands that acquired them. A new node with a
+ * reused node id would issue the same command ids again. */
 void lq_table_forget_origins(struct lq_table *table, struct lq_origin_id first);
 
 /* ---- Comparing replicas. */

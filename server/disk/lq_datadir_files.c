@@ -189,8 +189,8 @@ const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_file
 
 /* ---- Reading a file. */
 
-/* Waits until any io_uring write that a killed process left in flight has finished. See open_direct
- * in lq_disk_uring.c. */
+/* A killed process may have left an io_uring write to this file in flight. Waits until that write
+ * has finished. See open_direct in lq_disk_uring.c. */
 static void await_writer(int fd, const char *name)
 {
     if (flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {

@@ -20,10 +20,12 @@
 /* Upper limit for plausible token and clock values. */
 #define LQ_TOKENS_MAX (UINT64_MAX >> 1)
 
-/* Number of fencing tokens that a server reserves at a time. At the highest grant rate, using up
- * half of them takes ten seconds, which gives a slow disk time to persist the next reservation.
- * Tokens start from the wall clock in microseconds, so after a crash they can be about one second
- * ahead of the clock. */
+/* Number of fencing tokens that a server reserves at a time. The next reservation is written when
+ * half of them are used. Even at the highest grant rate, the other half lasts ten seconds, which is
+ * enough for a slow disk.
+ *
+ * Tokens start from the wall clock in microseconds, so this many tokens equal about one second.
+ * After a crash, tokens can be that far ahead of the clock. */
 #define LQ_TOKENS_STEP (UINT64_C(1) << 20)
 
 struct lq_tokens {
@@ -36,17 +38,18 @@ void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TE
 /* Returns false if the text is damaged or from a later version. */
 bool lq_tokens_parse(const char *text, struct lq_tokens *ret_tokens);
 
-/* Computes the token state at server startup from the previous run's state `before` (zeros for the
- * first run) and the wall clock `now_us`. `ret_first` receives the first token, and `ret_tokens`
- * the state that must be durable before that token is issued. Normally returns 0. If the clock has
- * gone back so far that starting from it would repeat tokens, returns by how many microseconds it
- * has gone back. */
+/* Computes the token state at server startup. `before` is the previous run's state (zeros for the
+ * first run), and `now_us` is the wall clock. `ret_first` receives the first token. `ret_tokens`
+ * receives the state that must be durable before that token is issued.
+ *
+ * Returns 0 if the clock is above all earlier tokens. Otherwise the tokens continue from
+ * `before->last`, and the result is how many microseconds the clock has gone back. */
 uint64_t lq_tokens_begin(const struct lq_tokens *before, uint64_t now_us, uint64_t step,
                          uint64_t *ret_first, struct lq_tokens *ret_tokens);
 
-/* Returns the upper bound on tokens that should be on disk, given that tokens up to `promised` have
- * been or will be issued. This is still the current bound, `last`, as long as `promised` is more
- * than `step` / 2 below it. */
+/* Returns the upper bound on tokens that should be stored on disk. `last` is the current bound, and
+ * `promised` is the highest token that has been or will be issued. The result stays `last` while
+ * more than `step` / 2 tokens remain. After that it is `promised` + `step`. */
 uint64_t lq_tokens_next_bound(uint64_t last, uint64_t promised, uint64_t step);
 
 #endif

@@ -3,9 +3,11 @@
  * (lq_peer_listener.c).
  *
  * A node that accepts plain connections also dials without TLS, because other nodes may not have a
- * certificate yet. All other nodes dial with TLS. Both nodes of a pair dial, so two nodes can
- * always connect while TLS is being rolled out, as long as their configurations are at most one
- * stage apart. */
+ * certificate yet. All other nodes dial with TLS.
+ *
+ * An operator enables TLS in stages (docs/security.md, "Enable TLS without downtime"). Two nodes
+ * can connect if they are at most one stage apart, because each dials the other and one direction
+ * is enough. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 
@@ -28,7 +30,8 @@ bool lq_links_tls_dial(struct lq_conn *conn)
     return true;
 }
 
-/* The error is copied because it belongs to the stream, which lq_conn_end frees. */
+/* If the stream had a TLS error, ends the connection and returns true. The error is copied first,
+ * because lq_conn_end frees the stream that holds it. */
 bool lq_links_tls_end(struct lq_conn *conn)
 {
     const struct lq_tls_fault *stream_fault = lq_tls_fault(&conn->stream);

@@ -9,9 +9,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* The interval between probes. It starts short, because the first probe usually reveals a mistaken
- * fallback. It grows quickly, because a peer that supports only the version 1 HELLO logs every
- * probe. */
+/* The interval between probes. It starts short, because one probe is usually enough to show that
+ * the peer supports HELLO version 2 after all. It then grows quickly, because each probe adds a
+ * line to the log of a peer that supports only version 1. */
 #define FIRST_MS 2000
 #define LAST_MS  3600000
 #define GROWTH   8

@@ -8,8 +8,8 @@
 
 #include <pthread.h>
 
-/* The states of a connection that the handshake thread owns. When there are too many connections,
- * those in the states listed first are closed first. */
+/* The states of a connection that the handshake thread owns. They are listed in eviction order:
+ * when there are too many connections, those in an earlier-listed state are closed first. */
 enum lq_pending_state {
     /* the TLS alert was sent; input is discarded until the client closes, so that no TCP reset
      * overtakes the alert */

@@ -4,9 +4,11 @@
  *      |----- handshake failed --> REFUSED --- alert due --> ALERTED --+
  *      +----- disconnected, timed out or evicted ----------------------+--> closed
  *
- * Handshakes in progress take priority over new connections. In a burst, the first client thus
- * finishes after one handshake's work, not after half of everyone's. Alerts are rate-limited, which
- * slows down a refused client that retries immediately without affecting other clients. */
+ * Handshakes in progress take priority over new connections. When many clients connect at once,
+ * they thus finish one after another, instead of all finishing near the end.
+ *
+ * Alerts are rate-limited. This slows down a refused client that keeps retrying, and does not
+ * affect other clients. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_handshaker_impl.h"

@@ -35,8 +35,9 @@ struct lq_security {
     struct lq_config_error read_error;
 };
 
-/* Loads the certificate and ACL files. Logs the error and returns false if they are invalid. In
- * both cases, call lq_security_close, and then lq_security_done once the loop has ended. */
+/* Loads the certificate and ACL files. If they are invalid, logs the error and returns false. Even
+ * after a failure, the caller must clean up: call lq_security_close, let the event loop end, and
+ * then call lq_security_done. */
 bool lq_security_start(struct lq_security *security, uv_loop_t *loop);
 void lq_security_close(struct lq_security *security);
 void lq_security_done(struct lq_security *security);

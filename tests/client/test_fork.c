@@ -154,9 +154,9 @@ static void use_both(void *context)
     loquet_close(client);
 }
 
-/* Waits until all other threads are asleep. If a thread is inside ASan's allocator at the fork, the
- * allocator stays locked in the child, unlike the C library's. A thread that is starting up is
- * often inside it. */
+/* Waits until all other threads are asleep, so that it is safe to fork. ASan's allocator, unlike
+ * the C library's, stays locked in the child if another thread was allocating during the fork. A
+ * thread that has just started is often allocating. */
 static void await_idle_threads(void)
 {
     for (int n_awake = 2; n_awake > 1; pause_ms(1)) {

@@ -11,8 +11,8 @@
 /* The maximum error of a computed lease expiry. */
 #define INEXACT_MS 5
 
-/* An acquire that ends within this time after its deadline is assumed to have received a late
- * grant. An acquire that gets no response ends much later, after 1.25 s. */
+/* If an acquire returns within this time after its deadline, assume that its grant arrived too
+ * late. With no response at all, it would return much later: 1.25 s after the deadline. */
 #define LATE_GRANT_MS 500
 
 uint64_t lq_user_now(void)
@@ -73,8 +73,9 @@ static void fail(const char *call, enum loquet_result result, const struct loque
     exit(1);
 }
 
-/* Returns whether the acquire ended just after its deadline. A grant that arrives then is released
- * and reported as indeterminate, even without a fault. */
+/* Returns whether the acquire returned just after its deadline. Such an acquire can be
+ * indeterminate even without an injected fault: the library releases a grant that arrives late, and
+ * reports that result. */
 static bool is_at_deadline(const struct lq_user *user, uint32_t wait_ms)
 {
     uint64_t waited_ms = (lq_user_now() - user->asked) / 1000000;
@@ -177,8 +178,9 @@ enum loquet_result lq_record_renew(struct lq_user *user)
     return result;
 }
 
-/* Returns when the library sent the latest confirmed renewal, computed as the expiry minus 98% of
- * the lease. The result is clamped so that rounding cannot make it earlier than the acquire. */
+/* Returns the time at which the library sent the latest confirmed renewal. That time is computed as
+ * the expiry minus 98% of the lease. Rounding could put it before the acquire, so it is clamped to
+ * the time of the acquire. */
 static uint64_t renewal_sent(const struct lq_user *user)
 {
     uint64_t sent = monotonic(user, user->ends_ms - (uint64_t)user->lease_s * 980 - INEXACT_MS);

@@ -1,5 +1,6 @@
-/* Determines whether a path or descriptor refers to a file in the watched directory. Paths are
- * resolved by the kernel (/proc/self/fd), so symbolic links and ".." cannot bypass the layer. */
+/* Determines whether a path or descriptor refers to a file in the directory where faults are
+ * injected (the watched directory). The kernel resolves the paths (/proc/self/fd), so symbolic
+ * links and ".." cannot bypass fault injection. */
 #include "faults.h"
 
 #include <dlfcn.h>
@@ -21,7 +22,7 @@ typedef long raw_function(long number, ...);
 
 static struct {
     raw_function *raw;
-    char dir[PATH_MAX]; /* empty if the layer is disabled */
+    char dir[PATH_MAX]; /* the watched directory; empty if fault injection is disabled */
     int dir_fd;
     int state_fd;
 } layer = {.dir_fd = -1, .state_fd = -1};

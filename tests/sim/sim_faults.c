@@ -460,9 +460,10 @@ static void enable_mix(struct sim *sim)
 {
     for (uint64_t n = sim_between(sim, 2, 6); n > 0; n--) {
         unsigned kind = (unsigned)sim_between(sim, 0, SIM_N_FAULTS - 1);
-        /* Two kinds of fault are never mixed with others, so use crashes instead. A corrupted state
-         * could win a majority or spread through a snapshot while other nodes are down. A
-         * high-latency node changes all timeouts. */
+        /* Two kinds of fault cannot be mixed with others, so they are replaced by crashes:
+         * - Corrupted state could win a majority or spread through a snapshot while other nodes are
+         *   down.
+         * - A high-latency node changes all timeouts. */
         enable(sim, kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_HIGH_LATENCY
                         ? SIM_FAULT_CRASH
                         : kind);

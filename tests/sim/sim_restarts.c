@@ -23,8 +23,8 @@ static void on_restart(struct sim *sim, void *argument)
     }
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_node_start(node);
-    /* Usually let the process run just long enough to persist its start counter (boot number), and
-     * occasionally long enough to connect and vote. */
+    /* Schedule the next crash. Usually the process has just enough time to persist its count of
+     * starts (the boot number). Occasionally it has enough time to connect and vote. */
     (void)sim_at(sim,
                  sim->now_us + sim_between(sim, write_us, 6 * write_us) +
                      (sim_percent(sim, 5) ? sim_between(sim, 0, 100 * SIM_MS) : 0),

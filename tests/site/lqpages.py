@@ -9,8 +9,8 @@ from markdown_it import MarkdownIt
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SHELLS = ("sh", "bash", "shell", "console")
-# Matches the start of a block that is not shell code. Any other block without a language counts as commands, so that no
-# command goes untested.
+# Matches the start of a code block that is not shell code. If a block names no language and does not match, it is
+# treated as shell commands, so that no command goes untested.
 OTHER_CODE = re.compile(
     r"""\s*( [\w.]+\ +:?=\ | [{\["<] | [\w.]+\( | [\w-]+:(\s|$) | \#include | //\ | /\*\ | \d[\w.]+\s | [A-Z_]{2,}\s
            | ([\w/]+/)?lq_\w+(,|\s\s) | [\w/]+/\s | \w+\ ->\s

@@ -20,8 +20,8 @@ def library_path(version):
 
 
 class ProgramLoad(Load):
-    """A workload that uses client libraries. A library picks its own node, so the history assigns its callers to node
-    0, which stands for any node and is affected by every restart.
+    """A workload that uses client libraries. A library chooses which node to contact, so the test does not know it.
+    The history records such callers under node 0, which means "any node". Every restart may thus affect them.
 
     Subclasses set `callers`, the maximum number of concurrent calls, and `programs`, the prefixes of their client
     names.

@@ -119,10 +119,12 @@ static void suspend(struct lq_core *core, struct lq_channel *channel, uint64_t n
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* Suspends the other channels to the address of `channel`, whose server is not ready. This is
- * skipped if the client has only one address, because that may be a load balancer for several
- * servers. One idle suspended channel per address is enough, so `channel` is closed if it would be
- * the second. */
+/* Called when the server of `channel` is not ready. If the client knows several addresses, suspends
+ * its other channels to the same address. With a single address it does not, because that address
+ * may be a load balancer for several servers.
+ *
+ * One idle suspended channel per address is enough. If there already is one and `channel` is idle
+ * too, closes `channel`. */
 static void suspend_siblings(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_list *at = core->open.next;
@@ -232,9 +234,9 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
 
 /* ---- Servers that are too old. */
 
-/* Returns another address whose server may run a newer release, or SIZE_MAX if there is none. A
- * client with auto-renewed locks stays with its current server, because the search could outlast a
- * lease. */
+/* Returns another address whose server may run a newer release, or SIZE_MAX if there is none. Also
+ * returns SIZE_MAX if the client is renewing locks automatically, because a lease could expire
+ * while the client tries other servers. */
 static size_t newer_address(const struct lq_core *core, uint64_t now_ms)
 {
     const struct lq_dial *dial = &core->dial;
@@ -276,8 +278,8 @@ void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
         if (core->common != NULL) {
             lq_channel_pool_drain(core, core->common, now_ms);
         }
-        /* This call also drains the channels that carry waiting acquires to the previous address.
-         */
+        /* Other channels may have waiting acquires at the previous address. This call also stops
+         * those channels from taking new requests. */
         lq_channel_pool_assign(core);
     }
 }

@@ -17,8 +17,9 @@ static void abandon(struct lq_core *core, struct lq_operation *request, uint64_t
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* Sends CANCEL for a sent acquire that has reached its deadline or was canceled by the caller (the
- * "cancel at the deadline" rule). */
+/* Sends CANCEL for an acquire that was already sent, and waits until `until_ms` for the response.
+ * Used when the acquire reaches its deadline or the caller cancels it. See the "cancel at the
+ * deadline" rule in docs/protocol.md. */
 static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t until_ms)
 {
     struct lq_frame frame = {.op = LQ_OP_CANCEL,
@@ -73,8 +74,8 @@ void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uin
         break;
     case LQ_PHASE_SENT:
         if (request->step == LQ_OP_ACQUIRE) {
-            /* An acquire that does not wait for the lock has a fixed response timeout. The wait for
-             * the response to CANCEL must end by that timeout too. */
+            /* An acquire with a wait of 0 has a fixed response timeout. Canceling the acquire must
+             * not extend that timeout. */
             cancel(core, request,
                    request->wait_ms == 0 ? lq_earlier(until_ms, request->step_by_ms) : until_ms);
         } else {
@@ -86,7 +87,7 @@ void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uin
         request->step_by_ms = lq_earlier(request->step_by_ms, until_ms);
         lq_operation_set_timer(core, request);
         break;
-    case LQ_PHASE_GRANTED: /* lq_operation_take, which reports the outcome, will release the lock */
+    case LQ_PHASE_GRANTED: /* the lock is released later, when lq_operation_take runs */
     case LQ_PHASE_DONE:
         break;
     }
@@ -102,9 +103,10 @@ void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *requ
 
 /* ---- Deadlines and slow responses. */
 
-/* Handles a CANCEL that was not answered in time, by closing the connection (the "cancel at the
- * deadline" rule). If the caller requested the cancel and other requests share the connection, the
- * connection is drained instead, so that those requests can finish. */
+/* Handles a CANCEL that was not answered in time. There are two cases:
+ * - The caller requested the cancel, and other requests share the connection. The connection takes
+ *   no new requests, but stays open until those requests finish.
+ * - Otherwise the connection is closed at once (the "cancel at the deadline" rule). */
 static void end_margin(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -122,9 +124,9 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
     }
 }
 
-/* Handles a release, renewal or ping whose response is slow. If there is another address, the
- * request is resent there. Otherwise a PING checks the connection, which is replaced if it is dead.
- */
+/* Handles a release, renewal or ping whose response is slow. If the client knows another server
+ * address, it resends the request there. If not, it tests the connection with a PING, and
+ * reconnects if the PING goes unanswered. */
 static void fail_over(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -163,7 +165,7 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
     } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
         cancel(core, request, now_ms + LQ_RESPONSE_MARGIN_MS);
     } else if (request->step == LQ_OP_ACQUIRE) {
-        /* An acquire that does not wait for the lock got no timely response, so disconnect. */
+        /* This acquire has a wait of 0, and the server did not respond in time. Disconnect. */
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT},
                              now_ms);
     } else {

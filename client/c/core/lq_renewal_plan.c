@@ -76,8 +76,8 @@ enum lq_renewal_plan_act lq_renewal_plan_next(struct lq_renewal_plan *plan, uint
     }
     plan->term_returned = true;
     if (lq_renewal_plan_is_lease_over(plan, now_ms)) {
-        /* The protected work has been told to stop, so kill it on time even if a renewal still
-         * succeeds. */
+        /* The work is now being told to stop because the lease is expiring. Fix the time of the
+         * kill, so that a late successful renewal cannot postpone it. */
         lq_renewal_plan_end(plan, now_ms, 0, plan->lease_kill_ms - plan->lease_term_ms);
     }
     return LQ_RENEWAL_PLAN_TERM;

@@ -42,8 +42,8 @@ static inline uint32_t lq_renewal_plan_shorter(uint32_t a_ms, uint32_t b_ms)
 /* Returns the part of a lease that the holder can rely on, after allowing for clock drift. */
 uint64_t lq_renewal_plan_safe_ms(uint32_t lease_ms);
 
-/* Returns when the work that a lock protects must be killed unless its lease is renewed. `ends_ms`
- * is the lease's conservative expiry, and may be LQ_NEVER. */
+/* Returns the time at which the work under a lock must be killed, if the lease is not renewed
+ * first. `ends_ms` is a conservative estimate of the lease's expiry, and may be LQ_NEVER. */
 uint64_t lq_renewal_plan_kill_ms(uint32_t lease_ms, uint64_t ends_ms);
 
 /* Initializes the schedule for a lease of `lease_ms` that was requested at `sent_ms` and has the

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Runs in the library's thread. It writes to a pipe, so that the main loop can poll for the loss
- * along with other events. */
+/* Called in the library's thread when the lock is lost. Writes to a pipe, so that the main loop can
+ * poll for the loss along with other events. */
 static void on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
 {
     const int *lost_pipe = context;

@@ -83,8 +83,8 @@ static void end_watch(void *watcher, int fd)
     LQ_CHECK(socket->fd == fd);
     socket->link = NULL;
     if (!lq_uv_is_inherited(socket->client)) { /* an inherited connection belongs to the parent */
-        /* Shut the connection down before the callbacks run. They may take a long time, and the
-         * server must not grant waiting acquires in the meantime. */
+        /* Shut the connection down now, before the user's callbacks run. The callbacks may take a
+         * long time, and the server must not grant locks on this connection in the meantime. */
         (void)shutdown(fd, SHUT_RDWR);
     }
     uv_close((uv_handle_t *)&socket->poll, socket_closed);
@@ -141,9 +141,11 @@ static void deliver_refused(struct loquet_uv *client)
     }
 }
 
-/* Runs all callbacks that are due. A callback may call any API function. While the client is
- * closing, new requests fail immediately, but their callbacks are deferred to the next iteration.
- * The loop thus keeps running even if callbacks always submit new requests. */
+/* Runs all callbacks that are due. A callback may call any API function.
+ *
+ * While the client is closing, a new request fails immediately. Its callback is still deferred to
+ * the next event loop iteration. Otherwise callbacks that always submit another request would keep
+ * this function from returning. */
 static void deliver(struct loquet_uv *client)
 {
     struct lq_core *core = client->driver.cluster.core;

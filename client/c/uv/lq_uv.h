@@ -62,7 +62,8 @@ struct loquet_uv_wait {
     uint32_t lease_ms;
     uint64_t began_ms, began_us;
     bool is_legacy; /* started by a 0.1.0 API function, so it must not return LOQUET_DENIED */
-    bool measuring; /* this is the second, timed ping */
+    /* for a ping: the first PING has connected, and a second is measuring the RTT */
+    bool measuring;
     struct loquet_why why;
     struct lq_holder *holder; /* receives the holder from the core; NULL if not wanted */
     /* If an acquire fails, the lock's holder is reported to the caller here. */
@@ -74,8 +75,8 @@ struct loquet_uv_wait {
     void *context;
 };
 
-/* Implements loquet_uv_open_with for options in this version's layout. Takes ownership of `tls`,
- * which may be NULL, even on failure. */
+/* Implements loquet_uv_open_with. `options` must have this library version's struct layout. `tls`
+ * may be NULL. The function takes ownership of `tls` even if it fails. */
 struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *options,
                              struct lq_client_tls *tls, struct loquet_why *ret_why);
 

@@ -27,9 +27,10 @@ __attribute__((format(printf, 2, 3))) void lq_columns_set(char ret_cell[LQ_CELL_
 void lq_columns_print(FILE *stream, const struct lq_column *columns, size_t n_columns,
                       const struct lq_row *rows, size_t n_rows);
 
-/* These functions do the work of lq_columns_print in separate steps, for a table that arrives in
- * pages. lq_columns_widen grows `widths`, initially zero, to fit the headers and the given rows. A
- * cell that is wider than its column shifts the rest of its line. */
+/* These functions do the work of lq_columns_print in separate steps, for a table whose rows arrive
+ * in batches. Start with all `widths` at zero. lq_columns_widen increases them to fit the headers
+ * and the given rows. If a printed cell is wider than its column, the rest of its line shifts
+ * right. */
 void lq_columns_widen(const struct lq_column *columns, size_t n_columns, const struct lq_row *rows,
                       size_t n_rows, size_t *widths);
 void lq_columns_print_heads(FILE *stream, const struct lq_column *columns, size_t n_columns,

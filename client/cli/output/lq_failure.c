@@ -13,18 +13,18 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A server without a leader rejects an acquire only after a delay: this long if the acquire has no
- * wait time, and otherwise its full wait time. A rejection that arrives sooner must therefore come
- * from a leader. */
+/* A server without a leader holds an acquire for a while before rejecting it. An acquire with a
+ * wait time is held for that time, and one without is held for this many ms. An earlier rejection
+ * must therefore come from a leader. */
 #define LEADERLESS_WAIT_MS 1000
 
 /* A server that can commit log entries responds within this time, which is longer than an election.
  */
 #define DECISION_MS 1500
 
-/* Returns true if the server at `address` can commit. The check releases token 0, which no client
- * can hold. Only a leader can determine that, so a "not held" response proves that there is a
- * leader. */
+/* Returns true if the server at `address` can commit log entries. The test is a release of token 0,
+ * which no client can hold. The response "not held" must come from a leader, so it proves that the
+ * cluster has one. */
 static bool can_commit(const struct lq_driver *driver, const char *key, size_t address)
 {
     static struct lq_driver other; /* a second client that connects only to `address` */

@@ -9,8 +9,9 @@
 #include "lq_cli.h"
 #include "lq_poll_driver.h"
 
-/* Reports a failed acquire, naming the holder if known. If the server's response is ambiguous,
- * sends one more request to resolve it, so no other request may be in flight. */
+/* Reports a failed acquire, naming the holder if known. If the server's response is ambiguous, this
+ * function sends one more request to find the cause. The caller must therefore have no other
+ * request in flight. */
 enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
                                        const struct lq_operation_outcome *outcome,
                                        const struct lq_holder *holder);

@@ -1,9 +1,9 @@
-/* Tracks a command's process group from its parent, including descendants that moved to other
- * groups or sessions. The group has ended once all of them are reaped, so the parent must be a
- * child subreaper and have no other children.
+/* Lets a command's parent track the command's process group, and also descendants that moved to
+ * other groups or sessions. The group counts as ended once the parent has no children left to reap.
+ * The parent must therefore be a child subreaper and have no unrelated children.
  *
- * The group ID cannot be reused until the leader has been reaped and the group is empty, so signals
- * never reach an unrelated process. */
+ * Signals never reach an unrelated process, because the kernel cannot reuse the group ID until the
+ * leader has been reaped and the group is empty. */
 #ifndef LQ_PROCESS_GROUP_H
 #define LQ_PROCESS_GROUP_H
 

@@ -30,7 +30,8 @@
 /* The parameters of a run. The frontend prepares them, and the supervisor inherits them by fork. */
 struct lq_run {
     const struct lq_cli *cli;
-    /* has no pending request; after the fork, the supervisor owns its connections */
+    /* The lock client. It must have no pending request. After the fork, its connections belong to
+     * the supervisor. */
     struct lq_driver *driver;
     struct lq_signals *signals;
     struct lq_held_lock held;    /* `lease_ms` is the value of --lease */

@@ -7,8 +7,8 @@
 #include <signal.h>
 #include <stdio.h>
 
-/* Timeout for releasing a lost lock. No confirmation is needed, and a live server receives the
- * request within this time. */
+/* Timeout for releasing a lock that was lost. It can be short because the response is not needed.
+ * It only has to be long enough for the request to reach a live server. */
 #define LOST_RELEASE_MS 200
 
 /* Records the failure reason. Only the first reason is kept, because it caused any later ones. */
@@ -122,16 +122,16 @@ static uint64_t last_by_ms(const struct lq_supervisor *supervisor, uint64_t now_
     return by_ms;
 }
 
-/* Returns true if the user's command actually ran. If it did not, the lock need not be held any
- * longer, so that another host can do the job. */
+/* Returns true if the user's command actually ran. If it did not, the lock should be released at
+ * once, so that another host can do the job. */
 static bool has_run(const struct lq_supervisor *supervisor)
 {
     enum lq_run_end end = supervisor->report.end;
     return supervisor->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
 }
 
-/* Finishes the run. The response to a renewal that is still in flight will never be read, but a
- * server may yet execute that renewal. This is recorded in `supervisor->report.has_stray`. */
+/* Finishes the run. A renewal may still be in flight. Its response will never be read, but a server
+ * may still execute it. If so, sets `supervisor->report.has_stray`. */
 static void end(struct lq_supervisor *supervisor)
 {
     struct lq_operation_outcome open = {.n_stray = 0};

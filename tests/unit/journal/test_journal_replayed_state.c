@@ -41,8 +41,8 @@ static bool accepts_entry(struct model *model, uint64_t index, uint64_t term)
 }
 
 /* Returns true if `mark`, the index and term of a snapshot's last entry, agrees with the model's
- * log. If the model does not know the term at that index, `mark.term` must not exceed the next term
- * that it knows. */
+ * log. The model may not know the term at that index. In that case `mark.term` must not exceed the
+ * term of the first later entry whose term is known. */
 static bool fits(const struct model *model, struct lq_journal_point mark)
 {
     for (uint64_t i = mark.index; i <= model->last; i++) {
@@ -224,8 +224,8 @@ START_TEST(a_restart_can_be_ahead_of_the_log)
 }
 END_TEST
 
-/* The oldest remaining segment starts after index 8. New entries can still replace the uncommitted
- * entries 7 and 8, whose segment was deleted. */
+/* The journal file that held the uncommitted entries 7 and 8 has been deleted. New entries can
+ * still overwrite those two indexes. */
 START_TEST(an_entry_can_replace_some_of_a_deleted_segment)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};
@@ -239,8 +239,9 @@ START_TEST(an_entry_can_replace_some_of_a_deleted_segment)
 }
 END_TEST
 
-/* Overwrites an entry whose segment was deleted. The new entry has the same term as the snapshot's
- * last entry. Afterward, the journal state knows the term at the overwritten index. */
+/* The journal file that held entry 7 has been deleted, so the entry's term is unknown. A new entry
+ * then overwrites index 7, with the same term as the snapshot's last entry. The term at index 7
+ * must now be known. */
 START_TEST(an_entry_of_the_term_of_the_mark_is_known)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 2}, .last = {8, 2}};

@@ -1,6 +1,8 @@
-/* Tests the proposer (which forwards a node's commands to the leader) after its node was out of
- * contact. Grants arrive late, the leader no longer accepts the node's commands, or an installed
- * snapshot skips their outcomes. */
+/* Tests the proposer, which forwards a node's commands to the leader, after its node was out of
+ * contact. There are three situations:
+ * - a grant arrives late;
+ * - the leader no longer accepts the node's commands;
+ * - the node installs a snapshot, and so misses the outcomes of its commands. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -34,7 +36,8 @@ static void set_up(void)
     form();
 }
 
-/* Uses frequent snapshots, no trailing entries, and a long origin timeout. */
+/* Sets up nodes that take frequent snapshots and retain no log entries from before a snapshot. The
+ * leader keeps accepting a silent node's commands for 100 s. */
 static void set_up_small(void)
 {
     lq_nodes_init(&nodes, 3);
@@ -103,8 +106,9 @@ START_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
 }
 END_TEST
 
-/* Pauses node 2 while an outcome is in flight, so that the outcome becomes stale. Then resumes node
- * 2 until its confirming renewal commits. Returns false if it sends no renewal. */
+/* Pauses node 2 for a second, so that the outcome in flight reaches it late. Node 2 should then
+ * send a renewal to confirm that the lock is still held. Runs until that renewal commits, and
+ * returns false if there is none. */
 static bool misses_a_renewal(void)
 {
     uint64_t before = n_renewed;
@@ -205,9 +209,9 @@ START_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
 }
 END_TEST
 
-/* The node cannot confirm a late renewal by repeating it if the client has since sent a release.
- * The repeat would run after the release, and its "not held" (N) would be sent before the release's
- * response. */
+/* A node normally confirms a late renewal by repeating it. Here it cannot, because the client has
+ * since sent a release. The repeated renewal would run after the release, and the client would get
+ * "not held" before the release's response. The node closes the session instead. */
 START_TEST(a_stale_renewal_with_a_successor_closes_the_session)
 {
     struct lq_rig_client *client = renews_late("R 1 key");
@@ -411,8 +415,8 @@ static enum lq_nodes_fate lose_chunks(uint32_t from, uint32_t to, const struct l
     return LQ_NODES_PASS;
 }
 
-/* libraft requests the snapshot with every heartbeat, but there is only one transfer, which resends
- * lost chunks. */
+/* libraft asks for the snapshot to be sent at every heartbeat. The leader must still start only one
+ * transfer, and resend the lost chunks within that transfer. */
 START_TEST(a_transfer_survives_losses_and_is_not_begun_again_and_again)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);

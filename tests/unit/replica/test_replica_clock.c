@@ -14,8 +14,9 @@ static void teardown(void)
     lq_nodes_done(&nodes);
 }
 
-/* A follower starts an iteration, stalls for a second, and then reads a message that the leader
- * sent in the meantime. Its estimate must not be ahead of the leader's time. */
+/* A follower starts an event loop iteration and stalls for a second. It then reads a message that
+ * the leader sent during the stall. The follower's estimate of the cluster time must not get ahead
+ * of the leader's time. */
 START_TEST(a_message_read_late_is_timed_when_it_is_read)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;

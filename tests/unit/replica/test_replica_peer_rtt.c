@@ -68,8 +68,9 @@ static struct lq_replica *partition_node_3(unsigned n)
     return nodes.nodes[1].replica;
 }
 
-/* Returns the leader's pause between entries if `node`, which kept up until now, has lagged for
- * `behind_ms` and last made progress `still_ms` ago. */
+/* Makes follower `node`, which has kept up so far, appear to be lagging: it fell behind `behind_ms`
+ * ago, and last made progress `still_ms` ago. Returns how long the leader then pauses between log
+ * entries. */
 static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t behind_ms,
                           uint64_t still_ms)
 {

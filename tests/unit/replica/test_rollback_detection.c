@@ -52,8 +52,9 @@ static void roll_back(uint32_t id, struct copy *copy)
     *copy = (struct copy){0};
 }
 
-/* Restarts node 2 `starts` times. Then commits a lock on nodes 2 and 3 only, and stops all nodes.
- */
+/* Creates the history that a rollback of node 2's disk will erase. Starts node 2 `starts` times.
+ * Then stops node 1, so that a lock is committed only on nodes 2 and 3. Finally stops those two
+ * nodes as well. */
 static void run_after_copy(unsigned starts)
 {
     struct lq_rig_client *client;
@@ -76,8 +77,8 @@ static void run_after_copy(unsigned starts)
 }
 
 static const struct {
-    /* How often the node starts from its real disk after the disk was copied, and how often it then
-     * starts from the copy while no peer is up. */
+    /* `starts` is how many times node 2 starts from its real disk after that disk was copied.
+     * `lone_starts` is how many times it then starts from the copy while no peer is up. */
     unsigned starts, lone_starts;
 } copies[] = {{1, 0}, {2, 0}, {5, 0}, {1, 1}, {2, 12}, {1, 700}};
 
@@ -132,7 +133,9 @@ START_TEST(a_rolled_back_node_detects_it_from_the_log)
 }
 END_TEST
 
-/* A HELLO from an earlier boot reaches node 1 when its log already has the next boot. */
+/* Node 2 restarts, and node 1's log records the new run (boot). Node 1 then receives a delayed
+ * HELLO from node 2's previous run. It must refuse that HELLO, but still accept one from the new
+ * run. */
 START_TEST(a_late_hello_does_not_block_the_next_boot)
 {
     struct lq_hello late = lq_replica_hello(nodes.nodes[2].replica, 1), hello;
@@ -158,8 +161,9 @@ static enum lq_nodes_fate count_opens(uint32_t from, uint32_t to, const struct l
     return LQ_NODES_PASS;
 }
 
-/* The journal record that marks a boot as active must be durable before the boot number enters the
- * Raft log. Otherwise, after a power failure, the intact disk would look rolled back. */
+/* Each run (boot) of a node has a number. Before this number may enter the Raft log, the node must
+ * durably record in its journal that the run is taking part in the cluster (is "active").
+ * Otherwise, after a power failure, the intact disk would look rolled back. */
 START_TEST(a_boot_is_durably_active_before_it_opens_its_origin)
 {
     lq_nodes_lead(&nodes, 1);
@@ -201,9 +205,9 @@ START_TEST(last_boot_is_the_first_message_of_a_link)
 }
 END_TEST
 
-/* A node on a rolled-back disk may happen to pick the same boot number as a run that the rollback
- * erased. Its HELLO then cannot reveal the rollback, so the node must detect it itself, and stop.
- */
+/* Each run of a node has a boot number. A node on a rolled-back disk may happen to pick the number
+ * of a run that the rollback erased. Its peers then cannot see the rollback in its HELLO. The node
+ * itself must detect the rollback and stop. */
 START_TEST(a_copy_with_the_logged_boot_number_stops)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT};
@@ -211,7 +215,8 @@ START_TEST(a_copy_with_the_logged_boot_number_stops)
     struct lq_buffer bytes;
     stop(2);
     lq_nodes_start(&nodes, 2);
-    /* connected to its peers, but this boot is not marked active yet */
+    /* Node 2 connects to its peers, but has not yet recorded that this run takes part in the
+     * cluster. */
     lq_nodes_advance(&nodes, 0);
     message.boot = lq_nodes_status(&nodes, 2).boot;
     lq_buffer_init(&bytes);
@@ -264,8 +269,9 @@ START_TEST(a_node_may_be_downgraded)
 }
 END_TEST
 
-/* Node 2's HELLO lists an earlier boot that reached no peer, which the level 1 HELLO format cannot
- * express. A fallback to that format must not look like a rollback. */
+/* Node 2 ran once without reaching any peer. Its HELLO reports that run, but a version 1 HELLO has
+ * no field for it. If node 2 falls back to version 1, the difference must not look like a rollback.
+ */
 START_TEST(a_fallback_to_the_first_form_is_accepted)
 {
     struct lq_hello hello, first;
@@ -282,8 +288,8 @@ START_TEST(a_fallback_to_the_first_form_is_accepted)
     ck_assert_uint_lt(hello.since, hello.boot);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
-    /* After a HELLO in the older format, a different disk with the same boot number is still
-     * detected. */
+    /* Even after a version 1 HELLO, node 1 still detects a different disk that has the same boot
+     * number. */
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
     hello.since = hello.boot;
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_ROLLED_BACK);

@@ -46,8 +46,7 @@ START_TEST(a_clock_that_was_set_back)
 {
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW - HOUR), 2 * HOUR);
     ck_assert_uint_eq(first, NOW + 1);
-    /* While the clock stays behind the stored time, every later start also reports the difference.
-     */
+    /* Each later start also reports how far the clock has gone back, until the clock catches up. */
     ck_assert_uint_eq(begin_after(next.last, next.clock_us, NOW - HOUR / 2), HOUR + HOUR / 2);
     ck_assert_uint_eq(begin_after(NOW, NOW, 0), NOW); /* the clock was reset to 1970 */
 }

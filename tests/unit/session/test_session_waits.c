@@ -228,8 +228,8 @@ START_TEST(an_ending_wins_over_a_timeout)
 }
 END_TEST
 
-/* In each event loop iteration, the leases of locks with waiters expire before any release, renewal
- * or acquire is executed. */
+/* An event loop iteration first ends the expired leases of locks that have waiters. Only then does
+ * it execute releases, renewals and acquires. */
 START_TEST(expiry_goes_ahead_of_requests)
 {
     lq_rig_send_text(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");

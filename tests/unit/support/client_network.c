@@ -197,7 +197,7 @@ static void send_garbage(struct conn *conn, int index)
         {.op = LQ_OP_ERROR, .code = LQ_WIRE_UNKNOWN_OP, .key = (const uint8_t *)"x"},
         {.op = LQ_OP_PING, .owner = 3, .key = (const uint8_t *)""},
     };
-    /* Skip the "shutting down" error for a server that supports FAILED frames, because such a
+    /* If the server supports FAILED frames, never pick frames[0], the "shutting down" error. Such a
      * server shuts down only through stop_server. */
     size_t least = conn->probed ? 1 : 0;
     fault(6000);

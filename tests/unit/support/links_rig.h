@@ -44,7 +44,7 @@ struct node {
     struct lq_links *links;
     uint32_t id;
     uint64_t boot, cluster;
-    uint64_t since;    /* the `since` field of this node's HELLO; if 0, `boot` is sent */
+    uint64_t since;    /* value to send as `lq_hello.since`; if 0, `boot` is used instead */
     uint8_t level;     /* feature level in the HELLO; 0 or 1 selects a version 1 HELLO */
     uint8_t log_level; /* feature level that peers must support */
     unsigned port;

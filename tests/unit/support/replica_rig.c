@@ -394,7 +394,7 @@ static bool is_due(const struct lq_nodes *nodes, const struct lq_nodes_node *nod
             lq_hub_deadline(node->hub) <= lq_nodes_local_ms(nodes, node->id));
 }
 
-/* Runs iterations until nothing is left to do at the current time. */
+/* Runs event loop iterations until nothing is left to do at the current time. */
 static void settle(struct lq_nodes *nodes)
 {
     int rounds = 0;

@@ -46,8 +46,8 @@ struct lq_nodes_node {
     /* The highest feature level that the node supports after its next start, or 0 to use
      * `nodes->options`. */
     uint8_t level_max;
-    bool is_paused;  /* runs no iterations */
-    bool holds_disk; /* the disk is stalled: queued effects do not complete */
+    bool is_paused;  /* runs no event loop iterations */
+    bool holds_disk; /* the disk is stalled: queued I/O requests do not complete */
     bool is_full;    /* the disk has no space for another segment */
     bool may_stop;
     char stop_text[256]; /* why the node stopped; "" if it did not */
@@ -56,7 +56,7 @@ struct lq_nodes_node {
     size_t segment_lens[LQ_NODES_SEGMENTS];
     size_t allocated_len; /* size of the file allocated for the next segment */
     struct lq_nodes_file files[8];
-    struct lq_effect pending[LQ_NODES_PENDING]; /* queued disk effects */
+    struct lq_effect pending[LQ_NODES_PENDING]; /* queued disk I/O requests */
     size_t n_pending;
     bool is_linked[LQ_NODES_MAX + 1];
     struct lq_list inbox;
@@ -66,9 +66,9 @@ struct lq_nodes {
     struct lq_nodes_node nodes[LQ_NODES_MAX + 1]; /* indexed by node id */
     struct lq_replica_options options;            /* used by nodes that start from now on */
     uint64_t now_ms, latency_ms, salt;
-    /* The wall clock, which does not advance. Fencing tokens start from this value, and tests write
-     * tokens as offsets from it. Set it to 0 to test a feature level 1 cluster, whose tokens do not
-     * start from the clock. */
+    /* The wall clock, which does not advance. Fencing tokens start from this value, and test
+     * scripts give tokens relative to it. At feature level 1, tokens do not start from the clock,
+     * so tests of that level set this field to 0. */
     uint64_t wall_us;
     bool is_cut[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1]; /* [from][to]: messages are dropped */
     lq_nodes_filter *filter;

@@ -23,9 +23,10 @@
  *     D key                                       admit waiters
  *     I name                                      name the client of later commands ("-": none)
  *
- * An origin is written NODE[.INCARNATION][/SEQ]. The incarnation defaults to 1, and the sequence
- * number to the next unused one of that node. Each outcome is printed after the origin/seq of the
- * command that it responds to, and "granted" is followed by the token. */
+ * An origin is the node incarnation that submits a command. It can submit only while it is open. It
+ * is written NODE[.INCARNATION][/SEQ]. The incarnation defaults to 1, and the sequence number to
+ * the next unused one of that node. Each outcome is printed after the origin/seq of the command
+ * that it responds to, and "granted" is followed by the token. */
 #ifndef LQ_TABLE_RIG_H
 #define LQ_TABLE_RIG_H
 
