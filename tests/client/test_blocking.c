@@ -57,7 +57,7 @@ static struct loquet_ticket *take(const char *key, uint32_t lease_s)
 
 /* ---- The results of acquire, release and renew calls. */
 
-START_TEST(pair)
+START_TEST(acquire_and_release)
 {
     uint64_t before_ms = loquet_now_ms();
     struct loquet_ticket *ticket = take("k", 30);
@@ -210,7 +210,7 @@ START_TEST(server_that_comes_back_while_a_lock_is_released)
 END_TEST
 
 /* A request succeeds even if the server closed the connection while the client was idle. */
-START_TEST(server_that_was_started_again)
+START_TEST(request_succeeds_after_a_server_restart)
 {
     loquet_ticket_free(take("a", 30));
     server_kill(&server);
@@ -264,7 +264,7 @@ static void *wait_long(void *argument)
     return NULL;
 }
 
-START_TEST(giving_up_one_wait_leaves_the_others)
+START_TEST(canceling_one_acquire_does_not_affect_others)
 {
     struct loquet_ticket *holder = take("k", 30);
     struct loquet_cancel *cancel = loquet_cancel_new(client);
@@ -433,17 +433,17 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, pair);
+    tcase_add_test(tcase, acquire_and_release);
     tcase_add_test(tcase, held_by_another);
     tcase_add_test(tcase, renewal);
     tcase_add_test(tcase, ticket_of_another_process);
     tcase_add_test(tcase, invalid_arguments);
     tcase_add_test(tcase, ping);
     tcase_add_test(tcase, no_server_listening);
-    tcase_add_test(tcase, server_that_was_started_again);
+    tcase_add_test(tcase, request_succeeds_after_a_server_restart);
     tcase_add_test(tcase, server_that_comes_back_while_a_lock_is_released);
     tcase_add_loop_test(tcase, frozen_server, 0, 2);
-    tcase_add_test(tcase, giving_up_one_wait_leaves_the_others);
+    tcase_add_test(tcase, canceling_one_acquire_does_not_affect_others);
     tcase_add_test(tcase, auto_renewed_beyond_its_lease);
     tcase_add_test(tcase, lost_by_the_clock);
     tcase_add_test(tcase, lost_by_server_response);

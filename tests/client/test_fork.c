@@ -130,7 +130,7 @@ static void use_all(void *context)
     loquet_cancel_free(cancel);
 }
 
-START_TEST(a_child_is_refused)
+START_TEST(calls_on_an_inherited_client_fail)
 {
     struct loquet_ticket *ticket = take("k");
 
@@ -190,7 +190,7 @@ static void open_another(void *unused)
     loquet_close(own);
 }
 
-START_TEST(a_child_opens_another_one)
+START_TEST(a_child_can_open_its_own_client)
 {
     await_idle_threads();
     in_child(open_another, NULL);
@@ -229,7 +229,7 @@ static void use_and_close(void *context)
     loquet_close(client);
 }
 
-START_TEST(forks_amid_calls)
+START_TEST(fork_while_other_threads_are_in_calls)
 {
     pthread_t threads[THREADS];
     int numbers[THREADS];
@@ -268,7 +268,7 @@ static void become_daemon(void *context)
     MUST(write(fds[1], why.text, strlen(why.text)) > 0);
 }
 
-START_TEST(a_daemon_is_refused)
+START_TEST(calls_fail_after_daemonizing)
 {
     int fds[2];
     char text[300] = "";
@@ -301,7 +301,7 @@ static int count_kept_by_exec(void)
     return n;
 }
 
-START_TEST(exec_closes_all)
+START_TEST(no_descriptor_survives_exec)
 {
     int before = count_kept_by_exec();
     struct loquet_client *other = open_client(server.endpoint, NULL);
@@ -358,13 +358,13 @@ static Suite *fork_suite(void)
     TCase *tcase = tcase_create("fork");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_child_is_refused);
+    tcase_add_test(tcase, calls_on_an_inherited_client_fail);
 #ifndef __SANITIZE_THREAD__
-    tcase_add_test(tcase, a_child_opens_another_one);
-    tcase_add_test(tcase, a_daemon_is_refused);
+    tcase_add_test(tcase, a_child_can_open_its_own_client);
+    tcase_add_test(tcase, calls_fail_after_daemonizing);
 #endif
-    tcase_add_test(tcase, forks_amid_calls);
-    tcase_add_test(tcase, exec_closes_all);
+    tcase_add_test(tcase, fork_while_other_threads_are_in_calls);
+    tcase_add_test(tcase, no_descriptor_survives_exec);
     tcase_add_test(tcase, a_callback_forks);
     suite_add_tcase(suite, tcase);
     return suite;

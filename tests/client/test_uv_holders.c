@@ -81,7 +81,7 @@ static enum loquet_result lock(uint32_t wait_ms, uint32_t lease_ms, uint32_t lim
     return run();
 }
 
-START_TEST(shared_and_refused)
+START_TEST(readers_share_a_lock_and_exclude_a_writer)
 {
     struct loquet_holder holder = {.size = sizeof holder};
     struct loquet_uv_ticket *readers[2];
@@ -166,7 +166,7 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 20);
-    tcase_add_loop_test(tcase, shared_and_refused, 0, 2);
+    tcase_add_loop_test(tcase, readers_share_a_lock_and_exclude_a_writer, 0, 2);
     tcase_add_test(tcase, long_lease);
     tcase_add_test(tcase, wrong_arguments);
     tcase_add_test(tcase, closed_during_holder_query);

@@ -2,7 +2,7 @@
 #include "lq_renewal_plan.h"
 #include "lq_test.h"
 
-START_TEST(plan_by_the_clock)
+START_TEST(term_and_kill_are_due_before_the_lease_expires)
 {
     struct lq_renewal_plan plan;
     lq_renewal_plan_init(&plan, 1000, 1000, 1980);
@@ -17,7 +17,7 @@ START_TEST(plan_by_the_clock)
 }
 END_TEST
 
-START_TEST(plan_renewed_and_ended)
+START_TEST(renewal_and_early_termination_move_the_schedule)
 {
     struct lq_renewal_plan plan;
     lq_renewal_plan_init(&plan, 1000, 1000, 1980);
@@ -41,8 +41,8 @@ int main(void)
     Suite *suite = suite_create("client plan");
     TCase *tcase = tcase_create("client plan");
 
-    tcase_add_test(tcase, plan_by_the_clock);
-    tcase_add_test(tcase, plan_renewed_and_ended);
+    tcase_add_test(tcase, term_and_kill_are_due_before_the_lease_expires);
+    tcase_add_test(tcase, renewal_and_early_termination_move_the_schedule);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -105,7 +105,7 @@ START_TEST(handshake_progress_extends_deadline)
 }
 END_TEST
 
-START_TEST(clients_of_a_dead_server_scatter)
+START_TEST(clients_of_a_dead_server_spread_over_the_others)
 {
     size_t counts[3] = {0};
     for (uint64_t i = 1; i <= 100; i++) {
@@ -133,7 +133,7 @@ END_TEST
 
 /* ---- Rejections. */
 
-START_TEST(all_refuse)
+START_TEST(all_servers_reject_the_handshake)
 {
     (void)acquire(60000, 30, 1000);
     reject(1000);
@@ -151,7 +151,7 @@ START_TEST(all_refuse)
 END_TEST
 
 /* Servers delay their alerts when they are flooded with invalid certificates. */
-START_TEST(all_refuse_late)
+START_TEST(all_servers_reject_the_handshake_after_a_delay)
 {
     struct lq_channel *first, *second;
     (void)acquire(60000, 30, 1000);
@@ -172,7 +172,7 @@ END_TEST
 /* One address rejects the handshake and another is unreachable. If the unreachable one is a
  * different endpoint, it may recover, so the client keeps trying. If it belongs to the same
  * endpoint, such as "localhost" over IPv6, the rejection is final. */
-START_TEST(one_refuses_and_one_is_down)
+START_TEST(one_address_rejects_the_handshake_and_one_is_down)
 {
     lq_core_set_endpoint(core, 1, (size_t)_i);
     (void)acquire(5000, 30, 1000);
@@ -282,11 +282,11 @@ int main(void)
     tcase_add_test(tcase, handshake_outlives_its_request);
     tcase_add_test(tcase, slow_server_beside_a_dead_one);
     tcase_add_test(tcase, handshake_progress_extends_deadline);
-    tcase_add_test(tcase, clients_of_a_dead_server_scatter);
+    tcase_add_test(tcase, clients_of_a_dead_server_spread_over_the_others);
     tcase_add_test(tcase, election_costs_one_handshake_each);
-    tcase_add_test(tcase, all_refuse);
-    tcase_add_test(tcase, all_refuse_late);
-    tcase_add_loop_test(tcase, one_refuses_and_one_is_down, 0, 2);
+    tcase_add_test(tcase, all_servers_reject_the_handshake);
+    tcase_add_test(tcase, all_servers_reject_the_handshake_after_a_delay);
+    tcase_add_loop_test(tcase, one_address_rejects_the_handshake_and_one_is_down, 0, 2);
     tcase_add_loop_test(tcase, renewal_is_retried_until_lease_expires, 0, 2);
     tcase_add_loop_test(tcase, permission_denied_is_final, 0, 4);
     tcase_add_test(tcase, close_after_refusal_is_not_an_attempt);

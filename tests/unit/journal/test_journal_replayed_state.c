@@ -191,7 +191,7 @@ static void check_log(uint64_t first, uint64_t last)
     lq_journal_state_done(&state);
 }
 
-START_TEST(a_mark_keeps_the_log)
+START_TEST(a_local_snapshot_keeps_the_log)
 {
     begin();
     ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 5, 1), LQ_JOURNAL_OK);
@@ -200,7 +200,7 @@ START_TEST(a_mark_keeps_the_log)
 }
 END_TEST
 
-START_TEST(a_restart_drops_the_log)
+START_TEST(an_installed_snapshot_discards_the_log)
 {
     begin();
     ck_assert(lq_journal_state_has(&state, 5, 1));
@@ -216,7 +216,7 @@ START_TEST(a_restart_drops_the_log)
 }
 END_TEST
 
-START_TEST(a_restart_can_be_ahead_of_the_log)
+START_TEST(an_installed_snapshot_can_be_ahead_of_the_log)
 {
     begin();
     ck_assert_int_eq(mark(LQ_JOURNAL_RESTART, 100, 7), LQ_JOURNAL_OK);
@@ -226,7 +226,7 @@ END_TEST
 
 /* The journal file that held the uncommitted entries 7 and 8 has been deleted. New entries can
  * still overwrite those two indexes. */
-START_TEST(an_entry_can_replace_some_of_a_deleted_segment)
+START_TEST(entries_in_a_deleted_segment_can_be_overwritten)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};
     lq_journal_state_init(&state);
@@ -242,7 +242,7 @@ END_TEST
 /* The journal file that held entry 7 has been deleted, so the entry's term is unknown. A new entry
  * then overwrites index 7, with the same term as the snapshot's last entry. The term at index 7
  * must now be known. */
-START_TEST(an_entry_of_the_term_of_the_mark_is_known)
+START_TEST(overwriting_a_deleted_entry_makes_its_term_known)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 2}, .last = {8, 2}};
     lq_journal_state_init(&state);
@@ -257,7 +257,7 @@ END_TEST
 
 /* The snapshot's last entry is in a deleted segment, so only an upper bound on its term is known.
  */
-START_TEST(a_mark_can_lie_in_a_deleted_segment)
+START_TEST(a_snapshot_can_end_in_a_deleted_segment)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};
     lq_journal_state_init(&state);
@@ -277,12 +277,12 @@ int main(void)
     (void)lq_test_seed();
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, matches_the_model_on_random_records, 0, 4);
-    tcase_add_test(tcase, a_mark_keeps_the_log);
-    tcase_add_test(tcase, a_restart_drops_the_log);
-    tcase_add_test(tcase, a_restart_can_be_ahead_of_the_log);
-    tcase_add_test(tcase, an_entry_can_replace_some_of_a_deleted_segment);
-    tcase_add_test(tcase, an_entry_of_the_term_of_the_mark_is_known);
-    tcase_add_test(tcase, a_mark_can_lie_in_a_deleted_segment);
+    tcase_add_test(tcase, a_local_snapshot_keeps_the_log);
+    tcase_add_test(tcase, an_installed_snapshot_discards_the_log);
+    tcase_add_test(tcase, an_installed_snapshot_can_be_ahead_of_the_log);
+    tcase_add_test(tcase, entries_in_a_deleted_segment_can_be_overwritten);
+    tcase_add_test(tcase, overwriting_a_deleted_entry_makes_its_term_known);
+    tcase_add_test(tcase, a_snapshot_can_end_in_a_deleted_segment);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -49,7 +49,7 @@ static void advance_until(uint32_t node, bool is_member, bool is_voter, uint64_t
 
 /* ---- Terms. */
 
-START_TEST(each_term_begins_with_an_entry_of_its_own)
+START_TEST(a_new_leader_appends_an_entry_in_its_term)
 {
     for (uint32_t id = 2; id <= 3; id++) {
         const struct lq_replica *replica = nodes.nodes[id].replica;
@@ -80,7 +80,7 @@ static enum lq_nodes_fate drop_results(uint32_t from, uint32_t to, const struct 
 
 /* A new leader must commit an entry of its own term before it changes the membership. This prevents
  * the known safety bug in Raft's single-server membership changes. */
-START_TEST(changes_wait_for_the_commit_of_the_terms_own_entry)
+START_TEST(membership_changes_wait_for_a_commit_in_the_new_term)
 {
     nodes.filter = drop_results;
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 2), LQ_CHANGE_STARTED);
@@ -191,7 +191,7 @@ START_TEST(a_removed_leader_steps_down_and_stops)
 }
 END_TEST
 
-START_TEST(the_origin_of_a_removed_node_is_closed)
+START_TEST(a_removed_node_may_no_longer_submit_commands)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 3);
@@ -256,7 +256,7 @@ START_TEST(a_transfer_waits_for_a_node_that_lags)
 }
 END_TEST
 
-START_TEST(after_a_transfer_that_failed_proposals_go_on)
+START_TEST(proposals_resume_after_a_failed_transfer)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
     starved = 2;
@@ -374,17 +374,17 @@ static Suite *engine_suite(void)
     TCase *tcase = tcase_create("terms");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, each_term_begins_with_an_entry_of_its_own);
-    tcase_add_test(tcase, changes_wait_for_the_commit_of_the_terms_own_entry);
+    tcase_add_test(tcase, a_new_leader_appends_an_entry_in_its_term);
+    tcase_add_test(tcase, membership_changes_wait_for_a_commit_in_the_new_term);
     tcase_add_test(tcase, the_sole_voter_gets_a_new_term_at_each_start);
     tcase_add_test(tcase, one_server_per_change_one_change_at_a_time);
     tcase_add_test(tcase, invalid_changes_are_refused);
     tcase_add_test(tcase, an_up_to_date_standby_is_promoted_quickly_on_an_idle_cluster);
     tcase_add_test(tcase, a_removed_leader_steps_down_and_stops);
-    tcase_add_test(tcase, the_origin_of_a_removed_node_is_closed);
+    tcase_add_test(tcase, a_removed_node_may_no_longer_submit_commands);
     tcase_add_test(tcase, the_last_voters_are_not_removed);
     tcase_add_test(tcase, a_transfer_waits_for_a_node_that_lags);
-    tcase_add_test(tcase, after_a_transfer_that_failed_proposals_go_on);
+    tcase_add_test(tcase, proposals_resume_after_a_failed_transfer);
     tcase_add_test(tcase, a_leader_with_a_full_disk_transfers_leadership);
     tcase_add_test(tcase, no_message_leaves_before_term_and_vote_are_durable);
     tcase_add_test(tcase, a_slow_disk_acknowledges_nothing);

@@ -60,7 +60,7 @@ static void cut_inbound(bool is_cut)
 
 /* ---- Stale grants, which reach the client's node late and must be confirmed by a renewal. */
 
-START_TEST(a_fresh_grant_is_delivered_as_it_is)
+START_TEST(a_timely_grant_is_delivered_without_confirmation)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.latency_ms = 20;
@@ -71,7 +71,7 @@ START_TEST(a_fresh_grant_is_delivered_as_it_is)
 }
 END_TEST
 
-START_TEST(a_stale_grant_is_delivered_once_a_renewal_has_proved_it)
+START_TEST(a_stale_grant_is_delivered_after_a_renewal_confirms_it)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 20 30 7 key");
@@ -212,7 +212,7 @@ END_TEST
 /* A node normally confirms a late renewal by repeating it. Here it cannot, because the client has
  * since sent a release. The repeated renewal would run after the release, and the client would get
  * "not held" before the release's response. The node closes the session instead. */
-START_TEST(a_stale_renewal_with_a_successor_closes_the_session)
+START_TEST(a_stale_renewal_followed_by_a_release_closes_the_session)
 {
     struct lq_rig_client *client = renews_late("R 1 key");
     lq_nodes_advance(&nodes, 300);
@@ -236,7 +236,7 @@ END_TEST
 
 /* ---- The leader no longer accepts a node's commands (it has closed the node's origin). */
 
-START_TEST(a_closed_origin_loses_only_numbered_requests)
+START_TEST(a_timed_out_node_loses_only_requests_already_submitted)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
@@ -287,7 +287,7 @@ START_TEST(the_waiters_of_a_process_that_died_leave_the_queue_soon)
 }
 END_TEST
 
-START_TEST(a_node_that_leaves_closes_its_own_origin)
+START_TEST(a_node_that_shuts_down_deregisters_from_the_leader)
 {
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
@@ -417,7 +417,7 @@ static enum lq_nodes_fate lose_chunks(uint32_t from, uint32_t to, const struct l
 
 /* libraft asks for the snapshot to be sent at every heartbeat. The leader must still start only one
  * transfer, and resend the lost chunks within that transfer. */
-START_TEST(a_transfer_survives_losses_and_is_not_begun_again_and_again)
+START_TEST(a_snapshot_transfer_resends_lost_chunks_without_restarting)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     lq_nodes_partition(&nodes, 2, true);
@@ -437,26 +437,26 @@ static Suite *proposer_suite(void)
     TCase *tcase = tcase_create("away"), *small = tcase_create("snapshots");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_fresh_grant_is_delivered_as_it_is);
-    tcase_add_test(tcase, a_stale_grant_is_delivered_once_a_renewal_has_proved_it);
+    tcase_add_test(tcase, a_timely_grant_is_delivered_without_confirmation);
+    tcase_add_test(tcase, a_stale_grant_is_delivered_after_a_renewal_confirms_it);
     tcase_add_test(tcase, a_stale_grant_whose_lease_ended_closes_the_session);
     tcase_add_test(tcase, a_late_confirming_renewal_is_repeated);
     tcase_add_test(tcase, a_grant_that_is_not_confirmed_in_time_is_released);
     tcase_add_test(tcase, a_grant_delayed_by_a_partition_is_stale);
     tcase_add_test(tcase, a_stale_renewal_is_reported_once_another_confirms_it);
     tcase_add_test(tcase, a_stale_renewal_of_a_lost_lock_reports_not_held);
-    tcase_add_test(tcase, a_stale_renewal_with_a_successor_closes_the_session);
+    tcase_add_test(tcase, a_stale_renewal_followed_by_a_release_closes_the_session);
     tcase_add_test(tcase, a_stale_renewal_holds_up_no_other_token);
-    tcase_add_test(tcase, a_closed_origin_loses_only_numbered_requests);
+    tcase_add_test(tcase, a_timed_out_node_loses_only_requests_already_submitted);
     tcase_add_test(tcase, the_waiters_of_a_process_that_died_leave_the_queue_soon);
-    tcase_add_test(tcase, a_node_that_leaves_closes_its_own_origin);
+    tcase_add_test(tcase, a_node_that_shuts_down_deregisters_from_the_leader);
     tcase_add_test(tcase, a_leader_that_shuts_down_transfers_leadership);
     suite_add_tcase(suite, tcase);
     tcase_add_checked_fixture(small, set_up_small, tear_down);
     tcase_set_timeout(small, 60);
     tcase_add_test(small, an_installed_snapshot_resolves_pending_requests);
     tcase_add_test(small, commands_missing_from_a_snapshot_are_resent);
-    tcase_add_test(small, a_transfer_survives_losses_and_is_not_begun_again_and_again);
+    tcase_add_test(small, a_snapshot_transfer_resends_lost_chunks_without_restarting);
     suite_add_tcase(suite, small);
     return suite;
 }

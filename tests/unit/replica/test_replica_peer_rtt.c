@@ -85,7 +85,7 @@ static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t beh
     return leader->lead.pause_ms;
 }
 
-START_TEST(a_leader_slows_down_for_its_spare_voter)
+START_TEST(a_leader_slows_down_for_a_lagging_third_voter)
 {
     struct lq_replica *leader = partition_node_3(3);
     ck_assert_uint_eq(pause_for(leader, 3, 400, 10), 0);
@@ -109,7 +109,7 @@ START_TEST(a_leader_does_not_wait_for_a_stalled_or_distant_voter)
 }
 END_TEST
 
-START_TEST(of_five_one_may_be_slow)
+START_TEST(a_leader_of_five_nodes_does_not_wait_for_one_slow_voter)
 {
     struct lq_replica *leader = partition_node_3(5);
     ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
@@ -166,7 +166,7 @@ END_TEST
 /* Consecutive faults inflate the estimates of the RTT and the commit time, although the real
  * latency is low. Despite the high estimates, the node must confirm a late grant with a renewal
  * before delivering it. */
-START_TEST(delays_do_not_make_a_stale_grant_fresh)
+START_TEST(a_late_grant_is_confirmed_despite_inflated_rtt_estimates)
 {
     struct lq_rig_client *client;
     struct lq_replica *follower;
@@ -202,12 +202,12 @@ int main(void)
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("nodes");
     tcase_add_checked_fixture(tcase, NULL, tear_down);
-    tcase_add_test(tcase, a_leader_slows_down_for_its_spare_voter);
+    tcase_add_test(tcase, a_leader_slows_down_for_a_lagging_third_voter);
     tcase_add_test(tcase, a_leader_does_not_wait_for_a_stalled_or_distant_voter);
-    tcase_add_test(tcase, of_five_one_may_be_slow);
+    tcase_add_test(tcase, a_leader_of_five_nodes_does_not_wait_for_one_slow_voter);
     tcase_add_test(tcase, a_frozen_voter_does_not_slow_the_others);
     tcase_add_test(tcase, short_leases_work_with_high_latency);
-    tcase_add_loop_test(tcase, delays_do_not_make_a_stale_grant_fresh, 0, 2);
+    tcase_add_loop_test(tcase, a_late_grant_is_confirmed_despite_inflated_rtt_estimates, 0, 2);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

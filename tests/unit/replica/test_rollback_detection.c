@@ -164,7 +164,7 @@ static enum lq_nodes_fate count_opens(uint32_t from, uint32_t to, const struct l
 /* Each run (boot) of a node has a number. Before this number may enter the Raft log, the node must
  * durably record in its journal that the run is taking part in the cluster (is "active").
  * Otherwise, after a power failure, the intact disk would look rolled back. */
-START_TEST(a_boot_is_durably_active_before_it_opens_its_origin)
+START_TEST(a_boot_is_recorded_on_disk_before_it_enters_the_raft_log)
 {
     lq_nodes_lead(&nodes, 1);
     stop(2);
@@ -208,7 +208,7 @@ END_TEST
 /* Each run of a node has a boot number. A node on a rolled-back disk may happen to pick the number
  * of a run that the rollback erased. Its peers then cannot see the rollback in its HELLO. The node
  * itself must detect the rollback and stop. */
-START_TEST(a_copy_with_the_logged_boot_number_stops)
+START_TEST(a_rolled_back_node_that_reuses_a_boot_number_stops)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT};
     struct lq_effect effect;
@@ -272,7 +272,7 @@ END_TEST
 /* Node 2 ran once without reaching any peer. Its HELLO reports that run, but a version 1 HELLO has
  * no field for it. If node 2 falls back to version 1, the difference must not look like a rollback.
  */
-START_TEST(a_fallback_to_the_first_form_is_accepted)
+START_TEST(a_fallback_to_hello_version_1_is_accepted)
 {
     struct lq_hello hello, first;
     for (uint32_t id = 1; id <= 3; id++) {
@@ -323,15 +323,15 @@ int main(void)
                         (int)(sizeof copies / sizeof *copies));
     tcase_add_test(tests, a_rolled_back_node_detects_it_from_the_log);
     tcase_add_test(tests, a_late_hello_does_not_block_the_next_boot);
-    tcase_add_test(tests, a_boot_is_durably_active_before_it_opens_its_origin);
+    tcase_add_test(tests, a_boot_is_recorded_on_disk_before_it_enters_the_raft_log);
     tcase_add_test(tests, last_boot_is_the_first_message_of_a_link);
-    tcase_add_test(tests, a_copy_with_the_logged_boot_number_stops);
+    tcase_add_test(tests, a_rolled_back_node_that_reuses_a_boot_number_stops);
     tcase_add_test(tests, many_restarts_do_no_harm);
     tcase_add_test(tests, an_outdated_node_links_with_a_whole_new_membership);
     suite_add_tcase(suite, tests);
     tcase_add_checked_fixture(old, form_at_1, done);
     tcase_add_test(old, a_node_may_be_downgraded);
-    tcase_add_test(old, a_fallback_to_the_first_form_is_accepted);
+    tcase_add_test(old, a_fallback_to_hello_version_1_is_accepted);
     suite_add_tcase(suite, old);
     return lq_test_run(suite);
 }

@@ -151,7 +151,7 @@ START_TEST(equal_pieces_give_equal_bytes)
 }
 END_TEST
 
-START_TEST(a_writer_can_be_given_up)
+START_TEST(an_unfinished_writer_can_be_freed)
 {
     struct lq_snapfile_head head = sample_head();
     struct lq_buffer out = {0};
@@ -265,7 +265,7 @@ static size_t compress(const LZ4F_preferences_t *preferences, const uint8_t *sta
     return used;
 }
 
-START_TEST(frames_that_are_not_ours_are_refused)
+START_TEST(invalid_lz4_frames_are_refused)
 {
     static uint8_t zeros[1000], frame[4000];
     static const uint8_t skippable[12] = {0x50, 0x2A, 0x4D, 0x18, 4};
@@ -292,7 +292,7 @@ END_TEST
 
 /* Reading a decompression bomb allocates no more memory than the size limit. If the file's trailer
  * states the real size, the reader allocates nothing. */
-START_TEST(a_bomb_stops_at_the_limit)
+START_TEST(a_decompression_bomb_stops_at_the_size_limit)
 {
     size_t len = 64 << 20;
     uint8_t *zeros = lq_calloc(1, len);
@@ -329,12 +329,12 @@ static Suite *snapfile_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, a_file_round_trips, 0, 7);
     tcase_add_loop_test(tcase, equal_pieces_give_equal_bytes, 0, 5);
-    tcase_add_test(tcase, a_writer_can_be_given_up);
+    tcase_add_test(tcase, an_unfinished_writer_can_be_freed);
     tcase_add_test(tcase, a_truncated_file_is_refused);
     tcase_add_test(tcase, every_flipped_bit_is_noticed);
     tcase_add_test(tcase, forged_headers_are_refused);
-    tcase_add_test(tcase, frames_that_are_not_ours_are_refused);
-    tcase_add_test(tcase, a_bomb_stops_at_the_limit);
+    tcase_add_test(tcase, invalid_lz4_frames_are_refused);
+    tcase_add_test(tcase, a_decompression_bomb_stops_at_the_size_limit);
     tcase_add_test(tcase, every_fault_has_a_message);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -9,7 +9,7 @@
 
 /* A wait never times out early, even with a millisecond clock. It times out in the first event loop
  * iteration after its deadline. */
-START_TEST(a_wait_ends_in_time)
+START_TEST(a_wait_times_out_just_after_its_deadline)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 255 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -153,7 +153,7 @@ START_TEST(a_lease_counts_from_its_grant)
 END_TEST
 
 /* A renewal postpones the expiry, but not the waiters' deadlines. */
-START_TEST(a_renewal_holds_waiters_off)
+START_TEST(a_renewal_postpones_expiry_but_not_wait_deadlines)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_send_text(b, "A 3 5 2 k");
@@ -216,7 +216,7 @@ END_TEST
 
 /* A client sends a malformed frame just as its wait expires. It gets only ERROR and no TIMEOUT,
  * because each event loop iteration closes sessions before it times out waits. */
-START_TEST(an_ending_wins_over_a_timeout)
+START_TEST(a_protocol_error_takes_precedence_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 9 1 k");
     lq_rig_send_text(b, "A 2 5 2 k");
@@ -230,7 +230,7 @@ END_TEST
 
 /* An event loop iteration first ends the expired leases of locks that have waiters. Only then does
  * it execute releases, renewals and acquires. */
-START_TEST(expiry_goes_ahead_of_requests)
+START_TEST(contended_leases_expire_before_requests_run)
 {
     lq_rig_send_text(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");
     lq_rig_send_text(b, "A 9 5 2 k");
@@ -291,19 +291,19 @@ static Suite *session_waits_suite(void)
     TCase *expiry = lq_trio_case(suite, "expiry");
     TCase *order = lq_trio_case(suite, "order");
     TCase *sweep = lq_trio_case(suite, "sweep");
-    tcase_add_test(waits, a_wait_ends_in_time);
+    tcase_add_test(waits, a_wait_times_out_just_after_its_deadline);
     tcase_add_test(waits, a_wait_counts_from_its_request);
     tcase_add_test(waits, late_iteration_times_out_all_expired_waits);
     tcase_add_test(waits, many_waits_time_out_in_batches);
     tcase_add_test(expiry, an_expired_key_is_taken_over);
     tcase_add_test(expiry, expiry_grants_to_waiters_in_order);
     tcase_add_test(expiry, a_lease_counts_from_its_grant);
-    tcase_add_test(expiry, a_renewal_holds_waiters_off);
+    tcase_add_test(expiry, a_renewal_postpones_expiry_but_not_wait_deadlines);
     tcase_add_test(expiry, many_locks_expire_in_batches);
     tcase_add_test(order, a_grant_wins_over_a_timeout);
     tcase_add_test(order, a_release_wins_over_a_timeout);
-    tcase_add_test(order, an_ending_wins_over_a_timeout);
-    tcase_add_test(order, expiry_goes_ahead_of_requests);
+    tcase_add_test(order, a_protocol_error_takes_precedence_over_a_timeout);
+    tcase_add_test(order, contended_leases_expire_before_requests_run);
     tcase_add_test(sweep, the_sweep_removes_what_has_expired);
     tcase_add_test(sweep, release_succeeds_until_the_sweep);
     return suite;

@@ -120,7 +120,7 @@ END_TEST
 /* A refused command changes only the submitting node's sequence number. A command that is skipped
  * as a duplicate or out of sequence changes nothing, and neither does an EXPIRE for a grant that
  * has not expired or does not exist. */
-START_TEST(what_has_no_effect_shows_only_in_seqs)
+START_TEST(ineffective_commands_change_at_most_the_sequence_number)
 {
     ck_assert_uint_eq(digest_at(1000, BASE), digest_at(1000, BASE "; X 1 key; X 9 key; X 1 j"));
     ck_assert_uint_eq(digest_at(1000, BASE), digest_at(1000, BASE "; A 1/1 0 5 7 k; R 3/1 1 key"));
@@ -179,7 +179,7 @@ static Suite *table_digest_suite(void)
     tcase_add_test(tcase, distinguishes_states);
     tcase_add_test(tcase, distinguishes_level_2_states);
     tcase_add_test(tcase, does_not_depend_on_command_history);
-    tcase_add_test(tcase, what_has_no_effect_shows_only_in_seqs);
+    tcase_add_test(tcase, ineffective_commands_change_at_most_the_sequence_number);
     tcase_add_test(tcase, does_not_depend_on_secret_or_map);
     tcase_add_test(tcase, has_a_fixed_value);
     suite_add_tcase(suite, tcase);
