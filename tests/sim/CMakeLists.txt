@@ -1,9 +1,7 @@
 # loquet_sim: runs whole clusters with simulated time, network and disks. See docs/testing.md for usage.
-file(GLOB sim_files CONFIGURE_DEPENDS sim_client*.c sim_check*.c) # clients and checks
-add_library(lq_sim STATIC
-    sim_world.c sim_config.c sim_event_queue.c sim_trace.c
-    sim_node.c sim_node_loop.c sim_disk.c sim_disk_files.c sim_network.c sim_messages.c sim_conn.c
-    sim_faults.c sim_operator.c sim_upgrade.c sim_restarts.c sim_rollback.c sim_bootstrap.c ${sim_files})
+file(GLOB sim_files CONFIGURE_DEPENDS sim_*.c)
+list(FILTER sim_files EXCLUDE REGEX "/sim_(main|parallel_seeds|failover_benchmark)\\.c$")
+add_library(lq_sim STATIC ${sim_files})
 target_include_directories(lq_sim PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_sim PUBLIC lq_replica lq_test)
 
