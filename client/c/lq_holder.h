@@ -22,8 +22,8 @@ void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t k
  * another version of the library. */
 void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder);
 
-/* Like lq_holder_export, for the acquire described by `params`. If the holder is known, also
- * replaces the message in `why` with a description of the holder. */
+/* Calls lq_holder_export. If the holder is known, also replaces the message in `why` with one that
+ * names the holder and the key in `params`. */
 void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,
                       struct loquet_holder *ret_holder, struct loquet_why *why);
 

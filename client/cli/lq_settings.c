@@ -389,9 +389,8 @@ static const char *or_else(const char *path, const char *other)
     return path != NULL || other == NULL || other[0] == '\0' ? path : other;
 }
 
-/* Fills in the TLS paths that `cli` still lacks from `cert`, `key` and `ca`. These come from a
- * source of lower precedence. `key` belongs to `cert`, so if the certificate in `cli` overrides
- * `cert`, `key` is ignored too. */
+/* Uses `cert`, `key` and `ca` as defaults for the TLS paths that are still unset in `cli`. If `cli`
+ * overrides `cert`, then `key` is ignored too, because the two form a pair. */
 static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, const char *ca)
 {
     if (cli->cert == NULL || or_else(NULL, cert) == NULL) {

@@ -281,8 +281,8 @@ static bool may_recover(struct lq_disaster_recovery *result, const struct lq_rec
         return refuse(result, "there is no state: the disk is blank");
     case LQ_RECOVERY_CORRUPT:
         return refuse(result,
-                      "the disk is damaged (%.300s). Use another surviving node, or restore from a "
-                      "snapshot file if there is none",
+                      "the disk is damaged (%.300s). Use another surviving node. If no other node "
+                      "survived, restore from a snapshot file",
                       recovery->text);
     case LQ_RECOVERY_TOO_NEW:
         return refuse(result, "%.300s", recovery->text);

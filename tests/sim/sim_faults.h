@@ -8,7 +8,8 @@
 enum sim_fault {
     SIM_FAULT_CRASH, /* a process crashes, possibly between two I/O requests, and restarts */
     SIM_FAULT_POWER, /* a machine loses power and later reboots */
-    SIM_FAULT_CRASH_AFTER_VOTE, /* nodes restart right after voting, while two nodes cannot reach each other */
+    /* nodes restart right after voting, while two nodes cannot reach each other */
+    SIM_FAULT_CRASH_AFTER_VOTE,
     SIM_FAULT_CRASH_ALL,      /* all nodes crash at the same time */
     SIM_FAULT_PAUSE,          /* a process is paused for a while */
     SIM_FAULT_PARTITION,      /* the network splits in two */

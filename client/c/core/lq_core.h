@@ -250,7 +250,8 @@ bool lq_core_is_waiting(const struct lq_core *core);
 
 /* ---- Channels. */
 
-/* Returns a channel that the driver must now dial to `ret_address`, or NULL if none is needed. */
+/* Returns the next channel that the driver must connect, or NULL. Stores the index of the server
+ * address to connect to in `*ret_address`. */
 struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size_t *ret_address);
 
 /* Reports that the TCP connection is established and a TLS handshake is starting. The driver calls

@@ -19,8 +19,8 @@ enum lq_lease_state {
     LQ_LEASE_LOST, /* lost, but not yet reported through lq_core_take_lost */
 };
 
-/* Zero this struct before the first lq_core_start_auto_renewal, which starts automatic renewal. Do not move it
- * while it is being renewed. Callers may read `lease_ms` and `plan.ends_ms`, a conservative
+/* Zero this struct before the first lq_core_start_auto_renewal. Do not move it while it is being
+ * renewed. Callers may read `lease_ms` and `plan.ends_ms`, a conservative
  * estimate of when the lease expires. */
 struct lq_lease {
     struct lq_heap_node timer;

@@ -125,7 +125,7 @@ static void handle_nonce_response(struct lq_source *source, const struct lq_serv
         source->matches_endpoints = true;
     } else {
         set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
-                  "is not one of the endpoints that responded");
+                  "does not belong to any reachable server among the endpoints");
     }
 }
 

@@ -1,12 +1,13 @@
-/* The page at the root of the admin port. make_page.py makes it of the files in this folder. */
+/* The web UI, served at the root of the admin port. make_page.py generates these constants from the
+ * files in this folder. */
 #ifndef LQ_PAGE_H
 #define LQ_PAGE_H
 
-/* HTML in UTF-8 that needs no other file; NUL-terminated. */
+/* A self-contained HTML document in UTF-8, NUL-terminated. */
 extern const char lq_page_html[];
 
-/* The value of the header Content-Security-Policy to send with it; NUL-terminated. It allows this
- * script, this style, and requests to where the page came from. */
+/* The Content-Security-Policy header value for that document, NUL-terminated. It allows only the
+ * document's own script and style, and same-origin requests. */
 extern const char lq_page_policy[];
 
 #endif

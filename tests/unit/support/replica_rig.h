@@ -77,8 +77,8 @@ struct lq_nodes {
     size_t n_clients;
 };
 
-/* Sets up empty voters 1 to `n`, at most LQ_NODES_MAX, without starting them. Change `options`
- * before starting a node. */
+/* Configures nodes 1 to `n` (at most LQ_NODES_MAX) as voters with no stored state. Does not start
+ * them. Make any changes to `nodes->options` before starting a node. */
 void lq_nodes_init(struct lq_nodes *nodes, unsigned n);
 void lq_nodes_done(struct lq_nodes *nodes);
 
