@@ -131,7 +131,7 @@ void lq_server_stop(struct lq_server *server, int signum);
  * iteration. */
 void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms);
 
-/* ---- lq_server_tls_reload.c */
+/* ---- lq_server_tls_config.c */
 
 /* Sets up TLS if a certificate is configured. Logs an error and returns false if the files are
  * unusable. */

@@ -9,8 +9,8 @@
 #include "lq_local_backend.h"
 #include "lq_log.h"
 #include "lq_mem.h"
+#include "lq_standalone_datadir.h"
 #include "lq_thread.h"
-#include "lq_tokenfile.h"
 
 /* Backoff after a failed write. */
 #define RETRY_MS 1000

@@ -1,12 +1,12 @@
 /* The functions of loquet.h that operate on a client. Those that operate on a ticket are in
- * lq_lock_ticket.c. lq_client.h explains how threads share a client. */
+ * lq_blocking_lock_handle.c. lq_blocking_client.h explains how threads share a client. */
 #include "loquet.h"
 
 #include "lq_api_args.h"
+#include "lq_blocking_lock_handle.h"
 #include "lq_check.h"
 #include "lq_dns_refresh.h"
-#include "lq_holder.h"
-#include "lq_lock_ticket.h"
+#include "lq_holder_description.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 

@@ -1,7 +1,7 @@
-/* The client's background thread. See lq_client.h. */
+/* The client's background thread. See lq_blocking_client.h. */
+#include "lq_blocking_client.h"
+#include "lq_blocking_lock_handle.h"
 #include "lq_check.h"
-#include "lq_client.h"
-#include "lq_lock_ticket.h"
 #include "lq_time.h"
 
 #include <sys/eventfd.h>

@@ -4,7 +4,7 @@
 #ifndef LQ_DNS_REFRESH_H
 #define LQ_DNS_REFRESH_H
 
-#include "lq_client.h"
+#include "lq_blocking_client.h"
 
 /* Starts a lookup unless one is in progress. The result goes to the driver. The caller must hold
  * the client's mutex. */

@@ -1,6 +1,6 @@
 /* This is a separate object file so that a program that does not call loquet_open_with can link the
  * static library without OpenSSL. */
-#include "lq_client.h"
+#include "lq_blocking_client.h"
 
 struct loquet_client *loquet_open_with(const struct loquet_options *options,
                                        struct loquet_why *ret_why)

@@ -1,10 +1,10 @@
 #include "lq_args.h"
 
+#include "lq_config_defaults.h"
 #include "lq_flags.h"
 #include "lq_key.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"
-#include "lq_settings.h"
 #include "lq_time.h"
 
 #include <stdio.h>

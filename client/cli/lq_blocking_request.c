@@ -3,7 +3,7 @@
 #include "lq_check.h"
 #include "lq_cli_tls.h"
 #include "lq_client_name.h"
-#include "lq_failure.h"
+#include "lq_error_exit.h"
 #include "lq_limits.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"

@@ -1,6 +1,6 @@
 #include "lq_fence_file.h"
 
-#include "lq_temp_file.h"
+#include "lq_atomic_file.h"
 #include "lq_time.h"
 
 #include <errno.h>

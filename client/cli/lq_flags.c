@@ -4,7 +4,7 @@
 #include "lq_duration.h"
 #include "lq_key.h"
 #include "lq_limits.h"
-#include "lq_locks_json.h"
+#include "lq_locks_parser.h"
 #include "lq_number.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* Determines the server addresses from options, the environment, configuration files
- * (lq_settings.h) and defaults. */
+ * (lq_config_defaults.h) and defaults. */
 #ifndef LQ_SERVER_ADDRESSES_H
 #define LQ_SERVER_ADDRESSES_H
 

@@ -1,7 +1,7 @@
 #include "lq_single_request.h"
 
 #include "lq_blocking_request.h"
-#include "lq_failure.h"
+#include "lq_error_exit.h"
 #include "lq_number.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"

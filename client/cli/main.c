@@ -1,8 +1,8 @@
 /* The entry point of `loquet`, and the table of its commands with their help texts. */
 #include "lq_args.h"
+#include "lq_config_defaults.h"
 #include "lq_help.h"
 #include "lq_output.h"
-#include "lq_settings.h"
 #include "lq_signals.h"
 
 #include <fcntl.h>

@@ -15,7 +15,7 @@
 #ifndef LQ_BOOT_NUMBER_H
 #define LQ_BOOT_NUMBER_H
 
-#include "lq_message.h"
+#include "lq_peer_message.h"
 
 #include <stdbool.h>
 #include <stdint.h>

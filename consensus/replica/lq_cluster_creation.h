@@ -26,7 +26,7 @@
 #ifndef LQ_CLUSTER_CREATION_H
 #define LQ_CLUSTER_CREATION_H
 
-#include "lq_message.h"
+#include "lq_peer_message.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -10,7 +10,7 @@
 
 #include "lq_feature_level.h"
 #include "lq_members.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_raftlog.h"
 
 #include <stdbool.h>

@@ -5,7 +5,7 @@
  *
  * Because expiries come last, a client that canceled or disconnected leaves the wait queue before
  * the key is granted to the next waiter. An EXPIRE is placed earlier if a client command touches
- * the expired lease: it then goes directly before that command (lq_expiry.h).
+ * the expired lease: it then goes directly before that command (lq_expire_before_command.h).
  *
  * An entry has two size limits. Client commands, expiries and admissions (grants to waiters) may
  * each use about `options.entry_bytes`. In addition, the whole entry must stay within the hard
@@ -14,7 +14,7 @@
 #include "lq_leader_impl.h"
 
 #include "lq_check.h"
-#include "lq_expiry.h"
+#include "lq_expire_before_command.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"

@@ -4,7 +4,7 @@
  *
  * While the node is ready, requests wait for a leader, so clients do not notice a normal election.
  * While it is not ready, requests that no other node has seen are rejected, provided that the
- * client understands the rejection (lq_proposer_backend.c). A node is not ready until it has found
+ * client understands the rejection (lq_cluster_backend.c). A node is not ready until it has found
  * its first leader. */
 #include "lq_proposer_impl.h"
 

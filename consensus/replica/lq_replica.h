@@ -32,7 +32,7 @@
 #include "lq_cluster_creation.h"
 #include "lq_journal.h"
 #include "lq_members.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_snapshot_load.h"
 #include "lq_startup_recovery.h"
 #include "lq_table.h"

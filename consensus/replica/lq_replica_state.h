@@ -249,7 +249,8 @@ struct lq_lead {
     uint64_t expires_index; /* index of the latest entry that the lease expiry timer caused */
     /* index of the latest entry with ADMIT commands, which grant shared locks to waiters */
     uint64_t admits_index;
-    uint64_t barrier_index; /* propose nothing until this entry is applied (lq_expiry.h) */
+    uint64_t
+        barrier_index; /* propose nothing until this entry is applied (lq_expire_before_command.h) */
     /* The next entry is reserved for the leader's own EXPIRE and ADMIT commands, because one of
      * them did not fit into the last entry. The reserved entry takes no client commands. */
     bool is_reserved;

@@ -18,7 +18,8 @@
 #define VISIT_COST 4
 
 struct lq_lister {
-    struct lq_query query; /* the query that is scanning the wait queues; `number` is 0 if none */
+    struct lq_listing_query
+        query; /* the query that is scanning the wait queues; `number` is 0 if none */
     struct lq_listing listing;
     struct lq_row rows[LQ_PAGE_MAX + 1];
 };
@@ -74,7 +75,7 @@ static void offer(struct lq_table *table, struct lq_lock *lock, struct lq_listin
 
 void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue)
 {
-    const struct lq_query *query = &table->lister->query;
+    const struct lq_listing_query *query = &table->lister->query;
     struct lq_listing_sort_key place = {
         .n_waiters = query->kind == LQ_LIST_BY_QUEUE_LENGTH ? queue->count : 0,
         .token = lq_lock_token(queue->lock)};
@@ -96,8 +97,8 @@ static struct lq_queue *next_to_visit(const struct lq_table *table)
     return lq_list_is_empty(&table->queues) || first->scan_id == table->scan_id ? NULL : first;
 }
 
-static bool list_queues(struct lq_table *table, const struct lq_query *query, struct lq_moment now,
-                        uint64_t budget)
+static bool list_queues(struct lq_table *table, const struct lq_listing_query *query,
+                        struct lq_moment now, uint64_t budget)
 {
     struct lq_queue *queue;
     if (table->lister->query.number != query->number) {
@@ -116,8 +117,8 @@ static bool list_queues(struct lq_table *table, const struct lq_query *query, st
 
 /* ---- Listing all locks. */
 
-static bool list_all(struct lq_table *table, const struct lq_query *query, struct lq_moment now,
-                     uint64_t budget)
+static bool list_all(struct lq_table *table, const struct lq_listing_query *query,
+                     struct lq_moment now, uint64_t budget)
 {
     struct lq_lister *lister = table->lister;
     const struct lq_prefix_search *search = lq_prefix_search_step(table, query, budget);
@@ -134,7 +135,7 @@ static bool list_all(struct lq_table *table, const struct lq_query *query, struc
     return true;
 }
 
-const struct lq_listing *lq_table_list(struct lq_table *table, const struct lq_query *query,
+const struct lq_listing *lq_table_list(struct lq_table *table, const struct lq_listing_query *query,
                                        struct lq_moment now, uint64_t budget)
 {
     bool is_done;

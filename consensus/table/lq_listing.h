@@ -22,7 +22,7 @@ struct lq_listing_sort_key {
     uint64_t token;
 };
 
-struct lq_query {
+struct lq_listing_query {
     uint64_t number; /* query id; nonzero and different from that of the previous query */
     enum lq_listing_kind kind;
     struct lq_listing_sort_key after;
@@ -62,7 +62,7 @@ struct lq_listing {
  *
  * The table owns the returned listing, which is valid until the next call. The replicated state
  * does not change. */
-const struct lq_listing *lq_table_list(struct lq_table *table, const struct lq_query *query,
+const struct lq_listing *lq_table_list(struct lq_table *table, const struct lq_listing_query *query,
                                        struct lq_moment now, uint64_t budget);
 
 #endif

@@ -16,7 +16,7 @@ struct lq_searches {
     struct lq_prefix_search items[LQ_SEARCH_CACHE_SIZE];
 };
 
-bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_query *query)
+bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_listing_query *query)
 {
     return lock->key_len >= query->prefix_len &&
            memcmp(lock->key, query->prefix, query->prefix_len) == 0;
@@ -82,7 +82,7 @@ static struct lq_lock *nearest(const struct lq_searches *searches, uint64_t toke
 
 /* Returns the cached search for `query`, or starts a new search in the least recently used slot. */
 static struct lq_prefix_search *search_for(struct lq_searches *searches,
-                                           const struct lq_query *query)
+                                           const struct lq_listing_query *query)
 {
     struct lq_prefix_search *oldest = &searches->items[0];
     for (size_t i = 0; i < LQ_SEARCH_CACHE_SIZE; i++) {
@@ -101,8 +101,8 @@ static struct lq_prefix_search *search_for(struct lq_searches *searches,
     return oldest;
 }
 
-const struct lq_prefix_search *lq_prefix_search_step(struct lq_table *table,
-                                                     const struct lq_query *query, uint64_t budget)
+const struct lq_prefix_search *
+lq_prefix_search_step(struct lq_table *table, const struct lq_listing_query *query, uint64_t budget)
 {
     struct lq_prefix_search *search;
     struct lq_list *at;

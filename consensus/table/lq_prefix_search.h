@@ -20,8 +20,9 @@ struct lq_prefix_search {
  * is incomplete. Returns the search once it has found more locks than the query asks for, or has
  * reached the end of the table. */
 const struct lq_prefix_search *lq_prefix_search_step(struct lq_table *table,
-                                                     const struct lq_query *query, uint64_t budget);
+                                                     const struct lq_listing_query *query,
+                                                     uint64_t budget);
 
-bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_query *query);
+bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_listing_query *query);
 
 #endif

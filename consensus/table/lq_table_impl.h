@@ -308,7 +308,7 @@ void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max);
 void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
                    uint16_t length);
 
-/* ---- lq_grant.c: uniform access to exclusive and shared grants. */
+/* ---- lq_grant_accessors.c: uniform access to exclusive and shared grants. */
 
 /* These functions return a grant's lock and the id of its holder's name. */
 const struct lq_lock *lq_grant_lock(const struct lq_grant *grant);
@@ -437,7 +437,7 @@ static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *loc
     }
 }
 
-/* ---- lq_origin_registry.c */
+/* ---- lq_node_incarnations.c */
 
 /* Restores a node's origin (its incarnation record) from a snapshot. Origins must be added in
  * ascending order of node id; otherwise returns false. */

@@ -1,28 +1,28 @@
 /* Internal declarations of the admin API, private to server/admin.
  *
- *   lq_admin.c                start and stop, event loop integration, timeouts
- *   lq_admin_listen.c         accepting connections
- *   lq_admin_conn.c           tracking connections
- *   lq_admin_tls_tunnel.c     TLS termination in front of libmicrohttpd
- *   lq_admin_authorization.c         access control
- *   lq_admin_http.c           libmicrohttpd's request and response callbacks
- *   lq_admin_host_header.c    validation of the Host header
- *   lq_admin_route.c          routing by method and path
- *   lq_admin_query_params.c   query parameters
- *   lq_admin_async_job.c      deferred responses
- *   lq_admin_json.c           JSON values and errors
+ *   lq_admin.c                    start and stop, event loop integration, timeouts
+ *   lq_admin_listen.c             accepting connections
+ *   lq_admin_conn.c               tracking connections
+ *   lq_admin_tls_tunnel.c         TLS termination in front of libmicrohttpd
+ *   lq_admin_authorization.c      access control
+ *   lq_admin_http.c               libmicrohttpd's request and response callbacks
+ *   lq_admin_host_header.c        validation of the Host header
+ *   lq_admin_route.c              routing by method and path
+ *   lq_admin_query_params.c       query parameters
+ *   lq_admin_async_job.c          deferred responses
+ *   lq_admin_json.c               JSON values and errors
  *
  * The remaining files contain the handlers:
  *
- *   lq_admin_status.c         status, members, health probes, web UI
- *   lq_admin_membership.c     membership changes and leadership transfer
- *   lq_admin_cluster_lifecycle.c       cluster creation and quarantine
- *   lq_admin_feature_level.c  reporting and raising the feature level
- *   lq_admin_locks.c, lq_admin_history.c, lq_admin_activity.c
+ *   lq_admin_status.c             status, members, health probes, web UI
+ *   lq_admin_membership.c         membership changes and leadership transfer
+ *   lq_admin_cluster_lifecycle.c  cluster creation and quarantine
+ *   lq_admin_feature_level.c      reporting and raising the feature level
+ *   lq_admin_locks.c, lq_admin_history.c, lq_admin_live_stats.c
  *                             lock inspection
- *   lq_admin_force_release.c  forced release
- *   lq_admin_snapshot.c       snapshot download
- *   lq_admin_metrics.c        Prometheus metrics */
+ *   lq_admin_force_release.c      forced release
+ *   lq_admin_snapshot.c           snapshot download
+ *   lq_admin_metrics.c            Prometheus metrics */
 #ifndef LQ_ADMIN_IMPL_H
 #define LQ_ADMIN_IMPL_H
 
@@ -30,7 +30,7 @@
 #include "lq_admin.h"
 #include "lq_force_release.h"
 #include "lq_handshaker.h"
-#include "lq_link_policy.h"
+#include "lq_link_tiebreak_backoff.h"
 #include "lq_list.h"
 #include "lq_listing.h"
 #include "lq_stream.h"
@@ -295,7 +295,7 @@ struct lq_admin_job {
     /* The request handler sets the following fields. `step` does one batch of work and returns the
      * response, whose status is 0 until the job is done. */
     struct lq_admin_response (*step)(struct lq_admin_job *job, const struct lq_node_view *view);
-    struct lq_query query; /* for /v1/locks */
+    struct lq_listing_query query; /* for /v1/locks */
     uint8_t key[LQ_KEY_MAX];
     size_t key_len;
     uint64_t token; /* for requests about one lock */

@@ -41,7 +41,7 @@ static json_t *cursor_of(struct lq_listing_sort_key place)
                : json_sprintf("%" PRIu64 ".%" PRIu64, place.n_waiters, place.token);
 }
 
-static void parse_cursor(struct lq_admin_query *query, struct lq_query *wanted)
+static void parse_cursor(struct lq_admin_query *query, struct lq_listing_query *wanted)
 {
     const struct lq_admin_parameter *given = lq_admin_query_take(query, "after");
     const char *dot;

@@ -1,5 +1,5 @@
 /* The data directory of a cluster node: its layout, locking and recovery. For the directory of a
- * standalone server, see lq_tokenfile.h.
+ * standalone server, see lq_standalone_datadir.h.
  *
  *   lock                  locked by the process that uses the directory
  *   identity              text: layout version, cluster id, node id; written once

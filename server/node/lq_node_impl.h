@@ -5,7 +5,7 @@
 #include "lq_admin.h"
 #include "lq_datadir.h"
 #include "lq_disk.h"
-#include "lq_link_policy.h"
+#include "lq_link_tiebreak_backoff.h"
 #include "lq_links.h"
 #include "lq_node.h"
 #include "lq_quarantine.h"
@@ -65,7 +65,7 @@ struct lq_node {
     char not_ready[512];
 };
 
-/* ---- lq_node_cluster_init.c */
+/* ---- lq_node_cluster_identity.c */
 
 /* Determines the cluster ID for a freshly opened data directory. Logs an error and returns false if
  * the node cannot start. */
@@ -91,7 +91,7 @@ void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter);
  * same information. */
 void lq_node_creation_iterate(struct lq_node *node);
 
-/* ---- lq_node_quarantine_probes.c */
+/* ---- lq_node_old_cluster_probes.c */
 
 void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
 void lq_node_probes_iterate(struct lq_node *node);

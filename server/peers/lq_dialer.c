@@ -7,7 +7,7 @@
  * Release 0.1.0 supports only version 1 of the HELLO, and closes the connection on any other. So if
  * a peer receives the whole HELLO and closes cleanly without replying, the dialer retries at once
  * with version 1. Other failures do not cause this fallback, because they usually mean that the
- * peer's process is dying or gone. A mistaken fallback is corrected later (lq_version_probe.c).
+ * peer's process is dying or gone. A mistaken fallback is corrected later (lq_hello_version_probe.c).
  *
  * The host name is resolved on every attempt, so a peer can change its IP address. Numeric
  * addresses need no resolver thread.

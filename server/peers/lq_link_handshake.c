@@ -3,7 +3,7 @@
  *
  * On an incoming connection, the response to the HELLO is postponed (state HELD) while this node
  * does not know its own boot counter, or while it waits for a competing connection to the same peer
- * (lq_link_policy.h). The node then validates the HELLO. It either replies with its own HELLO,
+ * (lq_link_tiebreak_backoff.h). The node then validates the HELLO. It either replies with its own HELLO,
  * which establishes the link, or sends a REFUSAL. On an outgoing connection, the reply is validated
  * at once, because the peer has already decided. */
 #include "lq_check.h"

@@ -3,7 +3,7 @@
 #ifndef LQ_LINK_REFUSAL_H
 #define LQ_LINK_REFUSAL_H
 
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_replica.h"
 
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* Links to the other nodes. Each pair of nodes shares one TCP connection, which either node may
  * dial and which is reestablished as long as the peer is a member. A link carries whole messages
- * (lq_message.h) in both directions, and each direction starts with a HELLO.
+ * (lq_peer_message.h) in both directions, and each direction starts with a HELLO.
  *
  *   dialing -> HELLO sent -> up -> down -> dialing again, with backoff and jitter
  *   accepted -> waiting for HELLO -> up
@@ -25,7 +25,7 @@
 #define LQ_LINKS_H
 
 #include "lq_members.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_replica.h"
 #include "lq_tls_shared_state.h"
 

@@ -1,16 +1,16 @@
 /* Internal declarations for peer links, private to server/peers.
  *
- *   lq_links.c            the set of peers, sending, event delivery, the timer
- *   lq_peer_conn.c        one connection: states, writing, closing
- *   lq_peer_conn_read.c   reading and framing
- *   lq_link_handshake.c   HELLO and REFUSAL, and choosing between two connections
- *   lq_dialer.c           outgoing connection attempts
- *   lq_version_probe.c    checking whether a peer supports version 2 of the HELLO
- *   lq_cluster_id_probe.c   checking which cluster responds at an address, without making a link
- *   lq_peer_listener.c    accepting connections
- *   lq_links_tls.c        TLS handshakes and certificate checks
+ *   lq_links.c                the set of peers, sending, event delivery, the timer
+ *   lq_peer_conn.c            one connection: states, writing, closing
+ *   lq_peer_conn_read.c       reading and framing
+ *   lq_link_handshake.c       HELLO and REFUSAL, and choosing between two connections
+ *   lq_dialer.c               outgoing connection attempts
+ *   lq_hello_version_probe.c  checking whether a peer supports version 2 of the HELLO
+ *   lq_cluster_id_probe.c     asking which cluster is at an address
+ *   lq_peer_listener.c        accepting connections
+ *   lq_links_tls.c            TLS handshakes and certificate checks
  *
- * Version 1 of the HELLO is the only one that release 0.1.0 understands (lq_message.h).
+ * Version 1 of the HELLO is the only one that release 0.1.0 understands (lq_peer_message.h).
  *
  * The node's callbacks (struct lq_links_user) run only from the event loop. Code that can run
  * inside an lq_links_* call therefore only records an event, and the timer delivers it later. A
@@ -23,7 +23,7 @@
 #include "lq_address.h"
 #include "lq_buffer.h"
 #include "lq_handshaker.h"
-#include "lq_link_policy.h"
+#include "lq_link_tiebreak_backoff.h"
 #include "lq_links.h"
 #include "lq_list.h"
 #include "lq_outqueue.h"
@@ -276,7 +276,7 @@ void lq_link_handshake_dismiss(struct lq_conn *conn);
  * this node's HELLO. */
 const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char *address);
 
-/* ---- lq_version_probe.c */
+/* ---- lq_hello_version_probe.c */
 
 /* Schedules the next version probe for a peer that seems to support only HELLO version 1. */
 void lq_version_probe_schedule(struct lq_links_peer *peer);

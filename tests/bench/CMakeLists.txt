@@ -39,11 +39,10 @@ endif()
 
 find_package(OpenSSL 3 REQUIRED)
 add_executable(lq_bench
-    lq_bench.c options.c net.c conn.c tls.c load.c load_request_loop.c keys.c histogram.c timeline.c cpu.c report.c
-    driver_loquet.c driver_redis.c driver_echo.c echo_server.c
-    driver_etcd.c etcd_wire.c grpc.c protobuf.c
-    driver_durable_baseline.c durable_baseline.c durable_baseline_node.c
-    durable_baseline_conn.c durable_baseline_journal.c)
+    lq_bench.c options.c net.c conn.c tls.c load.c load_request_loop.c keys.c histogram.c latency_timeline.c cpu.c
+    report.c driver_loquet.c driver_redis.c driver_echo.c echo_server.c driver_etcd.c etcd_wire.c grpc.c protobuf.c
+    driver_durable_baseline.c durable_baseline.c durable_baseline_node.c durable_baseline_conn.c
+    durable_baseline_journal.c)
 target_compile_definitions(lq_bench PRIVATE _GNU_SOURCE)
 target_link_libraries(lq_bench PRIVATE PkgConfig::LQ_BENCH_HIREDIS PkgConfig::LQ_BENCH_JANSSON
     PkgConfig::LQ_BENCH_NGHTTP2 OpenSSL::SSL m)

@@ -26,8 +26,8 @@
 #include "cpu.h"
 #include "driver.h"
 #include "histogram.h"
+#include "latency_timeline.h"
 #include "options.h"
-#include "timeline.h"
 
 enum lq_bench_slot_state {
     LQ_BENCH_SLOT_IDLE,

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "keys.h"
-#include "timeline.h"
+#include "latency_timeline.h"
 
 enum kind {
     FLAG,

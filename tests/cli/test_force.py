@@ -3,7 +3,7 @@
 import re
 import socket
 
-from console import Console
+from pty_runner import Console
 from fake_locks_api import EVIL, FakeNodeCase, holder, waiter
 
 RELEASE = "/v1/lock/release"

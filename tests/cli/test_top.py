@@ -4,7 +4,7 @@ import json
 import signal
 
 from clicase import state_of
-from console import Console
+from pty_runner import Console
 from fake_locks_api import EVIL, FakeNodeCase, holder, waiter
 
 

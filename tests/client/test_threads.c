@@ -1,6 +1,6 @@
 /* Tests many threads that share one blocking client, against a real server. */
 #include "loquet.h"
-#include "lq_lock_ticket.h"
+#include "lq_blocking_lock_handle.h"
 #include "lq_test.h"
 #include "open_client.h"
 #include "server_process.h"

@@ -1,5 +1,5 @@
 """Hostile bytes on the port for peers of a running node: the connection is closed, one line tells of it, and the node
-and its links go on. The bytes are made from the comment of protocol/lq_message.h."""
+and its links go on. The bytes are made from the comment of protocol/lq_peer_message.h."""
 
 import socket
 import struct

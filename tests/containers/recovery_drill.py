@@ -4,7 +4,7 @@ import json
 import re
 import time
 
-import lqpages
+import doc_blocks
 from lqshell import until
 
 PAGE = "docs/disaster-recovery.md"
@@ -13,7 +13,7 @@ CREATE_DELAY_S = 2
 
 
 def headings(platform):
-    return {block.heading for block in lqpages.blocks(PAGE) if block.heading.startswith(platform + ": ")}
+    return {block.heading for block in doc_blocks.blocks(PAGE) if block.heading.startswith(platform + ": ")}
 
 
 class Drill:
@@ -25,7 +25,7 @@ class Drill:
         self.instances = {self.nodes()[0]["instance_id"]}
 
     def follow(self, step):
-        return "".join(map(self.shell.type, lqpages.commands_under(PAGE, f"{self.platform}: {step}")))
+        return "".join(map(self.shell.type, doc_blocks.commands_under(PAGE, f"{self.platform}: {step}")))
 
     def nodes(self):
         """Returns the status of each node that responds."""

@@ -9,7 +9,7 @@ import signal
 import subprocess
 import tempfile
 
-from lqpages import ROOT
+from doc_blocks import ROOT
 from lqshell import run
 from network import GATEWAY
 

@@ -6,9 +6,9 @@ import re
 import unittest
 
 import recovery_drill
-import lqpages
+import doc_blocks
 from fake_docker import Engine
-from lqpages import covers
+from doc_blocks import covers
 from lqshell import LOQUET, LOQUETD, Case, isolated, run
 from runtime import HAS_TOOLS, show_logs
 
@@ -19,7 +19,7 @@ ENDPOINTS = "--endpoints 127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331"
 def built(case):
     case.addCleanup(show_logs)
     engine = Engine()
-    engine.type(lqpages.block(PAGE, "docker build").commands[0])
+    engine.type(doc_blocks.block(PAGE, "docker build").commands[0])
     return engine
 
 
@@ -28,7 +28,7 @@ class Image(Case):
     @isolated
     def test_single_server(self):
         engine = built(self)
-        _, *commands, stop = lqpages.commands_under(PAGE, "The image")
+        _, *commands, stop = doc_blocks.commands_under(PAGE, "The image")
         self.assertRegex("".join(map(engine.type, commands)), r"token \d{16}")
         self.assertIn("single", engine.type("loquet ping && loquet status"))
         status = engine.type("docker exec loquet cat /proc/1/status")
@@ -46,10 +46,10 @@ class Image(Case):
 
     @isolated
     def test_the_context_is_enough_to_configure_the_build(self):
-        folder = lqpages.ROOT / "deploy/container"
+        folder = doc_blocks.ROOT / "deploy/container"
         os.mkdir("context")
         for name in re.findall(r"^!(.*)", (folder / "Dockerfile.dockerignore").read_text(), re.M):
-            run("cp", "-rs", lqpages.ROOT / name, "context")
+            run("cp", "-rs", doc_blocks.ROOT / name, "context")
         run(*re.search(r"^RUN (cmake .*?) &&", (folder / "Dockerfile").read_text(), re.M)[1].split(), cwd="context")
 
     @isolated
@@ -66,7 +66,7 @@ class Compose(Case):
     @isolated
     def test_late_names_and_new_addresses(self):
         engine = built(self)
-        engine.type(lqpages.commands_under(PAGE, "Compose")[0])
+        engine.type(doc_blocks.commands_under(PAGE, "Compose")[0])
         service = engine.services()["node1"]
         engine.start_service("node1", service)
         engine.wait_until_healthy("node1", engine.images[service["image"]].health)
@@ -82,7 +82,7 @@ class Compose(Case):
     @isolated
     def test_volumes_of_a_file_with_bootstrap(self):
         engine = built(self)
-        engine.type(lqpages.commands_under(PAGE, "Compose")[0])
+        engine.type(doc_blocks.commands_under(PAGE, "Compose")[0])
         for name, service in engine.services().items():
             service["environment"] = service["environment"] | {"LOQUETD_BOOTSTRAP": "true", "LOQUETD_CREATE_DELAY_MS": "0"}
             engine.start_service(name, service)

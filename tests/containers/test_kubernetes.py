@@ -13,10 +13,10 @@ import threading
 import unittest
 
 import recovery_drill
-import lqpages
+import doc_blocks
 from control_plane import ControlPlane
 from kubelet import KUBECTL, Kubelet
-from lqpages import covers
+from doc_blocks import covers
 from lqshell import Case, Shell, isolated, run, until
 from runtime import HAS_TOOLS, Image, show_logs
 
@@ -94,8 +94,8 @@ class Kubernetes(Case):
         self.kubelet.lag_s = math.inf
         self.shell.block("hosts=")
         OVERLAY.parent.mkdir()
-        OVERLAY.write_text(lqpages.block(PAGE, "namespace:").text + ("" if IS_LONG else SHORT_DELAY))
-        apply, wait_for_admin, init, *commands = lqpages.block(PAGE, "kubectl apply").commands
+        OVERLAY.write_text(doc_blocks.block(PAGE, "namespace:").text + ("" if IS_LONG else SHORT_DELAY))
+        apply, wait_for_admin, init, *commands = doc_blocks.block(PAGE, "kubectl apply").commands
         self.shell.type(apply)
         self.shell.type(wait_for_admin)
         creation = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.shell.type, init)
@@ -126,7 +126,7 @@ class Kubernetes(Case):
         before = dict(self.kubelet.pods)
         self.shell.type(f"(until [ -e enough ]; do {LOQUET} run --wait 10 work -- sh -c 'echo $LOQUET_TOKEN; sleep 0.5' || exit; done"
                         " >tokens 2>client.log) &")  # fmt: skip
-        for command in lqpages.commands_under(PAGE, "Restart and upgrade"):
+        for command in doc_blocks.commands_under(PAGE, "Restart and upgrade"):
             self.shell.type(command, seconds=300)
         self.shell.type("touch enough; wait $!")
         tokens = [int(line) for line in pathlib.Path("tokens").read_text().split()]
@@ -139,7 +139,7 @@ class Kubernetes(Case):
 
     def replace_a_volume(self):
         before = dict(self.kubelet.pods)
-        OVERLAY.write_text(OVERLAY.read_text() + re.sub("[0-9a-f]{16}", self.cluster_id, lqpages.block(PAGE, "patches:").text))
+        OVERLAY.write_text(OVERLAY.read_text() + re.sub("[0-9a-f]{16}", self.cluster_id, doc_blocks.block(PAGE, "patches:").text))
         self.shell.section("Replace a lost volume")
         self.shell.until(f"{LOQUET} status")
         members = json.loads(self.shell.type(f"{LOQUET} member list --json"))["members"]

@@ -3,7 +3,7 @@
 if(LOQUET_SANITIZE)
     return()
 endif()
-add_library(lqfaults SHARED faults_control.c faults_file_writes.c faults_hooks.c faults_dir_entries.c faults_paths.c
+add_library(lqfaults SHARED faults_injection_rules.c faults_file_writes.c faults_hooks.c faults_dir_entries.c faults_watched_dir.c
                             faults_undo_log.c faults_untracked_calls.c faults_uring.c)
 # These flags must follow those of lq_strict. SHELL: groups them so that CMake does not remove one as a duplicate.
 add_library(lq_unfortified INTERFACE)

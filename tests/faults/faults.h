@@ -5,9 +5,9 @@
  * memory-mapped file, so it survives if the process is killed at any point. powerloss.py then uses
  * the log to put the directory into a state that a power loss could have caused.
  *
- *   faults_paths.c            maps paths and descriptors to files in the watched directory
+ *   faults_watched_dir.c            maps paths and descriptors to files in the watched directory
  *   faults_undo_log.c         appends, retires and compacts undo records
- *   faults_control.c          injects errors and stalls, and disables syncs, as a test requests
+ *   faults_injection_rules.c          injects errors and stalls, and disables syncs, as a test requests
  *   faults_file_writes.c      writes, size changes and syncs
  *   faults_dir_entries.c      creating, renaming and removing files
  *   faults_hooks.c            the libc functions that are replaced
@@ -35,7 +35,7 @@
 #define LQ_FAULTS_PATH       256 /* maximum size of a path relative to the watched directory */
 #define LQ_FAULTS_PER_RECORD 64u /* sectors per undo record, one for each bit of a 64-bit mask */
 
-/* ---- Paths and files (faults_paths.c). */
+/* ---- Paths and files (faults_watched_dir.c). */
 
 /* A file or name in the watched directory. The directory itself is ".". */
 struct lq_faults_file {
@@ -145,7 +145,7 @@ void lq_faults_set_outcome(const struct lq_faults_scope *scope, enum lq_faults_o
  * reused. */
 void lq_faults_drop_file(uint64_t ino);
 
-/* ---- Fault rules set by a test (faults_control.c). */
+/* ---- Fault rules set by a test (faults_injection_rules.c). */
 
 enum lq_faults_op {
     LQ_FAULTS_ON_WRITE = 1,

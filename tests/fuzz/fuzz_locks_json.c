@@ -5,8 +5,8 @@
 #include "lq_key.h"
 #include "lq_lock_tables.h"
 #include "lq_loss_reason.h"
-#include "lq_query.h"
-#include "lq_status_json.h"
+#include "lq_query_url.h"
+#include "lq_status_parser.h"
 #include "lq_top_view.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * frame. No decoder may read out of bounds, and anything accepted must encode to the same bytes. */
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 
 #include <string.h>
 

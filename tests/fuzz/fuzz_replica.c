@@ -15,7 +15,7 @@
 #include "lq_entry.h"
 #include "lq_journal.h"
 #include "lq_mem.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_test.h"
 #include "replica_disk.h"
 #include "replica_rig.h"
@@ -27,7 +27,7 @@
 #define PEERS       3
 #define ENTRIES_MAX 4
 
-/* The highest outcome kind that a message can carry (see lq_message.c). */
+/* The highest outcome kind that a message can carry (see lq_peer_message.c). */
 #define OUTCOME_KIND_LAST 15
 #define RESTARTS_MAX      20
 

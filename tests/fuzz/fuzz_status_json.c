@@ -2,7 +2,7 @@
  * response must be complete and within limits. The first byte selects the HTTP status, and the rest
  * is the body. */
 #include "lq_check.h"
-#include "lq_status_json.h"
+#include "lq_status_parser.h"
 
 #include <string.h>
 

@@ -1,18 +1,18 @@
 # Checks the golden vectors against protocol/ and against small independent encoders in Python.
 add_library(lq_golden STATIC golden_helpers.c)
 target_link_libraries(lq_golden PUBLIC lq_strict PkgConfig::JANSSON)
-add_executable(golden_frames golden_frames.c)
-target_link_libraries(golden_frames PRIVATE lq_golden lq_props)
-add_executable(golden_messages golden_messages.c)
-target_link_libraries(golden_messages PRIVATE lq_golden lq_protocol)
+add_executable(check_client_codec check_client_codec.c)
+target_link_libraries(check_client_codec PRIVATE lq_golden lq_props)
+add_executable(check_peer_codec check_peer_codec.c)
+target_link_libraries(check_peer_codec PRIVATE lq_golden lq_protocol)
 set(vectors ${CMAKE_CURRENT_SOURCE_DIR}/requests.json ${CMAKE_CURRENT_SOURCE_DIR}/answers.json
             ${CMAKE_CURRENT_SOURCE_DIR}/requests_probe.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_probe.json
             ${CMAKE_CURRENT_SOURCE_DIR}/requests_shared.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_shared.json
             ${CMAKE_CURRENT_SOURCE_DIR}/requests_level_3.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_level_3.json)
 set(messages ${CMAKE_CURRENT_SOURCE_DIR}/messages.json ${CMAKE_CURRENT_SOURCE_DIR}/messages_hello.json)
-add_test(NAME golden.protocol COMMAND golden_frames ${vectors})
+add_test(NAME golden.protocol COMMAND check_client_codec ${vectors})
 add_test(NAME golden.files COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_golden.py ${vectors})
-add_test(NAME golden.messages COMMAND golden_messages ${messages})
+add_test(NAME golden.messages COMMAND check_peer_codec ${messages})
 add_test(NAME golden.message_files COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_messages.py ${messages})
 set_tests_properties(golden.protocol golden.files golden.messages golden.message_files
                      PROPERTIES LABELS golden TIMEOUT 120)

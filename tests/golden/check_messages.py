@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Checks the golden vectors of messages between nodes without any of the project's C: that the file is well formed
-(README.md beside this file), and that what is packed with `struct` as lq_message.h documents it gives the same bytes.
+(README.md beside this file), and that what is packed with `struct` as lq_peer_message.h documents it gives the same bytes.
 
 usage: check_messages.py FILE...     prints what is wrong, then "N passed, N failed"
 """

@@ -3,7 +3,7 @@
  * sim_fail with a message that starts with the check's name.
  *
  *   log        sim_check_log.c          all nodes apply the same entry at each index
- *   model      sim_check_model.c        outcomes match those of the reference model
+ *   model      sim_reference_model.c        outcomes match those of the reference model
  *   leases     sim_check_leases.c       leases never end early; dead holders expire in time
  *   requests   sim_check_requests.c     committed commands were requested and take effect once
  *              sim_check_responses.c    responses match what was committed during the request

@@ -5,9 +5,9 @@
 #include "lq_buffer.h"
 #include "lq_check.h"
 #include "sim_check_fencing.h"
-#include "sim_check_model.h"
 #include "sim_checks.h"
 #include "sim_hash_table.h"
+#include "sim_reference_model.h"
 
 /* A log entry, as recorded from the first node that applied it. */
 struct sim_entry {

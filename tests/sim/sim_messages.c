@@ -1,7 +1,7 @@
 /* Messages between nodes. This file splits a node's output into messages, sends them with random
  * loss, duplication and corruption, and formats them for the trace. */
 #include "lq_mem.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "sim_world.h"
 
 #include <inttypes.h>

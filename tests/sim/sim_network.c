@@ -9,7 +9,7 @@
 #include "sim_network.h"
 
 #include "lq_mem.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "sim_checks.h"
 #include "sim_world.h"
 

@@ -87,7 +87,7 @@ struct sim_node {
      * is missing from the rolled-back disk. */
     bool detected_by[SIM_NODES_MAX + 1];
     /* The node temporarily runs on an empty directory, as if its disk were not mounted. The
-     * invariant checker does not see that directory (sim_bootstrap.c). */
+     * invariant checker does not see that directory (sim_scenario_lost_disks.c). */
     bool is_unmounted;
     bool is_in_survivors_reach;
     /* since its last start, the node has received a HELLO from a member of the existing cluster */

@@ -6,7 +6,7 @@
 #include "sim_world.h"
 
 #include "lq_mem.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 
 #include <inttypes.h>
 #include <stdio.h>

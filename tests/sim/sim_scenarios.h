@@ -4,7 +4,7 @@
 
 #include "sim_node.h"
 
-/* The steps of rolling a data directory back to an older copy (sim_rollback.c). */
+/* The steps of rolling a data directory back to an older copy (sim_scenario_disk_rollback.c). */
 enum sim_rollback_step {
     SIM_ROLLBACK_COPYING, /* wait for any restart loop to end, then copy the disk */
     /* wait until the peers' logs show that the node has restarted since its disk was copied */
@@ -29,7 +29,7 @@ struct sim_scenarios {
     bool is_running; /* while set, no other scenario, disk loss or membership change starts */
     struct sim_rollback rollback;
     /* when the nodes that were started on empty directories get their real disks back
-     * (sim_bootstrap.c) */
+     * (sim_scenario_lost_disks.c) */
     uint64_t mount_us;
 };
 
@@ -52,7 +52,7 @@ void sim_restarts_inject(struct sim *sim);
  * version 1 of HELLO. */
 void sim_restarts_inject_fallback(struct sim *sim);
 
-/* ---- sim_rollback.c */
+/* ---- sim_scenario_disk_rollback.c */
 
 void sim_rollback_inject(struct sim *sim);
 
@@ -65,7 +65,7 @@ void sim_rollback_check_message(struct sim *sim, uint32_t from, uint32_t to, con
  * handshake that node `refuser` rejected for that reason. */
 void sim_rollback_check_refusal(struct sim *sim, uint32_t refuser, const struct lq_hello *hello);
 
-/* ---- sim_bootstrap.c */
+/* ---- sim_scenario_lost_disks.c */
 
 void sim_bootstrap_inject(struct sim *sim);
 

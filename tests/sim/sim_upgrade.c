@@ -8,7 +8,7 @@
 #include "lq_engine.h"
 #include "lq_entry.h"
 #include "lq_feature_level.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_table.h"
 
 #define STEP_US (500 * SIM_MS)

@@ -4,12 +4,12 @@
 
 #include "lq_list.h"
 #include "sim.h"
-#include "sim_config.h"
 #include "sim_disk.h"
 #include "sim_event_queue.h"
 #include "sim_faults.h"
 #include "sim_network.h"
 #include "sim_node.h"
+#include "sim_random_options.h"
 #include "sim_scenarios.h"
 #include "sim_trace.h"
 #include "sim_upgrade.h"

@@ -5,7 +5,7 @@
 #define TABLE_GEN_H
 
 #include "lq_test.h"
-#include "sim_check_model.h"
+#include "sim_reference_model.h"
 
 #define TABLE_GEN_KEYS 8
 

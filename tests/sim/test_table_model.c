@@ -1,4 +1,4 @@
-/* Compares the lock table with the simulator's reference model (sim_check_model.h) over long random
+/* Compares the lock table with the simulator's reference model (sim_reference_model.h) over long random
  * sequences of all commands (table_gen.h). Each sequence, called a history, starts at feature level
  * 1 and moves to level 2 and then 3. After each command, every outcome, count, holder and deadline
  * must match.

@@ -13,11 +13,11 @@ import tempfile
 import time
 import unittest
 
-import lqpages
+import doc_blocks
 
 PATIENCE_S = 120
 INSIDE = "LQ_ISOLATED_FOLDER"
-BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or lqpages.ROOT / "build").resolve()
+BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or doc_blocks.ROOT / "build").resolve()
 LOQUETD = os.path.abspath(os.environ.get("LOQUETD") or BUILD / "release/server/loquetd")
 LOQUET = os.path.abspath(os.environ.get("LOQUET") or BUILD / "release/client/cli/loquet")
 
@@ -61,7 +61,7 @@ def prepare_sandbox(folder):
     os.mkdir("bin")
     os.symlink(LOQUETD, "bin/loquetd")
     os.symlink(LOQUET, "bin/loquet")
-    os.symlink(lqpages.ROOT / "deploy", "deploy")
+    os.symlink(doc_blocks.ROOT / "deploy", "deploy")
 
 
 def isolated(test):
@@ -73,7 +73,7 @@ def isolated(test):
             return run_inside(case)
         prepare_sandbox(os.environ[INSIDE])
         test(case)
-        wanted = collections.Counter(command for place in getattr(outside, "covers", ()) for command in lqpages.commands_under(*place))
+        wanted = collections.Counter(command for place in getattr(outside, "covers", ()) for command in doc_blocks.commands_under(*place))
         case.assertFalse(list(wanted - typed), "the page has commands that this test did not run")
 
     return outside
@@ -108,10 +108,10 @@ class Shell:
         until(command, lambda: self.attempt(command)[0] == 0)
 
     def block(self, beginning):
-        return "".join(map(self.type, lqpages.block(self.page, beginning).commands))
+        return "".join(map(self.type, doc_blocks.block(self.page, beginning).commands))
 
     def section(self, heading):
-        commands = lqpages.commands_under(self.page, heading)
+        commands = doc_blocks.commands_under(self.page, heading)
         assert commands, f"{self.page} has no commands under {heading!r}"
         return "".join(map(self.type, commands))
 

@@ -4,7 +4,7 @@ them as docs/operations.md describes."""
 import pathlib
 import re
 
-import lqpages
+import doc_blocks
 from lqshell import Shell, run, typed
 
 PAGE = "docs/operations.md"
@@ -21,7 +21,7 @@ class Machines:
         run("ip", "address", "add", "10.0.0.1/24", "dev", "lo")
         for node in (1, 2, 3):
             self.start(node, node)
-        self.shell.type(lqpages.block(PAGE, "loquet cluster init").commands[0])
+        self.shell.type(doc_blocks.block(PAGE, "loquet cluster init").commands[0])
         self.wait(1, 2, 3)
 
     def start(self, node, machine, join_config=None):
@@ -29,13 +29,14 @@ class Machines:
         initial member."""
         folder = pathlib.Path(f"node{node}").resolve()
         folder.mkdir(exist_ok=True)
-        text = lqpages.block(PAGE, "node_id").text.replace("node_id = 1", f"node_id = {node}").replace('"10.0.0.1:', f'"10.0.0.{machine}:')
+        text = doc_blocks.block(PAGE, "node_id").text.replace("node_id = 1", f"node_id = {node}")
+        text = text.replace('"10.0.0.1:', f'"10.0.0.{machine}:')
         if join_config:
             text = re.sub(r"(?m)^(node_id|peer|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", join_config))
         # Use a long election timeout, so that a busy machine does not cause an election between two commands.
         text += "election_ms = 2000; create_delay_ms = 0;\n"
         (folder / "loquetd.conf").write_text(text.replace("/var/lib/loquet", f"{folder}/data"))
-        (command,) = lqpages.block(PAGE, "loquetd --config").commands
+        (command,) = doc_blocks.block(PAGE, "loquetd --config").commands
         typed[command] += 1
         self.shell.type(f"set -m; (cd node{node} && {command}) >node{node}/log 2>&1 & node{node}=$!")
 

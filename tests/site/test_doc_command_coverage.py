@@ -8,8 +8,8 @@ import re
 import sys
 import unittest
 
-import lqpages
-from lqpages import ROOT
+import doc_blocks
+from doc_blocks import ROOT
 from lqshell import LOQUET, LOQUETD, run
 
 # Pages whose commands are extracted and run by another test suite.
@@ -60,30 +60,30 @@ def source_of(word):
 
 class Coverage(unittest.TestCase):
     def test_every_block_of_commands_has_a_test(self):
-        blocks = [block for page in lqpages.pages() for block in lqpages.blocks(page)]
+        blocks = [block for page in doc_blocks.pages() for block in doc_blocks.blocks(page)]
         self.assertFalse(uncovered(blocks), "no test runs these: see deploy/site/README.md")
 
     def test_a_new_block_is_noticed(self):
         for text in ("    loquet ping", "```sh\nx = 1\n```", "1. Then\n\n       frob it", "    # why\n    A=1 make", "    $ ls\n    a"):
-            self.assertEqual(len(uncovered(lqpages.blocks_of("README.md", f"# New\n\n{text}\n"))), 1, text)
+            self.assertEqual(len(uncovered(doc_blocks.blocks_of("README.md", f"# New\n\n{text}\n"))), 1, text)
 
     def test_no_test_covers_a_removed_block(self):
-        self.assertFalse([place for place in covered() if not lqpages.commands_under(*place)])
+        self.assertFalse([place for place in covered() if not doc_blocks.commands_under(*place)])
 
     def test_the_tests_elsewhere_read_their_pages(self):
         for page, test in ELSEWHERE.items():
             self.assertTrue(page.removeprefix("docs/") in (ROOT / test).read_text(), f"{test} does not name {page}")
 
     def test_commands_within_sentences_have_their_options(self):
-        for page in lqpages.pages():
-            for span in lqpages.spans(page):
+        for page in doc_blocks.pages():
+            for span in doc_blocks.spans(page):
                 if match := re.match(r"loquetd |loquet (?!completion)([a-z][a-z-]+)", span):
                     with self.subTest(page=page, command=span):
                         known = OPTION.findall(help_of(LOQUET, match[1]) if match[1] else help_of(LOQUETD))
                         self.assertFalse(set(OPTION.findall(span.partition(" -- ")[0])) - set(known))
 
     def test_what_is_not_run_names_programs_and_options_that_exist(self):
-        blocks = [block for page in NOT_RUN for block in lqpages.blocks(page) if block.has_commands]
+        blocks = [block for page in NOT_RUN for block in doc_blocks.blocks(page) if block.has_commands]
         for command in (command for block in blocks for command in block.commands):
             words = re.sub(r'  .*|"[^"]*"', "", command).split()
             if "cmake" not in words and (source := next(filter(None, map(source_of, words)), None)):

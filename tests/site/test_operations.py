@@ -3,14 +3,14 @@
 import json
 import pathlib
 
-import lqpages
-from lqpages import covers
+import doc_blocks
+from doc_blocks import covers
 from lqshell import Case, Shell, isolated, until
 from machines import PAGE, Machines, script
 
 
 def step(beginning):
-    found = [span for span in lqpages.spans(PAGE) if span.startswith(beginning)]
+    found = [span for span in doc_blocks.spans(PAGE) if span.startswith(beginning)]
     assert found, f"{PAGE} has no `{beginning}...`"
     return found[0]
 
@@ -29,7 +29,7 @@ class Operations(Case):
     def test_start_and_maintenance(self):
         self.begin()
         script("report.sh", "echo reported")
-        self.assertIn("reported", "".join(map(self.shell.type, lqpages.block(PAGE, "loquet cluster init").commands[1:])))
+        self.assertIn("reported", "".join(map(self.shell.type, doc_blocks.block(PAGE, "loquet cluster init").commands[1:])))
         self.shell.type(step("loquet cluster raise"))
         self.shell.section("Planned maintenance")
         self.shell.until("loquet status | grep 'node 3 leads'")

@@ -5,8 +5,8 @@ import pathlib
 import shutil
 import sys
 
-import lqpages
-from lqpages import ROOT, covers
+import doc_blocks
+from doc_blocks import ROOT, covers
 from lqshell import BUILD, Case, Shell, isolated, run
 
 PAGE = "README.md"
@@ -51,29 +51,29 @@ class Readme(Case):
         # the host's linker cache.
         shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
-        for command in lqpages.commands_under(PAGE, "Build from source"):
+        for command in doc_blocks.commands_under(PAGE, "Build from source"):
             shell.type(command, seconds=500)
         self.run_the_example(shell)
         self.build_a_program()
         shell.type("kill $! && wait $!")
-        said = "".join(shell.type(command, seconds=500) for command in lqpages.commands_under(PAGE, "Quick start"))
+        said = "".join(shell.type(command, seconds=500) for command in doc_blocks.commands_under(PAGE, "Quick start"))
         self.assertRegex(said, r"(?s)\$ loquet locks\n.*web-1.*web-2.*http://127\.0\.0\.1:\d+/"
                                r".*Running the backup with token")
 
     def run_the_example(self, shell):
-        server, client = lqpages.commands_under(PAGE, "Example")
+        server, client = doc_blocks.commands_under(PAGE, "Example")
         shell.type(server)
         shell.until("loquet ping")
         self.assertIn("one at a time\n", shell.type(client))
-        program = lqpages.block(PAGE, "import loquet").text
+        program = doc_blocks.block(PAGE, "import loquet").text
         output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
         self.assertRegex(output, r"^working with fencing token \d+\n$")
         shell.type("loquet who nightly-report", status=76)
 
     def build_a_program(self):
         shell = Shell(LIBRARY)
-        pathlib.Path("job.c").write_text(JOB % lqpages.block(LIBRARY, "#include").text.replace("10.0.0.1,", "127.0.0.1,"))
-        for command in lqpages.commands_under(LIBRARY, "Compiling and linking"):
+        pathlib.Path("job.c").write_text(JOB % doc_blocks.block(LIBRARY, "#include").text.replace("10.0.0.1,", "127.0.0.1,"))
+        for command in doc_blocks.commands_under(LIBRARY, "Compiling and linking"):
             if command.startswith("find_package"):
                 lines = ["cmake_minimum_required(VERSION 3.25)", "project(job C)", "add_executable(job job.c)", *command.split("  ")]
                 pathlib.Path("CMakeLists.txt").write_text("\n".join(lines))

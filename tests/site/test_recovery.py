@@ -2,8 +2,8 @@
 
 import re
 
-import lqpages
-from lqpages import covers
+import doc_blocks
+from doc_blocks import covers
 from lqshell import Case, Shell, isolated
 from machines import Machines
 
@@ -29,7 +29,7 @@ class Recovery(Case):
     @isolated
     def test_restore(self):
         self.lose_cluster()
-        restore, add = lqpages.commands_under(PAGE, "Restore a backup")
+        restore, add = doc_blocks.commands_under(PAGE, "Restore a backup")
         cluster_id = re.search(r"new cluster is (\w{16})", self.shell.type(restore))[1]
         self.machines.start(1, 1)
         self.machines.start(2, 2, f'node_id = 2; peer = "10.0.0.2:7312"; cluster_id = "{cluster_id}";')
@@ -66,7 +66,7 @@ class Recovery(Case):
         self.machines, self.shell = Machines(), Shell(PAGE)
         self.shell.type("export LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")
         self.shell.type(f"loquet transfer 1 && {ACQUIRE} --wait 60 kept && loquet snapshot save backup.snapshot")
-        restore, start, look = lqpages.commands_under(PAGE, "Drills")
+        restore, start, look = doc_blocks.commands_under(PAGE, "Drills")
         self.shell.type(restore)
         self.shell.type(start)
         self.shell.until(look)

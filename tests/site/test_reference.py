@@ -4,8 +4,8 @@ import json
 import pathlib
 import re
 
-import lqpages
-from lqpages import covers
+import doc_blocks
+from doc_blocks import covers
 from lqshell import Case, Shell, isolated, typed
 from machines import Machines, script
 
@@ -32,7 +32,7 @@ class CommandLine(Case):
     def example(self, beginning, said=None):
         """Runs an example and checks that its output has the table columns shown in the documentation."""
         said = said or self.shell.block(beginning)
-        self.assertLessEqual(heads(lqpages.block(PAGE, beginning).text), heads(said), said)
+        self.assertLessEqual(heads(doc_blocks.block(PAGE, beginning).text), heads(said), said)
         return said
 
     def synopsis(self, line, status=0, **values):
@@ -47,7 +47,7 @@ class CommandLine(Case):
     def test_synopsis(self):
         self.begin()
         values = dict(TIME="10m", COMMAND="true", PREFIX="key", NODE=2, S=1, N=2, DIR="folder")
-        for number, line in enumerate(lqpages.commands_under(PAGE, "Command line")):
+        for number, line in enumerate(doc_blocks.commands_under(PAGE, "Command line")):
             if line.split()[1] not in ("acquire", "run"):
                 values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key{number}"))
             status = 78 if line.startswith("loquet cluster init") else 0  # the cluster exists already
@@ -57,7 +57,7 @@ class CommandLine(Case):
     @isolated
     def test_member(self):
         self.begin()
-        for line in lqpages.commands_under(PAGE, "loquet member"):
+        for line in doc_blocks.commands_under(PAGE, "loquet member"):
             verb = line.split()[2]
             said = self.synopsis(line, NODE=2 if verb == "transfer" else 4, OLD=3, NEW=5, ADDRESS=f"10.0.0.{4 + (verb == 'replace')}:7312")
             if verb == "add":
@@ -75,7 +75,7 @@ class CommandLine(Case):
         self.shell.type("rm -r node?/data")
         for node in (1, 2, 3):
             self.machines.start(node, node)
-        for line in lqpages.commands_under(PAGE, "loquet cluster"):
+        for line in doc_blocks.commands_under(PAGE, "loquet cluster"):
             self.assertIn("done", self.synopsis(line, TIME="10m"))
         self.machines.wait(1, 2, 3)
 
@@ -88,19 +88,19 @@ class CommandLine(Case):
         shell.type("loquet acquire --name 'web-3/4711 deploy' --wait 60 --lease 10m nightly")
         shell.type("loquet acquire --name db-1 --wait 10m nightly &")
         shell.until("loquet show nightly | grep db-1")
-        acquire, who = lqpages.commands_under(PAGE, "Who holds a lock")
+        acquire, who = doc_blocks.commands_under(PAGE, "Who holds a lock")
         self.assertIn("'nightly' is held by web-3/4711 deploy", shell.type(acquire, status=75))
         self.example("$ loquet acquire", shell.type(who))
         for name in ("locks", "show", "status"):
             self.example(f"$ loquet {name}")
         self.assertIn("expired", self.example("$ loquet why"))
-        self.example("$ loquet force-release", shell.agree(*lqpages.commands_under(PAGE, "loquet force-release")))
+        self.example("$ loquet force-release", shell.agree(*doc_blocks.commands_under(PAGE, "loquet force-release")))
         shell.type("wait $!")
 
     @isolated
     def test_configuration_file(self):
         Machines()
-        pathlib.Path("loquet.conf").write_text(lqpages.block(PAGE, "endpoints =").text)
+        pathlib.Path("loquet.conf").write_text(doc_blocks.block(PAGE, "endpoints =").text)
         self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf key")))
 
     @covers(PAGE, "A cron job on several hosts")
@@ -109,7 +109,7 @@ class CommandLine(Case):
         shell = single_server(PAGE)
         script("nightly", "echo ran")
         shell.filled = {"0 2 * * *": "", "/usr/local/bin/": "./"}
-        (line,) = lqpages.commands_under(PAGE, "A cron job on several hosts")
+        (line,) = doc_blocks.commands_under(PAGE, "A cron job on several hosts")
         self.assertEqual([shell.attempt(line), shell.attempt(line)], [(0, "ran\n"), (75, "")])
 
     @covers(PAGE, "loquet bench")

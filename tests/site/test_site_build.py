@@ -7,7 +7,7 @@ import re
 import sys
 import urllib.parse
 
-from lqpages import ROOT, covers
+from doc_blocks import ROOT, covers
 from lqshell import LOQUETD, Case, Shell, isolated, run, until
 
 sys.path += [str(ROOT / "tests/page"), str(ROOT / "tests/cluster")]

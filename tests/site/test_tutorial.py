@@ -2,8 +2,8 @@
 
 import pathlib
 
-import lqpages
-from lqpages import covers
+import doc_blocks
+from doc_blocks import covers
 from lqshell import BUILD, Case, isolated, until
 from test_readme import at_the_top_of_the_source
 
@@ -18,7 +18,7 @@ class Tutorial(Case):
     def test_from_the_source_to_a_failover(self):
         shell = at_the_top_of_the_source(PAGE)
         shell.filled = {"$PWD/build": f"'{BUILD}'", 'the lock" &': 'the lock" >~/bob &'}
-        for command in lqpages.commands_under(PAGE, "Build Loquet"):
+        for command in doc_blocks.commands_under(PAGE, "Build Loquet"):
             shell.type(command, seconds=500)
         self.acquire(shell)
         self.wait_in_the_queue(shell)
@@ -29,7 +29,7 @@ class Tutorial(Case):
         shell.block("loquetd")
         shell.until("loquet ping")
         self.assertRegex(shell.block("token="), r"(?s)^\d+\n.*alice")
-        (second,) = lqpages.block(PAGE, "loquet acquire --name bob").commands
+        (second,) = doc_blocks.block(PAGE, "loquet acquire --name bob").commands
         self.assertIn("alice", shell.type(second, status=HELD))
 
     def wait_in_the_queue(self, shell):
@@ -40,7 +40,7 @@ class Tutorial(Case):
         self.assertEqual(pathlib.Path("bob").read_text(), "Bob has the lock\n")
 
     def use_a_semaphore(self, shell):
-        for command, status in zip(lqpages.block(PAGE, "loquet acquire --name worker-1").commands, (0, 0, HELD), strict=True):
+        for command, status in zip(doc_blocks.block(PAGE, "loquet acquire --name worker-1").commands, (0, 0, HELD), strict=True):
             shell.type(command, status)
         shell.block("kill")
 

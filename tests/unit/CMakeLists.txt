@@ -80,4 +80,5 @@ endif()
 foreach(file ${files})
     loquet_unit_test(${file})
 endforeach()
-target_sources(test_client_random PRIVATE support/client_fake_servers.c support/client_model_renewals.c support/client_invariants.c support/client_network.c)
+target_sources(test_client_random PRIVATE support/client_fake_servers.c support/client_model_renewals.c
+    support/client_invariants.c support/client_network.c)

@@ -88,7 +88,7 @@ struct lq_channel {
     uint64_t ping_nonce;
     uint64_t instance; /* the server's cluster instance ID; 0 if none or unknown */
     /* Deadline for the server to send anything, or 0. A channel that misses it is closed. It is set
-     * when connections seem to lead to two different clusters (lq_instance_guard.h). */
+     * when connections seem to lead to two different clusters (lq_split_brain_guard.h). */
     uint64_t check_by_ms;
     uint64_t due_ms; /* the connect or handshake timeout; for an idle channel, when to close it */
     uint64_t handshake_by_ms; /* deadline for the whole TLS and protocol handshake; 0 without TLS */

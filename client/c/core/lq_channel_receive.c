@@ -3,7 +3,7 @@
 #include "lq_channel_pool.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
-#include "lq_instance_guard.h"
+#include "lq_split_brain_guard.h"
 #include "lq_tls_handshake.h"
 
 /* Opens the channel for requests. */

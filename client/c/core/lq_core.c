@@ -5,9 +5,9 @@
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
-#include "lq_instance_guard.h"
 #include "lq_lease.h"
 #include "lq_mem.h"
+#include "lq_split_brain_guard.h"
 #include "lq_tls_handshake.h"
 
 #include <string.h>

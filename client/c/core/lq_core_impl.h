@@ -5,7 +5,7 @@
  *   Entry points
  *     lq_core.c                the driver's calls, timers and output
  *     lq_channel_receive.c     the protocol handshake, and dispatch of received frames
- *     lq_instance_guard.c      detection of connections to different cluster instances
+ *     lq_split_brain_guard.c   detection of connections to different cluster instances
  *   Policy
  *     lq_operation_deadline.c  deadlines, cancellation and failover of slow requests
  *     lq_channel_failure.c     lost, silent, unready and outdated servers
@@ -16,7 +16,7 @@
  *   Mechanism
  *     lq_operation_submit.c    creation of requests, and queueing of their steps
  *     lq_channel_pool.c        assignment of requests to channels, and dialing
- *     lq_tls_backoff.c          backoff after TLS rejections, and reconnect jitter
+ *     lq_tls_backoff.c         backoff after TLS rejections, and reconnect jitter
  *     lq_channel.c             the buffers and sent requests of one connection
  *     lq_operation.c           the timer and phases of one request, and the `done` list
  *     lq_operation_encode.c    encoding of steps as frames

@@ -1,7 +1,7 @@
 /* Requests of the libuv client, from the API call to the callback. */
 #include "lq_api_args.h"
 #include "lq_check.h"
-#include "lq_holder.h"
+#include "lq_holder_description.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 #include "lq_uv.h"

@@ -3,11 +3,11 @@
 #include "lq_check.h"
 #include "lq_client_name.h"
 #include "lq_limits.h"
-#include "lq_locks_json.h"
+#include "lq_locks_parser.h"
 #include "lq_mem.h"
-#include "lq_query.h"
+#include "lq_query_url.h"
 #include "lq_safe_text.h"
-#include "lq_status_json.h"
+#include "lq_status_parser.h"
 #include "lq_time.h"
 
 #include <curl/curl.h>

@@ -1,6 +1,6 @@
 #include "lq_init_preflight.h"
 
-#include "lq_locks_json.h"
+#include "lq_locks_parser.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 #ifndef LQ_INIT_PREFLIGHT_H
 #define LQ_INIT_PREFLIGHT_H
 
-#include "lq_health.h"
+#include "lq_cluster_health.h"
 
 enum lq_init_verdict {
     LQ_INIT_GO,

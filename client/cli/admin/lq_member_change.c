@@ -18,7 +18,7 @@
 
 #include "lq_http.h"
 #include "lq_safe_text.h"
-#include "lq_status_json.h"
+#include "lq_status_parser.h"
 #include "lq_time.h"
 
 #include <inttypes.h>

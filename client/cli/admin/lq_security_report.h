@@ -2,7 +2,7 @@
 #ifndef LQ_SECURITY_REPORT_H
 #define LQ_SECURITY_REPORT_H
 
-#include "lq_health.h"
+#include "lq_cluster_health.h"
 
 /* Adds TLS and ACL findings to the problems and notes of `health`. Adds nothing if no node has a
  * certificate. */

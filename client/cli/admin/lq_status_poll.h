@@ -2,7 +2,7 @@
 #ifndef LQ_STATUS_POLL_H
 #define LQ_STATUS_POLL_H
 
-#include "lq_health.h"
+#include "lq_cluster_health.h"
 #include "lq_http.h"
 
 struct lq_status_poll {

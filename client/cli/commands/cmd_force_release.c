@@ -9,11 +9,11 @@
 #include "lq_check.h"
 #include "lq_client_name.h"
 #include "lq_format.h"
-#include "lq_inspection_report.h"
+#include "lq_lock_query_output.h"
 #include "lq_lock_tables.h"
 #include "lq_output.h"
 #include "lq_single_request.h"
-#include "lq_status_json.h"
+#include "lq_status_parser.h"
 #include "lq_time.h"
 
 #include <inttypes.h>

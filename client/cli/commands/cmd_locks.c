@@ -2,8 +2,8 @@
  * a million locks takes no more memory than one page. */
 #include "lq_check.h"
 #include "lq_format.h"
-#include "lq_inspection_report.h"
 #include "lq_key.h"
+#include "lq_lock_query_output.h"
 #include "lq_lock_tables.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"

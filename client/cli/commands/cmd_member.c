@@ -4,12 +4,12 @@
 #include "lq_check.h"
 #include "lq_columns.h"
 #include "lq_http.h"
-#include "lq_locks_json.h"
+#include "lq_locks_parser.h"
 #include "lq_member_change.h"
 #include "lq_number.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
-#include "lq_status_json.h"
+#include "lq_status_parser.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,8 +2,8 @@
 #include "lq_blocking_request.h"
 #include "lq_descendants.h"
 #include "lq_duration.h"
-#include "lq_frontend.h"
 #include "lq_output.h"
+#include "lq_parent_process.h"
 #include "lq_time.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
  * node. */
 #include "lq_check.h"
 #include "lq_format.h"
-#include "lq_inspection_report.h"
+#include "lq_lock_query_output.h"
 #include "lq_lock_tables.h"
 #include "lq_output.h"
 

@@ -1,9 +1,9 @@
 /* `loquet snapshot save|inspect` creates and verifies cluster backups (docs/backup.md). */
-#include "lq_download.h"
 #include "lq_format.h"
 #include "lq_output.h"
-#include "lq_retention.h"
 #include "lq_server_addresses.h"
+#include "lq_snapshot_download.h"
+#include "lq_snapshot_retention.h"
 
 #include <errno.h>
 #include <fcntl.h>

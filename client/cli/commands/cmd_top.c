@@ -6,7 +6,7 @@
  * the footer shows its age. */
 #include "lq_check.h"
 #include "lq_format.h"
-#include "lq_inspection_report.h"
+#include "lq_lock_query_output.h"
 #include "lq_output.h"
 #include "lq_screen.h"
 #include "lq_time.h"

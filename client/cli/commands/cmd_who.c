@@ -3,7 +3,7 @@
 #include "lq_columns.h"
 #include "lq_duration.h"
 #include "lq_frame.h"
-#include "lq_holder.h"
+#include "lq_holder_description.h"
 #include "lq_holder_format.h"
 #include "lq_output.h"
 #include "lq_single_request.h"

@@ -8,7 +8,7 @@
  * explanation. */
 #include "lq_check.h"
 #include "lq_format.h"
-#include "lq_inspection_report.h"
+#include "lq_lock_query_output.h"
 #include "lq_loss_reason.h"
 #include "lq_output.h"
 #include "lq_single_request.h"

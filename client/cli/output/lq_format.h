@@ -3,7 +3,7 @@
 #ifndef LQ_FORMAT_H
 #define LQ_FORMAT_H
 
-#include "lq_locks_json.h"
+#include "lq_locks_parser.h"
 
 struct lq_format {
     char text[400]; /* fits the longest name or reason, plus a few words */

@@ -3,7 +3,7 @@
 #include "lq_check.h"
 #include "lq_duration.h"
 #include "lq_frame.h"
-#include "lq_holder.h"
+#include "lq_holder_description.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* Formats lock holders as text and JSON for the command-line client. The formatting shared with the
- * library is in lq_holder.h. No I/O. */
+ * library is in lq_holder_description.h. No I/O. */
 #ifndef LQ_HOLDER_FORMAT_H
 #define LQ_HOLDER_FORMAT_H
 

@@ -3,7 +3,7 @@
 #define LQ_LOCK_TABLES_H
 
 #include "lq_columns.h"
-#include "lq_locks_json.h"
+#include "lq_locks_parser.h"
 
 /* Prints one page of a listing, one line per lock, without truncating keys. Pass zeroed `widths`
  * for the first page, which also prints the headers. Reuse `widths` to keep later pages aligned. */

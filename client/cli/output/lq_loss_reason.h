@@ -3,7 +3,7 @@
 #ifndef LQ_LOSS_REASON_H
 #define LQ_LOSS_REASON_H
 
-#include "lq_locks_json.h"
+#include "lq_locks_parser.h"
 
 #define LQ_LOSS_REASON_MAX 4096 /* enough for a key, five client names and a reason */
 

@@ -2,7 +2,7 @@
 #ifndef LQ_TOP_VIEW_H
 #define LQ_TOP_VIEW_H
 
-#include "lq_locks_json.h"
+#include "lq_locks_parser.h"
 
 #include <stdio.h>
 

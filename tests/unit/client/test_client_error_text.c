@@ -1,7 +1,7 @@
 /* Tests the error messages and the error classification of failed requests. */
 #include "lq_error_text.h"
 #include "lq_frame.h"
-#include "lq_holder.h"
+#include "lq_holder_description.h"
 #include "lq_limits.h"
 #include "lq_test.h"
 

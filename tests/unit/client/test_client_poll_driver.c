@@ -336,8 +336,8 @@ START_TEST(sending_resumes_after_a_full_socket_buffer)
 }
 END_TEST
 
-/* A request that was waiting for a DNS lookup is sent once the address is known. */
-START_TEST(a_request_is_sent_after_a_dns_lookup)
+/* A request that was waiting for a DNS lookup opens only one connection afterwards. */
+START_TEST(only_one_connection_is_opened_after_a_dns_lookup)
 {
     static struct lq_endpoints known, awaited;
     struct pollfd pollfd = {.fd = listener, .events = POLLIN};
@@ -400,7 +400,7 @@ int main(void)
     tcase_add_test(tcase, failed_dns_lookup_is_not_awaited);
     tcase_add_test(tcase, reordered_addresses_keep_the_error_report);
     tcase_add_test(tcase, sending_resumes_after_a_full_socket_buffer);
-    tcase_add_test(tcase, a_request_is_sent_after_a_dns_lookup);
+    tcase_add_test(tcase, only_one_connection_is_opened_after_a_dns_lookup);
     tcase_add_test(tcase, self_connection);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

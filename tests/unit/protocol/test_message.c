@@ -2,7 +2,7 @@
  * or extended messages, changed constants, and wrong counts and lengths, and never reads past its
  * input. tests/golden/messages.json pins the exact bytes. */
 #include "lq_mem.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_test.h"
 
 #include <signal.h>
@@ -68,7 +68,7 @@ static void draw_outcomes(struct lq_rand *rand, struct sample *sample)
     }
 }
 
-/* The 64-bit fields of each message kind, as documented in lq_message.h, in any order. */
+/* The 64-bit fields of each message kind, as documented in lq_peer_message.h, in any order. */
 static const struct {
     size_t numbers[6];
 } members[KINDS + 1] = {

@@ -1,7 +1,7 @@
 /* Tests of the peer protocol's framing and handshake: length prefixes with any split of the input,
  * HELLO and REFUSAL. */
 #include "lq_mem.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_test.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
  * loaded through lq_recovery into a replica, which must serve clients and stay isolated from the
  * old cluster. */
 #include "lq_frame.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_quarantine.h"
 #include "lq_replica.h"
 #include "support/disaster_recovery_rig.h"

@@ -1,6 +1,6 @@
 /* Tests that each invalid option produces an error message that names it. */
 #include "lq_journal.h"
-#include "lq_message.h"
+#include "lq_peer_message.h"
 #include "lq_replica.h"
 #include "lq_test.h"
 

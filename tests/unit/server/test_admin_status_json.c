@@ -1,5 +1,5 @@
 /* Tests that the CLI's parser understands the real responses of the admin API. */
-#include "lq_status_json.h"
+#include "lq_status_parser.h"
 #include "support/admin_rig.h"
 
 static json_t *parsed(const struct client *client)

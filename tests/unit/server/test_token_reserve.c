@@ -1,9 +1,9 @@
 /* Tests a standalone server's token reservation: which data directories it accepts, and what it
  * grants while the disk is slow, full or failing. */
 #include "lq_clock.h"
+#include "lq_standalone_datadir.h"
 #include "lq_test.h"
 #include "lq_token_reserve.h"
-#include "lq_tokenfile.h"
 #include "support/datadir_rig.h"
 #include "support/standalone_backend_rig.h"
 

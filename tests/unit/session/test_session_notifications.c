@@ -2,7 +2,7 @@
  * probe), and the fallbacks for older clients. */
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_script.h"
+#include "support/session_scripted_backend.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_script.h"
+#include "support/session_scripted_backend.h"
 #include "support/session_three_clients.h"
 
 #include <string.h>

@@ -3,7 +3,7 @@
  * arrives late. */
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_script.h"
+#include "support/session_scripted_backend.h"
 
 /* Asserts that the backend's latest request is a release of `token` that the hub issued itself, not
  * on behalf of a session. Then answers that request. */

@@ -4,7 +4,7 @@
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "session_lock_invariants.h"
-#include "session_requests.h"
+#include "session_request_tracker.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -81,7 +81,8 @@ static int compare(const void *a, const void *b)
     return (left.token > right.token) - (left.token < right.token);
 }
 
-static size_t expect(const struct seen *then, const struct lq_query *query, struct seen *ret_rows)
+static size_t expect(const struct seen *then, const struct lq_listing_query *query,
+                     struct seen *ret_rows)
 {
     struct seen after = {.place = query->after};
     size_t n = 0;
@@ -99,7 +100,7 @@ static size_t expect(const struct seen *then, const struct lq_query *query, stru
 }
 
 static void assert_shows(const struct lq_listing *listing, const struct seen *then,
-                         const struct lq_query *query)
+                         const struct lq_listing_query *query)
 {
     struct seen rows[KEYS];
     ck_assert_uint_eq(listing->n, expect(then, query, rows));
@@ -117,11 +118,11 @@ static void assert_shows(const struct lq_listing *listing, const struct seen *th
     }
 }
 
-static struct lq_query draw_query(struct lq_rand *rand, uint64_t number)
+static struct lq_listing_query draw_query(struct lq_rand *rand, uint64_t number)
 {
     const struct seen *like = &present[lq_rand_below(rand, KEYS)];
-    struct lq_query query = {.number = number,
-                             .kind = (enum lq_listing_kind)lq_rand_below(rand, 3)};
+    struct lq_listing_query query = {.number = number,
+                                     .kind = (enum lq_listing_kind)lq_rand_below(rand, 3)};
     query.limit = 1 + lq_rand_below(rand, KEYS);
     query.prefix_len = lq_rand_below(rand, 3);
     memcpy(query.prefix, like->key, query.prefix_len);
@@ -138,7 +139,7 @@ START_TEST(a_listing_matches_the_state_at_its_index)
     struct lq_rand rand = lq_rand_of(seed, 1);
     uint64_t n_queries = lq_test_number("LQ_OPS", 30000) / 10, n_incremental = 0;
     for (uint64_t number = 1; number <= n_queries; number++) {
-        struct lq_query query = draw_query(&rand, number);
+        struct lq_listing_query query = draw_query(&rand, number);
         const struct lq_listing *listing = NULL;
         uint64_t step = 0,
                  /* abandon some queries early */
@@ -159,7 +160,7 @@ START_TEST(a_listing_matches_the_state_at_its_index)
 END_TEST
 
 /* Completes a query in steps of ten locks, and returns the number of steps. */
-static unsigned steps_of(struct lq_query *query, const struct lq_listing **ret_listing)
+static unsigned steps_of(struct lq_listing_query *query, const struct lq_listing **ret_listing)
 {
     unsigned n = 1;
     query->number++;
@@ -171,7 +172,8 @@ static unsigned steps_of(struct lq_query *query, const struct lq_listing **ret_l
 
 START_TEST(repeating_and_paging_rescan_nothing)
 {
-    struct lq_query rare = {.limit = 5, .prefix = "z", .prefix_len = 1}, pages = {.limit = 9};
+    struct lq_listing_query rare = {.limit = 5, .prefix = "z", .prefix_len = 1},
+                            pages = {.limit = 9};
     const struct lq_listing *listing;
     char script[40];
     for (unsigned i = 0; i < 300; i++) {

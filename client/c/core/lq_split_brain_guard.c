@@ -1,0 +1,117 @@
+#include "lq_split_brain_guard.h"
+
+#include "lq_channel_pool.h"
+#include "lq_core_impl.h"
+
+static struct lq_channel *channel_at(struct lq_list *link)
+{
+    return LQ_CONTAINER(link, struct lq_channel, link);
+}
+
+/* Finds two channels that lead to different cluster instances. A channel that was pinged must
+ * respond by `channel->check_by_ms`, which becomes 0 once it has responded. Channels for which that
+ * deadline is later than `until_ms` are ignored. */
+static bool find_conflict(struct lq_core *core, uint64_t until_ms, struct lq_conflict *ret_conflict)
+{
+    const struct lq_channel *first = NULL;
+
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        const struct lq_channel *channel = channel_at(at);
+        if (channel->instance == 0 || channel->check_by_ms > until_ms) {
+            continue;
+        }
+        if (first == NULL) {
+            first = channel;
+        } else if (channel->instance != first->instance) {
+            *ret_conflict = (struct lq_conflict){.addresses = {first->address, channel->address},
+                                                 .instances = {first->instance, channel->instance}};
+            return true;
+        }
+    }
+    return false;
+}
+
+void lq_instance_guard_record(struct lq_core *core, struct lq_channel *channel, uint64_t instance)
+{
+    struct lq_conflict unused;
+
+    channel->instance = instance;
+    core->has_conflict |= find_conflict(core, LQ_NEVER, &unused);
+}
+
+static struct lq_operation *first_queued_acquire(struct lq_core *core)
+{
+    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+        struct lq_list *queue = &core->queues[kind];
+        for (struct lq_list *at = queue->next; at != queue; at = at->next) {
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            if (request->step == LQ_OP_ACQUIRE) {
+                return request;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* Requeues unsent acquires that were assigned to a channel before the second cluster instance was
+ * detected. */
+static void recall_acquires(struct lq_core *core, uint64_t now_ms)
+{
+    for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
+        if (request->step == LQ_OP_ACQUIRE && request->phase == LQ_PHASE_QUEUED &&
+            request->channel != NULL) {
+            lq_channel_pool_withdraw(core, request, now_ms);
+            lq_channel_pool_enqueue(core, request);
+        }
+    }
+}
+
+static void ping_all(struct lq_core *core, uint64_t now_ms)
+{
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        struct lq_channel *channel = channel_at(at);
+        if (channel->phase == LQ_CHANNEL_OPEN && channel->instance != 0 &&
+            channel->check_by_ms == 0) {
+            channel->check_by_ms = now_ms + LQ_INSTANCE_CHECK_MS;
+            lq_channel_ping(core, channel, now_ms);
+            lq_channel_pool_refresh(core, channel);
+        }
+    }
+}
+
+static void refuse_acquires(struct lq_core *core, const struct lq_conflict *conflict,
+                            uint64_t now_ms)
+{
+    struct lq_operation *request;
+
+    while ((request = first_queued_acquire(core)) != NULL) {
+        request->outcome.why = LQ_WHY_TWO_INSTANCES;
+        request->outcome.address = conflict->addresses[0];
+        request->outcome.conflict = *conflict;
+        lq_channel_pool_withdraw(core, request, now_ms);
+        lq_operation_finish(core, request, LOQUET_CLOSED, now_ms);
+    }
+}
+
+void lq_instance_guard_check(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_conflict conflict;
+
+    if (!core->has_conflict) {
+        return;
+    }
+    recall_acquires(core, now_ms);
+    if (!find_conflict(core, LQ_NEVER, &conflict)) {
+        core->has_conflict = core->is_checking = false;
+        lq_channel_pool_assign(core);
+    } else if (first_queued_acquire(core) == NULL) {
+        core->is_checking = false;
+    } else if (!core->is_checking) {
+        core->is_checking = true;
+        ping_all(core, now_ms);
+    } else if (find_conflict(core, 0, &conflict)) {
+        core->is_checking = false;
+        refuse_acquires(core, &conflict, now_ms);
+    }
+}

@@ -1,0 +1,322 @@
+/* Coordinates the threads that share a client. See lq_blocking_client.h. */
+#include "lq_blocking_client.h"
+
+#include "lq_api_args.h"
+#include "lq_blocking_lock_handle.h"
+#include "lq_check.h"
+#include "lq_dns_refresh.h"
+#include "lq_mem.h"
+#include "lq_time.h"
+
+#include <signal.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+/* The maximum number of passes in one call of lq_client_iterate. Several may be needed, because
+ * delivering outcomes can create more work, such as releasing a late grant. If work remains after
+ * the last pass, the alarm timer fires immediately. */
+#define ROUNDS_PER_ITERATION 4
+
+/* A thread that is waiting for the outcome of its request. */
+struct lq_caller {
+    struct lq_list in_client, in_cancel;
+    struct lq_operation *request;
+    struct lq_lock_state *lock_state; /* the lock being released or renewed, or NULL */
+    enum lq_goal goal;
+    uint32_t lease_ms;
+    uint64_t began_ms;
+    struct lq_operation_outcome outcome;
+    bool over, sleeping, polling;
+    pthread_cond_t outcome_came;
+};
+
+int lq_client_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *argument)
+{
+    sigset_t all, before;
+    int code;
+
+    LQ_CHECK(sigfillset(&all) == 0);
+    LQ_CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
+    code = pthread_create(ret_thread, NULL, run, argument);
+    LQ_CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+    return code;
+}
+
+void lq_client_lock(struct loquet_client *client)
+{
+    LQ_CHECK(pthread_mutex_lock(&client->mutex) == 0);
+}
+
+/* ---- Wakeups. */
+
+static void write_event(int fd)
+{
+    LQ_CHECK(eventfd_write(fd, 1) == 0);
+}
+
+static void clear_event(int fd)
+{
+    eventfd_t unused;
+    (void)eventfd_read(fd, &unused); /* fails harmlessly if the eventfd is already clear */
+}
+
+static void wake_poller(struct loquet_client *client)
+{
+    if (client->polling && !client->woken) {
+        client->woken = true;
+        write_event(client->wake_fd);
+    }
+}
+
+void lq_client_wake_worker(struct loquet_client *client)
+{
+    if (client->worker_idle) {
+        client->worker_idle = false;
+        write_event(client->worker_fd);
+    } else {
+        wake_poller(client); /* the background thread may be blocked in poll */
+    }
+}
+
+bool lq_client_has_to_poll(const struct loquet_client *client)
+{
+    return !lq_list_is_empty(&client->callers) || lq_core_is_waiting(client->driver.cluster.core);
+}
+
+/* Wakes another thread to poll, if polling is needed and no thread is doing it. */
+static void ensure_poller(struct loquet_client *client)
+{
+    if (client->polling || !lq_client_has_to_poll(client)) {
+        return;
+    }
+    if (!client->busy) {
+        lq_client_wake_worker(client);
+    } else if (!lq_list_is_empty(&client->callers)) {
+        struct lq_caller *first = LQ_CONTAINER(client->callers.next, struct lq_caller, in_client);
+        (void)pthread_cond_signal(&first->outcome_came); /* that thread takes over the polling */
+    }
+}
+
+void lq_client_unlock(struct loquet_client *client)
+{
+    ensure_poller(client);
+    LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
+}
+
+/* ---- Event loop iterations. */
+
+static void set_alarm(struct loquet_client *client)
+{
+    uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver), client->close_by_ms);
+
+    if (due_ms < client->alarm_ms || client->alarm_ms <= lq_time_now_ms()) {
+        client->alarm_ms = due_ms;
+        lq_alarm_set(client->alarm_fd, due_ms);
+    }
+}
+
+/* Records in the lock's state that a release or renewal is starting. */
+static void begin_lock_update(struct loquet_client *client, const struct lq_caller *caller)
+{
+    struct lq_core *core = client->driver.cluster.core;
+
+    if (caller->goal == LQ_GOAL_RELEASE) {
+        lq_lock_state_begin_release(caller->lock_state, core);
+    } else {
+        lq_lock_state_begin_renewal(caller->lock_state, core, caller->lease_ms, caller->began_ms);
+    }
+}
+
+static void end_lock_update(struct loquet_client *client, struct lq_caller *caller)
+{
+    struct lq_core *core = client->driver.cluster.core;
+
+    if (caller->goal == LQ_GOAL_RELEASE) {
+        lq_lock_state_end_release(caller->lock_state, caller->outcome.result);
+    } else {
+        lq_lock_state_end_renewal(caller->lock_state, core, caller->lease_ms, caller->began_ms,
+                                  &caller->outcome);
+    }
+}
+
+static void deliver(struct loquet_client *client, const struct lq_operation_outcome *outcome)
+{
+    struct lq_caller *caller = outcome->user;
+
+    if (caller == NULL) {
+        return; /* no thread is waiting for this outcome */
+    }
+    caller->outcome = *outcome;
+    caller->over = true;
+    if (caller->lock_state != NULL) {
+        end_lock_update(client, caller);
+    }
+    lq_list_remove(&caller->in_client);
+    lq_list_remove(&caller->in_cancel);
+    if (caller->sleeping) {
+        (void)pthread_cond_signal(&caller->outcome_came);
+    } else if (caller->polling) {
+        /* the caller is still blocked in poll, because another thread read its response */
+        wake_poller(client);
+    }
+}
+
+void lq_client_iterate(struct loquet_client *client)
+{
+    struct lq_driver *driver = &client->driver;
+    struct lq_core *core = driver->cluster.core;
+    struct lq_operation_outcome outcome;
+    struct lq_lease *lease;
+    enum loquet_loss loss;
+    int rounds = 0;
+
+    do {
+        lq_driver_iterate(driver);
+        while (lq_driver_take(driver, &outcome)) {
+            deliver(client, &outcome);
+        }
+        while ((lease = lq_core_take_lost(core, lq_time_now_ms(), &loss)) != NULL) {
+            lq_ticket_lose(LQ_CONTAINER(lease, struct loquet_ticket, lock_state.lease), loss);
+        }
+    } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_ITERATION);
+    if (lq_core_wants_lookup(core)) {
+        lq_dns_refresh_start(client);
+    }
+    if (!lq_list_is_empty(&client->lost)) {
+        lq_client_wake_worker(client);
+    }
+    if (driver->changes != client->polled_changes) {
+        wake_poller(client);
+    }
+    set_alarm(client);
+}
+
+void lq_client_poll(struct loquet_client *client)
+{
+    struct pollfd own[2] = {{.fd = client->wake_fd, .events = POLLIN},
+                            {.fd = client->alarm_fd, .events = POLLIN}};
+    nfds_t n;
+    struct pollfd *pollfds = lq_driver_pollfds(&client->driver, own, 2, &n);
+
+    client->polling = true;
+    client->polled_changes = client->driver.changes;
+    LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
+    (void)poll(pollfds, n, -1); /* errors are harmless: lq_client_iterate checks the state again */
+    lq_client_lock(client);
+    client->polling = false;
+    if (client->woken) {
+        client->woken = false;
+        clear_event(client->wake_fd);
+    }
+    if (pollfds[1].revents != 0) {
+        client->alarm_ms = 0; /* the alarm has fired, so set_alarm must rearm it */
+    }
+    lq_driver_polled(&client->driver, 2, n);
+    lq_client_iterate(client);
+}
+
+/* ---- API calls: submitting a request and waiting for its outcome. */
+
+static void wait_for(struct loquet_client *client, struct lq_caller *caller)
+{
+    while (!caller->over) {
+        if (client->polling) {
+            caller->sleeping = true;
+            (void)pthread_cond_wait(&caller->outcome_came, &client->mutex);
+            caller->sleeping = false;
+        } else {
+            caller->polling = true;
+            lq_client_poll(client);
+            caller->polling = false;
+        }
+    }
+}
+
+void lq_client_enter(struct loquet_client *client)
+{
+    client->n_inside++;
+}
+
+void lq_client_leave(struct loquet_client *client)
+{
+    if (--client->n_inside == 0 && client->closing) {
+        (void)pthread_cond_broadcast(&client->changed);
+    }
+}
+
+/* Registers a waiting caller with its client, its cancel handle and its lock. */
+static void attach_caller(struct loquet_client *client, struct lq_caller *caller,
+                          const struct lq_call_context *call)
+{
+    lq_list_append(&client->callers, &caller->in_client);
+    lq_list_init(&caller->in_cancel);
+    if (call != NULL && call->cancel != NULL) {
+        lq_list_append(&call->cancel->callers, &caller->in_cancel);
+    }
+    if (call != NULL && call->lock_state != NULL) {
+        caller->lock_state = call->lock_state;
+        begin_lock_update(client, caller);
+    }
+}
+
+enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request_params *params,
+                                 const struct lq_call_context *call,
+                                 struct lq_operation_outcome *ret_outcome,
+                                 struct loquet_why *ret_why)
+{
+    struct lq_caller caller = {.outcome_came = PTHREAD_COND_INITIALIZER,
+                               .goal = params->goal,
+                               .lease_ms = params->lease_ms,
+                               .began_ms = lq_time_now_ms()};
+    struct loquet_why unused;
+
+    ret_why = ret_why == NULL ? &unused : ret_why;
+    params->user = &caller;
+    caller.request = lq_driver_submit(&client->driver, params, ret_why);
+    if (caller.request == NULL) {
+        return LOQUET_INVALID;
+    }
+    lq_client_enter(client);
+    attach_caller(client, &caller, call);
+    lq_client_iterate(client);
+    wait_for(client, &caller);
+    (void)pthread_cond_destroy(&caller.outcome_came);
+    lq_client_leave(client);
+    *ret_outcome = caller.outcome;
+    lq_server_set_explain(&client->driver.cluster, ret_outcome, ret_why);
+    return call != NULL && call->is_legacy ? ret_outcome->result : lq_api_args_result(ret_outcome);
+}
+
+/* ---- Cancellation. */
+
+struct loquet_cancel *loquet_cancel_new(struct loquet_client *client)
+{
+    struct loquet_cancel *cancel = lq_malloc(sizeof *cancel);
+
+    *cancel = (struct loquet_cancel){.client = client};
+    lq_list_init(&cancel->callers);
+    return cancel;
+}
+
+void loquet_cancel_fire(struct loquet_cancel *cancel)
+{
+    struct loquet_client *client = cancel->client;
+    uint64_t now_ms = lq_time_now_ms();
+
+    if (lq_client_is_inherited(client)) {
+        return; /* an inherited client rejects all requests anyway */
+    }
+    lq_client_lock(client);
+    cancel->fired = true;
+    for (struct lq_list *at = cancel->callers.next; at != &cancel->callers; at = at->next) {
+        struct lq_caller *caller = LQ_CONTAINER(at, struct lq_caller, in_cancel);
+        lq_core_cancel(client->driver.cluster.core, caller->request, now_ms);
+    }
+    lq_client_iterate(client);
+    lq_client_unlock(client);
+}
+
+void loquet_cancel_free(struct loquet_cancel *cancel)
+{
+    lq_free(cancel);
+}

@@ -1,0 +1,136 @@
+/* The blocking client: one driver, shared by any number of threads.
+ *
+ * A calling thread takes the mutex, submits its request, and writes it to the socket itself. It
+ * then waits for its outcome. If no other thread is polling the sockets, it polls them and hands
+ * incoming outcomes to their threads. Otherwise it sleeps until it receives its own outcome. A
+ * single-threaded program thus needs no context switch, and a thousand threads need only one
+ * poller.
+ *
+ *               no poller             outcome arrived
+ *     submit ----------------> polls ----------------------> returns; if others are waiting,
+ *        |                       ^                             ^      the worker takes over
+ *        |                       | no poller, and the          |
+ *        | another thread polls  | worker is busy              |
+ *        '--------------------> sleeps ------------------------'
+ *
+ * The worker is the client's background thread (lq_background_thread.c). It is idle while nothing
+ * is pending or a caller is polling. It polls on behalf of sleeping callers, automatic renewals and
+ * cleanup releases. It also runs callbacks, without holding the mutex, and a caller polls in its
+ * place meanwhile. Host names are resolved again in a separate thread (lq_dns_refresh.h), because
+ * that may take a long time.
+ *
+ * All threads share one alarm timer. It is set to the earliest deadline and is never postponed
+ * before it fires, so requests that are answered in time cost no system call for the timer. */
+#ifndef LQ_BLOCKING_CLIENT_H
+#define LQ_BLOCKING_CLIENT_H
+
+#include "lq_fork.h"
+#include "lq_list.h"
+#include "lq_poll_driver.h"
+
+#include <pthread.h>
+
+struct lq_dns_refresh;
+
+struct loquet_client {
+    unsigned process;      /* lq_fork_generation() of the opening process; constant */
+    pthread_mutex_t mutex; /* guards this struct, and the client's tickets and cancel handles */
+    struct lq_driver driver;
+    /* `alarm_fd` is a timerfd. `wake_fd` and `worker_fd` are eventfds that wake the polling thread
+     * and the background thread. */
+    int alarm_fd, wake_fd, worker_fd;
+    uint64_t alarm_ms; /* when the timerfd `alarm_fd` is due */
+
+    bool polling; /* a thread is polling the sockets */
+    bool woken;   /* `wake_fd` has been signaled to wake the polling thread */
+    /* value of `driver.changes` when the polling thread built its set of descriptors */
+    uint64_t polled_changes;
+
+    struct lq_list callers; /* threads that are waiting for their outcome */
+    size_t n_inside;        /* number of threads inside an API call */
+    struct lq_list tickets;
+
+    pthread_t worker;
+    bool worker_idle;    /* the background thread is waiting on `worker_fd` */
+    bool busy;           /* the background thread cannot poll: it is in a callback or has exited */
+    struct lq_list lost; /* tickets of lost locks whose callback has yet to run */
+    struct loquet_ticket *in_callback; /* the ticket whose callback is running, or NULL */
+
+    struct lq_dns_refresh *lookup; /* the DNS lookup in progress, or NULL */
+
+    bool closing;
+    uint64_t close_by_ms;   /* deadline for closing; LQ_NEVER unless the client is closing */
+    pthread_cond_t changed; /* signaled when a call or callback returns, or the worker exits */
+
+    /* In a forked child, the next entry in the list of clients that were inherited from the parent
+     * and then closed. */
+    struct loquet_client *abandoned;
+};
+
+/* A handle that cancels acquires. The client's mutex guards it. */
+struct loquet_cancel {
+    struct loquet_client *client;
+    struct lq_list callers; /* the acquires in progress that use this handle */
+    bool fired;
+};
+
+/* The optional objects that a call is associated with. Unused pointers are NULL. */
+struct lq_call_context {
+    struct loquet_cancel *cancel;
+    /* The lock being released or renewed. It is updated as soon as the outcome arrives. */
+    struct lq_lock_state *lock_state;
+    bool is_legacy; /* called through the API of release 0.1.0, which never returns LOQUET_DENIED */
+};
+
+/* Implements loquet_open_with. `options` must have the struct layout of this library version. Takes
+ * ownership of `tls`, even on failure. `tls` may be NULL. */
+struct loquet_client *lq_client_open(const struct loquet_options *options,
+                                     struct lq_client_tls *tls, struct loquet_why *ret_why);
+
+/* Returns whether this process inherited the client through fork. If so, every call must fail
+ * without touching the client, not even its mutex. */
+static inline bool lq_client_is_inherited(const struct loquet_client *client)
+{
+    return !lq_fork_is_current(client->process);
+}
+
+/* Lock and unlock the client's mutex. lq_client_unlock also ensures that some thread polls if any
+ * request is waiting. */
+void lq_client_lock(struct loquet_client *client);
+void lq_client_unlock(struct loquet_client *client);
+
+/* Does all work that is possible without blocking. It runs the driver, delivers outcomes to their
+ * callers, and marks tickets whose leases were lost. */
+void lq_client_iterate(struct loquet_client *client);
+
+/* Polls once, with the mutex released, and then calls lq_client_iterate. No other thread may be
+ * polling. */
+void lq_client_poll(struct loquet_client *client);
+
+/* Submits a request and waits for its outcome, releasing the mutex while it waits. Returns the
+ * result (see lq_api_args_result), or LOQUET_INVALID without an outcome if the parameters are
+ * invalid. Fills in `ret_why`, which may be NULL. */
+enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request_params *params,
+                                 const struct lq_call_context *call,
+                                 struct lq_operation_outcome *ret_outcome,
+                                 struct loquet_why *ret_why);
+
+/* Mark the start and the end of an API call. In between, a loquet_close in another thread waits
+ * instead of freeing the client. */
+void lq_client_enter(struct loquet_client *client);
+void lq_client_leave(struct loquet_client *client);
+
+/* Returns whether any caller or request is waiting for network events. */
+bool lq_client_has_to_poll(const struct loquet_client *client);
+
+/* Wakes the background thread so that it checks for work. */
+void lq_client_wake_worker(struct loquet_client *client);
+
+/* Starts a thread with all signals blocked, so that signals go to the application's threads.
+ * Returns the result of pthread_create. */
+int lq_client_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *argument);
+
+/* The background thread's main function (lq_background_thread.c). `argument` is the client. */
+void *lq_worker_main(void *argument);
+
+#endif

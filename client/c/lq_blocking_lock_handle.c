@@ -1,0 +1,264 @@
+/* The functions of loquet.h that operate on a ticket. A ticket is created by an acquire or by
+ * loquet_ticket_make. Its lock may be renewed automatically, and is eventually released, lost or
+ * left to expire. The client may be closed before the ticket is freed. */
+#include "lq_blocking_lock_handle.h"
+
+#include "lq_api_args.h"
+#include "lq_key.h"
+#include "lq_mem.h"
+#include "lq_time.h"
+
+#include <string.h>
+
+static struct lq_core *core_of(const struct loquet_ticket *ticket)
+{
+    return ticket->client->driver.cluster.core;
+}
+
+static struct loquet_ticket *make(struct loquet_client *client, const char *key, size_t key_len,
+                                  uint64_t token)
+{
+    struct loquet_ticket *ticket = lq_calloc(1, sizeof *ticket);
+
+    ticket->client = client;
+    lq_lock_state_init(&ticket->lock_state, key, key_len, token);
+    lq_list_init(&ticket->in_client);
+    lq_list_init(&ticket->in_lost);
+    return ticket;
+}
+
+struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *key, size_t key_len,
+                                    uint64_t token)
+{
+    struct loquet_ticket *ticket = make(client, key, key_len, token);
+
+    lq_list_append(&client->tickets, &ticket->in_client);
+    return ticket;
+}
+
+/* ---- Automatic renewal. */
+
+void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
+{
+    lq_lock_state_lose(&ticket->lock_state, loss);
+    ticket->loss = loss;
+    lq_list_remove(&ticket->in_lost); /* the callback for an earlier loss may still be queued */
+    if (ticket->on_lost != NULL) {
+        lq_list_append(&ticket->client->lost, &ticket->in_lost);
+    }
+}
+
+void lq_ticket_stop_all_renewals(struct loquet_client *client)
+{
+    struct lq_list *tickets = &client->tickets;
+
+    for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
+        struct loquet_ticket *ticket = LQ_CONTAINER(at, struct loquet_ticket, in_client);
+        lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
+        lq_list_remove(&ticket->in_lost);
+    }
+}
+
+void lq_ticket_detach(struct loquet_ticket *ticket)
+{
+    lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
+    lq_list_remove(&ticket->in_client);
+    lq_list_remove(&ticket->in_lost);
+    ticket->client = NULL;
+}
+
+bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *context)
+{
+    struct loquet_client *client = ticket->client;
+    bool kept;
+
+    if (lq_client_is_inherited(client)) {
+        return false;
+    }
+    lq_client_lock(client);
+    kept = !client->closing &&
+           lq_lock_state_start_auto_renew(&ticket->lock_state, core_of(ticket), lq_time_now_ms());
+    if (kept) {
+        lq_list_remove(&ticket->in_lost);
+        ticket->on_lost = on_lost;
+        ticket->context = context;
+        lq_client_iterate(client);
+    }
+    lq_client_unlock(client);
+    return kept;
+}
+
+/* ---- Releasing and renewing a lock. */
+
+enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why)
+{
+    struct loquet_client *client = ticket->client;
+    const struct lq_call_context call = {.lock_state = &ticket->lock_state, .is_legacy = true};
+    struct lq_operation_outcome outcome;
+    struct lq_request_params params;
+    enum loquet_result result;
+
+    if (lq_client_is_inherited(client)) {
+        return lq_fork_refuse(ret_why);
+    }
+    lq_client_lock(client);
+    lq_list_remove(&ticket->in_lost);
+    params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
+                                  lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
+    result = lq_client_run(client, &params, &call, &outcome, ret_why);
+    lq_client_unlock(client);
+    return result;
+}
+
+static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
+                                const struct lq_call_context *call, struct loquet_why *ret_why)
+{
+    struct loquet_client *client = ticket->client;
+    struct lq_operation_outcome outcome;
+    struct lq_request_params params;
+    enum loquet_result result;
+
+    if (lq_client_is_inherited(client)) {
+        return lq_fork_refuse(ret_why);
+    }
+    lq_client_lock(client);
+    params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RENEW,
+                                  lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
+    if (lease_ms > 0) {
+        params.lease_ms = lease_ms;
+    }
+    result = lq_client_run(client, &params, call, &outcome, ret_why);
+    lq_client_unlock(client);
+    return result;
+}
+
+enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
+                                   struct loquet_why *ret_why)
+{
+    const struct lq_call_context call = {.lock_state = &ticket->lock_state};
+
+    return renew(ticket, lease_ms, &call, ret_why);
+}
+
+enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
+                                struct loquet_why *ret_why)
+{
+    const struct lq_call_context call = {.lock_state = &ticket->lock_state, .is_legacy = true};
+    uint32_t lease_ms;
+    const char *problem = lq_api_args_read_lease(lease_s, &lease_ms);
+
+    if (problem != NULL && !lq_client_is_inherited(ticket->client)) {
+        return lq_api_args_refuse(problem, ret_why);
+    }
+    return renew(ticket, problem == NULL ? lease_ms : 0, &call, ret_why);
+}
+
+/* ---- Creation, destruction and accessors. */
+
+struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const char *key,
+                                         size_t key_len, uint64_t token)
+{
+    size_t len = key_len == 0 && key != NULL ? strlen(key) : key_len;
+    struct loquet_ticket *ticket;
+
+    if (key == NULL || !lq_key_is_valid((const uint8_t *)key, len)) {
+        return NULL;
+    }
+    if (lq_client_is_inherited(client)) {
+        return make(client, key, len, token); /* unusable after fork: all its requests will fail */
+    }
+    lq_client_lock(client);
+    ticket = lq_ticket_new(client, key, len, token);
+    lq_client_unlock(client);
+    return ticket;
+}
+
+void loquet_ticket_free(struct loquet_ticket *ticket)
+{
+    struct loquet_client *client;
+
+    if (ticket == NULL) {
+        return;
+    }
+    client = ticket->client;
+    if (client != NULL && !lq_client_is_inherited(client)) {
+        lq_client_lock(client);
+        lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
+        lq_list_remove(&ticket->in_lost);
+        lq_client_enter(client);
+        while (client->in_callback == ticket) { /* the callback may still be using the ticket */
+            (void)pthread_cond_wait(&client->changed, &client->mutex);
+        }
+        lq_ticket_detach(ticket);
+        lq_client_leave(client);
+        lq_client_unlock(client);
+    }
+    lq_lock_state_done(&ticket->lock_state);
+    lq_free(ticket);
+}
+
+uint64_t loquet_ticket_token(const struct loquet_ticket *ticket)
+{
+    return ticket->lock_state.token;
+}
+
+uint64_t loquet_ticket_owner(const struct loquet_ticket *ticket)
+{
+    return ticket->lock_state.owner;
+}
+
+const char *loquet_ticket_key(const struct loquet_ticket *ticket, size_t *ret_len)
+{
+    if (ret_len != NULL) {
+        *ret_len = ticket->lock_state.key_len;
+    }
+    return ticket->lock_state.key;
+}
+
+uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket)
+{
+    struct loquet_client *client = ticket->client;
+    uint32_t lease_ms;
+
+    if (lq_client_is_inherited(client)) {
+        /* No mutex is needed, because nothing changes a ticket that was inherited through fork. */
+        return ticket->lock_state.lease_ms;
+    }
+    lq_client_lock(client);
+    lease_ms = ticket->lock_state.lease_ms;
+    lq_client_unlock(client);
+    return lease_ms;
+}
+
+uint32_t loquet_ticket_lease_s(const struct loquet_ticket *ticket)
+{
+    return loquet_ticket_lease_ms(ticket) / 1000;
+}
+
+uint64_t loquet_ticket_ends_ms(const struct loquet_ticket *ticket)
+{
+    struct loquet_client *client = ticket->client;
+    uint64_t ends_ms;
+
+    if (lq_client_is_inherited(client)) {
+        return 0;
+    }
+    lq_client_lock(client);
+    ends_ms = lq_lock_state_ends_ms(&ticket->lock_state);
+    lq_client_unlock(client);
+    return lq_time_as_boottime(ends_ms);
+}
+
+bool loquet_ticket_is_held(const struct loquet_ticket *ticket)
+{
+    struct loquet_client *client = ticket->client;
+    bool held;
+
+    if (lq_client_is_inherited(client)) {
+        return false;
+    }
+    lq_client_lock(client);
+    held = lq_lock_state_is_certain(&ticket->lock_state, lq_time_now_ms());
+    lq_client_unlock(client);
+    return held;
+}

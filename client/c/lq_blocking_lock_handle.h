@@ -1,0 +1,34 @@
+/* Tickets (handles for acquired locks) of the blocking client. The client's mutex guards every
+ * mutable field. */
+#ifndef LQ_BLOCKING_LOCK_HANDLE_H
+#define LQ_BLOCKING_LOCK_HANDLE_H
+
+#include "lq_blocking_client.h"
+#include "lq_lock_state.h"
+
+struct loquet_ticket {
+    struct loquet_client *client; /* NULL once the client is closed */
+    struct lq_list in_client;
+    struct lq_lock_state lock_state;
+    struct lq_list in_lost; /* in the client's `lost` list until the callback runs */
+    loquet_lost_fn *on_lost;
+    void *context;
+    enum loquet_loss loss;
+};
+
+/* Creates a ticket whose lease length is not known yet.
+ *
+ * This function and all those below must be called with the client's mutex held. */
+struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *key, size_t key_len,
+                                    uint64_t token);
+
+/* Marks an auto-renewed ticket as lost, and queues its callback. */
+void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss);
+
+/* Stops automatic renewal for all of the client's tickets, without running any callback. */
+void lq_ticket_stop_all_renewals(struct loquet_client *client);
+
+/* Detaches a ticket from its client. Afterwards the ticket can only be freed. */
+void lq_ticket_detach(struct loquet_ticket *ticket);
+
+#endif

@@ -1,0 +1,101 @@
+#include "lq_holder_description.h"
+
+#include "lq_duration.h"
+#include "lq_frame.h"
+#include "lq_printable.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t cap,
+                     const char **ret_name)
+{
+    size_t len = strcspn(holder->name, " ");
+
+    (void)snprintf(ret_address, cap, "%.*s", (int)len, holder->name);
+    *ret_name = holder->name + len + (holder->name[len] == ' ');
+}
+
+/* ---- Describing a holder in text. */
+
+/* Returns the words that follow the number of waiters in a message, as in "2 others wait". `others`
+ * is the number of holders besides the one being described. */
+static const char *waiters_text(uint32_t others, uint32_t waiters)
+{
+    if (others > 0) {
+        return waiters == 1 ? "more waits" : "more wait";
+    }
+    return waiters == 1 ? "other waits" : "others wait";
+}
+
+void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *holder)
+{
+    char address[sizeof holder->name], about[LQ_DURATION_TEXT_MAX];
+    char held_for[LQ_DURATION_TEXT_MAX + 8] = "", beside[40] = "", waiting[40] = "";
+    const char *name;
+    uint32_t others = holder->holders > 1 ? holder->holders - 1U : 0;
+
+    lq_holder_split(holder, address, sizeof address, &name);
+    if (name[0] == '\0') {
+        name = address[0] != '\0' ? address : "another";
+    }
+    if (holder->held_ms != LQ_HELD_UNKNOWN) {
+        lq_duration_approx(about, sizeof about, holder->held_ms);
+        (void)snprintf(held_for, sizeof held_for, " for %s", about);
+    }
+    if (others > 0) {
+        (void)snprintf(beside, sizeof beside, " and by %" PRIu32 " %s", others,
+                       others == 1 ? "other" : "others");
+    }
+    if (holder->waiters > 0) {
+        (void)snprintf(waiting, sizeof waiting, ", %" PRIu32 " %s", holder->waiters,
+                       waiters_text(others, holder->waiters));
+    }
+    (void)snprintf(ret_text, cap, "%s%s%s%s", name, held_for, beside, waiting);
+}
+
+void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
+                       char *ret_text, size_t cap)
+{
+    char shown[LQ_KEY_SHOWN_MAX + 1], whom[400], all[sizeof shown + sizeof whom + 20];
+
+    lq_printable_copy(shown, sizeof shown, key, key_len);
+    lq_holder_describe(whom, sizeof whom, holder);
+    (void)snprintf(all, sizeof all, "'%s%s' is held by %s", shown,
+                   key_len > LQ_KEY_SHOWN_MAX ? "..." : "", whom);
+    lq_printable_copy(ret_text, cap, all, strlen(all));
+}
+
+/* ---- Converting to the public struct loquet_holder. */
+
+void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder)
+{
+    struct loquet_holder all = {.size = ret_holder->size};
+    size_t len = ret_holder->size;
+    const char *name;
+
+    if (holder->is_known) {
+        all.holders = holder->holders;
+        all.limit = holder->limit;
+        all.waiters = holder->waiters;
+        all.left_ms = holder->left_ms;
+        all.held_ms = holder->held_ms == LQ_HELD_UNKNOWN ? LOQUET_UNKNOWN_MS : holder->held_ms;
+        lq_holder_split(holder, all.address, sizeof all.address, &name);
+        (void)snprintf(all.name, sizeof all.name, "%s", name);
+    }
+    if (len > sizeof all) { /* the program was built against a newer library */
+        memset((char *)ret_holder + sizeof all, 0, len - sizeof all);
+        len = sizeof all;
+    }
+    memcpy(ret_holder, &all, len);
+}
+
+void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,
+                      struct loquet_holder *ret_holder, struct loquet_why *why)
+{
+    lq_holder_export(holder, ret_holder);
+    if (holder->is_known && holder->holders > 0) {
+        lq_holder_explain(holder, params->key, params->key_len, why->text, sizeof why->text);
+    }
+}

@@ -1,0 +1,30 @@
+/* Converts information about a lock's holder to the public struct and to text. It does no I/O. */
+#ifndef LQ_HOLDER_DESCRIPTION_H
+#define LQ_HOLDER_DESCRIPTION_H
+
+#include "lq_core.h"
+
+/* Splits a holder's name into the address that the servers saw and the name that the holder
+ * reported. Each part is "" if it is unknown. */
+void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t cap,
+                     const char **ret_name);
+
+/* Writes the text that follows "is held by", such as "web-3/4711 deploy for 12 min, 2 others wait".
+ * It uses the holder's address if the holder reported no name. Both are untrusted text, and this
+ * function does not sanitize them. */
+void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *holder);
+
+/* Writes "'KEY' is held by ...", sanitized for printing. */
+void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
+                       char *ret_text, size_t cap);
+
+/* Copies `holder` to `ret_holder`, whose size may differ if the application was built against
+ * another version of the library. */
+void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder);
+
+/* Calls lq_holder_export. If the holder is known, also replaces the message in `why` with one that
+ * names the holder and the key in `params`. */
+void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,
+                      struct loquet_holder *ret_holder, struct loquet_why *why);
+
+#endif

@@ -1,0 +1,273 @@
+/* The kernel of a frozen node still accepts connections, so only a timeout distinguishes a frozen
+ * node from a slow one. All nodes are therefore queried concurrently. Once a node has responded,
+ * the other nodes get a limited time to respond. The limit is shorter if the first response is
+ * likely to be up to date.
+ *
+ * The caller may require that each admin address belongs to a server in --endpoints. This is
+ * verified before the first query (lq_admin_port_match.h). The address of a node that failed is
+ * verified again periodically, because the node may have restarted or a different server may have
+ * taken its port. */
+#include "lq_best_node_query.h"
+
+#include "lq_admin_port_match.h"
+#include "lq_safe_text.h"
+#include "lq_server_addresses.h"
+#include "lq_time.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define GRACE_MS 300 /* how long to wait for other nodes after a ready node responds */
+/* how long to wait for other nodes after a response that may be stale */
+#define GRACE_UNREADY_MS 1000
+#define CHECK_AGAIN_MS   3000
+
+bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cli *cli)
+{
+    struct lq_endpoints admins;
+
+    *selector = (struct lq_node_selector){
+        .cli = cli, .must_match_endpoints = lq_server_addresses_endpoints_override(cli)};
+    if (!lq_server_addresses_both(cli, &selector->endpoints, &admins)) {
+        return false;
+    }
+    selector->n = admins.n;
+    for (size_t i = 0; i < admins.n; i++) {
+        lq_endpoints_text(&admins, i, selector->items[i].address,
+                          sizeof selector->items[i].address);
+    }
+    return true;
+}
+
+void lq_node_selector_done(struct lq_node_selector *selector)
+{
+    for (size_t i = 0; i < selector->n; i++) {
+        lq_http_done(&selector->items[i].call);
+    }
+}
+
+/* ---- One HTTP request to one node. */
+
+static void set_state(struct lq_source *source, enum lq_source_state state, const char *reason)
+{
+    source->state = state;
+    lq_text_escape(source->call.reason, sizeof source->call.reason, reason);
+}
+
+static void begin(struct lq_http *http, struct lq_source *source, const char *path,
+                  uint32_t timeout_ms)
+{
+    lq_http_done(&source->call);
+    source->call = (struct lq_http_call){.timeout_ms = timeout_ms, .user = source};
+    lq_http_begin(http, source->address, path, &source->call);
+    source->state = LQ_SOURCE_ABANDONED;
+}
+
+void lq_node_selector_record_failure(struct lq_source *source)
+{
+    const struct lq_http_call *call = &source->call;
+    const char *message = json_string_value(json_object_get(call->json, "message"));
+
+    if (call->is_denied) {
+        source->state = LQ_SOURCE_DENIED;
+    } else if (call->json == NULL) {
+        source->state = LQ_SOURCE_FAILED;
+        source->matches_endpoints = false;
+    } else if (call->status == 404 && lq_locks_json_field_is(call->json, "error", "not_found")) {
+        set_state(source, LQ_SOURCE_UNSUPPORTED,
+                  "runs release 0.1.0, which cannot report on locks");
+    } else if (call->status == 200 || message == NULL) {
+        set_state(source, LQ_SOURCE_FAILED, "unexpected response: is this a loquetd admin port?");
+    } else {
+        set_state(source, call->status == 400 ? LQ_SOURCE_INVALID : LQ_SOURCE_FAILED, message);
+    }
+}
+
+static bool accept_response(struct lq_source *source, const struct lq_query *query)
+{
+    const struct lq_http_call *call = &source->call;
+    if (call->status != 200 || !lq_locks_json_check(query->route, call->json, &source->as_of) ||
+        (query->key != NULL && !lq_locks_json_field_is(call->json, "key", query->key))) {
+        lq_node_selector_record_failure(source);
+        return false;
+    }
+    source->state = LQ_SOURCE_ANSWERED;
+    return true;
+}
+
+/* Returns the earlier of `until_ms` and `grace_ms` from now. If the selector waits for all nodes,
+ * always returns `until_ms`. */
+static uint64_t sooner(const struct lq_node_selector *selector, uint64_t until_ms,
+                       uint64_t grace_ms)
+{
+    uint64_t soon_ms = lq_time_now_ms() + grace_ms;
+    return soon_ms < until_ms && !selector->waits_for_all ? soon_ms : until_ms;
+}
+
+/* ---- Matching admin addresses to endpoints. */
+
+static size_t count_matching(const struct lq_node_selector *selector)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < selector->n; i++) {
+        n += selector->items[i].matches_endpoints;
+    }
+    return n;
+}
+
+static void handle_nonce_response(struct lq_source *source, const struct lq_server_nonce *probe)
+{
+    const json_t *seen = json_object_get(source->call.json, "seen");
+    if (source->call.status != 200 || !json_is_boolean(seen)) {
+        lq_node_selector_record_failure(source);
+    } else if (json_is_true(seen)) {
+        source->matches_endpoints = true;
+    } else {
+        set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
+                  "does not belong to any reachable server among the endpoints");
+    }
+}
+
+static void query_nonce(struct lq_node_selector *selector, const struct lq_server_nonce *probe)
+{
+    struct lq_http *http = lq_http_new(selector->interrupt);
+    uint64_t until_ms = LQ_NEVER;
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, probe->nonce);
+    for (size_t i = 0; i < selector->n; i++) {
+        if (!selector->items[i].matches_endpoints) {
+            begin(http, &selector->items[i], path, LQ_HTTP_MS);
+        }
+    }
+    for (;;) {
+        struct lq_http_call *call;
+        until_ms = count_matching(selector) > 0 ? sooner(selector, until_ms, GRACE_MS) : until_ms;
+        call = lq_http_next(http, until_ms);
+        if (call == NULL) {
+            break;
+        }
+        handle_nonce_response(call->user, probe);
+    }
+    lq_http_free(http);
+}
+
+static void check(struct lq_node_selector *selector)
+{
+    uint64_t until_ms;
+    struct lq_server_nonce probe;
+
+    if (count_matching(selector) == 0 &&
+        !lq_endpoints_resolve(&selector->endpoints, selector->probe_error,
+                              sizeof selector->probe_error)) {
+        return;
+    }
+    until_ms = lq_time_now_ms() + LQ_HTTP_MS;
+    lq_server_nonce_init(&probe, &selector->endpoints);
+    /* Keep waiting until some admin address is confirmed to belong to a server in --endpoints,
+     * because that server may be the slowest to respond. */
+    while (lq_server_nonce_next(&probe, until_ms, selector->interrupt)) {
+        uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
+        while (lq_server_nonce_next(&probe, grace_ms, selector->interrupt)) {
+        }
+        query_nonce(selector, &probe);
+        if (count_matching(selector) > 0) {
+            break;
+        }
+    }
+    lq_text_escape(selector->probe_error, sizeof selector->probe_error,
+                   probe.n_confirmed > 0 ? "" : probe.reason);
+    selector->is_probe_denied = probe.n_confirmed == 0 && probe.denial != NULL;
+    if (selector->is_probe_denied) {
+        lq_cli_tls_explain(probe.denial, selector->probe_error, sizeof selector->probe_error);
+    }
+    lq_server_nonce_done(&probe);
+    selector->checked_ms = lq_time_now_ms();
+}
+
+static bool is_check_due(const struct lq_node_selector *selector)
+{
+    size_t n_matching = count_matching(selector);
+    return selector->must_match_endpoints && n_matching < selector->n &&
+           (n_matching == 0 || selector->waits_for_all ||
+            lq_time_now_ms() - selector->checked_ms >= CHECK_AGAIN_MS);
+}
+
+/* ---- Queries. */
+
+static bool leads(const struct lq_source *source)
+{
+    return source->as_of.is_ready && strcmp(source->as_of.role, "leader") == 0;
+}
+
+static bool is_better(const struct lq_source *source, const struct lq_source *best)
+{
+    if (source->as_of.is_ready != best->as_of.is_ready) {
+        return source->as_of.is_ready;
+    }
+    if (leads(source) != leads(best)) {
+        return leads(source);
+    }
+    if (source->as_of.is_ready && !leads(source)) {
+        /* always pick the same node, so that `loquet top` can compute rates */
+        return source < best;
+    }
+    return source->as_of.index > best->as_of.index;
+}
+
+static uint64_t grace_after(const struct lq_source *source, enum lq_node_selector_mode mode)
+{
+    if (mode == LQ_NODE_SELECTOR_BEST && leads(source)) {
+        return 0;
+    }
+    return source->as_of.is_ready ? GRACE_MS : GRACE_UNREADY_MS;
+}
+
+struct lq_source *lq_node_selector_query(struct lq_node_selector *selector,
+                                         const struct lq_query *query,
+                                         enum lq_node_selector_mode mode)
+{
+    struct lq_http *http = lq_http_new(selector->interrupt);
+    struct lq_source *best = NULL;
+    struct lq_http_call *call;
+    uint64_t until_ms = LQ_NEVER;
+
+    if (mode != LQ_NODE_SELECTOR_AGAIN && is_check_due(selector)) {
+        check(selector);
+    }
+    for (size_t i = 0; i < selector->n; i++) {
+        struct lq_source *source = &selector->items[i];
+        if ((source->matches_endpoints || !selector->must_match_endpoints) &&
+            (mode != LQ_NODE_SELECTOR_AGAIN || source->state == LQ_SOURCE_ANSWERED)) {
+            begin(http, source, query->path, LQ_HTTP_MS);
+        }
+    }
+    while ((call = lq_http_next(http, until_ms)) != NULL) {
+        struct lq_source *source = call->user;
+        if (accept_response(source, query)) {
+            best = best == NULL || is_better(source, best) ? source : best;
+            until_ms = sooner(selector, until_ms, grace_after(source, mode));
+        }
+    }
+    lq_http_free(http);
+    return best;
+}
+
+bool lq_node_selector_query_one(const struct lq_node_selector *selector, struct lq_source *source,
+                                const struct lq_query *query, uint32_t timeout_ms)
+{
+    struct lq_http *http = lq_http_new(selector->interrupt);
+    bool is_answered;
+
+    begin(http, source, query->path, timeout_ms);
+    is_answered = lq_http_next(http, LQ_NEVER) != NULL && accept_response(source, query);
+    lq_http_free(http);
+    return is_answered;
+}
+
+bool lq_node_selector_are_unrelated(const struct lq_source *one, const struct lq_source *other)
+{
+    return one != other && one->state == LQ_SOURCE_ANSWERED && other->state == LQ_SOURCE_ANSWERED &&
+           (one->as_of.node == LQ_LOCKS_JSON_NONE || other->as_of.node == LQ_LOCKS_JSON_NONE);
+}

@@ -1,0 +1,75 @@
+/* Queries the admin APIs of several nodes about locks, and selects the best response. */
+#ifndef LQ_BEST_NODE_QUERY_H
+#define LQ_BEST_NODE_QUERY_H
+
+#include "lq_cli.h"
+#include "lq_http.h"
+#include "lq_query_url.h"
+
+/* The result of the last query to a node. Failures are ordered from least to most informative. */
+enum lq_source_state {
+    LQ_SOURCE_UNASKED,
+    LQ_SOURCE_ANSWERED,
+    LQ_SOURCE_ABANDONED,   /* abandoned after other nodes had responded */
+    LQ_SOURCE_FAILED,      /* no response, or an invalid one */
+    LQ_SOURCE_FOREIGN,     /* this admin address does not belong to a server in --endpoints */
+    LQ_SOURCE_UNSUPPORTED, /* the server's release does not support the query */
+    LQ_SOURCE_DENIED,      /* ACL or certificate error */
+    LQ_SOURCE_INVALID,     /* the server rejected the query as invalid */
+};
+
+struct lq_source {
+    char address[LQ_ENDPOINT_TEXT_MAX];
+    enum lq_source_state state;
+    bool matches_endpoints; /* confirmed to belong to a server in --endpoints */
+    /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
+     * Otherwise `call.reason` has the error. */
+    struct lq_http_call call;
+    struct lq_locks_json_as_of as_of; /* valid in the state LQ_SOURCE_ANSWERED */
+};
+
+struct lq_node_selector {
+    /* The caller may set these three fields after init. */
+    bool must_match_endpoints;            /* query only the servers in --endpoints */
+    bool waits_for_all;                   /* never abandon a slow node */
+    const struct lq_interrupt *interrupt; /* may be NULL */
+
+    const struct lq_cli *cli;
+    struct lq_endpoints endpoints;
+    char probe_error[LQ_HTTP_REASON_MAX]; /* why no endpoint answered the ping, or "" */
+    bool is_probe_denied;                 /* `probe_error` is a TLS rejection */
+    uint64_t checked_ms;
+    size_t n;
+    struct lq_source items[LQ_ENDPOINTS_MAX];
+};
+
+/* Reads the configured addresses. On failure, prints the error and returns false; the caller should
+ * exit with LQ_EXIT_USAGE. */
+bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cli *cli);
+void lq_node_selector_done(struct lq_node_selector *selector);
+
+enum lq_node_selector_mode {
+    LQ_NODE_SELECTOR_BEST,  /* query all nodes, but stop once the leader responds */
+    LQ_NODE_SELECTOR_ALL,   /* collect the responses of all nodes */
+    LQ_NODE_SELECTOR_AGAIN, /* collect from all nodes that responded to the last query */
+};
+
+/* Queries the nodes concurrently and returns the best response: from the leader, otherwise from the
+ * first ready node, otherwise from the node with the highest applied index. Returns NULL if no node
+ * responded. */
+struct lq_source *lq_node_selector_query(struct lq_node_selector *selector,
+                                         const struct lq_query *query,
+                                         enum lq_node_selector_mode mode);
+
+/* Queries one node. Returns true if it sent a valid response. */
+bool lq_node_selector_query_one(const struct lq_node_selector *selector, struct lq_source *source,
+                                const struct lq_query *query, uint32_t timeout_ms);
+
+/* Sets `state` and `call.reason` for a node whose call did not yield a usable response. */
+void lq_node_selector_record_failure(struct lq_source *source);
+
+/* Returns true if both servers responded but cannot be in the same cluster, because one is a
+ * standalone server. */
+bool lq_node_selector_are_unrelated(const struct lq_source *one, const struct lq_source *other);
+
+#endif

@@ -1,0 +1,303 @@
+#include "lq_cluster_health.h"
+
+#include "lq_security_report.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+__attribute__((format(printf, 2, 3))) static void add(json_t *problems, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)json_array_append_new(problems, json_vsprintf(format, arguments));
+    va_end(arguments);
+}
+
+/* Updates the leader from one status. The highest term wins, because a deposed leader may not know
+ * yet that it was replaced. */
+static void find_leader(struct lq_health *health, const struct lq_reply_status *status)
+{
+    if (status->term > health->term) {
+        health->term = status->term;
+        health->leader = 0;
+    }
+    if (status->term == health->term && status->leader != 0) {
+        health->leader = status->leader;
+    }
+}
+
+static void report_unresponsive(json_t *problems, const struct lq_health_node *nodes, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json == NULL) {
+            add(problems, "%s returned no status: %s", nodes[i].admin, nodes[i].reason);
+        }
+    }
+}
+
+static void report_not_ready(json_t *problems, const struct lq_health_node *nodes, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const struct lq_reply_status *status = &nodes[i].status;
+        if (nodes[i].json == NULL || status->is_ready) {
+            continue;
+        }
+        if (status->is_standalone) {
+            add(problems, "the server at %s is not ready%s%s", nodes[i].admin,
+                status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
+        } else {
+            add(problems, "node %" PRIu32 " is not ready%s%s", status->node,
+                status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
+        }
+    }
+}
+
+typedef const char *id_of_status(const struct lq_reply_status *status);
+
+static const char *cluster_of(const struct lq_reply_status *status)
+{
+    return status->cluster_id;
+}
+
+static const char *instance_of(const struct lq_reply_status *status)
+{
+    return status->instance_id;
+}
+
+/* Returns the ID shared by all nodes that have one, "" if none has an ID, or NULL if the IDs
+ * differ. */
+static const char *common_id(const struct lq_health_node *nodes, size_t n, id_of_status *id_of)
+{
+    const char *common = "";
+    for (size_t i = 0; i < n; i++) {
+        const char *id = nodes[i].json == NULL ? "" : id_of(&nodes[i].status);
+        if (common[0] != '\0' && id[0] != '\0' && strcmp(common, id) != 0) {
+            return NULL;
+        }
+        common = id[0] == '\0' ? common : id;
+    }
+    return common;
+}
+
+static void report_different(json_t *problems, const struct lq_health_node *nodes, size_t n,
+                             id_of_status *id_of)
+{
+    const char *kind = id_of == cluster_of ? "cluster" : "cluster instance";
+    add(problems, "the nodes belong to different %ss", kind);
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && id_of(&nodes[i].status)[0] != '\0') {
+            add(problems, "node %" PRIu32 " at %s belongs to %s %s", nodes[i].status.node,
+                nodes[i].admin, kind, id_of(&nodes[i].status));
+        }
+    }
+}
+
+/* Adds a warning about nodes that still have `bootstrap` set. Once the cluster exists, that option
+ * can only do harm. */
+static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, size_t n)
+{
+    char ids[LQ_REPLY_MEMBERS_MAX * 12] = "";
+    size_t len = 0, n_ids = 0;
+    for (size_t i = 0; i < n && len < sizeof ids; i++) {
+        if (json_is_true(json_object_get(nodes[i].json, "bootstrap")) &&
+            strcmp(nodes[i].status.role, "waiting") != 0) {
+            len += (size_t)snprintf(ids + len, sizeof ids - len, "%s%" PRIu32,
+                                    n_ids++ == 0 ? "" : ", ", nodes[i].status.node);
+        }
+    }
+    if (n_ids > 0) {
+        add(notes,
+            "remove bootstrap from the configuration of node%s %s: after a loss of all disks it "
+            "would create an empty cluster that grants locks that are still held",
+            n_ids == 1 ? "" : "s", ids);
+    }
+}
+
+static void check_quarantine(json_t *notes, const struct lq_health_node *nodes, size_t n)
+{
+    bool is_active = false, sees_other = false;
+    for (size_t i = 0; i < n; i++) {
+        const json_t *quarantine = json_object_get(nodes[i].json, "quarantine");
+        is_active = is_active || json_is_true(json_object_get(quarantine, "active"));
+        sees_other = sees_other || json_is_object(json_object_get(quarantine, "other_instance"));
+    }
+    if (sees_other) {
+        add(notes,
+            "another cluster responds at the address of a former member: stop it. Restore a backup "
+            "on one machine only; empty the others and add them with loquet member add");
+    } else if (is_active) {
+        add(notes, "if no client can still hold a lock from the earlier cluster, end the "
+                   "quarantine now: loquet cluster end-quarantine");
+    }
+}
+
+static void check_restores(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
+{
+    bool is_drill = false;
+    for (size_t i = 0; i < n; i++) {
+        const char *other = json_string_value(json_object_get(nodes[i].json, "replaced_by"));
+        is_drill = is_drill || json_is_true(json_object_get(nodes[i].json, "drill"));
+        if (other != NULL) {
+            add(health->problems,
+                "the restored cluster %.16s has replaced the cluster of node %" PRIu32
+                ": stop one of the two",
+                other, nodes[i].status.node);
+        }
+    }
+    if (is_drill) {
+        add(health->notes, "this cluster is a restore drill: keep real clients away from it");
+    }
+}
+
+static void report_standalone_servers(json_t *problems, const struct lq_health_node *nodes,
+                                      size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && nodes[i].status.is_standalone) {
+            add(problems, "%s is a standalone server: it shares no locks with the others",
+                nodes[i].admin);
+        }
+    }
+}
+
+/* Returns the node with the most reliable member list: the leader, or else the node with the
+ * highest applied index. */
+static const struct lq_health_node *best_of(const struct lq_health *health,
+                                            const struct lq_health_node *nodes, size_t n)
+{
+    const struct lq_health_node *best = NULL;
+    for (size_t i = 0; i < n; i++) {
+        const struct lq_reply_status *status = &nodes[i].status;
+        if (nodes[i].json == NULL) {
+            continue;
+        }
+        if (status->node == health->leader) {
+            return &nodes[i];
+        }
+        if (best == NULL || status->applied_index > best->status.applied_index) {
+            best = &nodes[i];
+        }
+    }
+    return best;
+}
+
+static bool has_answered(const struct lq_health_node *nodes, size_t n, uint32_t node)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && nodes[i].status.node == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Reports each member for which there is no status. If any status query failed, such a member is
+ * reported as a problem. If all queries succeeded, the member was not queried, perhaps on purpose,
+ * so it gets only an informational note. */
+static void check_members(const struct lq_health *health, const struct lq_health_node *nodes,
+                          size_t n)
+{
+    bool was_asked = health->n_answered < n;
+    const struct lq_health_node *best = best_of(health, nodes, n);
+    static struct lq_reply_members members;
+    if (best == NULL || !lq_reply_members(best->json, &members)) {
+        return;
+    }
+    for (size_t i = 0; i < members.n; i++) {
+        const struct lq_reply_member *member = &members.items[i];
+        if (!has_answered(nodes, n, member->node)) {
+            add(was_asked ? health->problems : health->notes,
+                "node %" PRIu32 ", a %s with the peer address %s, %s", member->node, member->role,
+                member->address,
+                was_asked ? "did not respond" : "was not queried: pass its admin address too");
+        }
+    }
+}
+
+/* Returns a field of the "level" object in the node's status. Returns 0 if the node runs release
+ * 0.1.0, which has no feature levels. */
+static json_int_t level_field(const struct lq_health_node *node, const char *name)
+{
+    return json_integer_value(json_object_get(json_object_get(node->json, "level"), name));
+}
+
+/* Determines the cluster's feature level, and adds notes on what prevents an upgrade to a higher
+ * level. The data comes from the node with the newest release. The leader is not a reliable source,
+ * because it may run an older release that does not know the highest level. */
+static void check_level(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
+{
+    const struct lq_health_node *best = best_of(health, nodes, n);
+    const json_t *unready;
+    json_int_t active, highest;
+    for (size_t i = 0; i < n; i++) {
+        if (best == NULL || level_field(&nodes[i], "highest") > level_field(best, "highest")) {
+            best = &nodes[i];
+        }
+    }
+    active = best == NULL ? 0 : level_field(best, "active");
+    if (active < 1 || active > 255) {
+        return;
+    }
+    health->level = (unsigned)active;
+    highest = level_field(best, "highest");
+    if (highest <= active || highest > 255) {
+        return;
+    }
+    health->highest_level = (unsigned)highest;
+    unready = json_object_get(json_object_get(best->json, "level"), "not_ready");
+    for (size_t i = 0; i < json_array_size(unready); i++) {
+        const json_t *member = json_array_get(unready, i);
+        const char *reason = json_string_value(json_object_get(member, "reason"));
+        add(health->notes, "node %" JSON_INTEGER_FORMAT " is not ready for feature level %u: %s",
+            json_integer_value(json_object_get(member, "node")), health->highest_level,
+            reason == NULL ? "" : reason);
+    }
+    for (size_t i = 0; i < n; i++) {
+        health->has_older_leader |= nodes[i].json != NULL &&
+                                    nodes[i].status.node == health->leader &&
+                                    level_field(&nodes[i], "highest") < highest;
+    }
+    if (json_array_size(unready) == 0 && best->status.node == health->leader) {
+        add(health->notes, "all members are ready for feature level %u: see loquet cluster --help",
+            health->highest_level);
+    }
+}
+
+struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
+{
+    const char *cluster_id = common_id(nodes, n, cluster_of);
+    const char *instance_id = common_id(nodes, n, instance_of);
+    struct lq_health health = {.problems = json_array(), .notes = json_array()};
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL) {
+            health.n_answered++;
+            health.n_standalone += nodes[i].status.is_standalone;
+            find_leader(&health, &nodes[i].status);
+        }
+    }
+    report_unresponsive(health.problems, nodes, n);
+    report_not_ready(health.problems, nodes, n);
+    if (health.n_standalone > 0) {
+        if (health.n_answered > 1) {
+            report_standalone_servers(health.problems, nodes, n);
+        }
+    } else if (cluster_id == NULL || instance_id == NULL) {
+        report_different(health.problems, nodes, n, cluster_id == NULL ? cluster_of : instance_of);
+    } else if (cluster_id[0] != '\0') {
+        health.cluster_id = cluster_id;
+        health.instance_id = instance_id[0] == '\0' ? NULL : instance_id;
+        check_members(&health, nodes, n);
+        check_level(&health, nodes, n);
+    }
+    check_quarantine(health.notes, nodes, n);
+    check_restores(&health, nodes, n);
+    check_bootstrap(health.notes, nodes, n);
+    if (health.leader == 0 && health.n_answered > health.n_standalone) {
+        add(health.problems, "the cluster has no leader");
+    }
+    lq_security_report_add(&health, nodes, n);
+    return health;
+}

@@ -1,0 +1,37 @@
+/* Combines the statuses of several nodes into the health of the cluster: its leader and its
+ * problems. No I/O. */
+#ifndef LQ_CLUSTER_HEALTH_H
+#define LQ_CLUSTER_HEALTH_H
+
+#include "lq_status_parser.h"
+
+#include <jansson.h>
+
+/* The status reported by one node. */
+struct lq_health_node {
+    const char *admin;  /* the admin address that was queried */
+    const json_t *json; /* the raw status, or NULL if the node returned none */
+    const char *reason; /* why the node returned no status */
+    struct lq_reply_status status;
+};
+
+struct lq_health {
+    size_t n_answered;
+    size_t n_standalone; /* how many of the responders are standalone servers */
+    uint64_t term;
+    uint32_t leader;         /* leader in the highest reported term, or 0 if unknown */
+    const char *cluster_id;  /* NULL if the nodes disagree or none has an ID */
+    const char *instance_id; /* NULL if the nodes disagree or none has an ID */
+    unsigned level;          /* active feature level, or 0 if unknown */
+    /* highest feature level that any node supports; 0 if not above `level` */
+    unsigned highest_level;
+    bool has_older_leader; /* the leader does not support `highest_level` */
+    /* An array of problem descriptions, starting with the nodes that returned no status. It is
+     * empty if the cluster is healthy. The caller owns it. */
+    json_t *problems;
+    json_t *notes; /* an array of informational messages, which the caller owns */
+};
+
+struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n);
+
+#endif

@@ -1,0 +1,327 @@
+/* Errors are sticky: on an invalid field, each helper clears `*ok` and returns a harmless value.
+ * Unknown fields are ignored, because later releases may add fields. */
+#include "lq_locks_parser.h"
+
+#include "lq_key.h"
+#include "lq_number.h"
+
+#include <string.h>
+
+const char *const lq_locks_json_counters[LQ_LOCKS_JSON_COUNTERS] = {
+    "acquires", "grants",        "handovers", "releases",
+    "renewals", "late_renewals", "expiries",  "forced"};
+
+/* ---- Reading and validating single JSON fields. */
+
+static void need(bool *ok, bool condition)
+{
+    *ok = *ok && condition;
+}
+
+static bool is_null(const json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+    return json_is_null(value);
+}
+
+static uint64_t as_number(bool *ok, const json_t *value)
+{
+    need(ok, json_is_integer(value) && json_integer_value(value) >= 0);
+    return (uint64_t)json_integer_value(value);
+}
+
+static uint64_t number(bool *ok, const json_t *object, const char *name)
+{
+    return as_number(ok, json_object_get(object, name));
+}
+
+static uint64_t number_or_none(bool *ok, const json_t *object, const char *name)
+{
+    return is_null(object, name) ? LQ_LOCKS_JSON_NONE : number(ok, object, name);
+}
+
+static bool flag(bool *ok, const json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+    need(ok, json_is_boolean(value));
+    return json_is_true(value);
+}
+
+static const char *text_or_none(bool *ok, const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    need(ok, text != NULL || is_null(object, name));
+    return text == NULL ? "" : text;
+}
+
+static uint64_t token_of(bool *ok, const json_t *object)
+{
+    const char *text = text_or_none(ok, object, "token");
+    uint64_t token = 0;
+    need(ok,
+         lq_locks_json_field_is(object, "token", text) && lq_number_token(text, &token) == NULL);
+    return token;
+}
+
+static struct lq_locks_json_key key_of(bool *ok, const json_t *object)
+{
+    const json_t *value = json_object_get(object, "key");
+    struct lq_locks_json_key key = {json_string_value(value), json_string_length(value)};
+    need(ok, key.bytes != NULL && lq_key_is_valid((const uint8_t *)key.bytes, key.len));
+    return key;
+}
+
+/* Returns the length of a JSON array. If `list` is not an array or has more than `max` elements,
+ * clears `*ok` and returns 0. */
+static size_t length(bool *ok, const json_t *list, size_t max)
+{
+    size_t n = json_array_size(list);
+    need(ok, json_is_array(list) && n <= max);
+    return n <= max ? n : 0;
+}
+
+bool lq_locks_json_field_is(const json_t *object, const char *name, const char *text)
+{
+    const json_t *value = json_object_get(object, name);
+    const char *actual = json_string_value(value);
+    return actual != NULL && json_string_length(value) == strlen(text) && strcmp(actual, text) == 0;
+}
+
+static struct lq_locks_json_as_of as_of(bool *ok, const json_t *json)
+{
+    const json_t *object = json_object_get(json, "as_of");
+    return (struct lq_locks_json_as_of){.index = number(ok, object, "index"),
+                                        .time_ms = number(ok, object, "time_ms"),
+                                        .node = number_or_none(ok, object, "node"),
+                                        .role = text_or_none(ok, object, "role"),
+                                        .not_ready = text_or_none(ok, object, "not_ready"),
+                                        .is_ready = flag(ok, object, "ready")};
+}
+
+/* ---- Locks. */
+
+static struct lq_locks_json_holder holder_of(bool *ok, const json_t *object)
+{
+    return (struct lq_locks_json_holder){.name = text_or_none(ok, object, "name"),
+                                         .token = token_of(ok, object),
+                                         .lease_ms = number_or_none(ok, object, "lease_ms"),
+                                         .left_ms = number(ok, object, "left_ms"),
+                                         .node = number_or_none(ok, object, "node"),
+                                         .held_ms = number_or_none(ok, object, "held_ms"),
+                                         .renewed_ago_ms =
+                                             number_or_none(ok, object, "renewed_ago_ms")};
+}
+
+static struct lq_locks_json_waiter waiter_of(bool *ok, const json_t *object)
+{
+    return (struct lq_locks_json_waiter){.name = text_or_none(ok, object, "name"),
+                                         .position = number(ok, object, "position"),
+                                         .node = number_or_none(ok, object, "node"),
+                                         .lease_ms = number_or_none(ok, object, "lease_ms"),
+                                         .limit = number_or_none(ok, object, "limit"),
+                                         .waited_ms = number_or_none(ok, object, "waited_ms"),
+                                         .wait_left_ms =
+                                             number_or_none(ok, object, "wait_left_ms")};
+}
+
+bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page)
+{
+    const json_t *locks = json_object_get(json, "locks");
+    bool ok = true;
+
+    ret_page->as_of = as_of(&ok, json);
+    ret_page->keys = number(&ok, json, "keys");
+    ret_page->waiters = number(&ok, json, "waiters");
+    ret_page->next = text_or_none(&ok, json, "next");
+    ret_page->n = length(&ok, locks, LQ_LOCKS_JSON_ROWS_MAX);
+    for (size_t i = 0; i < ret_page->n; i++) {
+        const json_t *lock = json_array_get(locks, i);
+        ret_page->rows[i] = (struct lq_locks_json_row){
+            .key = key_of(&ok, lock),
+            .holders = number(&ok, lock, "holders"),
+            .waiters = number(&ok, lock, "waiters"),
+            .is_exclusive = json_integer_value(json_object_get(lock, "limit")) == 1,
+            .holder = holder_of(&ok, json_object_get(lock, "holder"))};
+    }
+    return ok && strlen(ret_page->next) <= LQ_LOCKS_JSON_CURSOR_MAX;
+}
+
+bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)
+{
+    const json_t *holding = json_object_get(json, "holding");
+    const json_t *queue = json_object_get(json, "queue");
+    bool ok = true;
+
+    ret_lock->as_of = as_of(&ok, json);
+    ret_lock->key = key_of(&ok, json);
+    ret_lock->holders = number(&ok, json, "holders");
+    ret_lock->waiters = number(&ok, json, "waiters");
+    ret_lock->limit = number_or_none(&ok, json, "limit");
+    ret_lock->n_holding = length(&ok, holding, LQ_LOCKS_JSON_ROWS_MAX);
+    ret_lock->n_queue = length(&ok, queue, LQ_LOCKS_JSON_ROWS_MAX);
+    for (size_t i = 0; i < ret_lock->n_holding; i++) {
+        ret_lock->holding[i] = holder_of(&ok, json_array_get(holding, i));
+    }
+    for (size_t i = 0; i < ret_lock->n_queue; i++) {
+        ret_lock->queue[i] = waiter_of(&ok, json_array_get(queue, i));
+    }
+    return ok && ret_lock->n_holding <= ret_lock->holders && ret_lock->n_queue <= ret_lock->waiters;
+}
+
+const struct lq_locks_json_holder *lq_locks_json_holder_of(const struct lq_locks_json_lock *lock,
+                                                           uint64_t token)
+{
+    for (size_t i = 0; i < lock->n_holding; i++) {
+        if (lock->holding[i].token == token) {
+            return &lock->holding[i];
+        }
+    }
+    return NULL;
+}
+
+/* ---- History. */
+
+static enum lq_locks_json_kind kind_of(const json_t *object)
+{
+    static const char *const names[LQ_LOCKS_JSON_OTHER] = {[LQ_LOCKS_JSON_GRANTED] = "granted",
+                                                           [LQ_LOCKS_JSON_HANDED_ON] = "handed_on",
+                                                           [LQ_LOCKS_JSON_RELEASED] = "released",
+                                                           [LQ_LOCKS_JSON_EXPIRED] = "expired",
+                                                           [LQ_LOCKS_JSON_FORCED] = "forced",
+                                                           [LQ_LOCKS_JSON_RENEWED] = "renewed",
+                                                           [LQ_LOCKS_JSON_LATE_RENEWAL] =
+                                                               "late_renewal",
+                                                           [LQ_LOCKS_JSON_CANCELLED] = "cancelled",
+                                                           [LQ_LOCKS_JSON_DROPPED] = "dropped"};
+    enum lq_locks_json_kind kind = LQ_LOCKS_JSON_GRANTED;
+
+    while (kind < LQ_LOCKS_JSON_OTHER && !lq_locks_json_field_is(object, "event", names[kind])) {
+        kind++;
+    }
+    return kind;
+}
+
+static struct lq_locks_json_event event_of(bool *ok, json_t *object)
+{
+    return (struct lq_locks_json_event){
+        .json = object,
+        .kind = kind_of(object),
+        .word = text_or_none(ok, object, "event"),
+        .name = text_or_none(ok, object, "name"),
+        .by = text_or_none(ok, object, "by"),
+        .reason = text_or_none(ok, object, "reason"),
+        .index = number(ok, object, "index"),
+        .time_ms = number(ok, object, "time_ms"),
+        .ago_ms = number(ok, object, "ago_ms"),
+        .token = is_null(object, "token") ? 0 : token_of(ok, object),
+        .lease_ms = number_or_none(ok, object, "lease_ms"),
+        .held_ms = number_or_none(ok, object, "held_ms"),
+        .renewed_before_ms = number_or_none(ok, object, "renewed_before_ms"),
+        .overdue_ms = number_or_none(ok, object, "overdue_ms"),
+        .waited_ms = number_or_none(ok, object, "waited_ms"),
+    };
+}
+
+bool lq_locks_json_history(const json_t *json, struct lq_locks_json_history *ret_history)
+{
+    const json_t *events = json_object_get(json, "events");
+    const json_t *gap = json_array_get(json_object_get(json, "gaps"), 0);
+    bool ok = true, is_enabled = flag(&ok, json, "enabled");
+
+    ret_history->as_of = as_of(&ok, json);
+    ret_history->is_enabled = is_enabled;
+    ret_history->has_more = flag(&ok, json, "more");
+    ret_history->reach_ms = is_enabled ? number(&ok, json, "reach_ms") : 0;
+    ret_history->loss_reach_ms = is_enabled ? number(&ok, json, "loss_reach_ms") : 0;
+    ret_history->gap_ago_ms = gap == NULL ? LQ_LOCKS_JSON_NONE : number(&ok, gap, "ago_ms");
+    ret_history->is_gap_start = lq_locks_json_field_is(gap, "reason", "start");
+    ret_history->n = length(&ok, events, LQ_LOCKS_JSON_ROWS_MAX);
+    for (size_t i = 0; i < ret_history->n; i++) {
+        ret_history->events[i] = event_of(&ok, json_array_get(events, i));
+    }
+    return ok;
+}
+
+bool lq_locks_json_is_by_another(const struct lq_locks_json_event *event)
+{
+    return event->by[0] != '\0' && event->name[0] != '\0' && strcmp(event->by, event->name) != 0;
+}
+
+/* ---- Parsing the response of GET /v1/activity. */
+
+static void read_numbers(bool *ok, const json_t *list, size_t n, uint64_t *ret_numbers)
+{
+    need(ok, json_array_size(list) == n);
+    for (size_t i = 0; i < n; i++) {
+        ret_numbers[i] = as_number(ok, json_array_get(list, i));
+    }
+}
+
+static void read_totals(bool *ok, const json_t *json, struct lq_locks_json_totals *ret_totals)
+{
+    const json_t *latency = json_object_get(json, "latency");
+    const json_t *bounds = json_object_get(latency, "bounds_us");
+    const json_t *wait = json_object_get(json_object_get(latency, "wait"), "counts");
+    const json_t *commit = json_object_get(json_object_get(latency, "commit"), "counts");
+    size_t n = length(ok, bounds, LQ_LOCKS_JSON_BOUNDS_MAX);
+
+    *ret_totals =
+        (struct lq_locks_json_totals){.uptime_ms = number(ok, json, "uptime_ms"), .n_bounds = n};
+    for (size_t i = 0; i < LQ_LOCKS_JSON_COUNTERS; i++) {
+        ret_totals->counters[i] =
+            number(ok, json_object_get(json, "counters"), lq_locks_json_counters[i]);
+    }
+    need(ok, n > 0);
+    read_numbers(ok, bounds, n, ret_totals->bounds_us);
+    read_numbers(ok, wait, n + 1, ret_totals->wait);
+    if (commit != NULL) {
+        read_numbers(ok, commit, n + 1, ret_totals->commit);
+    }
+}
+
+bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *ret_activity)
+{
+    const json_t *hot = json_object_get(json, "hot"), *keys = json_object_get(hot, "keys");
+    bool ok = true;
+
+    ret_activity->as_of = as_of(&ok, json);
+    ret_activity->keys = number(&ok, json, "keys");
+    ret_activity->waiters = number(&ok, json, "waiters");
+    ret_activity->connections = number(&ok, json, "connections");
+    read_totals(&ok, json, &ret_activity->totals);
+    ret_activity->window_ms = number(&ok, hot, "window_ms");
+    ret_activity->is_exact = flag(&ok, hot, "exact");
+    ret_activity->n_hot = length(&ok, keys, LQ_LOCKS_JSON_HOT_MAX);
+    for (size_t i = 0; i < ret_activity->n_hot; i++) {
+        ret_activity->hot[i].key = key_of(&ok, json_array_get(keys, i));
+        ret_activity->hot[i].acquires = number(&ok, json_array_get(keys, i), "acquires");
+    }
+    return ok;
+}
+
+/* ---- Validating the response of any of these API routes. */
+
+bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
+                         struct lq_locks_json_as_of *ret_as_of)
+{
+    union {
+        struct lq_locks_json_page page;
+        struct lq_locks_json_lock lock;
+        struct lq_locks_json_history history;
+        struct lq_locks_json_activity activity;
+    } any;
+    bool ok = true;
+
+    *ret_as_of = as_of(&ok, json);
+    switch (route) {
+    case LQ_LOCKS_JSON_PAGE:
+        return lq_locks_json_page(json, &any.page);
+    case LQ_LOCKS_JSON_LOCK:
+        return lq_locks_json_lock(json, &any.lock);
+    case LQ_LOCKS_JSON_HISTORY:
+        return lq_locks_json_history(json, &any.history);
+    case LQ_LOCKS_JSON_ACTIVITY:
+        return lq_locks_json_activity(json, &any.activity);
+    }
+    return false;
+}

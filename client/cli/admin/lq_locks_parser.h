@@ -1,0 +1,181 @@
+/* Parses and validates the admin API's responses about locks (docs/locks-api.md). No I/O.
+ *
+ * Each parser returns false, leaving its output undefined, if `json` is NULL or invalid. Returned
+ * strings point into the JSON, share its lifetime, and are not escaped for the terminal. */
+#ifndef LQ_LOCKS_PARSER_H
+#define LQ_LOCKS_PARSER_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Marks a number that is unknown or not applicable. All other numbers except tokens are
+ * below 2^63. */
+#define LQ_LOCKS_JSON_NONE UINT64_MAX
+
+/* Maximum lengths of the lists that servers send. */
+#define LQ_LOCKS_JSON_ROWS_MAX   250
+#define LQ_LOCKS_JSON_HOT_MAX    10
+#define LQ_LOCKS_JSON_BOUNDS_MAX 64
+
+/* Maximum length of a pagination cursor in bytes. Real cursors consist of one or two numbers. */
+#define LQ_LOCKS_JSON_CURSOR_MAX 200
+
+/* The holder limit that denotes a shared (read) lock. */
+#define LQ_LOCKS_JSON_SHARED 65535
+
+struct lq_locks_json_key {
+    const char *bytes; /* a valid key, which may contain NUL bytes */
+    size_t len;
+};
+
+struct lq_locks_json_as_of {
+    uint64_t index, time_ms;
+    uint64_t node; /* LQ_LOCKS_JSON_NONE for a standalone server */
+    const char *role, *not_ready;
+    bool is_ready;
+};
+
+/* In this struct and the following ones, a string field is "" if its value is unknown. */
+struct lq_locks_json_holder {
+    const char *name;
+    uint64_t token, left_ms;
+    uint64_t node, lease_ms, held_ms, renewed_ago_ms; /* LQ_LOCKS_JSON_NONE if unknown */
+};
+
+struct lq_locks_json_waiter {
+    const char *name;
+    uint64_t position;
+    uint64_t node, lease_ms, limit, waited_ms, wait_left_ms; /* each may be LQ_LOCKS_JSON_NONE */
+};
+
+/* ---- GET /v1/locks */
+
+struct lq_locks_json_row {
+    struct lq_locks_json_key key;
+    uint64_t holders, waiters;
+    bool is_exclusive;
+    struct lq_locks_json_holder holder;
+};
+
+struct lq_locks_json_page {
+    struct lq_locks_json_as_of as_of;
+    uint64_t keys, waiters;
+    const char *next; /* cursor for the next page, or "" on the last page */
+    size_t n;
+    struct lq_locks_json_row rows[LQ_LOCKS_JSON_ROWS_MAX];
+};
+
+bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page);
+
+/* ---- GET /v1/lock */
+
+struct lq_locks_json_lock {
+    struct lq_locks_json_as_of as_of;
+    struct lq_locks_json_key key;
+    uint64_t holders, waiters;
+    uint64_t limit; /* the maximum number of holders, or LQ_LOCKS_JSON_NONE */
+    size_t n_holding, n_queue;
+    struct lq_locks_json_holder holding[LQ_LOCKS_JSON_ROWS_MAX];
+    struct lq_locks_json_waiter queue[LQ_LOCKS_JSON_ROWS_MAX];
+};
+
+bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock);
+
+/* Returns the holder with the given token, or NULL. */
+const struct lq_locks_json_holder *lq_locks_json_holder_of(const struct lq_locks_json_lock *lock,
+                                                           uint64_t token);
+
+/* ---- GET /v1/history */
+
+enum lq_locks_json_kind {
+    LQ_LOCKS_JSON_GRANTED,
+    LQ_LOCKS_JSON_HANDED_ON,
+    LQ_LOCKS_JSON_RELEASED,
+    LQ_LOCKS_JSON_EXPIRED,
+    LQ_LOCKS_JSON_FORCED,
+    LQ_LOCKS_JSON_RENEWED,
+    LQ_LOCKS_JSON_LATE_RENEWAL,
+    LQ_LOCKS_JSON_CANCELLED,
+    LQ_LOCKS_JSON_DROPPED,
+    LQ_LOCKS_JSON_OTHER, /* an event type from a later release */
+};
+
+struct lq_locks_json_event {
+    json_t *json; /* the event's JSON object; not owned */
+    enum lq_locks_json_kind kind;
+    const char *word, *name, *by, *reason;
+    uint64_t index, time_ms, ago_ms;
+    uint64_t token; /* 0 if the event has no token */
+    /* each may be LQ_LOCKS_JSON_NONE */
+    uint64_t lease_ms, held_ms, renewed_before_ms, overdue_ms, waited_ms;
+};
+
+struct lq_locks_json_history {
+    struct lq_locks_json_as_of as_of;
+    bool is_enabled, has_more;
+    uint64_t reach_ms, loss_reach_ms;
+    /* Time since the recording of events was last interrupted, or LQ_LOCKS_JSON_NONE. */
+    uint64_t gap_ago_ms;
+    /* True if event recording was last interrupted because the server started, and false if it was
+     * because the server skipped log entries. */
+    bool is_gap_start;
+    size_t n;
+    struct lq_locks_json_event events[LQ_LOCKS_JSON_ROWS_MAX]; /* newest first */
+};
+
+bool lq_locks_json_history(const json_t *json, struct lq_locks_json_history *ret_history);
+
+/* Returns true if the client names show that a client other than the holder caused the event. */
+bool lq_locks_json_is_by_another(const struct lq_locks_json_event *event);
+
+/* ---- GET /v1/activity */
+
+#define LQ_LOCKS_JSON_COUNTERS 8
+
+/* The JSON names of the counters, in the order of `counters` below. */
+extern const char *const lq_locks_json_counters[LQ_LOCKS_JSON_COUNTERS];
+
+/* The values that only increase while a server runs. The struct has no pointers, so it may outlive
+ * the JSON. */
+struct lq_locks_json_totals {
+    uint64_t uptime_ms;
+    uint64_t counters[LQ_LOCKS_JSON_COUNTERS];
+    size_t n_bounds; /* at least 1 */
+    uint64_t bounds_us[LQ_LOCKS_JSON_BOUNDS_MAX];
+    uint64_t wait[LQ_LOCKS_JSON_BOUNDS_MAX + 1], commit[LQ_LOCKS_JSON_BOUNDS_MAX + 1];
+};
+
+struct lq_locks_json_activity {
+    struct lq_locks_json_as_of as_of;
+    uint64_t keys, waiters, connections;
+    struct lq_locks_json_totals totals;
+    uint64_t window_ms;
+    bool is_exact;
+    size_t n_hot;
+    struct {
+        struct lq_locks_json_key key;
+        uint64_t acquires;
+    } hot[LQ_LOCKS_JSON_HOT_MAX];
+};
+
+bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *ret_activity);
+
+/* ---- Validating the response of any route above */
+
+enum lq_locks_json_route {
+    LQ_LOCKS_JSON_PAGE,
+    LQ_LOCKS_JSON_LOCK,
+    LQ_LOCKS_JSON_HISTORY,
+    LQ_LOCKS_JSON_ACTIVITY,
+};
+
+/* Validates a whole response for `route`, and returns only its "as_of" field. */
+bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
+                         struct lq_locks_json_as_of *ret_as_of);
+
+/* Returns true if the field `name` is exactly the string `text`. */
+bool lq_locks_json_field_is(const json_t *object, const char *name, const char *text);
+
+#endif

@@ -1,0 +1,20 @@
+/* Downloads a snapshot from a cluster node and verifies it. */
+#ifndef LQ_SNAPSHOT_DOWNLOAD_H
+#define LQ_SNAPSHOT_DOWNLOAD_H
+
+#include "lq_atomic_file.h"
+#include "lq_backup_verify.h"
+#include "lq_cli.h"
+#include "lq_endpoints.h"
+
+struct lq_fetched {
+    char admin[LQ_ENDPOINT_TEXT_MAX]; /* admin address of the source node */
+    struct lq_backup backup;
+};
+
+/* Downloads a snapshot into `temp`. Returns LQ_EXIT_OK, or prints the error and returns its exit
+ * code. */
+enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *admins,
+                         const struct lq_temp_file *temp, struct lq_fetched *ret_fetched);
+
+#endif

@@ -1,0 +1,157 @@
+#include "lq_snapshot_retention.h"
+
+#include "lq_atomic_file.h"
+#include "lq_check.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define TWO          "[0-9][0-9]"
+#define SAVED        "loquet-" TWO TWO TWO TWO "T" TWO TWO TWO "." TWO "[0-9]Z.snapshot"
+#define TEMP_PATTERN LQ_TEMP_FILE_PREFIX "??????"
+
+/* A temporary file is abandoned if it has not been modified for longer than the maximum --wait. */
+#define ABANDONED_S ((time_t)25 * 3600)
+
+int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem)
+{
+    struct stat info;
+    void *bytes;
+
+    if (fstat(fd, &info) != 0) {
+        return errno;
+    }
+    if (info.st_size == 0) {
+        *ret_problem = lq_backup_read(NULL, 0, ret_backup);
+        return 0;
+    }
+    bytes = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+    if (bytes == MAP_FAILED) {
+        return errno;
+    }
+    *ret_problem = lq_backup_read(bytes, (size_t)info.st_size, ret_backup);
+    (void)munmap(bytes, (size_t)info.st_size);
+    return 0;
+}
+
+int lq_retention_name(const char *folder, char ret_path[PATH_MAX])
+{
+    int error = mkdir(folder, 0700) == 0 ? lq_temp_file_sync_name(folder) : errno;
+    struct timespec now;
+    struct tm utc;
+    char stamp[32];
+
+    if (error != 0 && error != EEXIST) {
+        return error;
+    }
+    LQ_CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0 && gmtime_r(&now.tv_sec, &utc) != NULL);
+    LQ_CHECK(strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%S", &utc) > 0);
+    return snprintf(ret_path, PATH_MAX, "%s%sloquet-%s.%03ldZ.snapshot", folder,
+                    folder[strlen(folder) - 1] == '/' ? "" : "/", stamp,
+                    now.tv_nsec / 1000000) < PATH_MAX
+               ? 0
+               : ENAMETOOLONG;
+}
+
+struct pruning {
+    int fd;            /* the directory */
+    const char *saved; /* file name of the new snapshot */
+    uint32_t room;     /* how many more old snapshots to keep */
+    /* The new snapshot's cluster instance id. Each creation or restore gets a new id. */
+    char instance_id[17];
+    struct lq_retention_pruned counts;
+    int error; /* the last errno value, or 0 */
+};
+
+/* Reads the instance ID of a snapshot, or stores "" if the file has none. Returns 0 or an errno
+ * value. */
+static int read_instance(int folder_fd, const char *name, char ret_id[17])
+{
+    int fd = openat(folder_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK), error = 0;
+    struct stat info;
+    void *bytes;
+
+    ret_id[0] = '\0';
+    if (fd < 0) {
+        return errno;
+    }
+    if (fstat(fd, &info) == 0 && info.st_size > 0) {
+        bytes = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+        error = bytes == MAP_FAILED ? errno : 0;
+        if (error == 0) {
+            (void)lq_backup_instance(bytes, (size_t)info.st_size, ret_id);
+            (void)munmap(bytes, (size_t)info.st_size);
+        }
+    }
+    (void)close(fd);
+    return error;
+}
+
+/* Returns true if the file has a cluster instance id that differs from that of the new snapshot, or
+ * if the file is unreadable. */
+static bool is_foreign(const struct pruning *pruning, const char *name)
+{
+    char id[17];
+    return read_instance(pruning->fd, name, id) != 0 ||
+           (id[0] != '\0' && strcmp(id, pruning->instance_id) != 0);
+}
+
+static void prune_entry(struct pruning *pruning, const char *name)
+{
+    bool is_temp = fnmatch(TEMP_PATTERN, name, 0) == 0;
+    struct stat info;
+
+    if ((!is_temp && fnmatch(SAVED, name, 0) != 0) || strcmp(name, pruning->saved) == 0 ||
+        fstatat(pruning->fd, name, &info, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(info.st_mode) ||
+        (is_temp && info.st_mtime > time(NULL) - ABANDONED_S)) {
+        return;
+    }
+    if (!is_temp && is_foreign(pruning, name)) {
+        pruning->counts.n_foreign++;
+    } else if (!is_temp && pruning->room > 0) {
+        pruning->room--;
+    } else if (unlinkat(pruning->fd, name, 0) == 0) {
+        pruning->counts.n_removed += !is_temp;
+    } else if (errno != ENOENT) {
+        pruning->error = errno;
+    }
+}
+
+int lq_retention_prune(const char *folder, const char *saved, uint32_t keep,
+                       struct lq_retention_pruned *ret_pruned)
+{
+    struct pruning pruning = {.fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
+                              .saved = basename(saved),
+                              .room = keep - 1};
+    struct dirent **entries = NULL;
+    int n = 0;
+
+    if (pruning.fd < 0) {
+        return errno;
+    }
+    /* The lock keeps two concurrent saves from removing each other's files. */
+    (void)flock(pruning.fd, LOCK_EX);
+    if (read_instance(pruning.fd, pruning.saved, pruning.instance_id) == 0) {
+        n = scandirat(pruning.fd, ".", &entries, NULL, alphasort);
+        pruning.error = n < 0 ? errno : 0;
+    }
+    while (n-- > 0) { /* newest first */
+        prune_entry(&pruning, entries[n]->d_name);
+        free(entries[n]);
+    }
+    free(entries);
+    (void)close(pruning.fd);
+    *ret_pruned = pruning.counts;
+    return pruning.error;
+}

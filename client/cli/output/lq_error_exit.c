@@ -1,0 +1,236 @@
+#include "lq_error_exit.h"
+
+#include "lq_blocking_request.h"
+#include "lq_check.h"
+#include "lq_cli_tls.h"
+#include "lq_duration.h"
+#include "lq_error_text.h"
+#include "lq_holder_description.h"
+#include "lq_holder_format.h"
+#include "lq_output.h"
+#include "lq_time.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A server without a leader holds an acquire for a while before rejecting it. An acquire with a
+ * wait time is held for that time, and one without is held for this many ms. An earlier rejection
+ * must therefore come from a leader. */
+#define LEADERLESS_WAIT_MS 1000
+
+/* A server that can commit log entries responds within this time, which is longer than an election.
+ */
+#define DECISION_MS 1500
+
+/* Returns true if the server at `address` can commit log entries. The test is a release of token 0,
+ * which no client can hold. The response "not held" must come from a leader, so it proves that the
+ * cluster has one. */
+static bool can_commit(const struct lq_driver *driver, const char *key, size_t address)
+{
+    static struct lq_driver other; /* a second client that connects only to `address` */
+    struct lq_endpoints endpoints = driver->cluster.endpoints;
+    struct lq_held_lock probe_lock = {.key_len = (uint32_t)strlen(key)};
+    struct lq_operation_outcome outcome;
+
+    memcpy(probe_lock.key, key, probe_lock.key_len);
+    endpoints.addresses[0] = endpoints.addresses[address];
+    endpoints.n_addresses = 1;
+    lq_driver_init(&other);
+    lq_driver_resolved(&other, &endpoints);
+    lq_server_set_use_tls(&other.cluster, driver->cluster.tls);
+    outcome = lq_blocking_release(&other, &probe_lock, DECISION_MS);
+    lq_driver_drop(&other);
+    other.cluster.tls = NULL; /* the TLS settings belong to `driver`, so do not free them here */
+    lq_driver_done(&other);
+    return outcome.result == LOQUET_NOT_HELD;
+}
+
+/* Returns true if an ambiguous rejection means that the server has no leader. Release 0.1.0 sends
+ * the same response for "no leader" as for "held by another client" or "table full". */
+static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *driver,
+                         const struct lq_operation_outcome *outcome)
+{
+    uint64_t took_ms = lq_time_now_ms() - cli->began_ms;
+    bool is_refused = outcome->why == LQ_WHY_HELD || outcome->why == LQ_WHY_FULL;
+
+    if (!is_refused || !outcome->may_lack_leader ||
+        outcome->address >= driver->cluster.endpoints.n_addresses ||
+        took_ms < (cli->wait_ms == 0 ? LEADERLESS_WAIT_MS : cli->wait_ms)) {
+        return false;
+    }
+    return outcome->result == LOQUET_BUSY ||
+           !can_commit(driver, cli->arguments[0], outcome->address);
+}
+
+enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_driver *driver,
+                                      const struct lq_operation_outcome *outcome, const char *what)
+{
+    bool is_reachable = outcome->why == LQ_WHY_STOPPING || outcome->why == LQ_WHY_REFUSED ||
+                        outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES;
+    struct loquet_why why;
+
+    lq_server_set_explain(&driver->cluster, outcome, &why);
+    if (lq_error_text_is_tls(outcome)) {
+        return lq_cli_tls_deny(cli, what, why.text);
+    }
+    if (outcome->why == LQ_WHY_NO_LEADER) {
+        return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s: %s. See: loquet status",
+                           what, why.text);
+    }
+    if (is_reachable) {
+        return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE, "%s: %s", what, why.text);
+    }
+    return lq_out_fail(
+        cli, "closed", LQ_EXIT_UNAVAILABLE,
+        "%s: %s. Check that loquetd is running there, or set --endpoints or LOQUET_ENDPOINTS", what,
+        why.text);
+}
+
+enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
+                                           const struct lq_operation_outcome *outcome,
+                                           const char *what)
+{
+    bool needs_upgrade =
+        outcome->why == LQ_WHY_FEATURE_LEVEL || outcome->why == LQ_WHY_SERVER_TOO_OLD;
+    struct loquet_why why;
+
+    lq_server_set_explain(&driver->cluster, outcome, &why);
+    if (outcome->why == LQ_WHY_NO_PERMISSION) {
+        return lq_cli_tls_deny(cli, what, why.text);
+    }
+    return lq_out_fail(cli, needs_upgrade ? "unsupported" : "invalid",
+                       needs_upgrade ? LQ_EXIT_UNAVAILABLE : LQ_EXIT_USAGE, "%s: %s", what,
+                       why.text);
+}
+
+/* ---- The lock is held by another client. */
+
+/* Formats why the lock was not acquired, including the holder if the server named it. */
+static void describe_held(const struct lq_cli *cli, const struct lq_holder *holder, char *ret_text,
+                          size_t cap)
+{
+    const char *key = cli->arguments[0];
+    bool is_known = holder->is_known && holder->holders > 0;
+    char holder_text[LQ_HOLDER_FORMAT_MAX], wait[LQ_DURATION_TEXT_MAX];
+
+    lq_holder_describe(holder_text, sizeof holder_text, holder);
+    lq_duration_text(wait, sizeof wait, cli->wait_ms);
+    if (cli->wait_ms > 0) {
+        (void)snprintf(ret_text, cap, "'%s' did not become free within %s%s%s", key, wait,
+                       is_known ? ": it is held by " : "", is_known ? holder_text : "");
+    } else if (is_known) {
+        (void)snprintf(ret_text, cap, "'%s' is held by %s", key, holder_text);
+    } else {
+        (void)snprintf(ret_text, cap,
+                       "'%s' is held by another client. Use --wait TIME to wait for it", key);
+    }
+}
+
+/* Returns the holder fields for the --json output. */
+static json_t *holder_fields(const struct lq_holder *holder)
+{
+    json_t *fields = json_object();
+
+    LQ_CHECK(fields != NULL);
+    if (holder->is_known && holder->holders > 0) {
+        lq_holder_format_count(fields, holder);
+        LQ_CHECK(json_object_set_new(fields, "holder", lq_holder_format_object(holder)) == 0);
+    }
+    return fields;
+}
+
+static enum lq_exit report_held(const struct lq_cli *cli, const struct lq_holder *holder)
+{
+    char text[LOQUET_KEY_MAX + LQ_HOLDER_FORMAT_MAX + 80], detail[LQ_HOLDER_FORMAT_MAX];
+
+    if (cli->quiet && !cli->json) {
+        return LQ_EXIT_NOT_ACQUIRED;
+    }
+    describe_held(cli, holder, text, sizeof text);
+    (void)lq_out_fail_more(cli, "timeout", LQ_EXIT_NOT_ACQUIRED,
+                           cli->json ? holder_fields(holder) : NULL, "%s", text);
+    if (cli->verbose && !cli->json && holder->is_known && holder->holders > 0) {
+        lq_holder_format_detail(detail, sizeof detail, holder);
+        lq_out_warn("%s", detail);
+    }
+    return LQ_EXIT_NOT_ACQUIRED;
+}
+
+/* Reports that a server rejected the acquire. */
+static enum lq_exit report_decision(const struct lq_cli *cli, enum loquet_result result,
+                                    const struct lq_holder *holder)
+{
+    if (result == LOQUET_BUSY) {
+        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED,
+                           "'%s' was not acquired: the server has reached its limit on keys, "
+                           "waiters or memory. Try again later",
+                           cli->arguments[0]);
+    }
+    return report_held(cli, holder);
+}
+
+/* ---- Other failures. */
+
+static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_driver *driver,
+                                   const struct lq_operation_outcome *outcome)
+{
+    uint32_t lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms;
+    char lease[LQ_DURATION_TEXT_MAX];
+    struct loquet_why why;
+
+    lq_duration_text(lease, sizeof lease, lease_ms);
+    lq_server_set_explain(&driver->cluster, outcome, &why);
+    return lq_out_fail(
+        cli, "indeterminate", LQ_EXIT_UNKNOWN,
+        "it is unknown whether '%s' was acquired: %s. If it was, it will be free again within %s",
+        cli->arguments[0], why.text, lease);
+}
+
+/* Returns true if the protocol of every release can express this duration: it must be a whole
+ * number of seconds that fits in one byte. */
+static bool fits_original_protocol(uint32_t time_ms)
+{
+    return time_ms % 1000 == 0 && time_ms <= LOQUET_LEASE_MAX * 1000;
+}
+
+/* Returns the text to append to the message "was not acquired". The text names the command-line
+ * option that the servers cannot honor. */
+static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
+{
+    if (why == LQ_WHY_NO_PERMISSION) {
+        return "";
+    }
+    if (why == LQ_WHY_RANGE) {
+        return cli->keep_ms > cli->lease_ms ? " with this --keep-at-least" : " with this --lease";
+    }
+    return cli->is_shared                           ? " with --shared"
+           : cli->limit > 1                         ? " with --limit"
+           : !fits_original_protocol(cli->keep_ms)  ? " with this --keep-at-least"
+           : !fits_original_protocol(cli->lease_ms) ? " with this --lease"
+           : cli->wait_ms > LOQUET_WAIT_MAX         ? " with this --wait"
+                                                    : "";
+}
+
+enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
+                                       const struct lq_operation_outcome *outcome,
+                                       const struct lq_holder *holder)
+{
+    struct lq_operation_outcome clear = *outcome;
+    char what[LOQUET_KEY_MAX + 80];
+
+    clear.why = lacks_leader(cli, driver, outcome) ? LQ_WHY_NO_LEADER : clear.why;
+    (void)snprintf(what, sizeof what, "'%s' was not acquired", cli->arguments[0]);
+    if (clear.result == LOQUET_INVALID) {
+        (void)snprintf(what, sizeof what, "'%s' was not acquired%s", cli->arguments[0],
+                       cause_of(cli, clear.why));
+        return lq_failure_report_unsupported(cli, driver, &clear, what);
+    }
+    if (clear.result != LOQUET_TIMEOUT && clear.result != LOQUET_BUSY &&
+        clear.result != LOQUET_CLOSED) {
+        return report_unknown(cli, driver, &clear);
+    }
+    if (!lq_error_text_is_outage(&clear)) {
+        return report_decision(cli, clear.result, holder);
+    }
+    return lq_failure_report_outage(cli, driver, &clear, what);
+}

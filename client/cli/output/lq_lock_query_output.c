@@ -1,0 +1,152 @@
+#include "lq_lock_query_output.h"
+
+#include "lq_check.h"
+#include "lq_format.h"
+#include "lq_number.h"
+#include "lq_output.h"
+#include "lq_server_addresses.h"
+
+#define APPEND(failure, ...)                                                                       \
+    lq_format_append((failure)->message, sizeof(failure)->message, __VA_ARGS__)
+
+#define NAMED_MAX 5 /* maximum number of addresses listed in a message */
+
+/* ---- Failed queries. */
+
+static void explain_no_response(const struct lq_node_selector *selector,
+                                struct lq_report_failure *failure)
+{
+    size_t n_named = 0;
+
+    APPEND(failure, "no server returned lock information (");
+    for (size_t i = 0; i < selector->n && n_named < NAMED_MAX; i++) {
+        const struct lq_source *source = &selector->items[i];
+        if (source->state > LQ_SOURCE_ANSWERED) {
+            APPEND(failure, "%s%s: %s", n_named++ == 0 ? "" : "; ", source->address,
+                   source->call.reason);
+        }
+    }
+    APPEND(
+        failure,
+        "). Check --admin or LOQUET_ADMIN; a standalone server of release 0.1.0 has no admin port");
+}
+
+struct lq_report_failure lq_report_explain(const struct lq_node_selector *selector)
+{
+    struct lq_report_failure failure = {"unreachable", LQ_EXIT_UNAVAILABLE, ""};
+    const struct lq_source *worst = &selector->items[0];
+    const char *endpoints = lq_server_addresses_endpoints(selector->cli);
+
+    for (size_t i = 1; i < selector->n; i++) {
+        worst = selector->items[i].state > worst->state ? &selector->items[i] : worst;
+    }
+    if (selector->is_probe_denied || worst->state == LQ_SOURCE_DENIED) {
+        failure = (struct lq_report_failure){"denied", LQ_EXIT_DENIED, ""};
+        APPEND(&failure, "%.300s: %s%s", selector->is_probe_denied ? endpoints : worst->address,
+               selector->is_probe_denied ? selector->probe_error : worst->call.reason,
+               lq_cli_tls_advice(selector->cli));
+    } else if (selector->probe_error[0] != '\0') {
+        APPEND(&failure,
+               "no server responds at the endpoints %.300s (%s), so it is unknown whether the "
+               "admin address %s belongs to them. Check --endpoints or LOQUET_ENDPOINTS",
+               endpoints, selector->probe_error, worst->address);
+    } else if (worst->state == LQ_SOURCE_FOREIGN) {
+        failure = (struct lq_report_failure){"other_server", LQ_EXIT_REFUSED, ""};
+        APPEND(&failure,
+               "the server with the admin address %s is not one of the servers responding at the "
+               "endpoints %.300s. Point --admin and --endpoints at the same server; its log shows "
+               "both addresses",
+               worst->address, endpoints);
+    } else if (worst->state == LQ_SOURCE_UNSUPPORTED) {
+        failure.result = "unsupported";
+        APPEND(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);
+    } else if (worst->state == LQ_SOURCE_INVALID) {
+        failure = (struct lq_report_failure){"invalid", LQ_EXIT_USAGE, ""};
+        APPEND(&failure, "%s rejected the query: %s", worst->address, worst->call.reason);
+    } else {
+        explain_no_response(selector, &failure);
+    }
+    return failure;
+}
+
+enum lq_exit lq_report_fail(const struct lq_node_selector *selector)
+{
+    struct lq_report_failure failure = lq_report_explain(selector);
+    return lq_out_fail(selector->cli, failure.result, failure.code, "%s", failure.message);
+}
+
+/* ---- Successful queries. */
+
+void lq_report_warnings(const struct lq_node_selector *selector, const struct lq_source *source)
+{
+    if (selector->cli->json) {
+        return;
+    }
+    (void)fflush(stdout);
+    if (!source->as_of.is_ready) {
+        lq_out_warn("%s", lq_format_outdated(&source->as_of).text);
+    }
+    for (size_t i = 0; i < selector->n; i++) {
+        if (lq_node_selector_are_unrelated(source, &selector->items[i])) {
+            lq_out_warn("ignoring %s: it is not in the same cluster as %s",
+                        selector->items[i].address, source->address);
+        }
+    }
+}
+
+json_t *lq_report_object(const struct lq_cli *cli, const char *result,
+                         const struct lq_source *source)
+{
+    json_t *object = lq_out_object(cli, result);
+    lq_out_set_text(object, "admin", source->address);
+    lq_report_set(object, "as_of", json_object_get(source->call.json, "as_of"));
+    lq_report_set(object, "outdated", json_boolean(!source->as_of.is_ready));
+    return object;
+}
+
+/* Converts the fencing tokens in `value` to the command line's format. Recurses into arrays and
+ * into the "holder" field. */
+static void convert_tokens(json_t *value)
+{
+    const char *text = json_string_value(json_object_get(value, "token"));
+    json_t *holder = json_object_get(value, "holder");
+    uint64_t token;
+
+    if (text != NULL && lq_number_token(text, &token) == NULL) {
+        lq_out_set_token(value, token);
+    }
+    if (holder != NULL) {
+        convert_tokens(holder);
+    }
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        convert_tokens(json_array_get(value, i));
+    }
+}
+
+void lq_report_set(json_t *object, const char *name, const json_t *value)
+{
+    json_t *copy = value == NULL ? json_null() : json_deep_copy(value);
+    convert_tokens(copy);
+    LQ_CHECK(json_object_set_new(object, name, copy) == 0); /* fails only if out of memory */
+}
+
+void lq_report_copy_fields(json_t *object, const json_t *response, const char *const *names)
+{
+    for (; *names != NULL; names++) {
+        lq_report_set(object, *names, json_object_get(response, *names));
+    }
+}
+
+void lq_report_print_members(const json_t *json)
+{
+    (void)json_dumpf(json, stdout, JSON_EMBED | JSON_ENSURE_ASCII | JSON_REAL_PRECISION(7));
+}
+
+enum lq_exit lq_report_end_json(json_t *object)
+{
+    (void)putchar('{');
+    lq_report_print_members(object);
+    (void)puts("}");
+    json_decref(object);
+    return lq_out_end();
+}

@@ -1,0 +1,269 @@
+/* The frontend of a run forwards signals, lends the terminal to the command, and waits for the
+ * supervisor's report.
+ *
+ * The shell knows only our process group, not the command's, so we mirror job control. When the
+ * command is stopped (Ctrl-Z), we take the terminal back and stop ourselves with the same signal.
+ * When the shell continues us, we lend the terminal again if we have it, and continue the command.
+ *
+ * If the command uses the terminal without having it, the kernel stops it with TTIN or TTOU. We
+ * then lend it the terminal and continue it or, if we are in the background, stop as well.
+ *
+ * If the supervisor dies without a report, we kill the command's group and release the lock
+ * ourselves. */
+#include "lq_parent_process.h"
+
+#include "lq_blocking_request.h"
+#include "lq_check.h"
+#include "lq_descendants.h"
+#include "lq_supervisor.h"
+#include "lq_time.h"
+#include "lq_tty.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* Timeout and polling interval for waiting until a killed group has exited. */
+#define GONE_LIMIT_MS 2000
+#define GONE_POLL_MS  5
+
+struct lq_frontend {
+    struct lq_run *run;
+    struct lq_tty tty;
+    int link_fd;
+    pid_t supervisor;
+    pid_t group; /* 0 until the supervisor reports that the command has started */
+    bool over;
+    struct lq_run_report report;
+};
+
+static void forward_signal(struct lq_frontend *frontend, int number)
+{
+    struct lq_run_message message = {.kind = LQ_RUN_SIGNAL, .number = number};
+    if (number == SIGCONT) {
+        /* Send SIGCONT to the supervisor too. It starts out in our process group, and may have been
+         * stopped while it was still there. */
+        (void)kill(frontend->supervisor, SIGCONT);
+    }
+    (void)send(frontend->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+/* ---- Job control. */
+
+/* Stops our process group, which the shell sees as the job. Returns true once it is continued.
+ * Returns false immediately if the group is orphaned and therefore cannot be stopped. */
+static bool stop_ourselves(struct lq_frontend *frontend, int number)
+{
+    bool continued = false;
+    sigset_t set, before;
+    int seen;
+
+    LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, number) == 0);
+    (void)kill(0, number);
+    LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, &before) == 0); /* the process stops here */
+    LQ_CHECK(sigprocmask(SIG_SETMASK, &before, NULL) == 0);
+    while ((seen = lq_signals_read(frontend->run->signals)) != 0) {
+        if (seen == SIGCONT) {
+            continued = true;
+        } else {
+            forward_signal(frontend, seen);
+        }
+    }
+    return continued;
+}
+
+static bool is_tty_access_signal(int number)
+{
+    return number == SIGTTIN || number == SIGTTOU;
+}
+
+/* Handles the command being stopped by signal `number`. If that is job control (Ctrl-Z), stops this
+ * process too, so that the shell notices. */
+static void follow_stop(struct lq_frontend *frontend, int number)
+{
+    bool had_terminal = frontend->tty.lent;
+
+    if (is_tty_access_signal(number) && !had_terminal && lq_tty_is_ours(&frontend->tty)) {
+        lq_tty_lend(&frontend->tty, frontend->group);
+        forward_signal(frontend, SIGCONT);
+        return;
+    }
+    if (frontend->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
+        /* The command was stopped by something other than job control. Leave it stopped, and keep
+         * holding the lock. */
+        return;
+    }
+    lq_tty_take_back(&frontend->tty);
+    if (!stop_ourselves(frontend, number == SIGSTOP ? SIGTSTP : number) &&
+        is_tty_access_signal(number)) {
+        /* Our process group is orphaned and cannot be stopped. Send the command SIGHUP, as the
+         * kernel would. Otherwise the command would stop and be continued in an endless loop. */
+        forward_signal(frontend, SIGHUP);
+    }
+    if (had_terminal || is_tty_access_signal(number)) {
+        lq_tty_lend(&frontend->tty, frontend->group);
+    }
+    forward_signal(frontend, SIGCONT);
+}
+
+/* ---- The supervisor. */
+
+/* Kills the command's remaining processes, and returns true if none is left.
+ *
+ * The supervisor may have died before it reported the command's process group. In that case, the
+ * command is known to have exited only if we have no children at all. If we have unrelated
+ * children, we must assume that it may still be running. */
+static bool kill_rest(const struct lq_frontend *frontend)
+{
+    bool no_group = frontend->group != 0 && kill(-frontend->group, SIGKILL) != 0 && errno == ESRCH;
+    pid_t reaped;
+
+    if (!frontend->run->had_children) {
+        lq_descendants_signal(SIGKILL, frontend->group);
+    }
+    do { /* as a subreaper, we have inherited the dead supervisor's descendants */
+        reaped = waitpid(-1, NULL, WNOHANG);
+    } while (reaped > 0);
+    return frontend->run->had_children ? no_group : reaped < 0 && errno == ECHILD;
+}
+
+/* Releases the lock. If the --keep-at-least period has not ended, renews the lock for the remaining
+ * time instead. */
+static void give_up_lock(struct lq_frontend *frontend)
+{
+    struct lq_run *run = frontend->run;
+    uint64_t now_ms = lq_time_now_ms();
+    uint32_t hold_ms = frontend->group == 0 ? 0 : lq_min_hold_left_ms(&run->min_hold, now_ms);
+    struct lq_request_params params =
+        lq_blocking_params(LQ_GOAL_RENEW, &run->held, now_ms + LQ_CLEANUP_RELEASE_MS);
+    struct lq_operation_outcome outcome = {.result = LOQUET_INDETERMINATE};
+
+    if (hold_ms == 0) {
+        frontend->report.release =
+            lq_blocking_release(run->driver, &run->held, LQ_CLEANUP_RELEASE_MS).result;
+        return;
+    }
+    params.lease_ms = hold_ms;
+    (void)lq_blocking_run(run->driver, &params, &outcome);
+    frontend->report.held_until_ms = run->min_hold.until_ms;
+    frontend->report.release = outcome.result;
+    frontend->report.has_stray = outcome.n_stray > 0;
+}
+
+/* Cleans up after the supervisor was killed without sending a report. The kernel kills the group
+ * leader, and this function kills the remaining processes. */
+static void recover_from_supervisor_death(struct lq_frontend *frontend)
+{
+    uint64_t limit_ms = lq_time_now_ms() + GONE_LIMIT_MS;
+    bool all_exited = kill_rest(frontend);
+
+    while (!all_exited && lq_time_now_ms() < limit_ms) {
+        (void)poll(NULL, 0, GONE_POLL_MS);
+        all_exited = kill_rest(frontend);
+    }
+    frontend->report =
+        (struct lq_run_report){.end = LQ_RUN_KILLED,
+                               .number = SIGKILL,
+                               .lost = true,
+                               .killed = true,
+                               .release = LOQUET_CLOSED,
+                               .why = "loquet's supervisor process (lq-keeper) was killed"};
+    if (all_exited) {
+        give_up_lock(frontend);
+    }
+}
+
+/* Reads and handles the supervisor's messages. */
+static void read_supervisor_messages(struct lq_frontend *frontend)
+{
+    struct lq_run_message message;
+
+    while (!frontend->over) {
+        ssize_t n = recv(frontend->link_fd, &message, sizeof message, MSG_DONTWAIT);
+        if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+            return;
+        }
+        if (n != (ssize_t)sizeof message) {
+            recover_from_supervisor_death(frontend);
+            frontend->over = true;
+            return;
+        }
+        switch (message.kind) {
+        case LQ_RUN_STARTED:
+            frontend->group = message.number;
+            frontend->tty.lent = frontend->run->foreground;
+            break;
+        case LQ_RUN_STOPPED:
+            follow_stop(frontend, message.number);
+            break;
+        case LQ_RUN_LOST:
+            lq_run_warn(frontend->run, &message.report);
+            break;
+        case LQ_RUN_REPORT:
+            frontend->report = message.report;
+            frontend->over = true;
+            break;
+        case LQ_RUN_SIGNAL:
+            break; /* this message type is never sent to the frontend */
+        }
+    }
+}
+
+static void handle_events(struct lq_frontend *frontend)
+{
+    const struct lq_signals *signals = frontend->run->signals;
+
+    while (!frontend->over) {
+        struct pollfd pollfds[2] = {{.fd = frontend->link_fd, .events = POLLIN},
+                                    {.fd = signals->fd, .events = POLLIN}};
+        int number;
+        (void)poll(pollfds, 2, -1);
+        while ((number = lq_signals_read(signals)) != 0) {
+            forward_signal(frontend, number);
+        }
+        read_supervisor_messages(frontend);
+    }
+}
+
+bool lq_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
+{
+    struct lq_frontend frontend = {.run = run};
+    int fds[2];
+
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
+        return false;
+    }
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* adopt the supervisor's children if it dies */
+    lq_signals_add_job_control(run->signals);
+    lq_tty_init(&frontend.tty);
+    run->tty_fd = frontend.tty.fd;
+    run->foreground = lq_tty_is_wanted(&frontend.tty);
+    frontend.supervisor = fork();
+    if (frontend.supervisor == 0) {
+        (void)setpgid(0, 0); /* a signal that kills our group must not kill the supervisor */
+        (void)close(fds[0]);
+        lq_supervisor_main(run, fds[1]);
+    }
+    (void)close(fds[1]);
+    if (frontend.supervisor < 0) {
+        int code = errno;
+        (void)close(fds[0]);
+        errno = code;
+        return false;
+    }
+    (void)setpgid(frontend.supervisor, frontend.supervisor);
+    lq_driver_drop(run->driver);    /* the supervisor owns the connections now */
+    (void)signal(SIGPIPE, SIG_IGN); /* a broken pipe must not change the exit code */
+    frontend.link_fd = fds[0];
+    lq_run_detach_stdio();
+    handle_events(&frontend);
+    lq_tty_take_back(&frontend.tty);
+    (void)waitpid(frontend.supervisor, NULL, 0);
+    *ret_report = frontend.report;
+    return true;
+}

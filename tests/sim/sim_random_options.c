@@ -1,0 +1,73 @@
+#include "sim_random_options.h"
+
+#include "lq_journal.h"
+#include "lq_limits.h"
+#include "sim_world.h"
+
+#include <stdio.h>
+
+#define EXTREME_PERCENT   15
+#define MAX_LEASE_PERCENT 15
+
+/* A low max_lease. It still exceeds every lease requested by the simulated clients that use only
+ * ACQUIRE and RENEW. */
+#define LOW_MAX_LEASE_MS 25000
+
+static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *options)
+{
+    options->segment_bytes = sim_percent(sim, 70)
+                                 ? LQ_JOURNAL_SEGMENT_MIN + LQ_SECTOR * sim_between(sim, 0, 1)
+                                 : UINT64_C(64) << 10;
+    options->entry_bytes = sim_percent(sim, 30) ? 1024 : UINT32_C(1) << 20;
+    options->outbox_bytes = sim_percent(sim, 30) ? 4096 : UINT64_C(16) << 20;
+    options->limits.waiters_per_key = sim_percent(sim, 20) ? 1 : LQ_WAITERS_PER_KEY_DEFAULT;
+    options->limits.waiters = sim_percent(sim, 10) ? 1 : LQ_WAITERS_DEFAULT;
+}
+
+/* Sizes are small so that new segments, snapshots and compactions are frequent. */
+void sim_config_init(struct sim *sim)
+{
+    struct lq_replica_options *options = &sim->replica;
+    lq_replica_defaults(options);
+    options->cluster = lq_rand_next(&sim->rand) | 1;
+    options->segment_bytes = UINT64_C(16) * 1024 << sim_between(sim, 0, 5);
+    if (sim_percent(sim, 85)) {
+        options->snapshot_entries = UINT64_C(16) << sim_between(sim, 0, 5);
+        options->trailing_entries = options->snapshot_entries << sim_between(sim, 0, 1);
+    }
+    if (sim_percent(sim, 20)) {
+        options->outbox_bytes = UINT64_C(4096) << sim_between(sim, 0, 4);
+    }
+    options->limits.lease_ms = LQ_LEASE_DEFAULT_MS;
+    sim->config.varies_max_lease = !sim->options.is_uniform && sim_percent(sim, MAX_LEASE_PERCENT);
+    sim->config.is_extreme = !sim->options.is_uniform && sim_percent(sim, EXTREME_PERCENT);
+    if (sim->config.is_extreme) {
+        sim->config.is_mixed = sim_percent(sim, 50);
+        draw_extreme_sizes(sim, options);
+    }
+    for (unsigned id = 1; id <= sim->n_initial; id++) {
+        char address[32];
+        (void)snprintf(address, sizeof address, "node%u:1", id);
+        (void)lq_members_add(&options->bootstrap, id, address, LQ_ROLE_VOTER);
+    }
+}
+
+void sim_config_vary(struct sim *sim, struct lq_replica_options *options)
+{
+    if (sim->config.is_mixed) {
+        draw_extreme_sizes(sim, options);
+    }
+    if (sim->config.varies_max_lease && sim_percent(sim, 50)) {
+        options->limits.lease_ms = LOW_MAX_LEASE_MS;
+    }
+}
+
+uint32_t sim_safe_lease_ms(const struct sim *sim)
+{
+    return sim->config.varies_max_lease ? LOW_MAX_LEASE_MS : LQ_LEASE_DEFAULT_MS;
+}
+
+bool sim_uses_longest_keys(const struct sim *sim)
+{
+    return sim->config.is_extreme;
+}

@@ -1,0 +1,114 @@
+/* A reference model of the lock table, written as simply as possible with arrays and linear search.
+ * It shares no code with the real table, and both must produce the same outcomes. The model also
+ * emits "facts", which record what happened to each acquire and grant and drive the other checks.
+ */
+#ifndef SIM_REFERENCE_MODEL_H
+#define SIM_REFERENCE_MODEL_H
+
+#include "lq_limits.h"
+#include "lq_table.h"
+#include "sim_client_key_names.h"
+
+#define SIM_MODEL_NODES 64 /* exclusive upper bound on node ids */
+
+enum sim_fact_kind {
+    SIM_FACT_QUEUED = 1, /* QUEUED, GRANTED, TIMEOUT and BUSY are results of an acquire */
+    SIM_FACT_GRANTED,
+    SIM_FACT_TIMEOUT,
+    SIM_FACT_BUSY,      /* a table limit, such as the maximum lease, was exceeded */
+    SIM_FACT_CANCELLED, /* a waiter was canceled */
+    /* a waiter was removed because the node incarnation that submitted it ended */
+    SIM_FACT_DROPPED,
+    SIM_FACT_RELEASED, /* RELEASED, FORCED and EXPIRED end a grant */
+    SIM_FACT_FORCED,
+    SIM_FACT_EXPIRED,
+    SIM_FACT_RENEWED,
+    /* NOT_RELEASED and NOT_RENEWED mean that the token does not hold the lock */
+    SIM_FACT_NOT_RELEASED,
+    SIM_FACT_NOT_RENEWED,
+    /* an extend-only renewal had no effect, because the current lease ends later */
+    SIM_FACT_UNCHANGED,
+};
+
+/* The effect of a command on an acquire or a grant. */
+struct sim_fact {
+    enum sim_fact_kind kind;
+    uint16_t limit;    /* the acquire's limit on the number of simultaneous holders */
+    uint32_t lease_ms; /* for GRANTED and RENEWED, the length of the new lease */
+    uint32_t key;
+    uint64_t owner; /* owner id of the acquire */
+    uint64_t token; /* token of the grant, or the token that was rejected */
+};
+
+struct sim_model_waiter {
+    struct lq_origin_id origin;
+    uint64_t seq, owner;
+    uint32_t lease_ms;
+    uint16_t limit;
+    size_t name; /* index into sim_model.names; 0 if unnamed */
+};
+
+struct sim_model_holder {
+    uint64_t token, owner;
+    uint64_t granted_ms; /* cluster time of the grant; LQ_NEVER if granted at feature level 1 */
+    uint64_t end_ms;
+    uint32_t lease_ms;
+    uint16_t limit;
+    size_t name;
+};
+
+struct sim_model_name {
+    uint8_t text[LQ_NAME_MAX];
+    uint8_t len;
+    size_t count; /* number of holders and waiters with this name */
+};
+
+struct sim_model_lock {
+    size_t key_len;
+    struct sim_model_holder *holders; /* oldest grant first */
+    size_t n_holders, cap_holders;
+    struct sim_model_waiter *waiters;
+    size_t n_waiters, cap_waiters;
+};
+
+struct sim_model_node {
+    bool is_known, is_open;
+    uint64_t incarnation, last_seq;
+};
+
+struct sim_model {
+    bool is_level_2, is_level_3; /* whether the feature level is at least 2, and at least 3 */
+    struct sim_model_lock locks[SIM_KEYS];
+    struct sim_model_node nodes[SIM_MODEL_NODES];
+    uint64_t last_token, time_ms;
+    uint64_t n_keys, n_waiters, bytes;
+    struct sim_model_name *names; /* client names, indexed from 1 */
+    size_t n_names;
+    struct lq_outcome *outcomes; /* outcomes of the last command */
+    size_t n_outcomes, cap_outcomes;
+    struct sim_fact *facts; /* the last command's effects on acquires and grants */
+    size_t n_facts, cap_facts;
+    const char *busy; /* name of the limit that made the last command BUSY, or NULL */
+};
+
+/* Frees the model's memory. There is no init function: a zeroed struct is an empty table. */
+void sim_model_done(struct sim_model *model);
+
+/* Returns the holder with this token, or NULL. */
+const struct sim_model_holder *sim_model_find(const struct sim_model_lock *lock, uint64_t token);
+
+/* Returns the smallest holder limit among the lock's holders, or UINT16_MAX if it has none. */
+uint16_t sim_model_limit(const struct sim_model_lock *lock);
+
+/* Sets the feature level to `level` (2 or more) and raises the last token to at least `token`. */
+void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token);
+
+/* Returns whether the lock has a waiter at the head of its queue that could be granted now. */
+bool sim_model_admits(const struct sim_model_lock *lock);
+
+/* Applies a command. Its outcomes and facts stay valid until the next call. Returns NULL, or an
+ * error message if the command itself is invalid. */
+const char *sim_model_apply(struct sim_model *model, const struct lq_command *command,
+                            const struct lq_stamp *stamp);
+
+#endif

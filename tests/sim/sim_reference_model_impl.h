@@ -1,0 +1,46 @@
+/* Internals of the reference model. sim_reference_model.c decides what each command does, using the
+ * state updates in sim_reference_model_state.c. */
+#ifndef SIM_REFERENCE_MODEL_IMPL_H
+#define SIM_REFERENCE_MODEL_IMPL_H
+
+#include "sim_reference_model.h"
+
+/* These two functions add to the results of the current command. The first adds an outcome, and the
+ * second adds a fact (a state change that the simulator's checks examine). */
+struct lq_outcome *sim_model_outcome(struct sim_model *model, uint8_t kind,
+                                     struct lq_origin_id origin, uint64_t seq);
+void sim_model_fact(struct sim_model *model, struct sim_fact fact);
+
+uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_lock *lock);
+
+/* Returns the index of the command's client name, adding the name if it is new. */
+size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command);
+
+/* These two functions return how many bytes the state grows by: for one more use of a client name,
+ * and for one more holder (not counting the holder's lock and name). */
+uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name);
+uint64_t sim_model_holder_bytes(uint16_t limit);
+
+/* Returns whether the lock can take another holder without exceeding `limit` or the holder limit of
+ * any current holder. */
+bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit);
+
+void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
+                     const struct sim_model_waiter *to);
+
+/* Removes `holder` from the lock, and reports the removal to the simulator's checks. `kind` tells
+ * why the grant ended. */
+void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
+                   const struct sim_model_holder *holder, enum sim_fact_kind kind);
+
+/* Grants the lock to waiters after a grant has ended, or frees the key if no holder is left. */
+void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock);
+
+void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
+                     const struct sim_model_waiter *waiter);
+void sim_model_remove(struct sim_model *model, struct sim_model_lock *lock, size_t at);
+
+/* Grants the lock to up to `max` waiters from the head of the queue, while there is room. */
+void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int max);
+
+#endif

@@ -1,0 +1,220 @@
+/* State updates of the reference model: client names, holders, waiters and their size in bytes. */
+#include "sim_reference_model_impl.h"
+
+#include "lq_heap.h"
+#include "lq_mem.h"
+
+#include <string.h>
+
+void sim_model_done(struct sim_model *model)
+{
+    for (size_t key = 0; key < SIM_KEYS; key++) {
+        lq_free(model->locks[key].holders);
+        lq_free(model->locks[key].waiters);
+    }
+    lq_free(model->names);
+    lq_free(model->outcomes);
+    lq_free(model->facts);
+}
+
+void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token)
+{
+    model->is_level_2 = true;
+    model->is_level_3 = level >= 3;
+    model->last_token = token > model->last_token ? token : model->last_token;
+}
+
+struct lq_outcome *sim_model_outcome(struct sim_model *model, uint8_t kind,
+                                     struct lq_origin_id origin, uint64_t seq)
+{
+    if (model->n_outcomes == model->cap_outcomes) {
+        model->cap_outcomes = 2 * model->cap_outcomes + 8;
+        model->outcomes = lq_realloc(model->outcomes, model->cap_outcomes, sizeof *model->outcomes);
+    }
+    model->outcomes[model->n_outcomes] =
+        (struct lq_outcome){.kind = kind, .origin = origin, .seq = seq};
+    return &model->outcomes[model->n_outcomes++];
+}
+
+void sim_model_fact(struct sim_model *model, struct sim_fact fact)
+{
+    if (model->n_facts == model->cap_facts) {
+        model->cap_facts = 2 * model->cap_facts + 8;
+        model->facts = lq_realloc(model->facts, model->cap_facts, sizeof *model->facts);
+    }
+    model->facts[model->n_facts++] = fact;
+}
+
+uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_lock *lock)
+{
+    return (uint32_t)(lock - model->locks);
+}
+
+/* ---- Client names. Each distinct name counts once toward the state size. */
+
+static size_t find_name(const struct sim_model *model, const uint8_t *text, uint8_t len)
+{
+    size_t at = model->n_names;
+    while (at > 0 &&
+           (model->names[at].len != len || memcmp(model->names[at].text, text, len) != 0)) {
+        at--;
+    }
+    return at;
+}
+
+size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command)
+{
+    size_t at = command->name_len == 0 ? 0 : find_name(model, command->name, command->name_len);
+    if (command->name_len > 0 && at == 0) {
+        at = ++model->n_names;
+        model->names = lq_realloc(model->names, at + 1, sizeof *model->names);
+        model->names[at] = (struct sim_model_name){.len = command->name_len};
+        memcpy(model->names[at].text, command->name, command->name_len);
+    }
+    return at;
+}
+
+uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name)
+{
+    return name == 0 || model->names[name].count > 0 ? 0 : LQ_NAME_BYTES + model->names[name].len;
+}
+
+static void take_name(struct sim_model *model, size_t name)
+{
+    model->bytes += sim_model_name_bytes(model, name);
+    if (name != 0) {
+        model->names[name].count++;
+    }
+}
+
+static void drop_name(struct sim_model *model, size_t name)
+{
+    if (name != 0) {
+        model->names[name].count--;
+    }
+    model->bytes -= sim_model_name_bytes(model, name);
+}
+
+/* ---- The holders of a lock in the model. */
+
+const struct sim_model_holder *sim_model_find(const struct sim_model_lock *lock, uint64_t token)
+{
+    for (size_t i = 0; i < lock->n_holders; i++) {
+        if (lock->holders[i].token == token) {
+            return &lock->holders[i];
+        }
+    }
+    return NULL;
+}
+
+uint16_t sim_model_limit(const struct sim_model_lock *lock)
+{
+    uint16_t limit = UINT16_MAX;
+    for (size_t i = 0; i < lock->n_holders; i++) {
+        limit = lock->holders[i].limit < limit ? lock->holders[i].limit : limit;
+    }
+    return limit;
+}
+
+uint64_t sim_model_holder_bytes(uint16_t limit)
+{
+    return limit == 1 ? 0 : LQ_SHARER_BYTES;
+}
+
+bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
+{
+    return lock->n_holders < limit && lock->n_holders < sim_model_limit(lock);
+}
+
+void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
+                     const struct sim_model_waiter *to)
+{
+    struct lq_outcome *outcome = sim_model_outcome(model, LQ_OUTCOME_GRANTED, to->origin, to->seq);
+    if (lock->n_holders == lock->cap_holders) {
+        lock->cap_holders = 2 * lock->cap_holders + 4;
+        lock->holders = lq_realloc(lock->holders, lock->cap_holders, sizeof *lock->holders);
+    }
+    lock->holders[lock->n_holders++] =
+        (struct sim_model_holder){.token = ++model->last_token,
+                                  .owner = to->owner,
+                                  .granted_ms = model->is_level_2 ? model->time_ms : LQ_NEVER,
+                                  .end_ms = model->time_ms + to->lease_ms + 1,
+                                  .lease_ms = to->lease_ms,
+                                  .limit = to->limit,
+                                  .name = to->name};
+    model->bytes += sim_model_holder_bytes(to->limit);
+    take_name(model, to->name);
+    outcome->token = model->last_token;
+    outcome->lease_ms = to->lease_ms;
+    outcome->stamp_ms = model->time_ms;
+    sim_model_fact(model, (struct sim_fact){.kind = SIM_FACT_GRANTED,
+                                            .limit = to->limit,
+                                            .lease_ms = to->lease_ms,
+                                            .key = sim_model_key(model, lock),
+                                            .owner = to->owner,
+                                            .token = model->last_token});
+}
+
+void sim_model_remove(struct sim_model *model, struct sim_model_lock *lock, size_t at)
+{
+    size_t name = lock->waiters[at].name;
+    lock->n_waiters--;
+    memmove(&lock->waiters[at], &lock->waiters[at + 1],
+            (lock->n_waiters - at) * sizeof *lock->waiters);
+    model->n_waiters--;
+    model->bytes -= lq_waiter_bytes(lock->key_len);
+    drop_name(model, name);
+}
+
+bool sim_model_admits(const struct sim_model_lock *lock)
+{
+    return lock->n_waiters > 0 && sim_model_has_room(lock, lock->waiters[0].limit);
+}
+
+void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int max)
+{
+    for (; max > 0 && sim_model_admits(lock); max--) {
+        struct sim_model_waiter head = lock->waiters[0];
+        sim_model_remove(model, lock, 0);
+        sim_model_grant(model, lock, &head);
+    }
+}
+
+void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
+                   const struct sim_model_holder *holder, enum sim_fact_kind kind)
+{
+    size_t at = (size_t)(holder - lock->holders), name = holder->name;
+    uint16_t limit = holder->limit;
+    sim_model_fact(model, (struct sim_fact){.kind = kind,
+                                            .limit = holder->limit,
+                                            .key = sim_model_key(model, lock),
+                                            .owner = holder->owner,
+                                            .token = holder->token});
+    lock->n_holders--;
+    memmove(&lock->holders[at], &lock->holders[at + 1],
+            (lock->n_holders - at) * sizeof *lock->holders);
+    model->bytes -= sim_model_holder_bytes(limit);
+    drop_name(model, name);
+}
+
+void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock)
+{
+    sim_model_admit(model, lock, LQ_ADMIT_INLINE);
+    if (lock->n_holders == 0) {
+        model->n_keys--;
+        model->bytes -= LQ_LOCK_BYTES + lock->key_len;
+    }
+}
+
+void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
+                     const struct sim_model_waiter *waiter)
+{
+    if (lock->n_waiters == lock->cap_waiters) {
+        lock->cap_waiters = 2 * lock->cap_waiters + 8;
+        lock->waiters = lq_realloc(lock->waiters, lock->cap_waiters, sizeof *lock->waiters);
+    }
+    lock->waiters[lock->n_waiters++] = *waiter;
+    take_name(model, waiter->name);
+    model->n_waiters++;
+    model->bytes += lq_waiter_bytes(lock->key_len);
+}
