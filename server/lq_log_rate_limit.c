@@ -24,7 +24,7 @@ static enum lq_log_level level_of(enum lq_notice_kind kind)
 
 static void end_window(uv_timer_t *timer)
 {
-    struct lq_client_log *client_log = LQ_CONTAINER(timer, struct lq_client_log, timer);
+    struct lq_log_rate_limit *client_log = LQ_CONTAINER(timer, struct lq_log_rate_limit, timer);
     for (enum lq_notice_kind kind = 0; kind < LQ_NOTICE_KINDS; kind++) {
         if (client_log->counts[kind] > LQ_LOG_LINES_PER_S) {
             lq_log(level_of(kind), "lines were left out", LQ_TEXT("about", messages[kind]),
@@ -34,7 +34,7 @@ static void end_window(uv_timer_t *timer)
     }
 }
 
-static bool may_log(struct lq_client_log *client_log, enum lq_notice_kind kind)
+static bool may_log(struct lq_log_rate_limit *client_log, enum lq_notice_kind kind)
 {
     if (!uv_is_active((uv_handle_t *)&client_log->timer)) {
         LQ_CHECK(uv_timer_start(&client_log->timer, end_window, 1000, 0) == 0);
@@ -42,18 +42,18 @@ static bool may_log(struct lq_client_log *client_log, enum lq_notice_kind kind)
     return ++client_log->counts[kind] <= LQ_LOG_LINES_PER_S;
 }
 
-const char *lq_client_log_admit(struct lq_client_log *client_log, enum lq_notice_kind kind)
+const char *lq_log_rate_limit_admit(struct lq_log_rate_limit *client_log, enum lq_notice_kind kind)
 {
     return may_log(client_log, kind) ? messages[kind] : NULL;
 }
 
-void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop)
+void lq_log_rate_limit_init(struct lq_log_rate_limit *client_log, uv_loop_t *loop)
 {
-    *client_log = (struct lq_client_log){0};
+    *client_log = (struct lq_log_rate_limit){0};
     LQ_CHECK(uv_timer_init(loop, &client_log->timer) == 0);
 }
 
-void lq_client_log_close(struct lq_client_log *client_log)
+void lq_log_rate_limit_close(struct lq_log_rate_limit *client_log)
 {
     end_window(&client_log->timer);
     uv_close((uv_handle_t *)&client_log->timer, NULL);
@@ -72,7 +72,7 @@ static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
            lq_log_bytes("reason", event->reason, fields->reason_len));
 }
 
-void lq_client_log_loss(void *context, const struct lq_event *event)
+void lq_log_rate_limit_loss(void *context, const struct lq_event *event)
 {
     enum lq_notice_kind kind =
         event->fields.kind == LQ_EVENT_FORCED ? LQ_NOTICE_FORCED : LQ_NOTICE_EXPIRED;
@@ -81,7 +81,7 @@ void lq_client_log_loss(void *context, const struct lq_event *event)
     }
 }
 
-void lq_client_log_bad_frame(void *context, const struct lq_caller *caller, uint8_t error)
+void lq_log_rate_limit_bad_frame(void *context, const struct lq_caller *caller, uint8_t error)
 {
     if (may_log(context, LQ_NOTICE_BAD_FRAME)) {
         lq_log(level_of(LQ_NOTICE_BAD_FRAME), messages[LQ_NOTICE_BAD_FRAME],

@@ -19,24 +19,24 @@ enum lq_notice_kind {
     LQ_NOTICE_KINDS,
 };
 
-struct lq_client_log {
+struct lq_log_rate_limit {
     /* fires one second after the first logged line, to end the rate limit period */
     uv_timer_t timer;
     uint64_t counts[LQ_NOTICE_KINDS];
 };
 
-void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop);
+void lq_log_rate_limit_init(struct lq_log_rate_limit *client_log, uv_loop_t *loop);
 
 /* Logs how many lines were suppressed, and closes the timer. The loop must run once more afterward.
  */
-void lq_client_log_close(struct lq_client_log *client_log);
+void lq_log_rate_limit_close(struct lq_log_rate_limit *client_log);
 
 /* Counts an event against the rate limit. Returns the message to log, or NULL to suppress it. */
-const char *lq_client_log_admit(struct lq_client_log *client_log, enum lq_notice_kind kind);
+const char *lq_log_rate_limit_admit(struct lq_log_rate_limit *client_log, enum lq_notice_kind kind);
 
 /* Callbacks that log a lock that expired or was force-released, and an invalid client frame.
- * `context` is a struct lq_client_log. */
-void lq_client_log_loss(void *context, const struct lq_event *event);
-void lq_client_log_bad_frame(void *context, const struct lq_caller *caller, uint8_t error);
+ * `context` is a struct lq_log_rate_limit. */
+void lq_log_rate_limit_loss(void *context, const struct lq_event *event);
+void lq_log_rate_limit_bad_frame(void *context, const struct lq_caller *caller, uint8_t error);
 
 #endif

@@ -289,7 +289,7 @@ bool lq_server_init_loop(struct lq_server *server)
     LQ_CHECK(uv_timer_start(&server->drift_timer, on_drift_timer, LQ_CLOCK_DRIFT_MS,
                             LQ_CLOCK_DRIFT_MS) == 0);
     lq_clock_drift_init(&server->drift);
-    lq_client_log_init(&server->notices, &server->loop);
+    lq_log_rate_limit_init(&server->notices, &server->loop);
     watch_signals(server);
     return true;
 }
@@ -302,7 +302,7 @@ void lq_server_close(struct lq_server *server)
     if (server->security != NULL) {
         lq_security_close(server->security);
     }
-    lq_client_log_close(&server->notices);
+    lq_log_rate_limit_close(&server->notices);
     lq_sd_notify_close(&server->notify);
     if (server->node != NULL) {
         lq_node_close(server->node);

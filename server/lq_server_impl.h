@@ -72,7 +72,7 @@ struct lq_server {
     struct lq_loop_stats turns;
     uint64_t started_ms, started_wall_us;
     struct lq_monitor monitor;
-    struct lq_client_log notices;
+    struct lq_log_rate_limit notices;
     struct lq_sd_notify notify;
     struct lq_admin *admin;   /* NULL if the admin API is disabled */
     struct lq_node_view view; /* the latest status view built for the admin API */

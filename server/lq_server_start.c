@@ -100,7 +100,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .unread_total_max = config->max_unread_total_bytes,
                                  .unread_timeout_ms = config->unread_timeout_s * 1000,
                                  .name = config->name,
-                                 .on_bad_frame = lq_client_log_bad_frame,
+                                 .on_bad_frame = lq_log_rate_limit_bad_frame,
                                  .context = &server->notices,
                                  .on_denied = lq_server_denied};
     read_secret(hub.secret);
@@ -172,7 +172,7 @@ static struct lq_server *new_server(const struct lq_config *config)
     server->started_ms = lq_clock_ms();
     server->started_wall_us = lq_clock_wall_us();
     lq_monitor_init(&server->monitor, (size_t)config->history_bytes);
-    server->monitor.on_loss = lq_client_log_loss;
+    server->monitor.on_loss = lq_log_rate_limit_loss;
     server->monitor.context = &server->notices;
     return server;
 }

@@ -62,14 +62,14 @@ struct lq_token_reserve *lq_token_reserve_new(uv_loop_t *loop, const char *data_
     uint64_t behind_us;
     reserve->loop = loop;
     reserve->step = step;
-    if (!lq_tokenfile_open(&reserve->dir, data_dir, &before)) {
+    if (!lq_standalone_datadir_open(&reserve->dir, data_dir, &before)) {
         log_failure(reserve, "cannot use the data directory");
         lq_free(reserve);
         return NULL;
     }
     behind_us =
         lq_tokens_begin(&before, lq_clock_wall_us(), step, &reserve->first, &reserve->durable);
-    if (!lq_tokenfile_write(&reserve->dir, &reserve->durable)) {
+    if (!lq_standalone_datadir_write(&reserve->dir, &reserve->durable)) {
         log_failure(reserve, "cannot write into the data directory, and so not remember tokens");
         lq_datadir_close(&reserve->dir);
         lq_free(reserve);
@@ -94,7 +94,7 @@ uint64_t lq_token_reserve_last(const struct lq_token_reserve *reserve)
 static void write_next(void *context)
 {
     struct lq_token_reserve *reserve = context;
-    reserve->is_written = lq_tokenfile_write(&reserve->dir, &reserve->next);
+    reserve->is_written = lq_standalone_datadir_write(&reserve->dir, &reserve->next);
 }
 
 static void on_written(void *context)
@@ -172,7 +172,7 @@ void lq_token_reserve_free(struct lq_token_reserve *reserve, uint64_t last)
         tokens.clock_us = now_us;
     }
     /* If this write fails, the file still records all reserved tokens as used, which is safe. */
-    (void)lq_tokenfile_write(&reserve->dir, &tokens);
+    (void)lq_standalone_datadir_write(&reserve->dir, &tokens);
     lq_datadir_close(&reserve->dir);
     lq_free(reserve);
 }

@@ -133,7 +133,7 @@ enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *re
 enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome)
 {
     bool is_denied = (outcome->result == LOQUET_INVALID && outcome->why == LQ_WHY_NO_PERMISSION) ||
-                     (outcome->result == LOQUET_CLOSED && lq_tls_policy_is_refusal(outcome->why));
+                     (outcome->result == LOQUET_CLOSED && lq_tls_backoff_is_refusal(outcome->why));
 
     return is_denied ? LOQUET_DENIED : outcome->result;
 }

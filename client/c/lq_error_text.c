@@ -183,7 +183,7 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
 
 bool lq_error_text_is_tls(const struct lq_operation_outcome *outcome)
 {
-    return lq_tls_policy_is_refusal(outcome->why) || outcome->why == LQ_WHY_CERT_WITHDRAWN;
+    return lq_tls_backoff_is_refusal(outcome->why) || outcome->why == LQ_WHY_CERT_WITHDRAWN;
 }
 
 bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)

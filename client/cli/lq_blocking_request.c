@@ -277,7 +277,7 @@ static enum lq_exit report_failure(const struct acquisition *acquisition,
     enum lq_exit code = LQ_EXIT_SIGNAL + (enum lq_exit)acquisition->signal;
 
     if (acquisition->signal == 0) {
-        return lq_failure_report_acquire(cli, acquisition->driver, outcome, &acquisition->holder);
+        return lq_error_exit_acquire(cli, acquisition->driver, outcome, &acquisition->holder);
     }
     if (poll(&pollfd, 1, 0) == 0) {
         return code;

@@ -57,7 +57,7 @@ int lq_fence_write(int fd, const char *path, uint64_t token)
     if (len != LINE_LEN) {
         return len < 0 ? errno : EIO;
     }
-    return fdatasync(fd) == 0 ? lq_temp_file_sync_name(path) : errno;
+    return fdatasync(fd) == 0 ? lq_atomic_file_sync_name(path) : errno;
 }
 
 /* ---- Opening and locking. */
@@ -65,22 +65,22 @@ int lq_fence_write(int fd, const char *path, uint64_t token)
 /* Creates the state file with token 0. It is not an error if another process created it first. */
 static int create(const char *path)
 {
-    struct lq_temp_file temp;
+    struct lq_atomic_file temp;
     char line[LINE_LEN + 1];
     mode_t mask = umask(0);
     int error;
 
     (void)umask(mask);
-    error = lq_temp_file_init(&temp, path);
+    error = lq_atomic_file_init(&temp, path);
     if (error != 0) {
         return error;
     }
     /* honor the umask, since several users may share the file */
     (void)fchmod(temp.fd, 0666 & ~mask);
     format(0, line);
-    error = lq_temp_file_add(&temp, line, LINE_LEN);
-    error = error == 0 ? lq_temp_file_create(&temp) : error;
-    lq_temp_file_done(&temp);
+    error = lq_atomic_file_add(&temp, line, LINE_LEN);
+    error = error == 0 ? lq_atomic_file_create(&temp) : error;
+    lq_atomic_file_done(&temp);
     return error == EEXIST ? 0 : error;
 }
 

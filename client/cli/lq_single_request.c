@@ -87,9 +87,9 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
     }
     (void)snprintf(what, sizeof what, "%s was not performed", name);
     if (result == LOQUET_INVALID) {
-        return lq_failure_report_unsupported(cli, driver, &response->outcome, what);
+        return lq_error_exit_unsupported(cli, driver, &response->outcome, what);
     }
-    return lq_failure_report_outage(cli, driver, &response->outcome, what);
+    return lq_error_exit_outage(cli, driver, &response->outcome, what);
 }
 
 /* ---- Step-by-step interface. */

@@ -19,7 +19,7 @@
  *   lq_admin_cluster_lifecycle.c  cluster creation and quarantine
  *   lq_admin_feature_level.c      reporting and raising the feature level
  *   lq_admin_locks.c, lq_admin_history.c, lq_admin_live_stats.c
- *                             lock inspection
+ *                                 lock inspection
  *   lq_admin_force_release.c      forced release
  *   lq_admin_snapshot.c           snapshot download
  *   lq_admin_metrics.c            Prometheus metrics */

@@ -29,7 +29,8 @@ static bool read_tokens(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
                            dir->path);
 }
 
-bool lq_tokenfile_open(struct lq_datadir *dir, const char *path, struct lq_tokens *ret_tokens)
+bool lq_standalone_datadir_open(struct lq_datadir *dir, const char *path,
+                                struct lq_tokens *ret_tokens)
 {
     if (!lq_datadir_open_standalone(dir, path)) {
         return false;
@@ -41,7 +42,7 @@ bool lq_tokenfile_open(struct lq_datadir *dir, const char *path, struct lq_token
     return true;
 }
 
-bool lq_tokenfile_write(struct lq_datadir *dir, const struct lq_tokens *tokens)
+bool lq_standalone_datadir_write(struct lq_datadir *dir, const struct lq_tokens *tokens)
 {
     char text[LQ_TOKENS_TEXT_SIZE];
     lq_tokens_format(tokens, text);

@@ -106,7 +106,7 @@ static void give_up(struct lq_links_peer *peer, const char *why)
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);
     peer->is_refused_pending = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
-    lq_version_probe_reset(peer);
+    lq_hello_version_probe_reset(peer);
     (void)snprintf(key, sizeof key, "%" PRIu32 " %s", peer->node, why);
     if (!is_probe && strcmp(peer->logged, why) != 0 &&
         lq_limiter_allows(&links->failures, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
@@ -262,9 +262,9 @@ void lq_dialer_connected(struct lq_conn *conn)
     int error = error_of(conn);
     if (conn->probed_node != 0) {
         if (error == 0) {
-            lq_version_probe_connected(conn);
+            lq_hello_version_probe_connected(conn);
         } else {
-            lq_version_probe_finish(conn, NULL);
+            lq_hello_version_probe_finish(conn, NULL);
         }
         return;
     }

@@ -16,7 +16,7 @@
 #define LAST_MS  3600000
 #define GROWTH   8
 
-void lq_version_probe_schedule(struct lq_links_peer *peer)
+void lq_hello_version_probe_schedule(struct lq_links_peer *peer)
 {
     struct lq_dialer *dial = &peer->dial;
     uint64_t next_ms = dial->probe_delay_ms * GROWTH;
@@ -27,25 +27,25 @@ void lq_version_probe_schedule(struct lq_links_peer *peer)
     lq_links_wake_at(peer->links, dial->probe_ms);
 }
 
-void lq_version_probe_reset(struct lq_links_peer *peer)
+void lq_hello_version_probe_reset(struct lq_links_peer *peer)
 {
     peer->dial.probe_ms = peer->dial.probe_delay_ms = 0;
 }
 
-uint64_t lq_version_probe_due(const struct lq_links_peer *peer)
+uint64_t lq_hello_version_probe_due(const struct lq_links_peer *peer)
 {
     return peer->link != NULL && peer->link->fell_back ? peer->dial.probe_ms : LQ_NEVER;
 }
 
 /* Opens a probe connection to the remote address of the current link, because the peer is known to
  * be reachable there. */
-void lq_version_probe_start(struct lq_links_peer *peer)
+void lq_hello_version_probe_start(struct lq_links_peer *peer)
 {
     struct sockaddr_storage address;
     socklen_t len = sizeof address;
     struct lq_conn *conn;
     int fd;
-    lq_version_probe_schedule(peer);
+    lq_hello_version_probe_schedule(peer);
     if (getpeername(peer->link->stream.fd, (struct sockaddr *)&address, &len) != 0) {
         return; /* the link has just ended */
     }
@@ -59,7 +59,7 @@ void lq_version_probe_start(struct lq_links_peer *peer)
     }
 }
 
-void lq_version_probe_connected(struct lq_conn *conn)
+void lq_hello_version_probe_connected(struct lq_conn *conn)
 {
     struct lq_links *links = conn->links;
     lq_conn_move(conn, LQ_CONN_HELLO_SENT, lq_clock_ms() + LQ_HELLO_TIMEOUT_MS);
@@ -69,19 +69,19 @@ void lq_version_probe_connected(struct lq_conn *conn)
     }
 }
 
-void lq_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello)
+void lq_hello_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->probed_node);
     bool knows_v2_hello = hello != NULL && hello->level > 1 && hello->from == conn->probed_node;
     lq_conn_close(conn);
     if (knows_v2_hello && peer != NULL && peer->link != NULL && peer->link->fell_back) {
-        lq_version_probe_reset(peer);
+        lq_hello_version_probe_reset(peer);
         lq_conn_end(peer->link, LQ_END_CLOSED,
                     "reconnecting, because the peer supports version 2 of the HELLO");
     }
 }
 
-void lq_version_probe_respond(struct lq_conn *conn, const struct lq_hello *hello)
+void lq_hello_version_probe_respond(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_user *user = &conn->links->user;
     conn->hello = *hello;

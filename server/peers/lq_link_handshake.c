@@ -158,9 +158,9 @@ static bool has_refused(const struct lq_links *links, uint32_t node)
 static void record_hello_version(struct lq_links_peer *peer, const struct lq_conn *conn)
 {
     if (!conn->fell_back) {
-        lq_version_probe_reset(peer);
+        lq_hello_version_probe_reset(peer);
     } else if (peer->dial.probe_ms <= lq_clock_ms()) {
-        lq_version_probe_schedule(peer);
+        lq_hello_version_probe_schedule(peer);
     } else {
         lq_links_wake_at(peer->links, peer->dial.probe_ms);
     }
@@ -252,7 +252,7 @@ static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal 
 static void retry_v2_hello(struct lq_links_peer *peer)
 {
     lq_links_set_reason(peer, "the peer refused a version 1 HELLO; retrying with version 2");
-    lq_version_probe_reset(peer);
+    lq_hello_version_probe_reset(peer);
     lq_dialer_schedule(peer, peer->links->options.retry_max_ms);
 }
 
@@ -333,9 +333,9 @@ void lq_link_handshake_first_message(struct lq_conn *conn, const uint8_t *body, 
     } else if (is_hello && !conn->is_dialled && !report_hello(conn, &hello)) {
         return;
     } else if (conn->probed_node != 0) {
-        lq_version_probe_finish(conn, is_hello ? &hello : NULL);
+        lq_hello_version_probe_finish(conn, is_hello ? &hello : NULL);
     } else if (is_hello && hello.is_probe) {
-        lq_version_probe_respond(conn, &hello);
+        lq_hello_version_probe_respond(conn, &hello);
     } else if (conn->is_dialled && is_hello) {
         handle_reply(conn, &hello);
     } else if (conn->is_dialled && lq_refusal_decode(body, len, &refusal)) {

@@ -315,8 +315,8 @@ void lq_links_run_pending(struct lq_links *links)
         if (peer->dial.at_ms <= now_ms && !links->is_closing) {
             lq_dialer_start(peer);
         }
-        if (lq_version_probe_due(peer) <= now_ms && !links->is_closing) {
-            lq_version_probe_start(peer);
+        if (lq_hello_version_probe_due(peer) <= now_ms && !links->is_closing) {
+            lq_hello_version_probe_start(peer);
         }
         report_other_events(peer);
     }
@@ -356,7 +356,7 @@ static void arm(struct lq_links *links)
     }
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
         at_ms = lq_earlier(at_ms, peer_of(at)->dial.at_ms);
-        at_ms = lq_earlier(at_ms, lq_version_probe_due(peer_of(at)));
+        at_ms = lq_earlier(at_ms, lq_hello_version_probe_due(peer_of(at)));
     }
     lq_links_wake_at(links, at_ms);
 }

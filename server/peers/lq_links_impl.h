@@ -279,23 +279,23 @@ const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char
 /* ---- lq_hello_version_probe.c */
 
 /* Schedules the next version probe for a peer that seems to support only HELLO version 1. */
-void lq_version_probe_schedule(struct lq_links_peer *peer);
+void lq_hello_version_probe_schedule(struct lq_links_peer *peer);
 
 /* Forgets that the peer seemed to support only the version 1 HELLO. Called when the peer may have
  * restarted, or has replied to version 2. */
-void lq_version_probe_reset(struct lq_links_peer *peer);
+void lq_hello_version_probe_reset(struct lq_links_peer *peer);
 
 /* These functions return the time of the next version probe, and start that probe. */
-uint64_t lq_version_probe_due(const struct lq_links_peer *peer);
-void lq_version_probe_start(struct lq_links_peer *peer);
+uint64_t lq_hello_version_probe_due(const struct lq_links_peer *peer);
+void lq_hello_version_probe_start(struct lq_links_peer *peer);
 
-/* lq_version_probe_connected sends the probe's HELLO once its connection is established.
- * lq_version_probe_finish ends the probe; `hello` is the reply, or NULL if there was none. */
-void lq_version_probe_connected(struct lq_conn *conn);
-void lq_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello);
+/* lq_hello_version_probe_connected sends the probe's HELLO once its connection is established.
+ * lq_hello_version_probe_finish ends the probe; `hello` is the reply, or NULL if there was none. */
+void lq_hello_version_probe_connected(struct lq_conn *conn);
+void lq_hello_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello);
 
 /* Responds to a probe from another node. */
-void lq_version_probe_respond(struct lq_conn *conn, const struct lq_hello *hello);
+void lq_hello_version_probe_respond(struct lq_conn *conn, const struct lq_hello *hello);
 
 /* ---- lq_cluster_id_probe.c */
 

@@ -28,7 +28,7 @@ int64_t lq_security_days(int64_t ends_s)
 void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,
                          const char *names, const char *why)
 {
-    const char *msg = lq_client_log_admit(security->notices, LQ_NOTICE_REFUSED);
+    const char *msg = lq_log_rate_limit_admit(security->notices, LQ_NOTICE_REFUSED);
     security->n_refused[port]++;
     if (msg != NULL) {
         lq_log(LQ_LOG_WARN, msg, LQ_TEXT("port", lq_port_name(port)), LQ_TEXT("address", address),
@@ -39,7 +39,7 @@ void lq_security_refused(struct lq_security *security, enum lq_port_kind port, c
 void lq_security_denied(struct lq_security *security, const char *address, const char *names,
                         const struct lq_need *need)
 {
-    const char *msg = lq_client_log_admit(security->notices, LQ_NOTICE_DENIED);
+    const char *msg = lq_log_rate_limit_admit(security->notices, LQ_NOTICE_DENIED);
     const char *what = need->kind == LQ_NEED_KEY      ? "key"
                        : need->kind == LQ_NEED_PREFIX ? "prefix"
                                                       : NULL;

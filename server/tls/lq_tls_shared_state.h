@@ -12,7 +12,7 @@
 struct lq_security {
     /* The owner sets these fields before lq_security_start. */
     const struct lq_config *config;
-    struct lq_client_log *notices;
+    struct lq_log_rate_limit *notices;
     /* Maximum number of pending handshakes. It applies separately to the peer port and to the admin
      * port. */
     size_t handshakes_max;

@@ -37,7 +37,7 @@ enum event {
 struct play {
     struct input input;
     struct lq_rig *rig;
-    struct lq_watch *watch;
+    struct lq_session_checker *watch;
     struct lq_rig_client *clients[N_CLIENTS];
 };
 
@@ -159,13 +159,13 @@ static void play_event(struct play *play)
         lq_rig_break(*client);
         break;
     case EVENT_ITERATE:
-        check(lq_watch_iterate(play->watch));
+        check(lq_session_checker_iterate(play->watch));
         break;
     case EVENT_RUN_UNTIL_IDLE:
-        check(lq_watch_run_until_idle(play->watch));
+        check(lq_session_checker_run_until_idle(play->watch));
         break;
     case EVENT_TIME:
-        check(lq_watch_advance(play->watch, UINT64_C(20) * take(&play->input)));
+        check(lq_session_checker_advance(play->watch, UINT64_C(20) * take(&play->input)));
         break;
     case EVENT_LATE:
         play->rig->now_ms += UINT64_C(20) * take(&play->input);
@@ -175,10 +175,10 @@ static void play_event(struct play *play)
             lq_hub_deadline(play->rig->hub) != UINT64_MAX) {
             play->rig->now_ms = lq_hub_deadline(play->rig->hub);
         }
-        check(lq_watch_iterate(play->watch));
+        check(lq_session_checker_iterate(play->watch));
         break;
     case EVENT_STOP:
-        check(lq_watch_stop(play->watch));
+        check(lq_session_checker_stop(play->watch));
         break;
     case N_EVENTS:
         break;
@@ -190,16 +190,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     struct play play = {.input = {.at = bytes, .left = len}};
     struct lq_rig_options options = take_options(&play.input);
     play.rig = lq_rig_new(&options);
-    play.watch = lq_watch_new(play.rig, options.hub.requests_max);
+    play.watch = lq_session_checker_new(play.rig, options.hub.requests_max);
     while (play.input.left > 0) {
         play_event(&play);
     }
     /* For seven in eight inputs, finish all pending work first. The remaining inputs test freeing
      * the sessions while work is still pending. */
     if (len % 8 != 0) {
-        check(lq_watch_finish(play.watch));
+        check(lq_session_checker_finish(play.watch));
     }
-    lq_watch_free(play.watch);
+    lq_session_checker_free(play.watch);
     lq_rig_free(play.rig);
     return 0;
 }

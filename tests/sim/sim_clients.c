@@ -5,7 +5,7 @@
 
 /* Mean number of requests per 100 actions, including the renewals and releases that follow grants.
  */
-#define REQUESTS_PER_ACTION_PERCENT 200
+#define REQUESTS_PER_100_ACTIONS 200
 
 /* Maximum interval between client ticks, and the fixed interval in the fault-free phase. */
 #define TICK_MAX_US (UINT64_C(300) * SIM_MS)
@@ -94,7 +94,7 @@ struct sim_clients *sim_clients_start(struct sim *sim, struct sim_checks *checks
     clients->n = (unsigned)(3 + sim_client_below(clients, 14));
     clients->items = lq_calloc(clients->n, sizeof *clients->items);
     clients->think_us =
-        60 * SIM_S * clients->n * REQUESTS_PER_ACTION_PERCENT / 100 / (load > 0 ? load : 1);
+        60 * SIM_S * clients->n * REQUESTS_PER_100_ACTIONS / 100 / (load > 0 ? load : 1);
     for (unsigned i = 0; i < clients->n; i++) {
         start_client(clients, i);
     }

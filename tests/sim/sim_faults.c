@@ -423,7 +423,7 @@ static const struct {
     [SIM_FAULT_RESTART_LOOP] = {"loop", sim_restarts_inject, 15000},
     [SIM_FAULT_HELLO_FALLBACK] = {"fallback", sim_restarts_inject_fallback, 1500},
     [SIM_FAULT_ROLLBACK] = {"copy", sim_rollback_inject, 8000},
-    [SIM_FAULT_BOOTSTRAP] = {"founders", sim_bootstrap_inject, 8000},
+    [SIM_FAULT_BOOTSTRAP] = {"founders", sim_lost_disks_inject, 8000},
 };
 
 const char *sim_faults_name(enum sim_fault fault)

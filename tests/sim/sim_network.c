@@ -266,7 +266,7 @@ static void on_dialed(struct sim *sim, void *argument)
         lq_free(input);
         return;
     }
-    if (!sim_bootstrap_may_link(&sim->nodes[from], &sim->nodes[to])) {
+    if (!sim_lost_disks_may_link(&sim->nodes[from], &sim->nodes[to])) {
         lq_free(input);
         return;
     }

@@ -146,7 +146,7 @@ void sim_node_crash(struct sim_node *node, enum sim_death death)
 static struct lq_replica_options options_of(struct sim_node *node)
 {
     struct lq_replica_options options = node->sim->replica;
-    sim_config_vary(node->sim, &options);
+    sim_random_options_vary(node->sim, &options);
     options.node = node->id;
     options.level_max = node->level;
     /* Omit the initial member list (`options.bootstrap`) where an operator would. One case is a

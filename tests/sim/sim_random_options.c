@@ -25,7 +25,7 @@ static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *optio
 }
 
 /* Sizes are small so that new segments, snapshots and compactions are frequent. */
-void sim_config_init(struct sim *sim)
+void sim_random_options_init(struct sim *sim)
 {
     struct lq_replica_options *options = &sim->replica;
     lq_replica_defaults(options);
@@ -52,7 +52,7 @@ void sim_config_init(struct sim *sim)
     }
 }
 
-void sim_config_vary(struct sim *sim, struct lq_replica_options *options)
+void sim_random_options_vary(struct sim *sim, struct lq_replica_options *options)
 {
     if (sim->config.is_mixed) {
         draw_extreme_sizes(sim, options);

@@ -6,16 +6,16 @@
 
 #include "sim.h"
 
-struct sim_config {
+struct sim_random_options {
     bool is_extreme; /* option values and request sizes are at their extremes */
     bool is_mixed;   /* `is_extreme` is set, and each node picks new sizes every time it starts */
     bool varies_max_lease; /* each node picks a high or low max_lease at every start */
 };
 
 /* Picks the options that all nodes share. */
-void sim_config_init(struct sim *sim);
+void sim_random_options_init(struct sim *sim);
 
 /* Adjusts a copy of the shared options for one start of a node. */
-void sim_config_vary(struct sim *sim, struct lq_replica_options *options);
+void sim_random_options_vary(struct sim *sim, struct lq_replica_options *options);
 
 #endif

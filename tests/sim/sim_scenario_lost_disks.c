@@ -16,7 +16,7 @@ static bool must_wait(const struct sim_node *node)
     return node->is_in_survivors_reach && !node->has_met_survivor;
 }
 
-bool sim_bootstrap_may_link(const struct sim_node *a, const struct sim_node *b)
+bool sim_lost_disks_may_link(const struct sim_node *a, const struct sim_node *b)
 {
     if (a->is_unmounted && b->is_unmounted) {
         return !must_wait(a) && !must_wait(b);
@@ -91,7 +91,7 @@ static bool are_initial_members_healthy(const struct sim *sim)
     return true;
 }
 
-void sim_bootstrap_inject(struct sim *sim)
+void sim_lost_disks_inject(struct sim *sim)
 {
     uint32_t first = (uint32_t)sim_between(sim, 1, sim->n_initial);
     bool are_all_empty = sim_percent(sim, 75), are_all_reached = sim_percent(sim, 50);

@@ -67,9 +67,9 @@ void sim_rollback_check_refusal(struct sim *sim, uint32_t refuser, const struct 
 
 /* ---- sim_scenario_lost_disks.c */
 
-void sim_bootstrap_inject(struct sim *sim);
+void sim_lost_disks_inject(struct sim *sim);
 
 /* Returns whether the empty-disk scenario currently allows these two nodes to connect. */
-bool sim_bootstrap_may_link(const struct sim_node *a, const struct sim_node *b);
+bool sim_lost_disks_may_link(const struct sim_node *a, const struct sim_node *b);
 
 #endif

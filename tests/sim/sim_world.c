@@ -129,7 +129,7 @@ struct sim *sim_new(const struct sim_options *options)
     lq_list_init(&sim->conns);
     sim->n_initial = options->n_nodes != 0 ? options->n_nodes : draw_n_nodes(sim);
     sim->load_per_minute = (unsigned)sim_between(sim, 200, 1000);
-    sim_config_init(sim);
+    sim_random_options_init(sim);
     /* Use fast disks, because the tiny journal segments of an extreme configuration would overload
      * a slow disk. */
     if (sim->config.is_extreme) {

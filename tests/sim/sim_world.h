@@ -36,7 +36,7 @@ struct sim {
     bool is_calm;
 
     struct lq_replica_options replica; /* options shared by all nodes */
-    struct sim_config config;
+    struct sim_random_options config;
     unsigned load_per_minute;
     uint32_t disk_latency_us;    /* latency of every disk; 0 if each disk picks its own */
     unsigned n_nodes, n_initial; /* nodes created so far, and initial members */

@@ -21,7 +21,7 @@ static bool record_address_failure(struct lq_core *core, struct lq_channel *chan
     if (was_stale(channel, why)) {
         return false;
     }
-    lq_tls_policy_add_jitter(core, channel, now_ms);
+    lq_tls_backoff_add_jitter(core, channel, now_ms);
     if (channel->phase == LQ_CHANNEL_OPEN && channel->has_responded) {
         lq_channel_pool_avoid(core, channel);
         return false;
@@ -36,7 +36,7 @@ static bool record_address_failure(struct lq_core *core, struct lq_channel *chan
     }
     if (lq_dial_failed(&core->dial, now_ms)) {
         core->wants_lookup = true;
-        lq_tls_policy_await_leader(core, now_ms);
+        lq_tls_backoff_await_leader(core, now_ms);
     }
     return true;
 }
@@ -69,7 +69,7 @@ void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, stru
     }
     fault.address = channel->address;
     if (lq_channel_is_dialing(channel)) {
-        lq_tls_policy_record(core, &fault, now_ms);
+        lq_tls_backoff_record(core, &fault, now_ms);
     }
     fault.is_counted = record_address_failure(core, channel, fault.why, now_ms);
     lq_channel_pool_mark_closed(core, channel);
@@ -154,7 +154,7 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
     if (!lq_channel_is_connected(channel) || channel->is_suspended) {
         return;
     }
-    lq_tls_policy_record(core, &fault, now_ms);
+    lq_tls_backoff_record(core, &fault, now_ms);
     fault.is_counted = record_address_failure(core, channel, why, now_ms);
     suspend(core, channel, now_ms);
     suspend_siblings(core, channel, now_ms);

@@ -237,7 +237,7 @@ static void insert(struct lq_core *core, struct lq_operation *request)
     lq_list_append(next, &request->link); /* insert before `next` */
     if (kind == LQ_CHANNEL_WAITING) {
         core->n_queued_waits++;
-        lq_tls_policy_limit_jitter(core, request);
+        lq_tls_backoff_limit_jitter(core, request);
     }
 }
 

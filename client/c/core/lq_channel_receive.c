@@ -40,7 +40,7 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
 static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     channel->is_probed = true;
-    lq_tls_policy_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
+    lq_tls_backoff_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
     if (channel->address != SIZE_MAX) {
         core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
     }
@@ -233,7 +233,7 @@ static bool handle_frame(struct lq_core *core, struct lq_channel *channel,
         return true;
     }
     if (frame->op == LQ_OP_INSTANCE) {
-        lq_instance_guard_record(core, channel, frame->owner);
+        lq_split_brain_guard_record(core, channel, frame->owner);
         return true;
     }
     if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE && !channel->is_probed) {

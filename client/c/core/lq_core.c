@@ -28,7 +28,7 @@ struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
         lq_list_init(&core->queues[i]);
     }
     lq_dial_init(&core->dial, n_addresses, random);
-    lq_tls_policy_reset(core);
+    lq_tls_backoff_reset(core);
     core->nonce = random;
     /* start the owner IDs at random, so that they differ between clients */
     core->owner = lq_dial_random(&core->dial);
@@ -78,7 +78,7 @@ void lq_core_set_name(struct lq_core *core, const char *name)
 void lq_core_set_addresses(struct lq_core *core, size_t n_addresses)
 {
     lq_dial_set(&core->dial, n_addresses);
-    lq_tls_policy_reset(core);
+    lq_tls_backoff_reset(core);
     memset(core->old_ms, 0, sizeof core->old_ms);
     lq_channel_pool_stop_dialing(core);
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
@@ -190,7 +190,7 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
 {
     struct lq_channel *channel;
 
-    lq_instance_guard_check(core, now_ms);
+    lq_split_brain_guard_check(core, now_ms);
     lq_channel_pool_reroute_unsupported(core, now_ms);
     do {
         if (now_ms < lq_channel_pool_dial_ms(core)) {

@@ -58,7 +58,7 @@ struct lq_core {
     size_t n_idle; /* number of idle LQ_CHANNEL_WAITING channels that are not suspended */
 
     struct lq_dial dial;
-    struct lq_tls_policy_address addresses[LQ_ADDRESSES_MAX];
+    struct lq_tls_backoff_address addresses[LQ_ADDRESSES_MAX];
     uint64_t waits_from_ms; /* earliest time to dial a channel for waiting acquires */
     uint64_t nonce;         /* nonce of the most recent PING */
     uint64_t owner;         /* owner of the most recent acquire attempt */

@@ -182,7 +182,7 @@ static bool explains_less(const struct lq_operation *request, const struct lq_fa
         request->outcome.why == LQ_WHY_QUARANTINE && fault->why != LQ_WHY_QUARANTINE;
     bool reached = is_unready(fault->why) && !hides_quarantine;
     bool hides_refusal =
-        lq_tls_policy_is_refusal(request->outcome.why) && !lq_tls_policy_is_refusal(fault->why);
+        lq_tls_backoff_is_refusal(request->outcome.why) && !lq_tls_backoff_is_refusal(fault->why);
 
     return (has_no_leader(request) || hides_refusal) && !reached &&
            fault->address != request->outcome.address;
@@ -195,7 +195,7 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
 {
     bool all_tried = lq_dial_all_failed(&core->dial, request->failures_seen);
     bool is_acquired = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
-    bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_policy_all_refuse(core);
+    bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_backoff_all_refuse(core);
 
     if (lq_operation_is_querying_holder(request)) {
         /* The acquire has already failed, and is only asking who holds the lock. That query has its

@@ -31,7 +31,8 @@ static bool find_conflict(struct lq_core *core, uint64_t until_ms, struct lq_con
     return false;
 }
 
-void lq_instance_guard_record(struct lq_core *core, struct lq_channel *channel, uint64_t instance)
+void lq_split_brain_guard_record(struct lq_core *core, struct lq_channel *channel,
+                                 uint64_t instance)
 {
     struct lq_conflict unused;
 
@@ -94,7 +95,7 @@ static void refuse_acquires(struct lq_core *core, const struct lq_conflict *conf
     }
 }
 
-void lq_instance_guard_check(struct lq_core *core, uint64_t now_ms)
+void lq_split_brain_guard_check(struct lq_core *core, uint64_t now_ms)
 {
     struct lq_conflict conflict;
 

@@ -17,10 +17,11 @@
 #include "lq_channel.h"
 
 /* Records the instance ID from an INSTANCE frame. 0 means that the server has none. */
-void lq_instance_guard_record(struct lq_core *core, struct lq_channel *channel, uint64_t instance);
+void lq_split_brain_guard_record(struct lq_core *core, struct lq_channel *channel,
+                                 uint64_t instance);
 
 /* Starts, continues or ends the check for live connections to two cluster instances. Called once
  * per event loop iteration, before any write. */
-void lq_instance_guard_check(struct lq_core *core, uint64_t now_ms);
+void lq_split_brain_guard_check(struct lq_core *core, uint64_t now_ms);
 
 #endif

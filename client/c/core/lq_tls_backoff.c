@@ -3,10 +3,10 @@
 #include "lq_check.h"
 #include "lq_core_impl.h"
 
-void lq_tls_policy_reset(struct lq_core *core)
+void lq_tls_backoff_reset(struct lq_core *core)
 {
     for (size_t i = 0; i < LQ_ADDRESSES_MAX; i++) {
-        core->addresses[i] = (struct lq_tls_policy_address){.endpoint = i};
+        core->addresses[i] = (struct lq_tls_backoff_address){.endpoint = i};
     }
 }
 
@@ -18,29 +18,29 @@ void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
 
 /* ---- Backoff after a TLS rejection. */
 
-bool lq_tls_policy_is_refusal(enum lq_why why)
+bool lq_tls_backoff_is_refusal(enum lq_why why)
 {
     return why == LQ_WHY_UNTRUSTED || why == LQ_WHY_TLS_ALERT || why == LQ_WHY_NO_TLS ||
            why == LQ_WHY_NEEDS_TLS;
 }
 
-void lq_tls_policy_record(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
+void lq_tls_backoff_record(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
 {
-    struct lq_tls_policy_address *address;
+    struct lq_tls_backoff_address *address;
 
     if (fault->address == SIZE_MAX) {
         return;
     }
     address = &core->addresses[fault->address];
-    *address = (struct lq_tls_policy_address){.endpoint = address->endpoint};
-    if (lq_tls_policy_is_refusal(fault->why)) {
+    *address = (struct lq_tls_backoff_address){.endpoint = address->endpoint};
+    if (lq_tls_backoff_is_refusal(fault->why)) {
         address->refusal = *fault;
         address->backoff_until_ms = now_ms + LQ_TLS_BACKOFF_MS * 3 / 4 +
                                     lq_dial_random(&core->dial) % (LQ_TLS_BACKOFF_MS / 2);
     }
 }
 
-bool lq_tls_policy_all_refuse(const struct lq_core *core)
+bool lq_tls_backoff_all_refuse(const struct lq_core *core)
 {
     uint64_t all = 0, refusing = 0;
 
@@ -55,8 +55,8 @@ bool lq_tls_policy_all_refuse(const struct lq_core *core)
 
 /* ---- Delaying reconnects to spread out TLS handshakes. */
 
-void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
-                              uint64_t now_ms)
+void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_channel *channel,
+                               uint64_t now_ms)
 {
     bool was_used = channel->phase == LQ_CHANNEL_OPEN && !channel->is_suspended;
 
@@ -65,7 +65,7 @@ void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *cha
     }
 }
 
-void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
+void lq_tls_backoff_await_leader(struct lq_core *core, uint64_t now_ms)
 {
     struct lq_dial *dial = &core->dial;
     const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
@@ -85,7 +85,7 @@ void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
     }
 }
 
-void lq_tls_policy_limit_jitter(struct lq_core *core, const struct lq_operation *request)
+void lq_tls_backoff_limit_jitter(struct lq_core *core, const struct lq_operation *request)
 {
     if (request->deadline_ms < core->waits_from_ms + LQ_DIAL_MS) {
         core->waits_from_ms = 0;

@@ -12,7 +12,7 @@
 #include "lq_channel.h"
 #include "lq_operation.h"
 
-struct lq_tls_policy_address {
+struct lq_tls_backoff_address {
     size_t endpoint; /* index of the endpoint that the address belongs to */
     /* why the last connection was rejected; LQ_WHY_NOTHING if it was not */
     struct lq_fault refusal;
@@ -21,33 +21,33 @@ struct lq_tls_policy_address {
 
 /* Forgets all recorded TLS rejections. Until lq_core_set_endpoint is called, address i is assumed
  * to belong to endpoint i. */
-void lq_tls_policy_reset(struct lq_core *core);
+void lq_tls_backoff_reset(struct lq_core *core);
 
 /* ---- Backoff after a TLS rejection. */
 
 /* Returns whether the error is a TLS rejection, which persists until the configuration changes. */
-bool lq_tls_policy_is_refusal(enum lq_why why);
+bool lq_tls_backoff_is_refusal(enum lq_why why);
 
 /* Records the result of dialing `fault->address`. LQ_WHY_NOTHING means success. */
-void lq_tls_policy_record(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms);
+void lq_tls_backoff_record(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms);
 
 /* Returns whether every endpoint has an address whose last connection was rejected. */
-bool lq_tls_policy_all_refuse(const struct lq_core *core);
+bool lq_tls_backoff_all_refuse(const struct lq_core *core);
 
 /* ---- Delaying reconnects to spread out TLS handshakes. */
 
 /* Delays redialing for waiting acquires after a channel is lost or suspended, because many other
  * clients are probably reconnecting too. */
-void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
-                              uint64_t now_ms);
+void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_channel *channel,
+                               uint64_t now_ms);
 
 /* Lengthens the reconnect backoff during a leader election, which more TLS handshakes would only
  * delay. The client assumes an election if all addresses have failed and it still has a TLS
  * connection to a server that is not ready. That server will report when the election is over. */
-void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms);
+void lq_tls_backoff_await_leader(struct lq_core *core, uint64_t now_ms);
 
 /* Cancels the random reconnect delay if it would leave a newly queued acquire too little time to
  * connect. */
-void lq_tls_policy_limit_jitter(struct lq_core *core, const struct lq_operation *request);
+void lq_tls_backoff_limit_jitter(struct lq_core *core, const struct lq_operation *request);
 
 #endif

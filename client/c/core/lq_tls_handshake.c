@@ -112,7 +112,7 @@ void lq_tls_handshake_close_parked(struct lq_core *core)
 
 bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms)
 {
-    const struct lq_tls_policy_address *address = &core->addresses[core->dial.at];
+    const struct lq_tls_backoff_address *address = &core->addresses[core->dial.at];
 
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
@@ -126,7 +126,7 @@ bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms)
     }
     if (lq_dial_failed(&core->dial, now_ms)) {
         core->dial.not_before_ms = lq_earlier(core->dial.not_before_ms, address->backoff_until_ms);
-        core->wants_lookup |= !lq_tls_policy_all_refuse(core);
+        core->wants_lookup |= !lq_tls_backoff_all_refuse(core);
     }
     lq_operation_notify_queued(core, &address->refusal, now_ms);
     return true;

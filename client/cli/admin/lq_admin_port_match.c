@@ -26,7 +26,7 @@ static uint64_t make_nonce(void)
     return nonce | 1; /* an odd nonce cannot equal 0 or the reserved LQ_PROBE_NONCE */
 }
 
-static void fail(struct lq_server_nonce *probe, struct lq_server_nonce_link *link,
+static void fail(struct lq_admin_port_match *probe, struct lq_admin_port_match_link *link,
                  const char *reason)
 {
     if (link->fd >= 0) {
@@ -40,7 +40,7 @@ static void fail(struct lq_server_nonce *probe, struct lq_server_nonce_link *lin
     }
 }
 
-static bool start_tls(struct lq_server_nonce_link *link, const char *host)
+static bool start_tls(struct lq_admin_port_match_link *link, const char *host)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     struct in_addr number;
@@ -61,11 +61,11 @@ static bool start_tls(struct lq_server_nonce_link *link, const char *host)
            (!is_name || SSL_set_tlsext_host_name(link->ssl, link->handshake.host) == 1);
 }
 
-static void dial(struct lq_server_nonce *probe, const struct lq_endpoint_address *address,
+static void dial(struct lq_admin_port_match *probe, const struct lq_endpoint_address *address,
                  const char *host)
 {
     const struct sockaddr *to = (const struct sockaddr *)&address->socket_address;
-    struct lq_server_nonce_link *link = &probe->links[probe->n++];
+    struct lq_admin_port_match_link *link = &probe->links[probe->n++];
 
     probe->n_pending++;
     link->events = POLLOUT;
@@ -77,11 +77,12 @@ static void dial(struct lq_server_nonce *probe, const struct lq_endpoint_address
     }
 }
 
-void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoints *endpoints)
+void lq_admin_port_match_init(struct lq_admin_port_match *probe,
+                              const struct lq_endpoints *endpoints)
 {
     struct lq_frame ping = {.op = LQ_OP_PING, .owner = make_nonce()};
 
-    *probe = (struct lq_server_nonce){.nonce = ping.owner, .reason = "no response in time"};
+    *probe = (struct lq_admin_port_match){.nonce = ping.owner, .reason = "no response in time"};
     LQ_CHECK(lq_request_encode(&ping, probe->ping, sizeof probe->ping) == sizeof probe->ping);
     for (size_t i = 0; i < endpoints->n_addresses; i++) {
         const struct lq_endpoint_address *address = &endpoints->addresses[i];
@@ -90,7 +91,7 @@ void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoin
 }
 
 /* Converts the result of SSL_read or SSL_write to the conventions of recv and send. */
-static ssize_t as_socket(struct lq_server_nonce_link *link, int result)
+static ssize_t as_socket(struct lq_admin_port_match_link *link, int result)
 {
     int number = errno, error = SSL_get_error(link->ssl, result);
     bool waits = error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE;
@@ -104,7 +105,7 @@ static ssize_t as_socket(struct lq_server_nonce_link *link, int result)
  * this send reports the error. A send error after a completed TLS handshake is ignored for now: the
  * server may have sent a reason before it closed the connection, and the next read fetches that
  * reason. */
-static void send_ping(struct lq_server_nonce *probe, struct lq_server_nonce_link *link)
+static void send_ping(struct lq_admin_port_match *probe, struct lq_admin_port_match_link *link)
 {
     ssize_t len = link->ssl == NULL
                       ? send(link->fd, probe->ping, sizeof probe->ping, MSG_NOSIGNAL)
@@ -118,9 +119,9 @@ static void send_ping(struct lq_server_nonce *probe, struct lq_server_nonce_link
     }
 }
 
-static void receive_pong(struct lq_server_nonce *probe, struct lq_server_nonce_link *link)
+static void receive_pong(struct lq_admin_port_match *probe, struct lq_admin_port_match_link *link)
 {
-    uint8_t bytes[LQ_SERVER_NONCE_BYTES] = {0};
+    uint8_t bytes[LQ_ADMIN_PORT_MATCH_BYTES] = {0};
     size_t cap = sizeof bytes - link->n_echoed;
     ssize_t len = link->ssl == NULL ? recv(link->fd, bytes, cap, 0)
                                     : as_socket(link, SSL_read(link->ssl, bytes, (int)cap));
@@ -137,21 +138,21 @@ static void receive_pong(struct lq_server_nonce *probe, struct lq_server_nonce_l
         return;
     }
     link->n_echoed += (size_t)len;
-    if (link->n_echoed == LQ_SERVER_NONCE_BYTES) {
+    if (link->n_echoed == LQ_ADMIN_PORT_MATCH_BYTES) {
         probe->n_pending--;
         probe->n_confirmed++;
     }
 }
 
-static void poll_once(struct lq_server_nonce *probe, uint64_t wait_ms,
+static void poll_once(struct lq_admin_port_match *probe, uint64_t wait_ms,
                       const struct lq_interrupt *interrupt)
 {
     struct pollfd fds[LQ_ADDRESSES_MAX + LQ_INTERRUPT_FDS] = {0};
     size_t n = 0;
 
     for (; n < probe->n; n++) {
-        const struct lq_server_nonce_link *link = &probe->links[n];
-        fds[n] = (struct pollfd){.fd = link->n_echoed < LQ_SERVER_NONCE_BYTES ? link->fd : -1,
+        const struct lq_admin_port_match_link *link = &probe->links[n];
+        fds[n] = (struct pollfd){.fd = link->n_echoed < LQ_ADMIN_PORT_MATCH_BYTES ? link->fd : -1,
                                  .events = link->events};
     }
     for (size_t i = 0; interrupt != NULL && i < LQ_INTERRUPT_FDS; i++) {
@@ -169,8 +170,8 @@ static void poll_once(struct lq_server_nonce *probe, uint64_t wait_ms,
     }
 }
 
-bool lq_server_nonce_next(struct lq_server_nonce *probe, uint64_t until_ms,
-                          const struct lq_interrupt *interrupt)
+bool lq_admin_port_match_next(struct lq_admin_port_match *probe, uint64_t until_ms,
+                              const struct lq_interrupt *interrupt)
 {
     size_t n_confirmed = probe->n_confirmed;
     while (probe->n_confirmed == n_confirmed) {
@@ -184,7 +185,7 @@ bool lq_server_nonce_next(struct lq_server_nonce *probe, uint64_t until_ms,
     return true;
 }
 
-void lq_server_nonce_done(struct lq_server_nonce *probe)
+void lq_admin_port_match_done(struct lq_admin_port_match *probe)
 {
     for (size_t i = 0; i < probe->n; i++) {
         SSL_free(probe->links[i].ssl);

@@ -10,17 +10,17 @@
 
 #include <stdint.h>
 
-#define LQ_SERVER_NONCE_BYTES 10 /* size of a ping, and of its identical response */
+#define LQ_ADMIN_PORT_MATCH_BYTES 10 /* size of a ping, and of its identical response */
 
-struct lq_server_nonce {
+struct lq_admin_port_match {
     uint64_t nonce;
     size_t n_confirmed, n_pending;
     const char *reason; /* reason for the most recent connection failure; a static string */
     const struct lq_handshake *denial; /* a rejected TLS handshake, or NULL */
     /* The remaining fields are private to this module. */
-    uint8_t ping[LQ_SERVER_NONCE_BYTES];
+    uint8_t ping[LQ_ADMIN_PORT_MATCH_BYTES];
     size_t n;
-    struct lq_server_nonce_link {
+    struct lq_admin_port_match_link {
         int fd;   /* -1 after a failure */
         SSL *ssl; /* NULL without TLS */
         struct lq_handshake handshake;
@@ -31,14 +31,15 @@ struct lq_server_nonce {
 };
 
 /* Starts connecting to every address of `endpoints`, which must already be resolved. */
-void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoints *endpoints);
+void lq_admin_port_match_init(struct lq_admin_port_match *probe,
+                              const struct lq_endpoints *endpoints);
 
 /* Waits until one more server has echoed the nonce. Returns false if no connection is pending,
  * `until_ms` is reached, or `interrupt` (may be NULL) aborts the wait. */
-bool lq_server_nonce_next(struct lq_server_nonce *probe, uint64_t until_ms,
-                          const struct lq_interrupt *interrupt);
+bool lq_admin_port_match_next(struct lq_admin_port_match *probe, uint64_t until_ms,
+                              const struct lq_interrupt *interrupt);
 
 /* Closes the connections, after which the servers no longer report the nonce. */
-void lq_server_nonce_done(struct lq_server_nonce *probe);
+void lq_admin_port_match_done(struct lq_admin_port_match *probe);
 
 #endif

@@ -23,11 +23,11 @@
 #define GRACE_UNREADY_MS 1000
 #define CHECK_AGAIN_MS   3000
 
-bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cli *cli)
+bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct lq_cli *cli)
 {
     struct lq_endpoints admins;
 
-    *selector = (struct lq_node_selector){
+    *selector = (struct lq_best_node_query){
         .cli = cli, .must_match_endpoints = lq_server_addresses_endpoints_override(cli)};
     if (!lq_server_addresses_both(cli, &selector->endpoints, &admins)) {
         return false;
@@ -40,7 +40,7 @@ bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cl
     return true;
 }
 
-void lq_node_selector_done(struct lq_node_selector *selector)
+void lq_best_node_query_done(struct lq_best_node_query *selector)
 {
     for (size_t i = 0; i < selector->n; i++) {
         lq_http_done(&selector->items[i].call);
@@ -64,7 +64,7 @@ static void begin(struct lq_http *http, struct lq_source *source, const char *pa
     source->state = LQ_SOURCE_ABANDONED;
 }
 
-void lq_node_selector_record_failure(struct lq_source *source)
+void lq_best_node_query_record_failure(struct lq_source *source)
 {
     const struct lq_http_call *call = &source->call;
     const char *message = json_string_value(json_object_get(call->json, "message"));
@@ -89,7 +89,7 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
     const struct lq_http_call *call = &source->call;
     if (call->status != 200 || !lq_locks_json_check(query->route, call->json, &source->as_of) ||
         (query->key != NULL && !lq_locks_json_field_is(call->json, "key", query->key))) {
-        lq_node_selector_record_failure(source);
+        lq_best_node_query_record_failure(source);
         return false;
     }
     source->state = LQ_SOURCE_ANSWERED;
@@ -98,7 +98,7 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
 
 /* Returns the earlier of `until_ms` and `grace_ms` from now. If the selector waits for all nodes,
  * always returns `until_ms`. */
-static uint64_t sooner(const struct lq_node_selector *selector, uint64_t until_ms,
+static uint64_t sooner(const struct lq_best_node_query *selector, uint64_t until_ms,
                        uint64_t grace_ms)
 {
     uint64_t soon_ms = lq_time_now_ms() + grace_ms;
@@ -107,7 +107,7 @@ static uint64_t sooner(const struct lq_node_selector *selector, uint64_t until_m
 
 /* ---- Matching admin addresses to endpoints. */
 
-static size_t count_matching(const struct lq_node_selector *selector)
+static size_t count_matching(const struct lq_best_node_query *selector)
 {
     size_t n = 0;
     for (size_t i = 0; i < selector->n; i++) {
@@ -116,11 +116,11 @@ static size_t count_matching(const struct lq_node_selector *selector)
     return n;
 }
 
-static void handle_nonce_response(struct lq_source *source, const struct lq_server_nonce *probe)
+static void handle_nonce_response(struct lq_source *source, const struct lq_admin_port_match *probe)
 {
     const json_t *seen = json_object_get(source->call.json, "seen");
     if (source->call.status != 200 || !json_is_boolean(seen)) {
-        lq_node_selector_record_failure(source);
+        lq_best_node_query_record_failure(source);
     } else if (json_is_true(seen)) {
         source->matches_endpoints = true;
     } else {
@@ -129,7 +129,8 @@ static void handle_nonce_response(struct lq_source *source, const struct lq_serv
     }
 }
 
-static void query_nonce(struct lq_node_selector *selector, const struct lq_server_nonce *probe)
+static void query_nonce(struct lq_best_node_query *selector,
+                        const struct lq_admin_port_match *probe)
 {
     struct lq_http *http = lq_http_new(selector->interrupt);
     uint64_t until_ms = LQ_NEVER;
@@ -153,10 +154,10 @@ static void query_nonce(struct lq_node_selector *selector, const struct lq_serve
     lq_http_free(http);
 }
 
-static void check(struct lq_node_selector *selector)
+static void check(struct lq_best_node_query *selector)
 {
     uint64_t until_ms;
-    struct lq_server_nonce probe;
+    struct lq_admin_port_match probe;
 
     if (count_matching(selector) == 0 &&
         !lq_endpoints_resolve(&selector->endpoints, selector->probe_error,
@@ -164,12 +165,12 @@ static void check(struct lq_node_selector *selector)
         return;
     }
     until_ms = lq_time_now_ms() + LQ_HTTP_MS;
-    lq_server_nonce_init(&probe, &selector->endpoints);
+    lq_admin_port_match_init(&probe, &selector->endpoints);
     /* Keep waiting until some admin address is confirmed to belong to a server in --endpoints,
      * because that server may be the slowest to respond. */
-    while (lq_server_nonce_next(&probe, until_ms, selector->interrupt)) {
+    while (lq_admin_port_match_next(&probe, until_ms, selector->interrupt)) {
         uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
-        while (lq_server_nonce_next(&probe, grace_ms, selector->interrupt)) {
+        while (lq_admin_port_match_next(&probe, grace_ms, selector->interrupt)) {
         }
         query_nonce(selector, &probe);
         if (count_matching(selector) > 0) {
@@ -182,11 +183,11 @@ static void check(struct lq_node_selector *selector)
     if (selector->is_probe_denied) {
         lq_cli_tls_explain(probe.denial, selector->probe_error, sizeof selector->probe_error);
     }
-    lq_server_nonce_done(&probe);
+    lq_admin_port_match_done(&probe);
     selector->checked_ms = lq_time_now_ms();
 }
 
-static bool is_check_due(const struct lq_node_selector *selector)
+static bool is_check_due(const struct lq_best_node_query *selector)
 {
     size_t n_matching = count_matching(selector);
     return selector->must_match_endpoints && n_matching < selector->n &&
@@ -216,30 +217,30 @@ static bool is_better(const struct lq_source *source, const struct lq_source *be
     return source->as_of.index > best->as_of.index;
 }
 
-static uint64_t grace_after(const struct lq_source *source, enum lq_node_selector_mode mode)
+static uint64_t grace_after(const struct lq_source *source, enum lq_best_node_query_mode mode)
 {
-    if (mode == LQ_NODE_SELECTOR_BEST && leads(source)) {
+    if (mode == LQ_BEST_NODE_QUERY_BEST && leads(source)) {
         return 0;
     }
     return source->as_of.is_ready ? GRACE_MS : GRACE_UNREADY_MS;
 }
 
-struct lq_source *lq_node_selector_query(struct lq_node_selector *selector,
-                                         const struct lq_query *query,
-                                         enum lq_node_selector_mode mode)
+struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
+                                           const struct lq_query *query,
+                                           enum lq_best_node_query_mode mode)
 {
     struct lq_http *http = lq_http_new(selector->interrupt);
     struct lq_source *best = NULL;
     struct lq_http_call *call;
     uint64_t until_ms = LQ_NEVER;
 
-    if (mode != LQ_NODE_SELECTOR_AGAIN && is_check_due(selector)) {
+    if (mode != LQ_BEST_NODE_QUERY_AGAIN && is_check_due(selector)) {
         check(selector);
     }
     for (size_t i = 0; i < selector->n; i++) {
         struct lq_source *source = &selector->items[i];
         if ((source->matches_endpoints || !selector->must_match_endpoints) &&
-            (mode != LQ_NODE_SELECTOR_AGAIN || source->state == LQ_SOURCE_ANSWERED)) {
+            (mode != LQ_BEST_NODE_QUERY_AGAIN || source->state == LQ_SOURCE_ANSWERED)) {
             begin(http, source, query->path, LQ_HTTP_MS);
         }
     }
@@ -254,8 +255,9 @@ struct lq_source *lq_node_selector_query(struct lq_node_selector *selector,
     return best;
 }
 
-bool lq_node_selector_query_one(const struct lq_node_selector *selector, struct lq_source *source,
-                                const struct lq_query *query, uint32_t timeout_ms)
+bool lq_best_node_query_query_one(const struct lq_best_node_query *selector,
+                                  struct lq_source *source, const struct lq_query *query,
+                                  uint32_t timeout_ms)
 {
     struct lq_http *http = lq_http_new(selector->interrupt);
     bool is_answered;
@@ -266,7 +268,7 @@ bool lq_node_selector_query_one(const struct lq_node_selector *selector, struct 
     return is_answered;
 }
 
-bool lq_node_selector_are_unrelated(const struct lq_source *one, const struct lq_source *other)
+bool lq_best_node_query_are_unrelated(const struct lq_source *one, const struct lq_source *other)
 {
     return one != other && one->state == LQ_SOURCE_ANSWERED && other->state == LQ_SOURCE_ANSWERED &&
            (one->as_of.node == LQ_LOCKS_JSON_NONE || other->as_of.node == LQ_LOCKS_JSON_NONE);

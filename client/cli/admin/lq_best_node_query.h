@@ -28,7 +28,7 @@ struct lq_source {
     struct lq_locks_json_as_of as_of; /* valid in the state LQ_SOURCE_ANSWERED */
 };
 
-struct lq_node_selector {
+struct lq_best_node_query {
     /* The caller may set these three fields after init. */
     bool must_match_endpoints;            /* query only the servers in --endpoints */
     bool waits_for_all;                   /* never abandon a slow node */
@@ -45,31 +45,32 @@ struct lq_node_selector {
 
 /* Reads the configured addresses. On failure, prints the error and returns false; the caller should
  * exit with LQ_EXIT_USAGE. */
-bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cli *cli);
-void lq_node_selector_done(struct lq_node_selector *selector);
+bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct lq_cli *cli);
+void lq_best_node_query_done(struct lq_best_node_query *selector);
 
-enum lq_node_selector_mode {
-    LQ_NODE_SELECTOR_BEST,  /* query all nodes, but stop once the leader responds */
-    LQ_NODE_SELECTOR_ALL,   /* collect the responses of all nodes */
-    LQ_NODE_SELECTOR_AGAIN, /* collect from all nodes that responded to the last query */
+enum lq_best_node_query_mode {
+    LQ_BEST_NODE_QUERY_BEST,  /* query all nodes, but stop once the leader responds */
+    LQ_BEST_NODE_QUERY_ALL,   /* collect the responses of all nodes */
+    LQ_BEST_NODE_QUERY_AGAIN, /* collect from all nodes that responded to the last query */
 };
 
 /* Queries the nodes concurrently and returns the best response: from the leader, otherwise from the
  * first ready node, otherwise from the node with the highest applied index. Returns NULL if no node
  * responded. */
-struct lq_source *lq_node_selector_query(struct lq_node_selector *selector,
-                                         const struct lq_query *query,
-                                         enum lq_node_selector_mode mode);
+struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
+                                           const struct lq_query *query,
+                                           enum lq_best_node_query_mode mode);
 
 /* Queries one node. Returns true if it sent a valid response. */
-bool lq_node_selector_query_one(const struct lq_node_selector *selector, struct lq_source *source,
-                                const struct lq_query *query, uint32_t timeout_ms);
+bool lq_best_node_query_query_one(const struct lq_best_node_query *selector,
+                                  struct lq_source *source, const struct lq_query *query,
+                                  uint32_t timeout_ms);
 
 /* Sets `state` and `call.reason` for a node whose call did not yield a usable response. */
-void lq_node_selector_record_failure(struct lq_source *source);
+void lq_best_node_query_record_failure(struct lq_source *source);
 
 /* Returns true if both servers responded but cannot be in the same cluster, because one is a
  * standalone server. */
-bool lq_node_selector_are_unrelated(const struct lq_source *one, const struct lq_source *other);
+bool lq_best_node_query_are_unrelated(const struct lq_source *one, const struct lq_source *other);
 
 #endif

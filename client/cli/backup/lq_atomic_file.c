@@ -44,17 +44,17 @@ static void restore_signals(void)
     }
 }
 
-int lq_temp_file_init(struct lq_temp_file *temp, const char *path)
+int lq_atomic_file_init(struct lq_atomic_file *temp, const char *path)
 {
     const char *slash = strrchr(path, '/');
     int folder_len = slash == NULL ? 0 : (int)(slash + 1 - path), error = 0;
 
-    if (snprintf(temp_path, PATH_MAX, "%.*s" LQ_TEMP_FILE_PREFIX "XXXXXX", folder_len, path) >=
+    if (snprintf(temp_path, PATH_MAX, "%.*s" LQ_ATOMIC_FILE_PREFIX "XXXXXX", folder_len, path) >=
         PATH_MAX) {
         return ENAMETOOLONG;
     }
     catch_signals();
-    *temp = (struct lq_temp_file){.path = path, .fd = mkostemp(temp_path, O_CLOEXEC | O_APPEND)};
+    *temp = (struct lq_atomic_file){.path = path, .fd = mkostemp(temp_path, O_CLOEXEC | O_APPEND)};
     if (temp->fd < 0) {
         error = errno;
         restore_signals();
@@ -62,7 +62,7 @@ int lq_temp_file_init(struct lq_temp_file *temp, const char *path)
     return error;
 }
 
-int lq_temp_file_add(const struct lq_temp_file *temp, const void *bytes, size_t len)
+int lq_atomic_file_add(const struct lq_atomic_file *temp, const void *bytes, size_t len)
 {
     for (size_t at = 0; at < len;) {
         ssize_t n = write(temp->fd, (const char *)bytes + at, len - at);
@@ -74,12 +74,12 @@ int lq_temp_file_add(const struct lq_temp_file *temp, const void *bytes, size_t 
     return 0;
 }
 
-int lq_temp_file_clear(const struct lq_temp_file *temp)
+int lq_atomic_file_clear(const struct lq_atomic_file *temp)
 {
     return ftruncate(temp->fd, 0) == 0 ? 0 : errno;
 }
 
-int lq_temp_file_sync_name(const char *path)
+int lq_atomic_file_sync_name(const char *path)
 {
     char real[PATH_MAX];
     int fd, error;
@@ -97,27 +97,27 @@ int lq_temp_file_sync_name(const char *path)
     return error;
 }
 
-int lq_temp_file_replace(const struct lq_temp_file *temp)
+int lq_atomic_file_replace(const struct lq_atomic_file *temp)
 {
     if (fsync(temp->fd) != 0 || rename(temp_path, temp->path) != 0) {
         return errno;
     }
-    return lq_temp_file_sync_name(temp->path);
+    return lq_atomic_file_sync_name(temp->path);
 }
 
 /* Tries renameat2(2) first and falls back to link(2). Both are needed, because some file systems
  * lack RENAME_NOREPLACE and others lack hard links. */
-int lq_temp_file_create(const struct lq_temp_file *temp)
+int lq_atomic_file_create(const struct lq_atomic_file *temp)
 {
     if (fsync(temp->fd) != 0 ||
         (renameat2(AT_FDCWD, temp_path, AT_FDCWD, temp->path, RENAME_NOREPLACE) != 0 &&
          (errno == EEXIST || link(temp_path, temp->path) != 0))) {
         return errno;
     }
-    return lq_temp_file_sync_name(temp->path);
+    return lq_atomic_file_sync_name(temp->path);
 }
 
-void lq_temp_file_done(struct lq_temp_file *temp)
+void lq_atomic_file_done(struct lq_atomic_file *temp)
 {
     (void)close(temp->fd);
     temp->fd = -1;

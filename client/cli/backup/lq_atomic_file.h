@@ -8,29 +8,29 @@
 #include <stddef.h>
 
 /* Prefix of the temporary name, which ends in six random characters. */
-#define LQ_TEMP_FILE_PREFIX ".loquet-draft-"
+#define LQ_ATOMIC_FILE_PREFIX ".loquet-draft-"
 
-struct lq_temp_file {
+struct lq_atomic_file {
     const char *path; /* the final path; owned by the caller */
     int fd;
 };
 
 /* Creates an empty temporary file with mode 0600. On success, the caller must call
- * lq_temp_file_done. */
-int lq_temp_file_init(struct lq_temp_file *temp, const char *path);
+ * lq_atomic_file_done. */
+int lq_atomic_file_init(struct lq_atomic_file *temp, const char *path);
 
-int lq_temp_file_add(const struct lq_temp_file *temp, const void *bytes, size_t len);
-int lq_temp_file_clear(const struct lq_temp_file *temp);
+int lq_atomic_file_add(const struct lq_atomic_file *temp, const void *bytes, size_t len);
+int lq_atomic_file_clear(const struct lq_atomic_file *temp);
 
-/* Sync the file and move it to its final path. If that path exists, lq_temp_file_replace overwrites
- * it and lq_temp_file_create fails with EEXIST. */
-int lq_temp_file_replace(const struct lq_temp_file *temp);
-int lq_temp_file_create(const struct lq_temp_file *temp);
+/* Sync the file and move it to its final path. If that path exists, lq_atomic_file_replace overwrites
+ * it and lq_atomic_file_create fails with EEXIST. */
+int lq_atomic_file_replace(const struct lq_atomic_file *temp);
+int lq_atomic_file_create(const struct lq_atomic_file *temp);
 
 /* Closes the file, and removes it unless it was moved to its final path. */
-void lq_temp_file_done(struct lq_temp_file *temp);
+void lq_atomic_file_done(struct lq_atomic_file *temp);
 
 /* Syncs the directory that contains `path`, making its directory entry durable. */
-int lq_temp_file_sync_name(const char *path);
+int lq_atomic_file_sync_name(const char *path);
 
 #endif

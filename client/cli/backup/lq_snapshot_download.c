@@ -49,7 +49,7 @@ static const struct {
 
 struct run {
     const struct lq_endpoints *admins;
-    const struct lq_temp_file *temp;
+    const struct lq_atomic_file *temp;
     struct lq_fetched *fetched;
     uint64_t index; /* required commit index; 0 until a node is ready */
     /* State of the current round, in which each node is tried once. */
@@ -83,7 +83,7 @@ static bool on_body(void *context, const char *bytes, size_t len)
 {
     struct run *run = context;
     run->len += len;
-    run->error = run->len > FILE_MAX ? EFBIG : lq_temp_file_add(run->temp, bytes, len);
+    run->error = run->len > FILE_MAX ? EFBIG : lq_atomic_file_add(run->temp, bytes, len);
     return run->error == 0;
 }
 
@@ -118,7 +118,7 @@ static void download(struct run *run, size_t at)
     lq_endpoints_text(run->admins, at, admin, sizeof run->fetched->admin);
     (void)snprintf(path, sizeof path, "/v1/snapshot?index=%" PRIu64, run->index);
     run->len = 0;
-    run->error = lq_temp_file_clear(run->temp);
+    run->error = lq_atomic_file_clear(run->temp);
     if (run->error == 0) {
         lq_http_perform(run->admins, at, path, &call, 1);
     }
@@ -195,7 +195,7 @@ static uint64_t timeout_ms(const struct lq_cli *cli, enum end end)
 }
 
 enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *admins,
-                         const struct lq_temp_file *temp, struct lq_fetched *ret_fetched)
+                         const struct lq_atomic_file *temp, struct lq_fetched *ret_fetched)
 {
     struct run run = {.admins = admins, .temp = temp, .fetched = ret_fetched};
 

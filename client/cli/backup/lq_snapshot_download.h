@@ -15,6 +15,6 @@ struct lq_fetched {
 /* Downloads a snapshot into `temp`. Returns LQ_EXIT_OK, or prints the error and returns its exit
  * code. */
 enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *admins,
-                         const struct lq_temp_file *temp, struct lq_fetched *ret_fetched);
+                         const struct lq_atomic_file *temp, struct lq_fetched *ret_fetched);
 
 #endif

@@ -19,7 +19,7 @@
 
 #define TWO          "[0-9][0-9]"
 #define SAVED        "loquet-" TWO TWO TWO TWO "T" TWO TWO TWO "." TWO "[0-9]Z.snapshot"
-#define TEMP_PATTERN LQ_TEMP_FILE_PREFIX "??????"
+#define TEMP_PATTERN LQ_ATOMIC_FILE_PREFIX "??????"
 
 /* A temporary file is abandoned if it has not been modified for longer than the maximum --wait. */
 #define ABANDONED_S ((time_t)25 * 3600)
@@ -47,7 +47,7 @@ int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_pr
 
 int lq_retention_name(const char *folder, char ret_path[PATH_MAX])
 {
-    int error = mkdir(folder, 0700) == 0 ? lq_temp_file_sync_name(folder) : errno;
+    int error = mkdir(folder, 0700) == 0 ? lq_atomic_file_sync_name(folder) : errno;
     struct timespec now;
     struct tm utc;
     char stamp[32];

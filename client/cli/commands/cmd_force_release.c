@@ -33,7 +33,7 @@ struct job {
     const struct lq_cli *cli;
     const char *key;
     uint64_t token; /* 0 until a grant is chosen */
-    struct lq_node_selector selector;
+    struct lq_best_node_query selector;
     struct lq_source *source;
     struct lq_locks_json_lock lock; /* valid until the next request */
     struct lq_format who;           /* the holder of the grant */
@@ -60,7 +60,7 @@ static enum lq_exit fetch_lock(struct job *job, uint64_t until_ms)
     lq_query_number(&query, "token", job->token);
     lq_query_number(&query, "limit", HOLDERS_SHOWN);
     do {
-        job->source = lq_node_selector_query(&job->selector, &query, LQ_NODE_SELECTOR_BEST);
+        job->source = lq_best_node_query_query(&job->selector, &query, LQ_BEST_NODE_QUERY_BEST);
         if (job->source == NULL) {
             struct lq_report_failure failure = lq_report_explain(&job->selector);
             return lq_out_fail(job->cli, failure.result, failure.code, "nothing was released: %s",
@@ -220,7 +220,7 @@ static enum lq_reply_force post(struct job *job)
     reply = call->status == 0 && !call->may_have_arrived ? LQ_REPLY_FORCE_UNAVAILABLE
                                                          : lq_reply_force(call->status, call->json);
     if (reply != LQ_REPLY_FORCE_RELEASED) {
-        lq_node_selector_record_failure(job->source);
+        lq_best_node_query_record_failure(job->source);
     }
     return reply;
 }
@@ -294,7 +294,7 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
     enum lq_exit code;
 
     if (!lq_single_request_parse_token(cli, &job.token) ||
-        !lq_node_selector_init(&job.selector, cli)) {
+        !lq_best_node_query_init(&job.selector, cli)) {
         return LQ_EXIT_USAGE;
     }
     job.cli = cli;
@@ -309,6 +309,6 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
         code = release(&job);
     }
     json_decref(job.grant_fields);
-    lq_node_selector_done(&job.selector);
+    lq_best_node_query_done(&job.selector);
     return code;
 }

@@ -16,7 +16,7 @@
 struct listing {
     const struct lq_cli *cli;
     const char *prefix;
-    struct lq_node_selector selector;
+    struct lq_best_node_query selector;
     struct lq_source *source;
     struct lq_locks_json_page page;
     char after[LQ_LOCKS_JSON_CURSOR_MAX + 1];
@@ -48,13 +48,13 @@ static bool fetch(struct listing *listing)
     for (int tries = 0; tries < 2; tries++) {
         if (listing->source == NULL) {
             listing->source =
-                lq_node_selector_query(&listing->selector, &cheap, LQ_NODE_SELECTOR_BEST);
+                lq_best_node_query_query(&listing->selector, &cheap, LQ_BEST_NODE_QUERY_BEST);
         }
         if (listing->source == NULL) {
             return false;
         }
-        if (lq_node_selector_query_one(&listing->selector, listing->source, &query,
-                                       LQ_HTTP_SLOW_MS)) {
+        if (lq_best_node_query_query_one(&listing->selector, listing->source, &query,
+                                         LQ_HTTP_SLOW_MS)) {
             LQ_CHECK(lq_locks_json_page(listing->source->call.json, &listing->page));
             return true;
         }
@@ -247,13 +247,13 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
     if (warning != NULL) {
         lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, warning);
     }
-    if (!lq_node_selector_init(&listing.selector, cli)) {
+    if (!lq_best_node_query_init(&listing.selector, cli)) {
         return LQ_EXIT_USAGE;
     }
     listing.cli = cli;
     listing.prefix = prefix;
     (void)snprintf(listing.after, sizeof listing.after, "%s", cli->after == NULL ? "" : cli->after);
     code = list(&listing);
-    lq_node_selector_done(&listing.selector);
+    lq_best_node_query_done(&listing.selector);
     return code;
 }

@@ -3,7 +3,7 @@
 #include "lq_descendants.h"
 #include "lq_duration.h"
 #include "lq_output.h"
-#include "lq_parent_process.h"
+#include "lq_run_frontend.h"
 #include "lq_time.h"
 
 #include <errno.h>
@@ -225,7 +225,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     lq_min_hold_begin(&run.min_hold, cli->keep_ms, lq_time_now_ms(), run.held.lease_ms);
     run.held.lease_ms = cli->lease_ms;
     run.argv = cli->arguments + 1;
-    if (!export_lock(&run.held) || !lq_frontend_run(&run, &report)) {
+    if (!export_lock(&run.held) || !lq_run_frontend_run(&run, &report)) {
         int error = errno;
         (void)lq_blocking_release(&driver, &run.held, LQ_CLEANUP_RELEASE_MS);
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "'%s' was not started: %s", run.argv[0],

@@ -105,7 +105,7 @@ static enum lq_exit print_json(const struct view *view)
     return lq_report_end_json(object);
 }
 
-static enum lq_exit show(struct lq_node_selector *selector, struct view *view)
+static enum lq_exit show(struct lq_best_node_query *selector, struct view *view)
 {
     const struct lq_cli *cli = view->cli;
     struct lq_query lock = lq_query_of(LQ_LOCKS_JSON_LOCK, cli->arguments[0]);
@@ -115,14 +115,14 @@ static enum lq_exit show(struct lq_node_selector *selector, struct view *view)
     lq_query_number(&lock, "limit", rows);
     lq_query_number(&lock, "offset", cli->offset);
     lq_query_number(&history, "limit", rows);
-    view->source = lq_node_selector_query(selector, &lock, LQ_NODE_SELECTOR_BEST);
+    view->source = lq_best_node_query_query(selector, &lock, LQ_BEST_NODE_QUERY_BEST);
     if (view->source == NULL) {
         return lq_report_fail(selector);
     }
     LQ_CHECK(lq_locks_json_lock(view->source->call.json, &view->lock));
     (void)snprintf(view->history_source.address, sizeof view->history_source.address, "%s",
                    view->source->address);
-    if (lq_node_selector_query_one(selector, &view->history_source, &history, LQ_HTTP_MS)) {
+    if (lq_best_node_query_query_one(selector, &view->history_source, &history, LQ_HTTP_MS)) {
         LQ_CHECK(lq_locks_json_history(view->history_source.call.json, &view->history));
     }
     if (cli->json) {
@@ -135,16 +135,16 @@ static enum lq_exit show(struct lq_node_selector *selector, struct view *view)
 
 enum lq_exit lq_cmd_show(const struct lq_cli *cli)
 {
-    static struct lq_node_selector selector;
+    static struct lq_best_node_query selector;
     static struct view view;
     enum lq_exit code;
 
-    if (!lq_node_selector_init(&selector, cli)) {
+    if (!lq_best_node_query_init(&selector, cli)) {
         return LQ_EXIT_USAGE;
     }
     view.cli = cli;
     code = show(&selector, &view);
     lq_http_done(&view.history_source.call);
-    lq_node_selector_done(&selector);
+    lq_best_node_query_done(&selector);
     return code;
 }

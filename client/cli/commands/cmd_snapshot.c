@@ -112,7 +112,7 @@ static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
 static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoints *admins,
                                const char *path, struct lq_fetched *ret_fetched)
 {
-    struct lq_temp_file temp;
+    struct lq_atomic_file temp;
     struct stat info;
     enum lq_exit code = LQ_EXIT_OK;
     int error;
@@ -125,11 +125,11 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
                 ? "a directory: specify a file, or use --keep N to save under a timestamped name"
                 : "a link, a device or a pipe: specify a regular file");
     }
-    error = lq_temp_file_init(&temp, path);
+    error = lq_atomic_file_init(&temp, path);
     if (error == 0) {
         code = lq_download(cli, admins, &temp, ret_fetched);
-        error = code == LQ_EXIT_OK ? lq_temp_file_replace(&temp) : 0;
-        lq_temp_file_done(&temp);
+        error = code == LQ_EXIT_OK ? lq_atomic_file_replace(&temp) : 0;
+        lq_atomic_file_done(&temp);
     }
     return error == 0 ? code : fail_file(cli, "cannot write", path, error);
 }

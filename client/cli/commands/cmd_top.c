@@ -25,7 +25,7 @@
 
 struct top {
     const struct lq_cli *cli;
-    struct lq_node_selector selector;
+    struct lq_best_node_query selector;
     const struct lq_source *source; /* the node that `view` came from */
     struct lq_top_view view;
     json_t *activity, *queues, *oldest; /* the responses that `view` points into */
@@ -46,7 +46,7 @@ static json_t *fetch_list(const struct top *top, struct lq_source *source, const
     rows = top->cli->rows != 0 ? top->cli->rows : rows;
     lq_query_text(&query, "sort", sort);
     lq_query_number(&query, "limit", rows < LQ_LOCKS_JSON_ROWS_MAX ? rows : LQ_LOCKS_JSON_ROWS_MAX);
-    return lq_node_selector_query_one(&top->selector, source, &query, LIST_MS)
+    return lq_best_node_query_query_one(&top->selector, source, &query, LIST_MS)
                ? json_incref(source->call.json)
                : NULL;
 }
@@ -84,7 +84,7 @@ static void refresh(struct top *top, size_t rows)
     struct lq_source *source;
 
     top->queried_ms = lq_time_now_ms();
-    source = lq_node_selector_query(&top->selector, &query, LQ_NODE_SELECTOR_BEST);
+    source = lq_best_node_query_query(&top->selector, &query, LQ_BEST_NODE_QUERY_BEST);
     if (source != NULL) {
         json_t *activity = json_incref(source->call.json);
         json_t *queues = fetch_list(top, source, "waiters", rows);
@@ -237,7 +237,7 @@ enum lq_exit lq_cmd_top(const struct lq_cli *cli)
     static struct top top;
     enum lq_exit code;
 
-    if (!lq_node_selector_init(&top.selector, cli)) {
+    if (!lq_best_node_query_init(&top.selector, cli)) {
         return LQ_EXIT_USAGE;
     }
     top.cli = cli;
@@ -250,6 +250,6 @@ enum lq_exit lq_cmd_top(const struct lq_cli *cli)
         code = run_in_lines(&top);
     }
     free_responses(&top);
-    lq_node_selector_done(&top.selector);
+    lq_best_node_query_done(&top.selector);
     return code;
 }

@@ -18,7 +18,7 @@
 #define HISTORIES_MAX (3 * LQ_ENDPOINTS_MAX)
 
 struct inquiry {
-    struct lq_node_selector selector;
+    struct lq_best_node_query selector;
     /* The node whose response supplied `lock`. This is a copy, so later queries do not change it.
      */
     struct lq_source best;
@@ -33,12 +33,12 @@ struct inquiry {
 
 static bool fetch_lock(struct inquiry *inquiry)
 {
-    struct lq_node_selector *selector = &inquiry->selector;
+    struct lq_best_node_query *selector = &inquiry->selector;
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_LOCK, inquiry->facts.key);
     const struct lq_source *best;
 
     lq_query_number(&query, "token", inquiry->facts.token);
-    best = lq_node_selector_query(selector, &query, LQ_NODE_SELECTOR_ALL);
+    best = lq_best_node_query_query(selector, &query, LQ_BEST_NODE_QUERY_ALL);
     if (best == NULL) {
         return false;
     }
@@ -47,7 +47,7 @@ static bool fetch_lock(struct inquiry *inquiry)
     LQ_CHECK(lq_locks_json_lock(best->call.json, &inquiry->lock));
     for (size_t i = 0; i < selector->n; i++) {
         struct lq_source *source = &selector->items[i];
-        if (lq_node_selector_are_unrelated(best, source)) {
+        if (lq_best_node_query_are_unrelated(best, source)) {
             source->state = LQ_SOURCE_FOREIGN;
             (void)snprintf(source->call.reason, sizeof source->call.reason,
                            "is not in the same cluster as %.100s", best->address);
@@ -65,7 +65,7 @@ static void fetch_histories(struct inquiry *inquiry, uint64_t token, const char 
     lq_query_number(&query, "limit", LQ_LOCKS_JSON_ROWS_MAX);
     lq_query_number(&query, "token", token);
     lq_query_text(&query, "lost", lost);
-    (void)lq_node_selector_query(&inquiry->selector, &query, LQ_NODE_SELECTOR_AGAIN);
+    (void)lq_best_node_query_query(&inquiry->selector, &query, LQ_BEST_NODE_QUERY_AGAIN);
     facts->n_unreached = 0;
     for (size_t i = 0; i < inquiry->selector.n; i++) {
         const struct lq_source *source = &inquiry->selector.items[i];
@@ -109,7 +109,7 @@ static bool inquire(struct inquiry *inquiry)
     return true;
 }
 
-static bool has_late_node(const struct lq_node_selector *selector)
+static bool has_late_node(const struct lq_best_node_query *selector)
 {
     for (size_t i = 0; i < selector->n; i++) {
         if (selector->items[i].state == LQ_SOURCE_ABANDONED) {
@@ -123,7 +123,7 @@ static bool has_late_node(const struct lq_node_selector *selector)
 
 static enum lq_exit print_text(const struct inquiry *inquiry)
 {
-    const struct lq_node_selector *selector = &inquiry->selector;
+    const struct lq_best_node_query *selector = &inquiry->selector;
     enum lq_exit written;
 
     (void)puts(inquiry->loss.sentence);
@@ -140,7 +140,7 @@ static enum lq_exit print_text(const struct inquiry *inquiry)
     return written;
 }
 
-static json_t *left_out(const struct lq_node_selector *selector)
+static json_t *left_out(const struct lq_best_node_query *selector)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < selector->n; i++) {
@@ -214,12 +214,12 @@ enum lq_exit lq_cmd_why(const struct lq_cli *cli)
     inquiry.facts = (struct lq_loss_reason_facts){
         .key = cli->arguments[0], .lock = &inquiry.lock, .histories = inquiry.histories};
     if (!lq_single_request_parse_token(cli, &inquiry.facts.token) ||
-        !lq_node_selector_init(&inquiry.selector, cli)) {
+        !lq_best_node_query_init(&inquiry.selector, cli)) {
         return LQ_EXIT_USAGE;
     }
     inquiry.responses = json_array();
     code = explain(&inquiry);
     json_decref(inquiry.responses);
-    lq_node_selector_done(&inquiry.selector);
+    lq_best_node_query_done(&inquiry.selector);
     return code;
 }

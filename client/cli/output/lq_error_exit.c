@@ -62,8 +62,8 @@ static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *drive
            !can_commit(driver, cli->arguments[0], outcome->address);
 }
 
-enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_driver *driver,
-                                      const struct lq_operation_outcome *outcome, const char *what)
+enum lq_exit lq_error_exit_outage(const struct lq_cli *cli, const struct lq_driver *driver,
+                                  const struct lq_operation_outcome *outcome, const char *what)
 {
     bool is_reachable = outcome->why == LQ_WHY_STOPPING || outcome->why == LQ_WHY_REFUSED ||
                         outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES;
@@ -86,9 +86,8 @@ enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_
         why.text);
 }
 
-enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
-                                           const struct lq_operation_outcome *outcome,
-                                           const char *what)
+enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
+                                       const struct lq_operation_outcome *outcome, const char *what)
 {
     bool needs_upgrade =
         outcome->why == LQ_WHY_FEATURE_LEVEL || outcome->why == LQ_WHY_SERVER_TOO_OLD;
@@ -211,9 +210,9 @@ static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
                                                     : "";
 }
 
-enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
-                                       const struct lq_operation_outcome *outcome,
-                                       const struct lq_holder *holder)
+enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
+                                   const struct lq_operation_outcome *outcome,
+                                   const struct lq_holder *holder)
 {
     struct lq_operation_outcome clear = *outcome;
     char what[LOQUET_KEY_MAX + 80];
@@ -223,7 +222,7 @@ enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq
     if (clear.result == LOQUET_INVALID) {
         (void)snprintf(what, sizeof what, "'%s' was not acquired%s", cli->arguments[0],
                        cause_of(cli, clear.why));
-        return lq_failure_report_unsupported(cli, driver, &clear, what);
+        return lq_error_exit_unsupported(cli, driver, &clear, what);
     }
     if (clear.result != LOQUET_TIMEOUT && clear.result != LOQUET_BUSY &&
         clear.result != LOQUET_CLOSED) {
@@ -232,5 +231,5 @@ enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq
     if (!lq_error_text_is_outage(&clear)) {
         return report_decision(cli, clear.result, holder);
     }
-    return lq_failure_report_outage(cli, driver, &clear, what);
+    return lq_error_exit_outage(cli, driver, &clear, what);
 }

@@ -12,18 +12,18 @@
 /* Reports a failed acquire, naming the holder if known. If the server's response is ambiguous, this
  * function sends one more request to find the cause. The caller must therefore have no other
  * request in flight. */
-enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
-                                       const struct lq_operation_outcome *outcome,
-                                       const struct lq_holder *holder);
+enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
+                                   const struct lq_operation_outcome *outcome,
+                                   const struct lq_holder *holder);
 
 /* Reports that the servers do not support or allow the request. `what` starts the message. */
-enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
-                                           const struct lq_operation_outcome *outcome,
-                                           const char *what);
+enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
+                                       const struct lq_operation_outcome *outcome,
+                                       const char *what);
 
 /* Reports that the request failed because no server was available to execute it. `what` starts the
  * message, as in "release was not performed". */
-enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_driver *driver,
-                                      const struct lq_operation_outcome *outcome, const char *what);
+enum lq_exit lq_error_exit_outage(const struct lq_cli *cli, const struct lq_driver *driver,
+                                  const struct lq_operation_outcome *outcome, const char *what);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* ---- Failed queries. */
 
-static void explain_no_response(const struct lq_node_selector *selector,
+static void explain_no_response(const struct lq_best_node_query *selector,
                                 struct lq_report_failure *failure)
 {
     size_t n_named = 0;
@@ -31,7 +31,7 @@ static void explain_no_response(const struct lq_node_selector *selector,
         "). Check --admin or LOQUET_ADMIN; a standalone server of release 0.1.0 has no admin port");
 }
 
-struct lq_report_failure lq_report_explain(const struct lq_node_selector *selector)
+struct lq_report_failure lq_report_explain(const struct lq_best_node_query *selector)
 {
     struct lq_report_failure failure = {"unreachable", LQ_EXIT_UNAVAILABLE, ""};
     const struct lq_source *worst = &selector->items[0];
@@ -69,7 +69,7 @@ struct lq_report_failure lq_report_explain(const struct lq_node_selector *select
     return failure;
 }
 
-enum lq_exit lq_report_fail(const struct lq_node_selector *selector)
+enum lq_exit lq_report_fail(const struct lq_best_node_query *selector)
 {
     struct lq_report_failure failure = lq_report_explain(selector);
     return lq_out_fail(selector->cli, failure.result, failure.code, "%s", failure.message);
@@ -77,7 +77,7 @@ enum lq_exit lq_report_fail(const struct lq_node_selector *selector)
 
 /* ---- Successful queries. */
 
-void lq_report_warnings(const struct lq_node_selector *selector, const struct lq_source *source)
+void lq_report_warnings(const struct lq_best_node_query *selector, const struct lq_source *source)
 {
     if (selector->cli->json) {
         return;
@@ -87,7 +87,7 @@ void lq_report_warnings(const struct lq_node_selector *selector, const struct lq
         lq_out_warn("%s", lq_format_outdated(&source->as_of).text);
     }
     for (size_t i = 0; i < selector->n; i++) {
-        if (lq_node_selector_are_unrelated(source, &selector->items[i])) {
+        if (lq_best_node_query_are_unrelated(source, &selector->items[i])) {
             lq_out_warn("ignoring %s: it is not in the same cluster as %s",
                         selector->items[i].address, source->address);
         }

@@ -1,6 +1,6 @@
 /* `loquet run` consists of two processes in addition to the command:
  *
- *   frontend    started by the user: signals, terminal, messages, exit code (lq_parent_process.c)
+ *   frontend    started by the user: signals, terminal, messages, exit code (lq_run_frontend.c)
  *     |                     ^
  *     | forwarded signals   | started, stopped, report
  *     v                     |

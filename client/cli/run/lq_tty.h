@@ -20,7 +20,7 @@ bool lq_tty_is_ours(const struct lq_tty *tty);
 
 /* Returns true if the command should get the terminal from the start: we are in the foreground, and
  * standard input and output are both terminals. In a pipeline, other processes may need the
- * terminal, so the command gets it only when it tries to use it (lq_parent_process.c). */
+ * terminal, so the command gets it only when it tries to use it (lq_run_frontend.c). */
 bool lq_tty_is_wanted(const struct lq_tty *tty);
 
 /* Makes `group` the foreground process group, if our group currently is. */

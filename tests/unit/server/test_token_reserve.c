@@ -207,7 +207,7 @@ static struct lq_tokens before;
 
 static void refuses(const char *about)
 {
-    ck_assert(!lq_tokenfile_open(&dir, data_path, &before));
+    ck_assert(!lq_standalone_datadir_open(&dir, data_path, &before));
     ck_assert_msg(strstr(dir.text, about) != NULL, "\"%s\" does not say \"%s\"", dir.text, about);
 }
 
@@ -216,7 +216,7 @@ START_TEST(one_server_at_a_time)
     (void)start();
     refuses("in use by process");
     stop();
-    ck_assert(lq_tokenfile_open(&dir, data_path, &before));
+    ck_assert(lq_standalone_datadir_open(&dir, data_path, &before));
     lq_datadir_close(&dir);
 }
 END_TEST

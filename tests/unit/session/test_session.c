@@ -349,7 +349,7 @@ END_TEST
 static Suite *session_suite(void)
 {
     Suite *suite = suite_create("session");
-    TCase *tcase = lq_trio_case(suite, "requests");
+    TCase *tcase = lq_three_clients_case(suite, "requests");
     tcase_add_test(tcase, a_free_key_is_granted);
     tcase_add_test(tcase, wait_0_on_a_held_key_is_one_attempt);
     tcase_add_test(tcase, release_needs_the_token);

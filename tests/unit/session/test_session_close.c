@@ -14,7 +14,7 @@ START_TEST(eof_without_requests)
     lq_rig_iterate(rig);
     LQ_RECEIVES(a, "");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -37,19 +37,19 @@ END_TEST
 START_TEST(acquire_and_eof_in_one_iteration)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_session_input(b->session, (const uint8_t *)acquire, sizeof acquire - 1);
     lq_session_eof(b->session);
     lq_rig_iterate(rig);
     LQ_RECEIVES(b, "T 7 k");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
 START_TEST(eof_cancels_waiting_acquires)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -68,7 +68,7 @@ END_TEST
  * the next waiter. */
 START_TEST(eof_in_the_iteration_of_its_grant)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -77,7 +77,7 @@ START_TEST(eof_in_the_iteration_of_its_grant)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "T 2 k");
     LQ_RECEIVES(c, "A 2 4 k");
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -94,7 +94,7 @@ START_TEST(eof_in_the_iteration_of_an_expiry)
     lq_rig_send_text(c, "A 0 5 4 k");
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "A 2 4 k");
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -113,7 +113,7 @@ START_TEST(acquire_eof_and_release_in_one_iteration)
     lq_rig_send_text(c, "A 0 5 4 k");
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -121,7 +121,7 @@ END_TEST
  * with the lock. */
 START_TEST(eof_with_many_waiters_during_a_release)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     for (int i = 0; i < 3 * LQ_ITERATION_CLOSE_WORK; i++) {
         lq_rig_send_text(b, "A 9 5 2 k");
     }
@@ -131,7 +131,7 @@ START_TEST(eof_with_many_waiters_during_a_release)
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), 3 * LQ_ITERATION_CLOSE_WORK);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -159,7 +159,7 @@ END_TEST
 /* Input after EOF, and a second EOF, are ignored. */
 START_TEST(input_after_eof_is_ignored)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_set_window(b, 0);
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send_eof(b);
@@ -169,7 +169,7 @@ START_TEST(input_after_eof_is_ignored)
     lq_rig_run_until_idle(rig);
     lq_rig_set_window(b, LQ_RIG_OPEN_WINDOW);
     LQ_RECEIVES(b, "T 2 k");
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -177,7 +177,7 @@ END_TEST
 
 START_TEST(error_cancels_waiting_acquires_silently)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 0 5 3 j");
     lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -200,7 +200,7 @@ START_TEST(broken_while_idle)
 {
     lq_rig_break(a);
     lq_rig_iterate(rig);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -210,7 +210,7 @@ START_TEST(broken_with_half_a_frame)
     lq_rig_iterate(rig);
     lq_rig_break(a);
     lq_rig_iterate(rig);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -219,20 +219,20 @@ END_TEST
 START_TEST(connection_breaks_before_its_requests_execute)
 {
     struct lq_rig_bytes bytes = {0};
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_encode(&bytes, "A 9 5 2 k; A 0 5 3 j; A 9 5 4 j; C 2 k; R 1 k; P 1; K 9 5 k; C 4 j");
     lq_session_input(b->session, bytes.at, bytes.len);
     free(bytes.at);
     lq_rig_break(b);
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
 START_TEST(broken_while_waiting)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -242,7 +242,7 @@ START_TEST(broken_while_waiting)
     lq_rig_send_text(a, "R 1 k");
     lq_rig_iterate(rig);
     LQ_RECEIVES(c, "A 2 4 k");
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -250,7 +250,7 @@ END_TEST
  * breaks. If the dead client gets the lock, the server must release it right away. */
 START_TEST(broken_in_the_iteration_of_its_grant)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send_text(c, "A 9 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -258,7 +258,7 @@ START_TEST(broken_in_the_iteration_of_its_grant)
     lq_rig_send_text(a, "R 1 k");
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -275,13 +275,13 @@ START_TEST(broken_in_the_iteration_of_an_expiry)
     lq_rig_break(b);
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
 START_TEST(connection_breaks_while_the_session_closes)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_set_window(b, 0);
     lq_rig_send_text(b, "A 9 5 2 k; A 0 5 3 j");
     lq_rig_send_eof(b);
@@ -291,7 +291,7 @@ START_TEST(connection_breaks_while_the_session_closes)
     lq_rig_run_until_idle(rig);
     /* the undelivered grant of key "j" was released */
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -299,17 +299,17 @@ START_TEST(connection_breaks_while_input_is_paused)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.requests_max = 1;
-    lq_trio_teardown();
+    lq_three_clients_teardown();
     rig = lq_rig_new(&options);
     a = lq_rig_connect(rig);
     b = lq_rig_connect(rig);
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k; R 1 k");
     lq_rig_run_until_idle(rig);
     ck_assert(!lq_session_wants_input(b->session));
     lq_rig_break(b);
     lq_rig_run_until_idle(rig);
-    lq_trio_check_idle(1);
+    lq_three_clients_check_idle(1);
 }
 END_TEST
 
@@ -317,7 +317,7 @@ END_TEST
 
 START_TEST(stop_notifies_all_clients)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
     lq_rig_send(c, "A\x09", 2);
     lq_rig_run_until_idle(rig);
@@ -333,7 +333,7 @@ START_TEST(stop_notifies_all_clients)
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
     LQ_RECEIVES(a, "P 1; E 6");
-    lq_trio_check_idle(0);
+    lq_three_clients_check_idle(0);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_hub_stop(rig->hub);
 }
@@ -343,7 +343,7 @@ END_TEST
 START_TEST(stop_after_requests)
 {
     struct lq_rig_bytes bytes = {0};
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_encode(&bytes, "A 9 5 2 k; A 0 5 3 j; R 1 k; R 7 k");
     lq_session_input(b->session, bytes.at, bytes.len);
     free(bytes.at);
@@ -352,7 +352,7 @@ START_TEST(stop_after_requests)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "A 2 3 j; R 1 k; A 3 2 k; N 7 k; E 6");
     LQ_RECEIVES(c, ""); /* client `c` sent EOF before the shutdown, so it gets no ERROR */
-    lq_trio_check_idle(0);
+    lq_three_clients_check_idle(0);
 }
 END_TEST
 
@@ -361,7 +361,7 @@ END_TEST
 START_TEST(hub_is_freed_with_requests_pending)
 {
     struct lq_rig_bytes bytes = {0};
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_set_window(b, 0);
     lq_rig_send_text(b, "A 9 5 2 k; A 9 5 2 k; A 0 5 3 j");
     lq_rig_send(b, "A", 1);
@@ -378,9 +378,9 @@ END_TEST
 static Suite *session_close_suite(void)
 {
     Suite *suite = suite_create("session_endings");
-    TCase *eof = lq_trio_case(suite, "eof");
-    TCase *broken = lq_trio_case(suite, "broken");
-    TCase *stop = lq_trio_case(suite, "stop");
+    TCase *eof = lq_three_clients_case(suite, "eof");
+    TCase *broken = lq_three_clients_case(suite, "broken");
+    TCase *stop = lq_three_clients_case(suite, "stop");
     tcase_add_test(eof, eof_without_requests);
     tcase_add_test(eof, eof_after_requests);
     tcase_add_test(eof, acquire_and_eof_in_one_iteration);

@@ -9,7 +9,7 @@ static void begin_with_requests_max(uint64_t requests_max)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.requests_max = requests_max;
-    lq_trio_begin(&options);
+    lq_three_clients_begin(&options);
 }
 
 static void begin_with_unread_max(uint64_t unread_max, uint64_t unread_total_max)
@@ -17,7 +17,7 @@ static void begin_with_unread_max(uint64_t unread_max, uint64_t unread_total_max
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.unread_max = unread_max;
     options.hub.unread_total_max = unread_total_max;
-    lq_trio_begin(&options);
+    lq_three_clients_begin(&options);
 }
 
 /* Makes client `a` hold key "k" with token 1 and key "j" with token 2. */
@@ -344,7 +344,7 @@ START_TEST(table_limits_give_busy)
     struct lq_rig_options options = lq_rig_defaults();
     options.local.limits = (struct lq_table_limits){
         .keys = 2, .waiters_per_key = 2, .waiters = 3, .state_bytes = UINT64_MAX};
-    lq_trio_begin(&options);
+    lq_three_clients_begin(&options);
     hold();
     lq_rig_send_text(b,
                      "A 9 5 1 i; A 0 5 2 i; A 9 5 3 k; A 9 5 4 k; A 9 5 5 k; A 0 5 6 k; A 9 5 7 j");
@@ -360,7 +360,7 @@ START_TEST(expired_key_is_taken_over_at_the_limit)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.local.limits.keys = 1;
-    lq_trio_begin(&options);
+    lq_three_clients_begin(&options);
     lq_rig_send_text(a, "A 0 1 1 k");
     lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 1001);
@@ -374,7 +374,7 @@ static Suite *session_limits_suite(void)
 {
     Suite *suite = suite_create("session_caps");
     TCase *tcase = tcase_create("limits");
-    tcase_add_checked_fixture(tcase, NULL, lq_trio_teardown);
+    tcase_add_checked_fixture(tcase, NULL, lq_three_clients_teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, acquire_over_the_limit_is_busy);
     tcase_add_test(tcase, limit_counts_unsubmitted_requests);

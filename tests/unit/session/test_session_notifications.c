@@ -28,7 +28,7 @@ START_TEST(the_server_has_a_name)
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.name = "node1\nand what no frame can hold";
     lq_script_teardown();
-    lq_trio_begin(&options);
+    lq_three_clients_begin(&options);
     lq_rig_send_text(a, "P probe");
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "I 2 1 node1; P probe");

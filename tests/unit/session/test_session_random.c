@@ -35,7 +35,7 @@ static const char *const keys[] = {
 struct run {
     struct lq_rand rand;
     struct lq_rig *rig;
-    struct lq_watch *watch;
+    struct lq_session_checker *watch;
     size_t n_clients; /* number of concurrent clients */
     uint64_t n_keys;
     uint64_t last_owner;
@@ -89,7 +89,7 @@ static void begin(struct run *run)
     run->n_clients = 1 + below(run, 6);
     run->n_keys = 1 + below(run, N_KEYS);
     run->rig = lq_rig_new(&options);
-    run->watch = lq_watch_new(run->rig, options.hub.requests_max);
+    run->watch = lq_session_checker_new(run->rig, options.hub.requests_max);
 }
 
 static void check(const struct run *run, const char *fault)
@@ -102,19 +102,19 @@ static void check(const struct run *run, const char *fault)
 static void end(struct run *run)
 {
     if (chance(run, 20)) {
-        check(run, lq_watch_stop(run->watch));
+        check(run, lq_session_checker_stop(run->watch));
     }
     if (chance(run, 80)) {
-        check(run, lq_watch_finish(run->watch));
+        check(run, lq_session_checker_finish(run->watch));
     }
     for (const char *op = ops; *op != '\0'; op++) {
-        run->seen[(uint8_t)*op] += lq_watch_seen(run->watch, (uint8_t)*op);
+        run->seen[(uint8_t)*op] += lq_session_checker_seen(run->watch, (uint8_t)*op);
     }
     for (size_t i = 0; i < run->rig->n_clients; i++) {
         run->aborted += run->rig->clients[i]->end == LQ_RIG_ABORTED;
     }
     run->taken_back += lq_hub_counters(run->rig->hub).taken_back;
-    lq_watch_free(run->watch);
+    lq_session_checker_free(run->watch);
     lq_rig_free(run->rig); /* freeing must work in any state */
 }
 
@@ -185,7 +185,7 @@ static void send_in_pieces(struct run *run, struct lq_rig_client *client)
     struct lq_frame frame = draw_request(run);
     size_t len = lq_request_encode(&frame, bytes, sizeof bytes), first = 1 + below(run, len - 1);
     lq_rig_send(client, bytes, first);
-    check(run, lq_watch_iterate(run->watch));
+    check(run, lq_session_checker_iterate(run->watch));
     lq_rig_send(client, bytes + first, len - first);
 }
 
@@ -199,9 +199,9 @@ static void pass_time(struct run *run)
     }
     if (chance(run, 20)) { /* simulate a server that wakes up late */
         run->rig->now_ms += ms;
-        check(run, lq_watch_iterate(run->watch));
+        check(run, lq_session_checker_iterate(run->watch));
     } else {
-        check(run, lq_watch_advance(run->watch, ms));
+        check(run, lq_session_checker_advance(run->watch, ms));
     }
 }
 
@@ -222,9 +222,9 @@ static void act(struct run *run)
     } else if (draw < 80) {
         pass_time(run);
     } else if (draw < 90) {
-        check(run, lq_watch_run_until_idle(run->watch));
+        check(run, lq_session_checker_run_until_idle(run->watch));
     } else {
-        check(run, lq_watch_iterate(run->watch));
+        check(run, lq_session_checker_iterate(run->watch));
     }
 }
 

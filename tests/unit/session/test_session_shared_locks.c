@@ -112,7 +112,7 @@ static void setup_short_leases(void)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.local.limits.lease_ms = 10000;
-    lq_trio_begin(&options);
+    lq_three_clients_begin(&options);
 }
 
 /* When a lease exceeds the maximum, a client that understands FAILED responses gets the reason. An
@@ -247,7 +247,7 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("session_shared");
-    TCase *shared = lq_trio_case(suite, "shared"), *capped = tcase_create("max_lease");
+    TCase *shared = lq_three_clients_case(suite, "shared"), *capped = tcase_create("max_lease");
     TCase *script = tcase_create("script"), *one = tcase_create("one request");
     tcase_add_test(shared, readers_share_and_a_writer_does_not);
     tcase_add_test(shared, a_cancelled_writer_lets_readers_in);
@@ -260,7 +260,7 @@ int main(void)
     tcase_add_test(shared, who_omits_expired_holders);
     tcase_add_test(shared, names_apply_to_later_requests);
     tcase_add_test(shared, names_outlive_their_session);
-    tcase_add_checked_fixture(capped, setup_short_leases, lq_trio_teardown);
+    tcase_add_checked_fixture(capped, setup_short_leases, lq_three_clients_teardown);
     tcase_add_test(capped, leases_above_the_limit);
     tcase_add_checked_fixture(script, lq_script_setup, lq_script_teardown);
     tcase_add_test(script, level_1_rejects_level_2_requests);

@@ -7,7 +7,7 @@
 
 START_TEST(unsent_grant_is_released)
 {
-    lq_trio_hold();
+    lq_three_clients_hold();
     lq_rig_set_window(b, 0);
     lq_rig_send_text(b, "A 9 200 2 k");
     lq_rig_send_text(c, "A 100 200 3 k");
@@ -19,7 +19,7 @@ START_TEST(unsent_grant_is_released)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "A 3 3 k");
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 1);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -32,7 +32,7 @@ START_TEST(partly_sent_grant_is_not_released)
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 1);
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 0);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -63,7 +63,7 @@ START_TEST(exactly_the_unsent_grants_are_released)
         lq_rig_run_until_idle(rig);
         sent += sent > 100 ? 997 : 0;
     }
-    lq_trio_check_idle(3);
+    lq_three_clients_check_idle(3);
 }
 END_TEST
 
@@ -86,7 +86,7 @@ END_TEST
 static Suite *session_unsent_suite(void)
 {
     Suite *suite = suite_create("session_unsent");
-    TCase *tcase = lq_trio_case(suite, "unsent");
+    TCase *tcase = lq_three_clients_case(suite, "unsent");
     tcase_add_test(tcase, unsent_grant_is_released);
     tcase_add_test(tcase, partly_sent_grant_is_not_released);
     tcase_add_test(tcase, exactly_the_unsent_grants_are_released);

@@ -287,10 +287,10 @@ END_TEST
 static Suite *session_waits_suite(void)
 {
     Suite *suite = suite_create("session_waits");
-    TCase *waits = lq_trio_case(suite, "waits");
-    TCase *expiry = lq_trio_case(suite, "expiry");
-    TCase *order = lq_trio_case(suite, "order");
-    TCase *sweep = lq_trio_case(suite, "sweep");
+    TCase *waits = lq_three_clients_case(suite, "waits");
+    TCase *expiry = lq_three_clients_case(suite, "expiry");
+    TCase *order = lq_three_clients_case(suite, "order");
+    TCase *sweep = lq_three_clients_case(suite, "sweep");
     tcase_add_test(waits, a_wait_times_out_just_after_its_deadline);
     tcase_add_test(waits, a_wait_counts_from_its_request);
     tcase_add_test(waits, late_iteration_times_out_all_expired_waits);

@@ -30,7 +30,7 @@ static void check_batches(void)
     }
     ck_assert_uint_ge(n_iterations, N_WAITERS / LQ_ITERATION_CLOSE_WORK / 2);
     lq_rig_run_until_idle(rig);
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 
 static void hold_four(void)
@@ -126,7 +126,7 @@ START_TEST(stop_with_many_waiters)
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_BUSY), N_WAITERS);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     LQ_RECEIVES(c, "E 6");
-    lq_trio_check_idle(0);
+    lq_three_clients_check_idle(0);
 }
 END_TEST
 
@@ -146,7 +146,7 @@ START_TEST(connection_breaks_with_many_unsent_grants)
         ck_assert_uint_le(before - lq_rig_counts(rig).keys, LQ_ITERATION_CLOSE_WORK);
         ck_assert(lq_rig_counts(rig).keys == 0 || lq_hub_deadline(rig->hub) <= rig->now_ms);
     }
-    lq_trio_check_idle(2);
+    lq_three_clients_check_idle(2);
 }
 END_TEST
 
@@ -165,7 +165,7 @@ END_TEST
 static Suite *session_batches_suite(void)
 {
     Suite *suite = suite_create("session_slices");
-    TCase *tcase = lq_trio_case(suite, "slices");
+    TCase *tcase = lq_three_clients_case(suite, "slices");
     tcase_add_test(tcase, eof_with_many_waiters);
     tcase_add_test(tcase, a_stop_with_many_clients);
     tcase_add_test(tcase, unwritten_responses_request_an_iteration);

@@ -22,7 +22,7 @@ struct watched {
     bool is_loss_recorded; /* record_lost has run for the closed connection */
 };
 
-struct lq_watch {
+struct lq_session_checker {
     struct lq_rig *rig;
     uint64_t requests_max;
     struct watched *clients;
@@ -47,15 +47,15 @@ static void *resized(void *memory, size_t count, size_t size)
     return moved;
 }
 
-struct lq_watch *lq_watch_new(struct lq_rig *rig, uint64_t requests_max)
+struct lq_session_checker *lq_session_checker_new(struct lq_rig *rig, uint64_t requests_max)
 {
-    struct lq_watch *watch = resized(NULL, 1, sizeof *watch);
-    *watch = (struct lq_watch){.rig = rig, .requests_max = requests_max};
+    struct lq_session_checker *watch = resized(NULL, 1, sizeof *watch);
+    *watch = (struct lq_session_checker){.rig = rig, .requests_max = requests_max};
     lq_grants_init(&watch->grants);
     return watch;
 }
 
-void lq_watch_free(struct lq_watch *watch)
+void lq_session_checker_free(struct lq_session_checker *watch)
 {
     for (size_t i = 0; i < watch->n_clients; i++) {
         lq_pending_done(&watch->clients[i].pending);
@@ -66,14 +66,14 @@ void lq_watch_free(struct lq_watch *watch)
     free(watch);
 }
 
-uint64_t lq_watch_seen(const struct lq_watch *watch, uint8_t op)
+uint64_t lq_session_checker_seen(const struct lq_session_checker *watch, uint8_t op)
 {
     return watch->seen[op];
 }
 
 /* ---- Responses. */
 
-static void record_grant(struct lq_watch *watch, const struct watched *watched,
+static void record_grant(struct lq_session_checker *watch, const struct watched *watched,
                          const struct lq_pending_request *request)
 {
     bool is_departing = watched->client->is_eof_delivered || watched->client->session == NULL;
@@ -92,7 +92,7 @@ static void record_grant(struct lq_watch *watch, const struct watched *watched,
     watch->granted[watch->n_granted++].order = request->order;
 }
 
-static const char *check_answer(struct lq_watch *watch, struct watched *watched,
+static const char *check_answer(struct lq_session_checker *watch, struct watched *watched,
                                 const struct lq_frame *answer)
 {
     uint64_t now_ms = watch->rig->now_ms;
@@ -167,7 +167,7 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
     return NULL;
 }
 
-static const char *check_answers(struct lq_watch *watch, struct watched *watched)
+static const char *check_answers(struct lq_session_checker *watch, struct watched *watched)
 {
     const struct lq_rig_client *client = watched->client;
     const char *fault = NULL;
@@ -189,7 +189,7 @@ static const char *check_answers(struct lq_watch *watch, struct watched *watched
 
 /* Marks the tokens that the server may have released when a connection closed. These are the tokens
  * of grants that were never written, and tokens with an unanswered release or renewal. */
-static void record_lost(struct lq_watch *watch, const struct watched *watched)
+static void record_lost(struct lq_session_checker *watch, const struct watched *watched)
 {
     const struct lq_rig_client *client = watched->client;
     struct lq_frame answer;
@@ -227,7 +227,7 @@ static bool has_strict_checks(const struct watched *watched)
 
 /* Checks that none of this client's waiting acquires was overtaken by a later one in this event
  * loop iteration. */
-static const char *check_fifo(const struct lq_watch *watch, const struct watched *watched)
+static const char *check_fifo(const struct lq_session_checker *watch, const struct watched *watched)
 {
     for (size_t i = 0; i < watched->pending.n; i++) {
         const struct lq_pending_request *request = &watched->pending.items[i];
@@ -246,7 +246,8 @@ static const char *check_fifo(const struct lq_watch *watch, const struct watched
     return NULL;
 }
 
-static const char *check_pending(const struct lq_watch *watch, const struct watched *watched)
+static const char *check_pending(const struct lq_session_checker *watch,
+                                 const struct watched *watched)
 {
     uint64_t n_pending = 0;
     for (size_t i = 0; i < watched->pending.n; i++) {
@@ -258,7 +259,7 @@ static const char *check_pending(const struct lq_watch *watch, const struct watc
     return n_pending > watch->requests_max ? "pending requests exceed the limit" : NULL;
 }
 
-static const char *check_client(struct lq_watch *watch, struct watched *watched)
+static const char *check_client(struct lq_session_checker *watch, struct watched *watched)
 {
     const char *fault = NULL;
     if (watched->client->session == NULL && !watched->is_loss_recorded) {
@@ -275,7 +276,7 @@ static const char *check_client(struct lq_watch *watch, struct watched *watched)
     return fault;
 }
 
-static void find_clients(struct lq_watch *watch)
+static void find_clients(struct lq_session_checker *watch)
 {
     const struct lq_rig *rig = watch->rig;
     if (watch->n_clients < rig->n_clients) {
@@ -289,7 +290,7 @@ static void find_clients(struct lq_watch *watch)
 }
 
 /* Checks all requests and responses of the latest event loop iteration. */
-static const char *check_iteration(struct lq_watch *watch)
+static const char *check_iteration(struct lq_session_checker *watch)
 {
     const char *fault = NULL;
     for (size_t i = 0; i < watch->n_clients; i++) {
@@ -304,7 +305,7 @@ static const char *check_iteration(struct lq_watch *watch)
     return fault != NULL ? fault : lq_grants_check(&watch->grants, watch->rig->now_ms);
 }
 
-const char *lq_watch_iterate(struct lq_watch *watch)
+const char *lq_session_checker_iterate(struct lq_session_checker *watch)
 {
     find_clients(watch);
     watch->n_granted = 0;
@@ -312,7 +313,7 @@ const char *lq_watch_iterate(struct lq_watch *watch)
     return check_iteration(watch);
 }
 
-const char *lq_watch_stop(struct lq_watch *watch)
+const char *lq_session_checker_stop(struct lq_session_checker *watch)
 {
     find_clients(watch);
     watch->n_granted = 0;
@@ -324,7 +325,7 @@ const char *lq_watch_stop(struct lq_watch *watch)
 /* ---- Checks across several event loop iterations. */
 
 /* Checks that, once the hub is idle, the only pending requests are waits that have not expired. */
-static const char *check_quiet(const struct lq_watch *watch)
+static const char *check_quiet(const struct lq_session_checker *watch)
 {
     for (size_t i = 0; i < watch->n_clients; i++) {
         const struct watched *watched = &watch->clients[i];
@@ -348,12 +349,12 @@ static const char *check_quiet(const struct lq_watch *watch)
     return NULL;
 }
 
-const char *lq_watch_run_until_idle(struct lq_watch *watch)
+const char *lq_session_checker_run_until_idle(struct lq_session_checker *watch)
 {
     const char *fault;
     int n_iterations = 0;
     do {
-        fault = lq_watch_iterate(watch);
+        fault = lq_session_checker_iterate(watch);
         if (++n_iterations > 100000) {
             return "hub never becomes idle";
         }
@@ -361,17 +362,17 @@ const char *lq_watch_run_until_idle(struct lq_watch *watch)
     return fault == NULL ? check_quiet(watch) : fault;
 }
 
-const char *lq_watch_advance(struct lq_watch *watch, uint64_t ms)
+const char *lq_session_checker_advance(struct lq_session_checker *watch, uint64_t ms)
 {
     struct lq_rig *rig = watch->rig;
     uint64_t until_ms = rig->now_ms + ms, deadline_ms;
     const char *fault = NULL;
     while (fault == NULL && (deadline_ms = lq_hub_deadline(rig->hub)) <= until_ms) {
         rig->now_ms = deadline_ms > rig->now_ms ? deadline_ms : rig->now_ms;
-        fault = lq_watch_run_until_idle(watch);
+        fault = lq_session_checker_run_until_idle(watch);
     }
     rig->now_ms = until_ms;
-    return fault == NULL ? lq_watch_run_until_idle(watch) : fault;
+    return fault == NULL ? lq_session_checker_run_until_idle(watch) : fault;
 }
 
 /* Checks a closed connection. After a clean close, every request must have a response. After an
@@ -395,7 +396,7 @@ static const char *check_ended(const struct watched *watched)
     return NULL;
 }
 
-const char *lq_watch_finish(struct lq_watch *watch)
+const char *lq_session_checker_finish(struct lq_session_checker *watch)
 {
     struct lq_rig *rig = watch->rig;
     const char *fault;
@@ -408,7 +409,7 @@ const char *lq_watch_finish(struct lq_watch *watch)
         }
     }
     do { /* repeat, because an expiry may grant the lock to a waiter, whose lease must expire too */
-        fault = lq_watch_advance(watch, 1000 * (LQ_SECONDS_MAX + UINT64_C(1)));
+        fault = lq_session_checker_advance(watch, 1000 * (LQ_SECONDS_MAX + UINT64_C(1)));
     } while (fault == NULL && lq_hub_deadline(rig->hub) != UINT64_MAX && ++rounds < ROUNDS_MAX);
     for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {
         fault = check_ended(&watch->clients[i]);

@@ -11,31 +11,31 @@
 
 #include "session_rig.h"
 
-struct lq_watch;
+struct lq_session_checker;
 
-struct lq_watch *lq_watch_new(struct lq_rig *rig, uint64_t requests_max);
-void lq_watch_free(struct lq_watch *watch);
+struct lq_session_checker *lq_session_checker_new(struct lq_rig *rig, uint64_t requests_max);
+void lq_session_checker_free(struct lq_session_checker *watch);
 
 /* ---- Checked versions of the lq_rig functions. Each returns a description of the first violation,
  * or NULL. */
 
 /* Runs one event loop iteration. */
-const char *lq_watch_iterate(struct lq_watch *watch);
+const char *lq_session_checker_iterate(struct lq_session_checker *watch);
 
 /* Runs event loop iterations until the server is idle, then checks that no response is overdue. */
-const char *lq_watch_run_until_idle(struct lq_watch *watch);
+const char *lq_session_checker_run_until_idle(struct lq_session_checker *watch);
 
 /* Advances time by `ms`, and runs an event loop iteration at each of the server's deadlines. */
-const char *lq_watch_advance(struct lq_watch *watch, uint64_t ms);
+const char *lq_session_checker_advance(struct lq_session_checker *watch, uint64_t ms);
 
 /* Half-closes and drains all clients, advances time until all locks have expired, and checks that
  * no state is left. */
-const char *lq_watch_finish(struct lq_watch *watch);
+const char *lq_session_checker_finish(struct lq_session_checker *watch);
 
 /* Starts a shutdown. From now on, LQ_WIRE_SHUTTING_DOWN errors are expected. */
-const char *lq_watch_stop(struct lq_watch *watch);
+const char *lq_session_checker_stop(struct lq_session_checker *watch);
 
 /* Returns the number of responses seen with opcode `op`. */
-uint64_t lq_watch_seen(const struct lq_watch *watch, uint8_t op);
+uint64_t lq_session_checker_seen(const struct lq_session_checker *watch, uint8_t op);
 
 #endif

@@ -3,7 +3,7 @@
 struct lq_rig *rig;
 struct lq_rig_client *a, *b, *c;
 
-void lq_trio_begin(const struct lq_rig_options *options)
+void lq_three_clients_begin(const struct lq_rig_options *options)
 {
     rig = lq_rig_new(options);
     a = lq_rig_connect(rig);
@@ -13,22 +13,22 @@ void lq_trio_begin(const struct lq_rig_options *options)
 
 static void setup(void)
 {
-    lq_trio_begin(NULL);
+    lq_three_clients_begin(NULL);
 }
 
-void lq_trio_teardown(void)
+void lq_three_clients_teardown(void)
 {
     lq_rig_free(rig);
 }
 
-void lq_trio_hold(void)
+void lq_three_clients_hold(void)
 {
     lq_rig_send_text(a, "A 0 200 1 k");
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k");
 }
 
-void lq_trio_check_idle(uint64_t n)
+void lq_three_clients_check_idle(uint64_t n)
 {
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
@@ -37,10 +37,10 @@ void lq_trio_check_idle(uint64_t n)
     ck_assert_uint_gt(lq_hub_deadline(rig->hub), rig->now_ms);
 }
 
-TCase *lq_trio_case(Suite *suite, const char *name)
+TCase *lq_three_clients_case(Suite *suite, const char *name)
 {
     TCase *tcase = tcase_create(name);
-    tcase_add_checked_fixture(tcase, setup, lq_trio_teardown);
+    tcase_add_checked_fixture(tcase, setup, lq_three_clients_teardown);
     tcase_set_timeout(tcase, 60);
     suite_add_tcase(suite, tcase);
     return tcase;

@@ -8,16 +8,16 @@ extern struct lq_rig *rig;
 extern struct lq_rig_client *a, *b, *c;
 
 /* Adds a test case to `suite` whose tests start with the three clients and a default server. */
-TCase *lq_trio_case(Suite *suite, const char *name);
+TCase *lq_three_clients_case(Suite *suite, const char *name);
 
 /* Manual setup and teardown, for tests that need other server options. */
-void lq_trio_begin(const struct lq_rig_options *options);
-void lq_trio_teardown(void);
+void lq_three_clients_begin(const struct lq_rig_options *options);
+void lq_three_clients_teardown(void);
 
 /* Makes client `a` acquire key "k" for 200 s. This must be the first grant, with token 1. */
-void lq_trio_hold(void);
+void lq_three_clients_hold(void);
 
 /* Asserts that the server is idle, with no waiters and exactly `n` sessions. */
-void lq_trio_check_idle(uint64_t n);
+void lq_three_clients_check_idle(uint64_t n);
 
 #endif

@@ -10,7 +10,7 @@
  *
  * If the supervisor dies without a report, we kill the command's group and release the lock
  * ourselves. */
-#include "lq_parent_process.h"
+#include "lq_run_frontend.h"
 
 #include "lq_blocking_request.h"
 #include "lq_check.h"
@@ -32,7 +32,7 @@
 #define GONE_LIMIT_MS 2000
 #define GONE_POLL_MS  5
 
-struct lq_frontend {
+struct lq_run_frontend {
     struct lq_run *run;
     struct lq_tty tty;
     int link_fd;
@@ -42,7 +42,7 @@ struct lq_frontend {
     struct lq_run_report report;
 };
 
-static void forward_signal(struct lq_frontend *frontend, int number)
+static void forward_signal(struct lq_run_frontend *frontend, int number)
 {
     struct lq_run_message message = {.kind = LQ_RUN_SIGNAL, .number = number};
     if (number == SIGCONT) {
@@ -57,7 +57,7 @@ static void forward_signal(struct lq_frontend *frontend, int number)
 
 /* Stops our process group, which the shell sees as the job. Returns true once it is continued.
  * Returns false immediately if the group is orphaned and therefore cannot be stopped. */
-static bool stop_ourselves(struct lq_frontend *frontend, int number)
+static bool stop_ourselves(struct lq_run_frontend *frontend, int number)
 {
     bool continued = false;
     sigset_t set, before;
@@ -84,7 +84,7 @@ static bool is_tty_access_signal(int number)
 
 /* Handles the command being stopped by signal `number`. If that is job control (Ctrl-Z), stops this
  * process too, so that the shell notices. */
-static void follow_stop(struct lq_frontend *frontend, int number)
+static void follow_stop(struct lq_run_frontend *frontend, int number)
 {
     bool had_terminal = frontend->tty.lent;
 
@@ -118,7 +118,7 @@ static void follow_stop(struct lq_frontend *frontend, int number)
  * The supervisor may have died before it reported the command's process group. In that case, the
  * command is known to have exited only if we have no children at all. If we have unrelated
  * children, we must assume that it may still be running. */
-static bool kill_rest(const struct lq_frontend *frontend)
+static bool kill_rest(const struct lq_run_frontend *frontend)
 {
     bool no_group = frontend->group != 0 && kill(-frontend->group, SIGKILL) != 0 && errno == ESRCH;
     pid_t reaped;
@@ -134,7 +134,7 @@ static bool kill_rest(const struct lq_frontend *frontend)
 
 /* Releases the lock. If the --keep-at-least period has not ended, renews the lock for the remaining
  * time instead. */
-static void give_up_lock(struct lq_frontend *frontend)
+static void give_up_lock(struct lq_run_frontend *frontend)
 {
     struct lq_run *run = frontend->run;
     uint64_t now_ms = lq_time_now_ms();
@@ -157,7 +157,7 @@ static void give_up_lock(struct lq_frontend *frontend)
 
 /* Cleans up after the supervisor was killed without sending a report. The kernel kills the group
  * leader, and this function kills the remaining processes. */
-static void recover_from_supervisor_death(struct lq_frontend *frontend)
+static void recover_from_supervisor_death(struct lq_run_frontend *frontend)
 {
     uint64_t limit_ms = lq_time_now_ms() + GONE_LIMIT_MS;
     bool all_exited = kill_rest(frontend);
@@ -179,7 +179,7 @@ static void recover_from_supervisor_death(struct lq_frontend *frontend)
 }
 
 /* Reads and handles the supervisor's messages. */
-static void read_supervisor_messages(struct lq_frontend *frontend)
+static void read_supervisor_messages(struct lq_run_frontend *frontend)
 {
     struct lq_run_message message;
 
@@ -214,7 +214,7 @@ static void read_supervisor_messages(struct lq_frontend *frontend)
     }
 }
 
-static void handle_events(struct lq_frontend *frontend)
+static void handle_events(struct lq_run_frontend *frontend)
 {
     const struct lq_signals *signals = frontend->run->signals;
 
@@ -230,9 +230,9 @@ static void handle_events(struct lq_frontend *frontend)
     }
 }
 
-bool lq_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
+bool lq_run_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
 {
-    struct lq_frontend frontend = {.run = run};
+    struct lq_run_frontend frontend = {.run = run};
     int fds[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
