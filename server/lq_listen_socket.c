@@ -132,8 +132,8 @@ static int open_first(const struct addrinfo *infos, int backlog, const struct ad
         fd = bind_to(info);
         fd = backlog == 0 ? fd : listen_on(fd, backlog);
         *ret_chosen = info;
-        /* If the address is in use, fail instead of trying the next one. Clients would otherwise
-         * connect to the process that owns this address. */
+        /* If the address is in use, fail. If the server listened on the next address instead,
+         * clients would connect to the other process that uses this one. */
         if (fd >= 0 || errno == EADDRINUSE) {
             break;
         }

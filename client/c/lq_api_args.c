@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- Structs that start with their own size. */
+/* ---- Public structs whose first field is their own size. */
 
 /* No library version has a struct this large, so a larger `size` must be uninitialized memory. */
 #define SIZED_MAX 4096

@@ -290,8 +290,8 @@ static bool read_included(struct settings *settings, struct file *file, const ch
     return is_read;
 }
 
-/* Handles includes and oversized numbers before libconfig parses the text, because libconfig gets
- * them wrong. */
+/* Handles @include directives and oversized numbers before libconfig parses the text. libconfig
+ * handles both incorrectly. */
 static bool prepare(struct settings *settings, struct file *file)
 {
     static struct value value;
@@ -303,8 +303,8 @@ static bool prepare(struct settings *settings, struct file *file)
             return false;
         }
     }
-    if (found ==
-        LQ_CONF_TOO_LARGE) { /* an oversized number: pass an empty value, which is rejected */
+    if (found == LQ_CONF_TOO_LARGE) {
+        /* Pass an empty value in place of the oversized number, so that the setting is rejected. */
         value.name = conf.name;
         set_origin(&value, file, conf.line);
         return parse_value(settings, file, &value);
@@ -389,8 +389,9 @@ static const char *or_else(const char *path, const char *other)
     return path != NULL || other == NULL || other[0] == '\0' ? path : other;
 }
 
-/* Uses `cert`, `key` and `ca` as defaults for the TLS paths that are still unset in `cli`. If `cli`
- * overrides `cert`, then `key` is ignored too, because the two form a pair. */
+/* Uses `cert`, `key` and `ca` as defaults for the TLS paths that are still unset in `cli`. A
+ * certificate and its key form a pair, so the default key is not used if `cli` overrides the
+ * default certificate. */
 static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, const char *ca)
 {
     if (cli->cert == NULL || or_else(NULL, cert) == NULL) {

@@ -27,7 +27,8 @@ func (p *pool) lookUp(e endpoint) error {
 	return nil
 }
 
-// lookUpFirst performs the first DNS lookup of the host name of s. It runs in place of dial, which needs an address.
+// lookUpFirst performs the first DNS lookup for server s. The pool calls it instead of dial while s has only a host
+// name and no address yet.
 func (p *pool) lookUpFirst(s *server, class connClass) {
 	err := p.lookUp(s.endpoint)
 	p.mu.Lock()
@@ -60,7 +61,8 @@ func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
 // add starts using a new connection. If its server is not ready, reason says why. The caller must hold p.mu.
 func (p *pool) add(c *conn, reason byte) {
 	// The pool keeps dialing an address whose server is not ready, because the address may be a load balancer for
-	// several servers. To keep unused connections from piling up, close an earlier one to the same address.
+	// several servers. Unused connections could therefore pile up. If there already is an unused connection to this
+	// address, close it.
 	spare := func(other *conn) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
 	if i := slices.IndexFunc(p.conns[c.class], spare); i >= 0 {
 		p.conns[c.class][i].close(c.noLeader())
@@ -77,8 +79,8 @@ func (p *pool) add(c *conn, reason byte) {
 		c.suspend(c.noLeader())
 	case reason == reasonQuarantine:
 		c.suspendExceptReleases(c.quarantine())
-	// Any other reason, such as a missing permission, may hide the fact that the cluster is in quarantine. A cluster in
-	// quarantine still accepts releases, so keep sending them.
+	// The server gave another reason, such as a missing permission, so the cluster may or may not be in quarantine. A
+	// cluster in quarantine still accepts releases, so keep sending releases.
 	default:
 		c.suspendExceptReleases(c.noLeader())
 	}
@@ -167,7 +169,7 @@ func (c *conn) handshake() (reason byte, err error) {
 }
 
 // queuedKey returns the key of any queued request, or "" if there is none. The handshake needs a key that the client
-// has permission to use, and such a key probably qualifies.
+// has permission to use, and the client probably has permission for the keys of its own requests.
 func (p *pool) queuedKey() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

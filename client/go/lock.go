@@ -58,8 +58,8 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 	if got.op == opNotHeld {
 		return nil, fail(ErrLost, "token %d does not hold %s", token, quote(key)).because(ErrNotHeld)
 	}
-	// An earlier attempt at this renewal got no response, so it may still arrive and shorten the lease. Fail, because
-	// other processes that use this token would not know about that risk.
+	// An earlier attempt at this renewal got no response, so that attempt may still reach the server and shorten the
+	// lease. Other processes that use this token would not know about that risk, so return an error.
 	if got.mayShorten {
 		return nil, unansweredRenewalError(key)
 	}
@@ -129,7 +129,8 @@ func (l *Lock) Release() error {
 		return cause
 	case l.release.err != nil:
 		return l.release.err
-	// A retried release gets opNotHeld if an earlier attempt succeeded, which is not a loss.
+	// If an unanswered attempt already released the lock, the retry gets opNotHeld. So opNotHeld means that the lock
+	// was lost only if every attempt got a response.
 	case l.release.op == opNotHeld && !l.release.unanswered:
 		return l.notHeldError()
 	}

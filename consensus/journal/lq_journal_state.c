@@ -140,8 +140,9 @@ static enum lq_journal_fault fold_boot(struct lq_journal_tail *tail, uint64_t bo
     return LQ_JOURNAL_OK;
 }
 
-/* Returns true if `mark`, the last entry of a snapshot, is consistent with the log. If that entry
- * was in a deleted segment, its term is only checked against the earliest known term. */
+/* Returns true if `mark`, the index and term of a snapshot's last entry, is consistent with the
+ * log. The entry may have been in a deleted segment, so that its term is unknown. In that case, the
+ * only check is that `mark.term` does not exceed the earliest known term. */
 static bool has_mark(const struct lq_journal_state *state, struct lq_journal_point mark)
 {
     size_t known = runs_up_to(state, mark.index);

@@ -17,7 +17,8 @@ static struct lq_node_digests *digests_of(struct lq_replica *replica, uint32_t n
         }
     }
     if (replica->n_digests == LQ_MEMBERS_MAX) {
-        replica->n_digests = 0; /* the array is full, so it must include former members; clear it */
+        /* A full array must include nodes that are no longer members, so clear it. */
+        replica->n_digests = 0;
     }
     replica->digests[replica->n_digests] = (struct lq_node_digests){.node = node};
     return &replica->digests[replica->n_digests++];
@@ -244,10 +245,11 @@ bool lq_apply_is_ready(const struct lq_replica *replica)
     return lq_apply_has_more(replica) && replica->stop == NULL && !must_wait_for_disk(replica);
 }
 
-/* Applies committed entries. One of them may be a membership change that ends this node's
- * leadership. The entries after it were still committed under this node's leadership, and the
- * leader's clock is needed to compute the age of their outcomes. The role change is therefore
- * handled only after the loop. */
+/* Applies committed entries, and then handles any change of this node's role.
+ *
+ * The order matters because one entry may be a membership change that ends this node's leadership.
+ * The entries after that change were still committed while this node was the leader. Computing the
+ * age of their outcomes requires the leader's clock. */
 void lq_apply(struct lq_replica *replica)
 {
     while (lq_apply_is_ready(replica) && replica->n_commands < replica->n_commands_limit &&

@@ -26,14 +26,14 @@ struct lq_engine {
     const char *fault;
     char fault_text[128];
     uint64_t now_ms;
-    uint64_t skipped_ms;   /* how far libraft's clock is ahead of the node's */
+    uint64_t skipped_ms;   /* how far libraft's clock is ahead of the node's clock */
     uint64_t last_beat_ms; /* when the leader's heartbeat timer last ran */
     bool is_heartbeat;     /* a heartbeat timeout is being handled, so every peer gets a message */
-    uint64_t commit;       /* highest commit index seen; libraft's can decrease */
+    uint64_t commit;       /* highest commit index so far; libraft's own value can decrease */
     struct lq_members members;
-    /* The address of libraft's server array, and libraft's configuration indexes, saved when
-     * `members` was last copied from libraft. If libraft's values have changed since, `members` is
-     * out of date. */
+    /* These three fields detect that `members` is out of date. When `members` is copied from
+     * libraft, they save the address of libraft's server array and its two configuration indexes.
+     * If any of those values changes, `members` must be copied again. */
     const struct raft_server *members_from;
     uint64_t members_uncommitted, members_committed;
     struct raft_snapshot_metadata installing;
@@ -41,10 +41,10 @@ struct lq_engine {
     struct lq_engine_peer peers[LQ_MEMBERS_MAX];
     size_t n_peers;
     uint32_t responder; /* sender of the AppendEntries response being handled, or 0 */
-    /* Set during a call to raft_step: the entries passed to libraft, and the attributes that
-     * libraft does not store. */
+    /* The step_* fields are set during a call to raft_step. They hold the entries passed to
+     * libraft, and those attributes of the entries that libraft does not store. */
     const struct raft_entry *step_entries;
-    const uint8_t *step_types;   /* enum lq_entry_type */
+    const uint8_t *step_types;   /* each entry's type (enum lq_entry_type) */
     const uint64_t *step_checks; /* the entries' checksums, or NULL to compute them locally */
     size_t n_step_entries;
     const void *borrowed; /* bytes of a submitted entry; not to be passed to raft_free */
@@ -83,8 +83,8 @@ void lq_engine_stream(struct lq_engine *engine);
 void lq_engine_accepted(struct lq_engine *engine, uint32_t node);
 void lq_engine_refused(struct lq_engine *engine, uint32_t node);
 
-/* Increments the term before a sole voter elects itself. libraft would let it lead in the old term.
- */
+/* Increments the term before a sole voter elects itself. Without this, libraft would make the node
+ * leader in its old term. */
 void lq_engine_raise_term(struct lq_engine *engine);
 bool lq_engine_is_sole_voter(const struct lq_engine *engine);
 

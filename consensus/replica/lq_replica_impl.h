@@ -22,8 +22,8 @@ uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t hi
  * engine. */
 void lq_replica_watch_role(struct lq_replica *replica);
 
-/* Starts writing the queued journal records, unless this node is empty and must not write yet
- * (lq_creation_blocks_writes). */
+/* Starts writing the queued journal records. Does nothing while this node has an empty disk and is
+ * waiting to create the cluster (lq_creation_blocks_writes). */
 void lq_replica_write(struct lq_replica *replica);
 
 /* Queues a journal record. Raft messages are held back until the record is durable. */
@@ -46,9 +46,10 @@ uint64_t lq_replica_cluster_ms(const struct lq_replica *replica);
 struct lq_peer *lq_peer_find(struct lq_replica *replica, uint32_t node);
 struct lq_peer *lq_peer_get(struct lq_replica *replica, uint32_t node);
 
-/* Queues a message for `peer`, or drops it if the peer is not linked. Adds three timestamps: the
- * cluster time, this node's clock (a ping), and the echo of the peer's last ping. With `is_held`,
- * the message is not sent until this node's term and vote are durable. */
+/* Queues a message for `peer`, or drops the message if there is no link to the peer. Adds three
+ * timestamps: the cluster time, this node's clock (which serves as a ping), and the clock value
+ * from the peer's last ping. If `is_held` is true, the message is not sent until this node's term
+ * and vote are durable. */
 void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
                   const struct lq_message *message, const struct lq_message_entry *entries,
                   const struct lq_message_outcome *outcomes, bool is_held);
@@ -57,8 +58,9 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
  * then. */
 void lq_peers_release_held(struct lq_replica *replica);
 
-/* Sends pings and rechecks linked peers. Also revokes a dead node's right to submit commands
- * (closes its origin), which removes its waiters. Runs in every event loop iteration. */
+/* Runs in every event loop iteration. Sends pings and rechecks the linked peers. If a node is dead,
+ * also revokes that node's right to submit commands, which removes its waiters from the lock table.
+ */
 void lq_peers_iterate(struct lq_replica *replica);
 uint64_t lq_peers_deadline(const struct lq_replica *replica);
 
@@ -73,8 +75,9 @@ bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_membe
 enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
                                              const struct lq_hello *hello);
 
-/* Collects the boot numbers in the new log entries, starting at index `first`. Stops this node if
- * they show that its disk was rolled back. */
+/* Collects the boot numbers from the new log entries, starting at index `first`. A boot number
+ * identifies one run of a node's process. Stops this node if the numbers show that its disk was
+ * rolled back. */
 void lq_rollback_logged(struct lq_replica *replica, uint64_t first);
 
 /* Stops this node if its own disk was rolled back. That is so if the Raft log or the lock table has
@@ -84,23 +87,27 @@ void lq_rollback_check_own(struct lq_replica *replica);
 /* Stops this node because `node` reported that this node's disk was rolled back. */
 void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node);
 
-/* Once a leader is known, writes a journal record that marks this boot (this run of the process) as
- * active. Only the number of an active boot may enter the Raft log (lq_boot_number.h). */
+/* Once a leader is known, writes a journal record that marks the current boot (this run of the
+ * process) as active. The boot's number must not appear in the Raft log until the boot is marked
+ * (lq_boot_number.h). */
 void lq_rollback_iterate(struct lq_replica *replica);
 
-/* Returns whether the journal record written by lq_rollback_iterate is durable. Only then may this
- * node ask the leader for the right to submit commands (to open its origin). */
+/* Returns whether the journal record that marks the current boot as active is durable. Until that
+ * record is durable, this node must not ask the leader for the right to submit commands. */
 bool lq_rollback_is_active(const struct lq_replica *replica);
 
-/* Handles a new link: saves the boot history from the peer's HELLO, and sends a LAST_BOOT message
- * with the peer's latest boot number according to this node's log. Call this before sending any
- * other message on the link. A peer with a rolled-back disk then stops before it can vote or
- * acknowledge entries. */
+/* Handles a new link. Saves the list of the peer's boots (runs of its process) from its HELLO. Then
+ * sends a LAST_BOOT message, which tells the peer its latest boot number according to this node's
+ * log.
+ *
+ * Call this before sending any other message on the link. A peer with a rolled-back disk then stops
+ * before it can vote or acknowledge entries. */
 void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello);
 
-/* Handles a LAST_BOOT message, in which `node` sends the latest boot number that its log has for
- * this node. Stops this node if that boot is missing from its disk's boot history. */
+/* Handles a LAST_BOOT message. According to the log of the sender, `node`, the latest run of this
+ * node's process had the number `boot`. If this node's disk has no record of that run, stops this
+ * node. */
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
 
 /* Returns whether this node is new to the cluster. A new node's log is too short to show whether a
@@ -111,9 +118,9 @@ bool lq_rollback_is_new_node(const struct lq_replica *replica);
  * member before. */
 bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer);
 
-/* Returns whether the peer is an outdated process or has a rolled-back disk. That is so if this
- * node's log or lock table has a latest boot number for the peer that is missing from the boot
- * history in the peer's HELLO. */
+/* Returns whether the peer is an outdated process or has a rolled-back disk. The peer's HELLO lists
+ * the peer's boots (runs of its process). The result is true if that list lacks the peer's latest
+ * boot according to this node's log or lock table. */
 bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer *peer);
 
 /* ---- lq_peer_rtt.c */
@@ -132,9 +139,9 @@ uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica);
 /* Like lq_peer_rtt_commit_ms, but based on lq_rtt_usual_ms. */
 uint64_t lq_peer_rtt_usual_commit_ms(struct lq_replica *replica);
 
-/* These functions track how far each follower lags, and set how long the leader pauses between
- * entries so that followers can keep up. lq_peer_rtt_begin resets the tracking after an election,
- * and lq_peer_rtt_iterate updates it. */
+/* These functions track how far each follower lags. From that lag, they set the leader's pause
+ * between log entries, which lets the followers keep up. lq_peer_rtt_begin resets the tracking
+ * after an election, and lq_peer_rtt_iterate updates the tracking. */
 void lq_peer_rtt_begin(struct lq_replica *replica);
 void lq_peer_rtt_iterate(struct lq_replica *replica);
 
@@ -158,8 +165,8 @@ uint64_t lq_levels_instance(const struct lq_replica *replica);
  * submit commands (no origin was opened). */
 bool lq_levels_is_cluster_unused(const struct lq_replica *replica);
 
-/* The first leader of a new cluster tries to raise the feature level. Returns true until it has
- * either done so or given up. */
+/* Returns true while the first leader of a new cluster is still trying to raise the feature level.
+ * Returns false once that leader has succeeded or given up. */
 bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica);
 
 /* If this node leads a new cluster, raises the cluster's feature level. */
@@ -178,9 +185,9 @@ bool lq_creation_blocks_writes(const struct lq_replica *replica);
  * already exists. */
 void lq_creation_forbid(struct lq_replica *replica, uint32_t node);
 
-/* Returns whether to refuse a link to a peer. If this node has learned that the cluster already
- * exists (lq_creation_forbid), it refuses peers that are new. They would count it as an initial
- * member and create the cluster a second time. */
+/* Returns whether to refuse a link to a peer. The link is refused if the peer is new and this node
+ * has learned that the cluster already exists (lq_creation_forbid). The new peer would otherwise
+ * count this node as an initial member and create the cluster a second time. */
 bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new);
 
 /* Creates the cluster if that is allowed and all initial members are connected. */
@@ -190,8 +197,8 @@ void lq_creation_try(struct lq_replica *replica);
 void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello);
 
-/* Returns whether `node` connected with an empty disk and the boot number `boot` while this node
- * was waiting to create the cluster (LQ_CREATION_FORMING). */
+/* Returns whether `node` connected while this node was waiting to create the cluster
+ * (LQ_CREATION_FORMING), and at that time reported an empty disk and the boot number `boot`. */
 bool lq_creation_was_linked_empty(const struct lq_replica *replica, uint32_t node, uint64_t boot);
 
 uint64_t lq_creation_deadline(const struct lq_replica *replica);
@@ -223,8 +230,8 @@ uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
 
 /* ---- lq_apply.c */
 
-/* Applies committed entries, up to a limit per event loop iteration. lq_apply_reset_budget renews
- * that allowance for the next iteration. */
+/* lq_apply applies committed entries until the work budget of this event loop iteration is used up.
+ * lq_apply_reset_budget renews the budget for the next iteration. */
 void lq_apply(struct lq_replica *replica);
 void lq_apply_reset_budget(struct lq_replica *replica);
 
@@ -263,11 +270,13 @@ void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq);
  * the right to submit commands, and which of its commands have been applied. */
 void lq_proposer_check_origin(struct lq_replica *replica);
 
-/* Resolves the pending requests against the table of a newly installed snapshot. */
+/* Handles a newly installed snapshot, which may already include the commands of pending requests.
+ * Determines the outcomes of those requests from the snapshot's lock table. */
 void lq_proposer_snapshot_installed(struct lq_replica *replica);
 
-/* Runs the proposer's timers: checks readiness, requests or gives up the right to submit commands
- * (opens or closes this node's origin), and schedules resends. */
+/* Runs the timers of the proposer, which forwards this node's commands to the leader. Checks
+ * whether this node is ready, requests or gives up the right to submit commands, and schedules
+ * resends. */
 void lq_proposer_iterate(struct lq_replica *replica);
 void lq_proposer_flush(struct lq_replica *replica);
 uint64_t lq_proposer_deadline(const struct lq_replica *replica);
@@ -297,8 +306,8 @@ void lq_lead_done(struct lq_replica *replica);
 void lq_lead_begin(struct lq_replica *replica); /* called when this node is elected */
 void lq_lead_end(struct lq_replica *replica);   /* called when this node steps down */
 
-/* Accepts an encoded batch of commands (a segment) that `node` submitted. Returns false if the
- * batch is invalid. */
+/* Accepts an encoded batch of commands that `node` submitted. Returns false if the batch is
+ * invalid. */
 bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *bytes, size_t len);
 void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id);
 void lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id);
@@ -326,8 +335,9 @@ bool lq_snapshotter_is_overdue(const struct lq_replica *replica);
 void lq_snapshotter_durable(struct lq_replica *replica); /* call after each journal write */
 void lq_snapshotter_abort(struct lq_replica *replica);
 
-/* Takes ownership of a replaced table and frees it incrementally. First frees what remains of any
- * earlier one. `table` may be NULL. */
+/* Takes ownership of a lock table that has been replaced, and frees it incrementally. If a table
+ * from an earlier call is not fully freed yet, frees the rest of that table first. `table` may be
+ * NULL. */
 void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *table);
 
 /* Records `finished` as the newest snapshot, and queues a journal record that refers to it. `mark`

@@ -14,15 +14,14 @@
  * write a batch of locks. */
 #define PACED_LOCKS 128
 
-/* If a backup is waiting for a snapshot, the writing is paced to finish within this time. A backup
- * may have to wait for two snapshots. */
+/* If a backup is waiting for a snapshot, the snapshot is written fast enough to finish within this
+ * time. A backup can take longer, because it may have to wait for two snapshots. */
 #define BACKUP_MS 3000
 
 /* Delay before retrying a snapshot that failed because the disk was full. */
 #define RETRY_MS 5000
 
-/* The next batch of locks is not written while the queued I/O requests (effects) exceed this size.
- */
+/* Writing a snapshot pauses while the queued I/O requests exceed this many bytes. */
 #define EFFECT_BYTES_MAX (UINT64_C(8) << 20)
 
 static void end_taking(struct lq_replica *replica)
@@ -228,10 +227,12 @@ void lq_snapshotter_iterate(struct lq_replica *replica)
 
 /* ---- Finished snapshots: compacting the log and removing old files. */
 
-/* Returns the index up to which the log may be compacted. Some entries that the snapshot covers are
- * retained for slow followers, within a memory limit. A follower that is receiving a snapshot needs
- * all entries after that snapshot. The snapshot's own last entry is retained too, because libraft
- * needs that entry's term to send the next one. */
+/* Returns the index up to which the log may be compacted after a snapshot at `index`. Some entries
+ * that the snapshot covers are retained:
+ * - Recent entries are retained for slow followers, within a memory limit.
+ * - A follower that is receiving a snapshot needs all entries after that snapshot.
+ * - The snapshot's last entry is retained, because libraft needs its term to send the next entry.
+ */
 static uint64_t keep_from(const struct lq_replica *replica, uint64_t index)
 {
     const struct lq_replica_options *options = &replica->options;

@@ -1,6 +1,7 @@
-/* A connection's output buffer: whole response frames, stored in pooled chunks. The first chunk is
- * kept until its last byte is written, so that frames that never reached the kernel can be decoded
- * again. */
+/* A connection's output buffer: whole response frames, stored in pooled chunks.
+ *
+ * A partially written chunk stays intact until its last byte is written. If the connection closes,
+ * the chunk can therefore be decoded to find the frames that never reached the kernel. */
 #ifndef LQ_OUTBUF_H
 #define LQ_OUTBUF_H
 

@@ -76,10 +76,12 @@ static void stop_stall_timer(struct lq_session *session)
     }
 }
 
-/* Updates the timeout that aborts a client that is not reading its responses. If the client is not
- * stalled, stops the timer. Otherwise the timer must run, but it cannot be started here, because
- * I/O events carry no timestamp. So the session is added to hub->stalled, and the next event loop
- * iteration starts the timer. */
+/* Updates the stall timer, which aborts a client that is not reading its responses. If the client
+ * is not stalled, stops the timer.
+ *
+ * If the client is stalled, adds the session to hub->stalled, and the next event loop iteration
+ * starts the timer. This function cannot start the timer itself, because I/O events carry no
+ * timestamp. */
 void lq_session_update_stall_timer(struct lq_session *session)
 {
     if (!is_stalled(session)) {
@@ -154,8 +156,8 @@ bool lq_session_wants_input(const struct lq_session *session)
     return session->out.unread == 0 || !hub->is_over_total;
 }
 
-/* Validates a request of feature level 2 or higher. If it is invalid, responds with FAILED and
- * returns true. */
+/* Validates a request of a type that was introduced at feature level 2 or later. If the request is
+ * invalid, responds with FAILED and returns true. */
 static bool refuse_if_invalid(struct lq_session *session, const struct lq_frame *frame)
 {
     enum lq_wire_reason fault = lq_request_validate(frame, session->hub->backend->level);
@@ -360,8 +362,9 @@ void lq_session_abort(struct lq_session *session)
     lq_session_touch(session);
 }
 
-/* Discards the rest of a partially written frame, and subtracts it from `hub->unread_total`. The
- * unsent frames after it still use memory, so they stay in that total until they are freed. */
+/* Discards the rest of a partially written frame, and subtracts the discarded bytes from
+ * `hub->unread_total`. Later unsent frames still use memory, so they are subtracted only when they
+ * are freed. */
 static void drop_partial_frame(struct lq_session *session)
 {
     size_t before = session->out.unread;
@@ -409,9 +412,9 @@ static void advance_ending(struct lq_session *session)
     if (session->n_pending == 0) {
         finish(session);
     } else if (!lq_list_is_empty(&session->requests)) {
-        /* Some requests are not canceled yet, because this event loop iteration has used up its
-         * work budget. Continue later. (If all were canceled, there would be nothing to schedule:
-         * the backend's answer to the last request reschedules the session.) */
+        /* This event loop iteration used up its work budget before all requests were canceled, so
+         * continue later. Once all are canceled, this call is not needed: the session is
+         * rescheduled when the backend answers the last request. */
         lq_session_schedule_progress(session);
     }
 }

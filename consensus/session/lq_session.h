@@ -44,8 +44,8 @@ enum lq_session_action {
  * returns. The session is valid until lq_session_closed. */
 struct lq_session *lq_session_new(struct lq_hub *hub, void *link);
 
-/* Sets the client's address, which identifies the client in output for operators. `known` is the
- * address as text. Call at most once, before any input. */
+/* Sets the client's address, which identifies the client in output for operators. Pass the address
+ * as text in `known`. Call this at most once, before any input. */
 void lq_session_set_client(struct lq_session *session, const char *known);
 
 /* Like lq_session_set_client, but for a client with a certificate. `names` holds the certificate's
@@ -57,8 +57,8 @@ void lq_session_set_names(struct lq_session *session, const char *names);
 void *lq_session_link(const struct lq_session *session);
 
 /* Consumes up to LQ_READ_BYTES of input. Complete requests are executed in the next event loop
- * iteration, and the rest is buffered. Input is ignored if the session is ending. Call only while
- * lq_session_wants_input is true. */
+ * iteration, and any remaining bytes are buffered. Input is ignored if the session is ending. Call
+ * this only while lq_session_wants_input is true. */
 void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t len);
 
 /* Returns true if the I/O layer should read from the connection. Returns false while earlier input

@@ -44,8 +44,9 @@ static bool read_origin(struct restore *restore)
 
 /* ---- Fields common to holders and waiters. */
 
-/* Reads a lease duration and returns its length class (lq_deadlines.h). The table rounds every
- * lease to the duration of a class, so any other duration is invalid and yields 0. */
+/* Reads a lease duration and returns its length class (lq_deadlines.h). The lock table rounds every
+ * lease to one of a fixed set of durations, called classes. Returns 0 if the duration is not in
+ * that set. */
 static uint16_t read_length(struct restore *restore)
 {
     uint32_t ms = restore->version == 1 ? 1000 * (uint32_t)lq_read_u8(&restore->reader)
@@ -375,8 +376,8 @@ static void sort(struct restore *restore, int (*compare_grants)(const void *a, c
     }
 }
 
-/* Returns true if no two grants have the same token. Without shared holders, the strict order of
- * the locks already proves this. */
+/* Returns true if no two grants have the same token. If no lock has shared holders, there is
+ * nothing to check: the locks are already known to be in strictly increasing token order. */
 static bool has_each_token_once(struct restore *restore)
 {
     if (restore->table->by_token.count == 0) {

@@ -107,8 +107,8 @@ static void grow(struct lq_heap *heap)
     heap->segments[0] = lq_realloc(heap->segments[0], heap->capacity, sizeof(struct lq_heap_entry));
 }
 
-/* Frees unused segments. Keeps one spare, so that a count that oscillates around a segment boundary
- * does not cause repeated allocations. */
+/* Frees the unused segments of the heap's storage, except for one spare. The spare avoids repeated
+ * allocations when the number of members oscillates around a segment boundary. */
 static void drop_segments(struct lq_heap *heap)
 {
     while (heap->n_segments > heap->count / SEGMENT + 2) {

@@ -59,7 +59,8 @@ static void arm(struct lq_admin *admin, uint64_t now_ms)
         at_ms = lq_earlier(at_ms, now_ms + wait_ms);
     }
     if (admin->n_jobs > 0 || admin->n_downloads > 0) {
-        at_ms = now_ms + 1; /* with 0, libuv would fire the timer again before serving any client */
+        /* With a delay of 0, libuv would fire the timer again before serving any client. */
+        at_ms = now_ms + 1;
     }
     if (at_ms == LQ_NEVER) {
         LQ_CHECK(uv_timer_stop(&admin->timer) == 0);

@@ -80,7 +80,7 @@ struct lq_leader_change {
 /* Statistics that a node has collected since it started. */
 struct lq_node_stats {
     struct lq_leader_change leaders[LQ_LEADER_HISTORY]; /* ring buffer */
-    uint64_t n_leaders; /* total recorded, including overwritten entries */
+    uint64_t n_leaders; /* number of entries ever added to `leaders`, including overwritten ones */
     uint64_t leader_changes;
     struct lq_histogram commits;
 };
@@ -88,8 +88,8 @@ struct lq_node_stats {
 /* A view of the server's state, with everything that the admin API reports. Pointers stay valid
  * until the next lq_admin_user.view call or the next event loop iteration. */
 struct lq_node_view {
-    /* This node's id, or 0 on a standalone server. A standalone server sets only the feature level
-     * and the cluster time in the `replica` field below. */
+    /* This node's id, or 0 on a standalone server. On a standalone server, the `replica` field
+     * below contains only the feature level and the cluster time. */
     uint32_t node;
     const char *name; /* the node's configured name */
     uint64_t cluster; /* cluster id; 0 while the node waits for `cluster init` */

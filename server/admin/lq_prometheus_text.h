@@ -6,7 +6,8 @@
 #include "lq_buffer.h"
 #include "lq_histogram.h"
 
-/* A zeroed struct is empty. The caller frees `text`. */
+/* Metrics output under construction. A zeroed struct is empty. The caller frees the `text` field.
+ */
 struct lq_prometheus_text {
     struct lq_buffer text;
     const char *name; /* name of the current metric */

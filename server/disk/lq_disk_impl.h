@@ -67,7 +67,7 @@ struct lq_disk_worker {
 struct lq_disk_journal {
     int fd;                   /* -1 if no segment is open yet */
     uint64_t number, bytes;   /* number and size of the open segment */
-    uint64_t n_writes;        /* writes since an existing segment was reopened */
+    uint64_t n_writes;        /* number of journal writes since an existing segment was reopened */
     bool is_spare_due;        /* preallocation of the next segment has not been requested yet */
     bool needs_separate_sync; /* the kernel or file system cannot write and sync in one call */
 };
@@ -113,7 +113,7 @@ struct lq_disk {
 
     /* Used only by the loop's thread. */
     struct lq_list free;
-    struct lq_disk_op *taken; /* the operation whose result was returned last */
+    struct lq_disk_op *taken; /* the operation whose result lq_disk_take last returned */
     size_t n_journal_ops;     /* journal operations whose result has not been fetched yet */
     bool is_failure_reported; /* LQ_DISK_FAILED has been returned */
     struct lq_disk_counters counters;
@@ -122,7 +122,8 @@ struct lq_disk {
 
 /* ---- lq_disk_worker.c: threads and queues. */
 
-/* Starts the worker's thread. Returns 0 or an errno. In both cases, the worker must be joined. */
+/* Starts the worker's thread. Returns 0 or an errno. The caller must later call
+ * lq_disk_worker_join, even if the start failed. */
 int lq_disk_worker_start(struct lq_disk_worker *worker);
 void lq_disk_worker_add(struct lq_disk_worker *worker, struct lq_disk_op *op);
 

@@ -7,14 +7,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* If a peer connects while another connection to it exists, this node waits up to this long for the
- * other connection to close. The time exceeds any round-trip time. If the peer has closed the other
- * connection, this node will therefore have noticed by then. */
+/* If a peer connects while an older connection to it exists, this node waits up to this long for
+ * the older connection to close. The wait exceeds any round-trip time, so a close by the peer is
+ * noticed before the wait ends. */
 #define LQ_LINK_POLICY_HOLD_MS 1000
 
-/* When a peer sends a HELLO on a new connection, the existing link to it may be dead. That link
- * counts as alive only if it receives data at least this long after the HELLO. Data that arrives
- * sooner proves nothing, because the peer may have sent it before closing the link. */
+/* When a peer sends a HELLO on a new connection, the existing link to that peer may be dead. The
+ * link counts as alive only if data arrives on it this many milliseconds after the HELLO, or later.
+ * Data that arrives sooner proves nothing, because the peer may have sent the data before closing
+ * the link. */
 #define LQ_LINK_POLICY_ALIVE_MS 100
 
 enum lq_link_policy {

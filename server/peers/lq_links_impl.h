@@ -41,9 +41,10 @@
 #define LQ_UNIDENTIFIED_MAX 64
 
 /* Interval between attempts to dial a peer whose release is too old to read the Raft log. The peer
- * logs each attempt, so a shorter interval would flood its log. The interval must not be much
- * longer either, because an upgraded node may replace the peer. That node starts with an empty disk
- * and knows no addresses, so it has to wait until it is dialed. */
+ * logs each attempt, so a shorter interval would flood the peer's log.
+ *
+ * A much longer interval would delay an upgraded node that replaces the peer. Such a node starts
+ * with an empty disk and knows no addresses, so it has to wait until it is dialed. */
 #define LQ_OLD_PEER_RETRY_MS 5000
 
 /* How often a connection whose HELLO is still unanswered (state HELD) is reconsidered in the
@@ -93,8 +94,9 @@ struct lq_conn {
     bool is_dialled;
     bool is_broken;    /* a write failed; the remaining input is read before closing */
     bool has_messages; /* in UP: at least one message has arrived */
-    /* In state UP: the peer recently refused this node and may do so again. "link up" and "link
-     * down" are therefore not logged until the peer's first message arrives. */
+    /* In state UP: true if the "link up" and "link down" log lines are suppressed until the peer's
+     * first message arrives. They are suppressed because the peer recently refused this node and
+     * may do so again. */
     bool is_log_deferred;
     bool is_full;
     bool handshake_wants_read; /* in CONNECTING: the TLS handshake is waiting for input */
@@ -103,13 +105,14 @@ struct lq_conn {
     bool fell_back;
     /* the peer's id if this connection only probes the peer's HELLO version; otherwise 0 */
     uint32_t probed_node;
-    int interest;           /* the events that `poll` watches */
-    uint64_t deadline_ms;   /* deadline of the current state, or LQ_NEVER */
-    uint64_t hello_ms;      /* when the peer's HELLO arrived */
-    uint64_t heard_ms;      /* in UP: when data last arrived */
-    uint64_t suspected_ms;  /* in UP: the value of heard_ms when the link first seemed silent */
-    struct lq_hello hello;  /* in HELD and UP: the peer's HELLO */
-    struct lq_buffer in;    /* unparsed input; less than one frame between reads */
+    int interest;          /* the events that `poll` watches */
+    uint64_t deadline_ms;  /* deadline of the current state, or LQ_NEVER */
+    uint64_t hello_ms;     /* when the peer's HELLO arrived */
+    uint64_t heard_ms;     /* in UP: when data last arrived */
+    uint64_t suspected_ms; /* in UP: the value of heard_ms when the link first seemed silent */
+    struct lq_hello hello; /* in HELD and UP: the peer's HELLO */
+    /* unparsed input; once a read has been processed, at most a partial frame remains */
+    struct lq_buffer in;
     struct lq_outqueue out; /* pending output */
     uint64_t sent_bytes, received_bytes;
     char address[LQ_ADDRESS_TEXT_SIZE];
@@ -176,8 +179,8 @@ struct lq_dialer {
     /* whether any address tried in this attempt refused the connection, and whether any failed for
      * another reason */
     bool saw_refused, saw_other;
-    /* When to check again whether the peer supports version 2 of the HELLO. Until then, it is
-     * assumed to support only version 1. */
+    /* Time of the next probe that checks whether the peer supports version 2 of the HELLO. Until
+     * then, the peer is assumed to support only version 1. */
     uint64_t probe_ms;
     uint64_t probe_delay_ms; /* the latest interval between version probes, or 0 */
 };
@@ -192,7 +195,8 @@ struct lq_links_peer {
     struct lq_dialer dial;
     /* Events that have not been reported to the node yet. */
     bool is_down_pending, is_refused_pending;
-    enum lq_link_verdict pending_verdict; /* a refusal by the peer; LQ_LINK_OK if none */
+    /* why the peer refused this node, if not yet reported; otherwise LQ_LINK_OK */
+    enum lq_link_verdict pending_verdict;
     bool is_reported_full;
     uint64_t since_ms;
     char text[128];   /* why the link is down */
@@ -214,14 +218,15 @@ struct lq_links {
     uint64_t timer_ms;                /* when the timer fires, or LQ_NEVER */
     struct lq_handshaker *handshaker; /* NULL without TLS */
     uv_poll_t port;
-    int port_fd;         /* the listening socket, or -1 */
-    uint64_t port_at_ms; /* when to resume accepting; LQ_NEVER if not paused */
+    int port_fd; /* the listening socket, or -1 */
+    /* when to resume accepting connections; LQ_NEVER if accepting is not paused */
+    uint64_t port_at_ms;
     uint64_t random;
     bool is_closing;
     /* an event has yet to be reported, or a connection attempt has yet to be started */
     bool has_pending_events;
     unsigned n_held; /* number of connections in state HELD */
-    unsigned n_open; /* libuv handles and requests with an outstanding callback */
+    unsigned n_open; /* number of libuv handles and requests whose callback is outstanding */
     struct lq_limiter bad_frames, refusals, failures;
 };
 
@@ -271,9 +276,9 @@ bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, siz
  * that this node supports only version 1. */
 void lq_link_handshake_dismiss(struct lq_conn *conn);
 
-/* Logs that the peer's release is too old, and returns a text for the link status. Called when the
- * Raft log requires a feature level above 1 and the peer has closed the connection on receiving
- * this node's HELLO. */
+/* Logs that the peer's release is too old, and returns a text for the link status. Called if the
+ * peer closed the connection on receiving this node's HELLO while the Raft log requires feature
+ * level 2 or higher. */
 const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char *address);
 
 /* ---- lq_hello_version_probe.c */
@@ -281,11 +286,12 @@ const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char
 /* Schedules the next version probe for a peer that seems to support only HELLO version 1. */
 void lq_hello_version_probe_schedule(struct lq_links_peer *peer);
 
-/* Forgets that the peer seemed to support only the version 1 HELLO. Called when the peer may have
- * restarted, or has replied to version 2. */
+/* Drops the assumption that the peer supports only version 1 of the HELLO. Called when the peer may
+ * have restarted, or when it has replied to a version 2 HELLO. */
 void lq_hello_version_probe_reset(struct lq_links_peer *peer);
 
-/* These functions return the time of the next version probe, and start that probe. */
+/* The first function returns the time of the next probe for the peer's HELLO version. The second
+ * starts that probe. */
 uint64_t lq_hello_version_probe_due(const struct lq_links_peer *peer);
 void lq_hello_version_probe_start(struct lq_links_peer *peer);
 
@@ -327,7 +333,8 @@ void lq_dialer_connected(struct lq_conn *conn);
 /* Sends the HELLO on an outgoing connection that is ready for it. */
 void lq_dialer_send_hello(struct lq_conn *conn);
 
-/* Tries the next address, after the attempt's connection has failed and been closed. */
+/* Tries the peer's next address. Called after the connection to the previous address has failed and
+ * been closed. */
 void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *why);
 
 /* Cancels any running or scheduled attempt without reporting an outcome. */
@@ -336,7 +343,8 @@ void lq_dialer_stop(struct lq_links_peer *peer);
 /* Schedules the next attempt after `delay_ms`, minus jitter. */
 void lq_dialer_schedule(struct lq_links_peer *peer, uint64_t delay_ms);
 
-/* Schedules the first attempt after the loss of a link that had been up since peer->since_ms. */
+/* Schedules the first connection attempt after a link is lost. peer->since_ms must be the time at
+ * which the lost link came up. */
 void lq_dialer_reconnect(struct lq_links_peer *peer);
 
 /* ---- lq_links_tls.c */
@@ -348,7 +356,8 @@ bool lq_links_tls_dial(struct lq_conn *conn);
 /* Advances the TLS handshake. May call back into the node. */
 void lq_links_tls_handshake(struct lq_conn *conn);
 
-/* Ends the connection and returns true if it has a TLS error. */
+/* If the connection has a TLS error, ends the connection and returns true. Otherwise returns false.
+ */
 bool lq_links_tls_end(struct lq_conn *conn);
 
 /* Returns the explanation of a TLS-related refusal reason, or NULL for any other reason. */

@@ -1,7 +1,8 @@
-/* Accepts connections on the peer port. A connection costs a descriptor and a few bytes until it
- * has identified itself. The number of unidentified connections is limited and the oldest is
- * evicted first, so a flood of silent connections cannot lock out a real peer, which sends its
- * HELLO at once. */
+/* Accepts connections on the peer port.
+ *
+ * Until a connection has identified itself with a HELLO, it costs a descriptor and a few bytes. The
+ * number of such connections is limited, and the oldest is evicted first. A real peer sends its
+ * HELLO at once, so a flood of silent connections cannot lock it out. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -25,7 +26,7 @@ static void on_ready(uv_poll_t *poll, int status, int events);
 static void on_accept_failed(struct lq_links *links, int error)
 {
     if (!lq_listen_is_exhausted(error)) {
-        return; /* the backlog is empty, or a connection died in it */
+        return; /* no connection is pending, or the pending one died before it was accepted */
     }
     if (lq_limiter_allows(&links->refusals, "accept", lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
         lq_log(LQ_LOG_WARN, "cannot accept connections of peers for now",
@@ -65,7 +66,7 @@ static void admit(struct lq_links *links, struct lq_stream stream)
     struct sockaddr_storage address;
     socklen_t len = sizeof address;
     if (getpeername(stream.fd, (struct sockaddr *)&address, &len) != 0) {
-        stream.ops->close(&stream); /* reset while in the backlog */
+        stream.ops->close(&stream); /* the connection was reset in the listen backlog */
         return;
     }
     evict(links);

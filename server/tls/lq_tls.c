@@ -216,8 +216,9 @@ static enum lq_stream_result tls_write(struct lq_stream *stream, const struct lq
 
 /* ---- Setup and teardown. */
 
-/* Sends close_notify, unless a TLS record is partially sent. Sending the alert would complete that
- * record. The record was not counted as written, so the peer must never receive all of it. */
+/* Sends the close_notify alert, unless a TLS record is partially sent. In that case, sending the
+ * alert would first send the rest of the record. The caller was never told that the record was
+ * written, so the peer must not receive all of it. */
 static void tls_shutdown(struct lq_stream *stream)
 {
     if (stream->tls->is_established && stream->tls->out.len == 0) {

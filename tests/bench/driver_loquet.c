@@ -108,7 +108,7 @@ static struct lq_bench_slot *find_token(struct lq_bench_conn *conn, uint64_t tok
         before = slot;
         slot = slot->next;
     }
-    if (slot != NULL) { /* The match is not the first entry, so `before` is set. */
+    if (slot != NULL) { /* The match is not the first entry, so it has a predecessor. */
         before->next = slot->next;
         if (conn->last == slot)
             conn->last = before;

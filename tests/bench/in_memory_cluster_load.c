@@ -105,7 +105,7 @@ static void iterate_direct(struct cluster_load *load, struct cluster_clients *cl
     read_responses(load, clients, backend);
     while ((member = lq_list_take(&clients->ready)) != NULL) {
         submit(load, LQ_CONTAINER(member, struct cluster_worker, in_ready), backend);
-        /* as the server's session code does after each request */
+        /* Read the responses after each request, as the server's session code does. */
         read_responses(load, clients, backend);
     }
     backend->ops->end(backend);

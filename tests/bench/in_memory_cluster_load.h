@@ -55,7 +55,8 @@ struct cluster_load_options {
     uint32_t n_workers, n_keys;
     bool from_all;      /* spread workers over all nodes instead of only the leader */
     bool with_sessions; /* send frames through sessions instead of calling the backend */
-    bool held; /* keep all keys locked, so each measured pair is a release followed by an acquire */
+    /* keys are normally locked, so each measured pair is a release and then an acquire */
+    bool held;
     uint64_t seed;
 };
 

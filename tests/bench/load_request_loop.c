@@ -60,9 +60,10 @@ static void next_request(struct lq_bench_load *load, struct lq_bench_slot *slot,
     }
 }
 
-/* Checks the token order for a grant on a shared key and records the handover latency. A grant
- * counts as a handover only if this slot was already waiting when the previous holder sent its
- * release, because only then is the delay entirely the server's. */
+/* Handles a grant on a contended key: checks that the token increased, and records the handover
+ * latency. That latency is the time from the previous holder's release to this grant. It is
+ * recorded only if `slot` was already waiting when the release was sent, because only then is the
+ * delay entirely the server's. */
 static void watch_grant(struct lq_bench_load *load, const struct lq_bench_slot *slot,
                         uint64_t token, uint64_t now_ns)
 {

@@ -59,7 +59,7 @@ class Single(unittest.TestCase):
         return server
 
     def test_from_start_to_stop(self):
-        """WATCHDOG_PID names another process, so the server sends no watchdog pings, only status changes."""
+        """The server reports its status changes. It sends no watchdog pings, because WATCHDOG_PID names another process."""
         server = self.server("--quarantine=3", variables=("WATCHDOG_USEC=100000", "WATCHDOG_PID=1")).start()
         self.manager.wait_status("standalone server: ready")
         server.stop()

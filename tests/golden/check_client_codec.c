@@ -51,7 +51,8 @@ static struct lq_frame frame_of(const json_t *json)
         .name = (const uint8_t *)json_string_value(name),
         .name_len = (uint8_t)json_string_length(name),
         .token = number_of(json, "token"),
-        /* A frame has at most one of these fields. */
+        /* A frame has at most one of these four JSON fields, so OR yields the value that is
+         * present. */
         .owner = number_of(json, "owner") | number_of(json, "nonce") | number_of(json, "number") |
                  number_of(json, "instance"),
     };

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-/* One direction of the protocol. */
+/* One direction of the client protocol: requests or responses. */
 struct lq_direction {
     const char *name; /* label for test output */
     const char *ops;  /* all opcodes of this direction */

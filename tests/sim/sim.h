@@ -95,9 +95,9 @@ struct lq_replica_options;
 /* Returns the replica options that all nodes share. */
 const struct lq_replica_options *sim_replica_options(const struct sim *sim);
 
-/* A node's event loop can stall between reading the clock and sending its responses. Returns the
- * length of the last such stall. Returns 0 if that stall was over 5 ms ago, because the delayed
- * responses have arrived by then. */
+/* Returns how long the node's event loop last stalled between reading the clock and sending its
+ * responses. Returns 0 if that stall was over 5 ms ago, because the delayed responses have arrived
+ * by then. */
 uint64_t sim_lag_us(const struct sim *sim, uint32_t node);
 
 /* Returns the target number of requests per simulated minute, summed over all clients. */

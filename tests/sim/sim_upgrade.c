@@ -1,7 +1,9 @@
-/* Mixed-version clusters. In half of the seeds, initial members support only feature level 1 or 2,
- * like releases 0.1.0 and 0.2.0. An operator upgrades them one at a time, and downgrades some while
- * the level has not been raised. In most runs, the operator raises the level once all nodes are
- * upgraded. */
+/* Simulates mixed-version clusters.
+ *
+ * In half of the seeds, initial members support only feature level 1 or 2, like releases 0.1.0 and
+ * 0.2.0. A simulated operator upgrades them one at a time. Until the cluster's feature level is
+ * raised, the operator also downgrades some nodes. In most runs, the operator raises the level once
+ * all nodes are upgraded. */
 #include "sim_checks.h"
 #include "sim_world.h"
 

@@ -18,8 +18,8 @@ struct sim_upgrade {
  * before creating the nodes. */
 void sim_upgrade_init(struct sim *sim);
 
-/* Picks the highest feature level that a new node supports. `is_added` is false for initial
- * members. */
+/* Chooses the maximum feature level for a node that is being created. `is_added` is true for a node
+ * added during the run, and false for an initial member. */
 uint8_t sim_upgrade_pick_level(struct sim *sim, bool is_added);
 
 /* Fails the run if node `to` is too old to read the message. */

@@ -83,8 +83,8 @@ void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, stru
 
 /* ---- Servers that are not ready. */
 
-/* Moves every queued request whose next frame has the opcode `step` to `channel`, a connection that
- * is suspended because its server is not ready. */
+/* Assigns queued requests to `channel`, a connection that is suspended because its server is not
+ * ready. Only requests whose next frame has the opcode `step` are assigned. */
 static void assign_step(struct lq_core *core, struct lq_channel *channel, enum lq_op step)
 {
     struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON], *at = queue->next;
@@ -119,12 +119,12 @@ static void suspend(struct lq_core *core, struct lq_channel *channel, uint64_t n
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* Called when the server of `channel` is not ready. If the client knows several addresses, suspends
- * its other channels to the same address. With a single address it does not, because that address
- * may be a load balancer for several servers.
+/* Called when the server of `channel` is not ready. Suspends the client's other channels to the
+ * same address, so that they take no new requests. This step is skipped if the client knows only
+ * one address, because that address may be a load balancer for several servers.
  *
- * One idle suspended channel per address is enough. If there already is one and `channel` is idle
- * too, closes `channel`. */
+ * The client needs only one idle suspended channel per address. If `channel` is idle and would be a
+ * second one, it is closed. */
 static void suspend_siblings(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_list *at = core->open.next;
@@ -234,9 +234,9 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
 
 /* ---- Servers that are too old. */
 
-/* Returns another address whose server may run a newer release, or SIZE_MAX if there is none. Also
- * returns SIZE_MAX if the client is renewing locks automatically, because a lease could expire
- * while the client tries other servers. */
+/* Returns the index of another address whose server may run a newer release, or SIZE_MAX if there
+ * is none. While the client is renewing locks automatically, the result is always SIZE_MAX, because
+ * a lease could expire during the search for a newer server. */
 static size_t newer_address(const struct lq_core *core, uint64_t now_ms)
 {
     const struct lq_dial *dial = &core->dial;
@@ -278,8 +278,8 @@ void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
         if (core->common != NULL) {
             lq_channel_pool_drain(core, core->common, now_ms);
         }
-        /* Other channels may have waiting acquires at the previous address. This call also stops
-         * those channels from taking new requests. */
+        /* Channels to the previous address may stay open for their waiting acquires. This call also
+         * stops those channels from taking new requests. */
         lq_channel_pool_assign(core);
     }
 }

@@ -10,19 +10,20 @@ enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_FRESH_DEADLINE = 101, /* a retry gets a new deadline */
     LQ_PLANT_CLIENT_FRESH_OWNER = 102,  /* an acquire's owner ID changes each time it is encoded */
     LQ_PLANT_CLIENT_FRESH_WAIT = 103,   /* the remaining wait time is not recomputed when sending */
-    LQ_PLANT_CLIENT_ROUND_DOWN = 104,   /* the wait on the wire is rounded down */
+    LQ_PLANT_CLIENT_ROUND_DOWN = 104,   /* an acquire's wait is rounded down to whole seconds */
     LQ_PLANT_CLIENT_SEND_LATE = 105,    /* a request is sent after its deadline */
     LQ_PLANT_CLIENT_WHOLE_FRAMES = 106, /* a partially written frame counts as unsent */
     LQ_PLANT_CLIENT_NO_CANCEL = 107,    /* no CANCEL is sent at the deadline */
     LQ_PLANT_CLIENT_NO_CLOSE = 108,     /* an unanswered CANCEL does not close the connection */
     /* an unanswered acquire is reported as definitely not granted */
     LQ_PLANT_CLIENT_SURE_TIMEOUT = 109,
-    LQ_PLANT_CLIENT_RESEND = 110,       /* an acquire is resent */
-    LQ_PLANT_CLIENT_NO_GATE = 111,      /* a late grant is delivered to the caller */
-    LQ_PLANT_CLIENT_NO_CHORE = 112,     /* a late grant is not released */
-    LQ_PLANT_CLIENT_DOUBT_ALL = 113,    /* a late TIMEOUT or BUSY counts as indeterminate */
-    LQ_PLANT_CLIENT_WAIT_ONE = 114,     /* an acquire without a wait waits one second */
-    LQ_PLANT_CLIENT_ZERO_FOREVER = 115, /* an acquire without a wait has no 5 s timeout */
+    LQ_PLANT_CLIENT_RESEND = 110,   /* an acquire is resent */
+    LQ_PLANT_CLIENT_NO_GATE = 111,  /* the caller gets a grant that arrived too late */
+    LQ_PLANT_CLIENT_NO_CHORE = 112, /* a grant that arrived too late is not released */
+    /* a TIMEOUT or BUSY response during a cancel counts as an unknown outcome */
+    LQ_PLANT_CLIENT_DOUBT_ALL = 113,
+    LQ_PLANT_CLIENT_WAIT_ONE = 114,     /* a non-waiting acquire waits one second */
+    LQ_PLANT_CLIENT_ZERO_FOREVER = 115, /* a non-waiting acquire lacks its 5 s timeout */
     LQ_PLANT_CLIENT_ANY_OWNER = 116,    /* a response is matched by its key alone */
     /* the lease is timed from the response, not the request */
     LQ_PLANT_CLIENT_LEASE_FROM_ANSWER = 117,
@@ -33,12 +34,13 @@ enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_DOUBT_F = 122,     /* a FAILED response is treated as an unknown outcome */
     /* an acquire requests a long lease at once, instead of starting with a short one */
     LQ_PLANT_CLIENT_LONG_AT_ONCE = 123,
-    /* the caller gets the lock before the initial short lease is extended */
+    /* the caller gets the lock while it still has its initial short lease */
     LQ_PLANT_CLIENT_SHORT_GRANT = 124,
-    LQ_PLANT_CLIENT_S_TO_ALL = 125,       /* extension frames are sent to old servers */
-    LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126, /* level 3 renewals do not use EXTEND_ONLY */
-    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127,  /* a shortening renewal is resent */
-    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128,  /* a renewal never shortens the lease */
+    LQ_PLANT_CLIENT_S_TO_ALL = 125, /* a server is sent requests that it is too old to support */
+    /* renewals at feature level 3 do not use the EXTEND_ONLY request */
+    LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126,
+    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127, /* a renewal that may shorten the lease is resent */
+    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128, /* a renewal never shortens the lease */
 };
 
 #endif

@@ -1,5 +1,5 @@
-/* Decides whether to retry a request or report its failure. This applies when no response will
- * arrive, and when the server definitely did not execute the request. */
+/* Decides whether to retry a request or report its failure. The decision is needed in two cases: no
+ * response will arrive, or the server definitely did not execute the request. */
 #include "lq_channel_pool.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
@@ -127,8 +127,9 @@ bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_wh
     return why == LQ_WHY_REFUSED || (why == LQ_WHY_QUARANTINE && request->step == LQ_OP_WHO);
 }
 
-/* Returns whether a FAILED response ends the request. It does if only one attempt was wanted, if
- * the deadline has passed, or if every server rejects the request. */
+/* Returns whether a request that got a FAILED response must not be retried. The main cases are that
+ * only one attempt was wanted, that the deadline has passed, and that every server rejects the
+ * request. */
 static bool is_last_try(const struct lq_core *core, const struct lq_operation *request,
                         uint64_t now_ms)
 {
@@ -198,8 +199,8 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
     bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_backoff_all_refuse(core);
 
     if (lq_operation_is_querying_holder(request)) {
-        /* The acquire has already failed, and is only asking who holds the lock. That query has its
-         * own short deadline. */
+        /* The acquire has already failed, and the client is now only asking who holds the lock.
+         * That query has its own short deadline. */
         return;
     }
     if (!explains_less(request, fault)) {

@@ -8,9 +8,11 @@ static struct lq_channel *channel_at(struct lq_list *link)
     return LQ_CONTAINER(link, struct lq_channel, link);
 }
 
-/* Finds two channels that lead to different cluster instances. A channel that was pinged must
- * respond by `channel->check_by_ms`, which becomes 0 once it has responded. Channels for which that
- * deadline is later than `until_ms` are ignored. */
+/* Looks for two channels that lead to different cluster instances, such as a cluster and its
+ * restored backup. Returns true if it finds them.
+ *
+ * Skips each channel whose `check_by_ms` is later than `until_ms`. That field is the deadline for
+ * the channel's response to a ping, and becomes 0 once the response has arrived. */
 static bool find_conflict(struct lq_core *core, uint64_t until_ms, struct lq_conflict *ret_conflict)
 {
     const struct lq_channel *first = NULL;
@@ -54,8 +56,8 @@ static struct lq_operation *first_queued_acquire(struct lq_core *core)
     return NULL;
 }
 
-/* Requeues unsent acquires that were assigned to a channel before the second cluster instance was
- * detected. */
+/* Puts unsent acquires back in the queue. They were assigned to a channel before the client noticed
+ * that it is connected to two different clusters. */
 static void recall_acquires(struct lq_core *core, uint64_t now_ms)
 {
     for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {

@@ -161,9 +161,9 @@ static bool configure(SSL_CTX *context, const struct lq_client_tls_client *clien
     X509_VERIFY_PARAM_set_hostflags(checks, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
                                                 X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
     (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-    /* Prefer X25519. A system configuration that lists P-384 first doubles the handshake cost,
-     * because the server requests X25519 anyway. If one of these groups is unavailable, the
-     * system's list stays in effect. */
+    /* Prefer X25519, which the server requests anyway. Offering P-384 first, as some system
+     * configurations do, would double the cost of the handshake. If a group in this list is
+     * unavailable, the call fails and the system's list stays in effect. */
     (void)SSL_CTX_set1_groups_list(context, (char[]){"X25519:P-256:P-384"});
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&

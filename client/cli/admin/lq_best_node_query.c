@@ -96,8 +96,8 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
     return true;
 }
 
-/* Returns the earlier of `until_ms` and `grace_ms` from now. If the selector waits for all nodes,
- * always returns `until_ms`. */
+/* Returns the earlier of two times: `until_ms`, and the current time plus `grace_ms`. If
+ * selector->waits_for_all is set, always returns `until_ms`. */
 static uint64_t sooner(const struct lq_best_node_query *selector, uint64_t until_ms,
                        uint64_t grace_ms)
 {
@@ -166,8 +166,8 @@ static void check(struct lq_best_node_query *selector)
     }
     until_ms = lq_time_now_ms() + LQ_HTTP_MS;
     lq_admin_port_match_init(&probe, &selector->endpoints);
-    /* Keep waiting until some admin address is confirmed to belong to a server in --endpoints,
-     * because that server may be the slowest to respond. */
+    /* Keep waiting for the servers in --endpoints until one of them is matched to an admin address.
+     * The only matching server may be the slowest to respond. */
     while (lq_admin_port_match_next(&probe, until_ms, selector->interrupt)) {
         uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
         while (lq_admin_port_match_next(&probe, grace_ms, selector->interrupt)) {

@@ -10,7 +10,7 @@
 enum lq_source_state {
     LQ_SOURCE_UNASKED,
     LQ_SOURCE_ANSWERED,
-    LQ_SOURCE_ABANDONED,   /* abandoned after other nodes had responded */
+    LQ_SOURCE_ABANDONED,   /* the query was given up, because other nodes had responded */
     LQ_SOURCE_FAILED,      /* no response, or an invalid one */
     LQ_SOURCE_FOREIGN,     /* this admin address does not belong to a server in --endpoints */
     LQ_SOURCE_UNSUPPORTED, /* the server's release does not support the query */
@@ -49,14 +49,15 @@ bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct l
 void lq_best_node_query_done(struct lq_best_node_query *selector);
 
 enum lq_best_node_query_mode {
-    LQ_BEST_NODE_QUERY_BEST,  /* query all nodes, but stop once the leader responds */
-    LQ_BEST_NODE_QUERY_ALL,   /* collect the responses of all nodes */
-    LQ_BEST_NODE_QUERY_AGAIN, /* collect from all nodes that responded to the last query */
+    LQ_BEST_NODE_QUERY_BEST, /* query all nodes, but stop once the leader responds */
+    LQ_BEST_NODE_QUERY_ALL,  /* collect the responses of all nodes */
+    /* collect responses from all nodes that responded to the last query */
+    LQ_BEST_NODE_QUERY_AGAIN,
 };
 
-/* Queries the nodes concurrently and returns the best response: from the leader, otherwise from the
- * first ready node, otherwise from the node with the highest applied index. Returns NULL if no node
- * responded. */
+/* Queries the nodes concurrently and returns the node with the best response, or NULL if no node
+ * responded. The leader is preferred, then the first ready node, then the node with the highest
+ * applied index. */
 struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
                                            const struct lq_query *query,
                                            enum lq_best_node_query_mode mode);

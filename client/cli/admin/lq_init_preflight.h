@@ -15,7 +15,7 @@ struct lq_init_plan {
     enum lq_init_verdict verdict;
     char why[600]; /* the reason for LQ_INIT_WAIT or LQ_INIT_REFUSE */
     /* The remaining fields are set only if the cluster may be created (LQ_INIT_GO). */
-    char cluster_id[17];    /* ID of an interrupted init to resume, or "" to generate one */
+    char cluster_id[17]; /* cluster ID to reuse from an interrupted init, or "" to generate an ID */
     uint64_t quarantine_ms; /* the longest quarantine requested or configured */
     size_t n_members;
     size_t members[LQ_REPLY_MEMBERS_MAX]; /* indexes into `nodes`, by ascending node ID */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* RFC 3986, section 2.3. */
+/* The characters that need no percent-encoding (RFC 3986, section 2.3). */
 #define UNRESERVED "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
 
 struct lq_query lq_query_of(enum lq_locks_json_route route, const char *key)

@@ -37,9 +37,9 @@ static void measure(struct lq_screen *screen)
     screen->height = size.ws_row > 0 ? size.ws_row : 24;
 }
 
-/* Returns true if this process is a background job. Such a job must not read from or configure the
- * terminal, or the kernel would stop it. SIGTERM could not end the stopped job, because this
- * process blocks that signal. */
+/* Returns true if this process is a background job. If a background job reads from or configures
+ * the terminal, the kernel stops the job. This process must avoid that, because it blocks SIGTERM
+ * and so could not be terminated while stopped. */
 static bool is_in_background(void)
 {
     pid_t group = tcgetpgrp(STDIN_FILENO);

@@ -23,9 +23,11 @@ void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t 
 uint32_t lq_min_hold_lease_ms(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t now_ms);
 
 /* Returns how long the lock is certain to be held, counting from the request sent at `sent_ms`.
- * This is `lease_ms` or the remaining --keep-at-least time, whichever is longer. The request
- * rounded the remaining time up to whole seconds, but the result is not rounded. A later renewal
- * could take the extra fraction away, and the client would not know if the response were lost. */
+ * This is `lease_ms` or the remaining --keep-at-least time, whichever is longer.
+ *
+ * The request rounded the remaining time up to whole seconds, but the result leaves out the extra
+ * fraction of a second. A later renewal could remove that fraction from the lease. If the response
+ * to that renewal were lost, the client would not notice the change. */
 uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,
                                 uint64_t sent_ms);
 
@@ -33,8 +35,8 @@ uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *min_hold, uint32_t lea
  * 0 if the lock can be released now. */
 uint32_t lq_min_hold_left_ms(const struct lq_min_hold *min_hold, uint64_t now_ms);
 
-/* Returns true if the current lease already expires when the --keep-at-least time ends, so that it
- * need not be shortened. */
+/* Returns true if the current lease expires when the --keep-at-least time ends. In that case, the
+ * lease does not need to be shortened. */
 bool lq_min_hold_expires_on_time(const struct lq_min_hold *min_hold);
 
 #endif

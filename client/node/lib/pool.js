@@ -192,8 +192,8 @@ class Pool {
       this.#scheduled = false;
       this.#dispatch();
     };
-    // Call setImmediate twice, so that the event loop polls the sockets in between and notices closed connections. An
-    // acquire sent on a closed connection would have an unknown outcome.
+    // Call setImmediate twice, so that the event loop polls the sockets between the two callbacks and notices closed
+    // connections. An acquire sent on a closed connection would have an unknown outcome.
     if (now() - this.#receivedAt > limits.STALE_MS) setImmediate(() => setImmediate(run));
     else process.nextTick(run);
   }
@@ -201,8 +201,10 @@ class Pool {
   // ---- Dispatching and dialing.
 
   /**
-   * Retires the connections to servers other than the current one. As an exception, working connections to a server
-   * stay in use if new connections to it fail in TLS. Otherwise, installing a bad certificate would cut off the client.
+   * Stops using the connections to servers other than the current one.
+   *
+   * A server may get a bad certificate, so that new connections to it fail in the TLS handshake. Its working
+   * connections then stay in use, because the client could otherwise be cut off.
    */
   #onServerChange() {
     const { current, confirmed } = this.servers;

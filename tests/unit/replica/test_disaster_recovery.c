@@ -147,9 +147,9 @@ static void check_origins(const struct node *node)
     ck_assert_uint_eq(lq_table_counts(table).waiters, 0);
 }
 
-/* Checks that a lock from the old cluster is still held. The old node incarnation `origin` acquired
- * it with command number `seq`. The table must no longer attribute the lock to that command,
- * because a new node may reuse the old node's id. */
+/* Checks that a lock from the old cluster is still held. `origin` and `seq` identify the command
+ * that acquired the lock: the submitting node and the command's sequence number. The table must no
+ * longer link the lock to that command, because a new node may reuse the old node's id. */
 static void check_held(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
                        const char *key, uint64_t token, uint64_t stamp_ms)
 {
@@ -182,7 +182,7 @@ static void check_new_cluster(struct node *node, uint64_t last_token)
     ck_assert_int_eq(send_request(node, LQ_OP_RELEASE, "b", 2), LQ_ANSWER_RELEASED);
     run_for(node, 9000);
     ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_TIMEOUT);
-    run_for(node, 500); /* the lease ends 10,001 ms after the start */
+    run_for(node, 500); /* passes the end of the lease, 10,001 ms after the node started */
     ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_GRANTED);
     ck_assert_uint_eq(node->answer.token, last_token + LQ_DISASTER_RECOVERY_TOKENS + 2);
 }
@@ -337,7 +337,8 @@ START_TEST(old_and_new_clusters_stay_isolated)
     node_init(&node, &result, NODE);
     run_for(&node, 500);
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_WRONG_CLUSTER);
-    hello.cluster = NEW_CLUSTER; /* the old node, wiped and reconfigured, with its old id */
+    /* Simulate an old node that kept its id, but was wiped and configured for the new cluster. */
+    hello.cluster = NEW_CLUSTER;
     hello.is_blank = true;
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_OLD_LEVEL);
     hello.level = LQ_LEVEL_MAX;
@@ -363,8 +364,9 @@ END_TEST
 
 /* ---- Restoring from a backup. */
 
-/* The node ids under which the backup is restored: the node that took it, another member, and an
- * unknown node. `boot` is the lowest boot number expected after the first start. */
+/* Each case restores the backup under a different node id: that of the node that took the backup,
+ * that of another member, and an unknown id. `boot` is the lowest boot number expected after the
+ * restored node's first start. */
 static const struct {
     uint32_t node;
     uint64_t boot;
@@ -406,9 +408,11 @@ START_TEST(a_restore_has_only_the_state_of_the_backup)
 }
 END_TEST
 
-/* A restored cluster derives its first token from the wall clock. Its tokens therefore exceed those
- * of earlier restores of the same backup. If the token from the clock would be lower than the
- * backup's last token, that guarantee is lost and the operator gets a warning. */
+/* A restored cluster derives its first token from the wall clock, so that its tokens exceed those
+ * of earlier restores of the same backup.
+ *
+ * The clock may also yield a token below the backup's last token. Tokens could then be reused, so
+ * the operator gets a warning. */
 START_TEST(repeated_restores_do_not_reuse_tokens)
 {
     struct lq_disaster_recovery_options options = usual_options();

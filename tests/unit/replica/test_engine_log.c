@@ -2,7 +2,8 @@
 #include "lq_test.h"
 #include "support/replica_engines.h"
 
-/* Node 1 of three runs. The tests inject the messages of nodes 2 and 3. */
+/* Only node 1 of the three-node cluster is running. The tests inject the messages of nodes 2 and 3.
+ */
 static struct lq_engines engines;
 static struct lq_engines_node *const one = &engines.nodes[1];
 
@@ -60,19 +61,19 @@ START_TEST(nothing_is_acknowledged_before_it_is_durable)
 }
 END_TEST
 
-/* Entries that a new leader overwrites no longer count as durable. A write of the old entries may
- * still complete afterwards. The engine ignores such a completion if its index is not above the
- * last durable index. */
+/* When a new leader overwrites entries, the old entries no longer count as durable. A disk write of
+ * the old entries may still complete afterwards. The engine ignores that completion unless it
+ * reports an index above the last durable index. */
 START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
 {
     one->holds_writes = true;
     append(2, 2, 2, 1, 4, 1);
     lq_engine_stored(one->engine, 5);
     ck_assert_uint_eq(acknowledged_to(2), 5);
-    append(3, 3, 3, 2, 3, 1); /* replaces 3, 4 and 5 */
+    append(3, 3, 3, 2, 3, 1); /* replaces entries 3, 4 and 5 */
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 2);
-    /* The earlier write of entries 2 to 5 completes. Only entry 2 is left of it, so the log store
-     * reports index 2. */
+    /* The earlier write of entries 2 to 5 completes. Entries 3 to 5 have been replaced since, so
+     * the log store reports only index 2 as durable. */
     lq_engine_stored(one->engine, 2);
     lq_engine_stored(one->engine, 1);
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 2);

@@ -1,5 +1,5 @@
-/* Tests the log store with a manually driven disk: which effects it emits, and what it reports as
- * durable. */
+/* Tests the log store with a manually driven disk: which I/O requests the store makes, and what it
+ * reports as durable. */
 #include "lq_heap.h"
 #include "lq_log_store.h"
 #include "lq_mem.h"
@@ -14,7 +14,7 @@
 static struct lq_effects effects;
 static struct lq_store store;
 static uint8_t *files[SEGMENTS_MAX + 1]; /* indexed by segment number; NULL: no file */
-static struct lq_effect effect;          /* the last effect taken */
+static struct lq_effect effect;          /* the store's latest I/O request */
 static uint64_t now_ms, salt;
 
 static void set_up(void)
@@ -226,8 +226,8 @@ START_TEST(the_lowest_replaced_entry_limits_the_durable_index)
 }
 END_TEST
 
-/* Once an entry is replaced, its index must not be reported as durable. This holds even while the
- * replacement is still waiting for space in a write batch. */
+/* When a log entry is overwritten, the old entry no longer counts as durable. This holds even while
+ * the new entry is still waiting for space in a write batch. */
 START_TEST(a_queued_replacement_limits_the_durable_index)
 {
     (void)put_term(1);
@@ -312,12 +312,12 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
     (void)put_term(1);
     last = fill_to(5, 0);
     lq_store_trim(&store, last + 1);
-    takes_nothing(); /* no snapshot covers the segment */
+    takes_nothing(); /* no deletion, because no snapshot covers the segment */
     (void)lq_store_put(
         &store, &(struct lq_journal_record){.kind = LQ_JOURNAL_MARK, .index = last, .term = 1});
     run();
     lq_store_trim(&store, last + 1);
-    takes_nothing(); /* the snapshot's journal record is not durable */
+    takes_nothing(); /* no deletion, because the snapshot's journal record is not durable yet */
     effect.kind = LQ_EFFECT_WRITE;
     effect.write = (struct lq_journal_write){0};
     (void)lq_store_written(&store);
@@ -328,11 +328,11 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
         takes(LQ_EFFECT_DELETE);
         ck_assert_uint_eq(effect.number, number);
         lq_store_trim(&store, last + 1);
-        takes_nothing(); /* one deletion at a time */
+        takes_nothing(); /* no second deletion starts until the first has finished */
         lq_store_deleted(&store);
     }
     lq_store_trim(&store, last + 1);
-    takes_nothing(); /* the newest segment is kept */
+    takes_nothing(); /* the newest segment is never deleted */
 }
 END_TEST
 

@@ -13,7 +13,7 @@ static struct lq_acl *parse_acl(const char *text, struct lq_acl_fault *ret_fault
 static const struct {
     const char *text, *names, *key;
     enum lq_need_kind kind;
-    unsigned n_rights; /* expected permissions: 0 none, 1 see, 2 lock, 3 admin */
+    unsigned n_rights; /* expected permission: 0 none, 1 see (read), 2 lock, 3 admin */
 } cases[] = {
     {"", "a", "k", LQ_NEED_ANY_KEY, 0},
     {"see a k", "a", "k", LQ_NEED_KEY, 1},

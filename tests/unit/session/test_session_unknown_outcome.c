@@ -5,8 +5,8 @@
 #include "lq_test.h"
 #include "support/session_scripted_backend.h"
 
-/* Asserts that the backend's latest request is a release of `token` that the hub issued itself, not
- * on behalf of a session. Then answers that request. */
+/* Asserts that the latest request to the backend is a release of `token`. The release must come
+ * from the session hub itself, not from a client. Then answers the release. */
 static void check_released(size_t n_submitted, uint64_t token)
 {
     const struct lq_request *last = lq_script.submitted[n_submitted - 1];
@@ -72,7 +72,7 @@ START_TEST(overdue_before_reported_as_waiting)
     check_aborted("");
     ck_assert_uint_eq(lq_script.n_cancelled, 0);
     lq_script_answer(0, LQ_ANSWER_TIMEOUT, 0);
-    /* the second acquire can be canceled only once it is reported as waiting */
+    /* The server cannot cancel the second acquire until the backend reports it as waiting. */
     lq_script_answer(1, LQ_ANSWER_OPEN, 0);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(1, LQ_ANSWER_CANCELLED, 0);
@@ -180,7 +180,8 @@ START_TEST(lost_after_a_bad_frame)
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_LOST, 0);
-    check_aborted(""); /* no ERROR, which would imply that all earlier requests were resolved */
+    /* No ERROR frame is sent, because it would imply that all earlier requests were resolved. */
+    check_aborted("");
     lq_script_answer(1, LQ_ANSWER_RELEASED, 0);
 }
 END_TEST
@@ -330,8 +331,8 @@ END_TEST
 /* ---- A client half-closes its connection, and its waiting acquire is granted while the server is
  * canceling it. */
 
-/* Makes the backend grant token 7 to a waiter that is being canceled. The session hub then releases
- * that grant, in the request lq_script.submitted[1]. */
+/* Makes the backend grant token 7 to a waiter that is being canceled. The session hub responds by
+ * submitting a release of that token, which is recorded in lq_script.submitted[1]. */
 static void grant_after_eof(void)
 {
     lq_script_begin("A 9 5 1 k");

@@ -95,9 +95,13 @@ void lq_grants_lost(struct lq_grants *grants, uint64_t token)
     }
 }
 
-/* Applies a release or renewal. An unknown token is ignored: its grant went to a client that had
- * disconnected, and another client may have guessed the token. Several renewals of one token in the
- * same event loop iteration have no known order, so the shortest of their leases is assumed. */
+/* Applies a release or renewal.
+ *
+ * An unknown token is ignored. Its grant may have gone to a client that had disconnected, and
+ * another client may have guessed the token.
+ *
+ * If a token is renewed several times in one event loop iteration, the order of the renewals is
+ * unknown. The shortest of their leases is then assumed. */
 static const char *apply_change(struct lq_grants *grants, const struct lq_grant_change *change)
 {
     struct lq_grant *grant = find(grants, change->token);

@@ -16,13 +16,14 @@ struct lq_grant {
     uint16_t limit;
     bool is_known;    /* a grant response was seen */
     bool is_released; /* a release response was seen */
-    bool is_lost;     /* undelivered, so the server may have released it */
+    bool is_lost;     /* the grant never reached its client, so the server may have released it */
     bool is_renewed;  /* renewed in the current event loop iteration */
     uint16_t key_len;
     uint8_t *key; /* owned by this struct */
 };
 
-/* The lease and limit that an acquire requested, and the time of its grant. */
+/* The lease and the holder limit that an acquire requested, and the time at which it was granted.
+ */
 struct lq_grant_terms {
     uint64_t now_ms;
     uint32_t lease_ms;

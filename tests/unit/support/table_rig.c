@@ -57,7 +57,8 @@ static void origin(struct lq_table_rig *rig, const char **at, struct lq_command 
 
 static enum lq_command_type type_of(char letter)
 {
-    static const char letters[] = "ARKCXOQFWD"; /* in the order of enum lq_command_type */
+    /* each command's script letter, in the order of enum lq_command_type */
+    static const char letters[] = "ARKCXOQFWD";
     const char *found = strchr(letters, letter == 'S'   ? 'A'
                                         : letter == 'L' ? 'K'
                                         : letter == 'G' ? 'F'

@@ -22,23 +22,24 @@ static uint64_t digest_at(uint64_t time_ms, const char *script)
 
 #define BASE "A 1 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key"
 
-/* Each of these scripts differs from BASE in one respect. */
+/* Each of these scripts yields a state that differs from that of BASE in one respect, which the
+ * script's comment names. */
 static const char *const others[] = {
     "",
-    "A 1 0 5 7 kez; A 1 9 6 8 kez; A 2 9 7 9 kez; A 1 9 8 10 kez",  /* key */
-    "A 1 0 5 1 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* owner of the holder */
-    "A 1 0 4 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* holder's lease */
-    "A 1 0 5 7 key; A 1 9 6 1 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* owner of a waiter */
-    "A 1 0 5 7 key; A 1 9 5 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* waiter's lease */
-    "A 1 0 5 7 key; A 2 9 7 9 key; A 1 9 6 8 key; A 1 9 8 10 key",  /* order of first waiters */
-    "A 1 0 5 7 key; A 1 9 6 8 key; A 1 9 8 10 key; A 2 9 7 9 key",  /* order of last waiters */
-    "A 2 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* the holder's node */
-    "A 1 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key",                  /* number of waiters */
-    BASE "; A 1 0 5 9 key",                                         /* one more command */
-    BASE "; A 1 0 5 9 j; R 1 2 j",                                  /* last token */
-    BASE "; O 3",                                                   /* one more node may submit */
-    BASE "; Q 3; O 3; Q 3",                                         /* a node stops submitting */
-    BASE "; O 3.2",                                                 /* a node's incarnation */
+    "A 1 0 5 7 kez; A 1 9 6 8 kez; A 2 9 7 9 kez; A 1 9 8 10 kez", /* different key */
+    "A 1 0 5 1 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key", /* holder's owner ID */
+    "A 1 0 4 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key", /* holder's lease */
+    "A 1 0 5 7 key; A 1 9 6 1 key; A 2 9 7 9 key; A 1 9 8 10 key", /* a waiter's owner ID */
+    "A 1 0 5 7 key; A 1 9 5 8 key; A 2 9 7 9 key; A 1 9 8 10 key", /* waiter's lease */
+    "A 1 0 5 7 key; A 2 9 7 9 key; A 1 9 6 8 key; A 1 9 8 10 key", /* first two waiters swapped */
+    "A 1 0 5 7 key; A 1 9 6 8 key; A 1 9 8 10 key; A 2 9 7 9 key", /* last two waiters swapped */
+    "A 2 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key", /* holder on another node */
+    "A 1 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key",                 /* number of waiters */
+    BASE "; A 1 0 5 9 key",                                        /* one more command */
+    BASE "; A 1 0 5 9 j; R 1 2 j",                                 /* higher last issued token */
+    BASE "; O 3",                                                  /* node 3 may submit commands */
+    BASE "; Q 3; O 3; Q 3",                                        /* node 3 may no longer submit */
+    BASE "; O 3.2",                                                /* node 3 in its second run */
     BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 3 0 5 9 key", /* per-node sequence numbers */
     BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 4 0 5 9 key",
     BASE "; K 1 6 1 key", /* a renewed lease */
@@ -75,7 +76,7 @@ static uint64_t digest_at_2(const char *script)
     return digest;
 }
 
-/* Scripts that differ in the fields that feature level 2 added. */
+/* Scripts whose resulting states differ in the fields that were added at feature level 2. */
 static const char *const others_2[] = {
     "I a; S 1 0 5000 1 7 key; S 1 9 5000 1 8 key",
     "I b; S 1 0 5000 1 7 key; I a; S 1 9 5000 1 8 key", /* name of the holder */
@@ -100,7 +101,8 @@ START_TEST(distinguishes_level_2_states)
                           "states %zu and %zu have the same digest", i, j);
         }
     }
-    /* The feature level differs, and so do the recorded grant times. */
+    /* The same script yields different digests at feature levels 1 and 2, because the level and the
+     * recorded grant times differ. */
     ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE));
 }
 END_TEST
@@ -117,9 +119,10 @@ START_TEST(does_not_depend_on_command_history)
 }
 END_TEST
 
-/* A refused command changes only the submitting node's sequence number. A command that is skipped
- * as a duplicate or out of sequence changes nothing, and neither does an EXPIRE for a grant that
- * has not expired or does not exist. */
+/* A refused command changes only the submitting node's sequence number. These commands change
+ * nothing at all:
+ * - a command that is skipped as a duplicate or as out of sequence
+ * - an EXPIRE for a grant that has not expired or does not exist */
 START_TEST(ineffective_commands_change_at_most_the_sequence_number)
 {
     ck_assert_uint_eq(digest_at(1000, BASE), digest_at(1000, BASE "; X 1 key; X 9 key; X 1 j"));

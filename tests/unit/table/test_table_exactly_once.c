@@ -68,17 +68,19 @@ START_TEST(a_closed_origin_cannot_reopen)
     DO("Q 1; O 1; A 1/1 0 5 1 a", "1/0 closed; 1/0 refused; 1/1 skipped");
     DO("O 1.2; O 1.1; O 1.2; A 1.2/1 0 5 1 a; A 1.1/2 0 5 1 b",
        "1.2/0 opened; 1/0 refused; 1.2/0 opened; 1.2/1 granted 1; 1/2 skipped");
-    /* Closing an older incarnation of the node has no effect. */
+    /* Revoking the right to submit commands (Q) from an older incarnation of the node has no
+     * effect. */
     DO("Q 1.1; A 1.2/2 0 5 2 b", "1/0 closed; 1.2/2 granted 2");
-    /* Closing a newer incarnation that has not been opened yet has no effect either. */
+    /* Revoking the right to submit commands (Q) from a newer incarnation that never had it has no
+     * effect either. */
     DO("Q 1.3; A 1.2/3 0 5 2 c", "1.3/0 closed; 1.2/3 granted 3");
     DO("O 1.3; O 1.2; A 1.3/1 0 5 2 d", "1.3/0 opened; 1.2/0 refused; 1.3/1 granted 4");
     DO("Q 5; O 5.0; A 5.0/1 0 5 1 e", "5/0 closed; 5.0/0 opened; 5.0/1 granted 5");
 }
 END_TEST
 
-/* When a higher incarnation of a node starts submitting commands (is opened), the previous
- * incarnation is closed, and sequence numbers restart at 1. */
+/* A node restarts, and its new incarnation is allowed to submit commands. The previous incarnation
+ * then loses that right, and sequence numbers restart at 1. */
 START_TEST(a_new_incarnation_replaces_the_old)
 {
     DO("A 1/1 0 5 1 a; A 1/2 9 5 2 a; A 2/1 9 5 3 a; A 1/3 9 5 4 a",
@@ -90,8 +92,8 @@ START_TEST(a_new_incarnation_replaces_the_old)
 }
 END_TEST
 
-/* Once an origin (a node incarnation) is closed, its waiters are dropped. Its existing grants stay
- * until they are released or expire. */
+/* When a node loses the right to submit commands (its origin is closed), its waiters are dropped.
+ * Its existing grants stay until they are released or expire. */
 START_TEST(closing_removes_the_waiters_only)
 {
     DO("A 1/1 0 5 1 a; A 1/2 9 5 2 a; A 2/1 9 5 3 a; A 1/3 9 5 4 a; A 2/2 0 5 5 b; A 1/4 9 5 6 b",
@@ -108,7 +110,8 @@ END_TEST
 START_TEST(closing_an_origin_twice_is_harmless)
 {
     DO("Q 1; Q 1; Q 4; A 1/1 0 5 1 a", "1/0 closed; 1/0 closed; 4/0 closed; 1/1 skipped");
-    /* Closing node 4 before it was ever opened had no effect, so it can still be opened. */
+    /* Earlier, Q revoked the right of node 4 to submit commands, although the node never had that
+     * right. That had no effect, so O can still grant the right. */
     DO("O 4; A 4/1 0 5 1 a", "4/0 opened; 4/1 granted 1");
 }
 END_TEST
