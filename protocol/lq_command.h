@@ -34,14 +34,15 @@ enum lq_command_type {
     LQ_COMMAND_ACQUIRE = 1,
     LQ_COMMAND_RELEASE = 2,
     LQ_COMMAND_RENEW = 3,
-    LQ_COMMAND_CANCEL = 4,      /* removes a queued acquire */
-    LQ_COMMAND_EXPIRE = 5,      /* from the leader: a lease has expired */
-    LQ_COMMAND_ORIGIN_OPEN = 6, /* from the leader: lets one run of a node submit commands */
+    LQ_COMMAND_CANCEL = 4, /* removes a queued acquire */
+    LQ_COMMAND_EXPIRE = 5, /* from the leader: a lease has expired */
+    /* from the leader: permits one incarnation of a node to submit commands */
+    LQ_COMMAND_ORIGIN_OPEN = 6,
     /* from the leader: ends a node's permission to submit commands and drops its waiters */
     LQ_COMMAND_ORIGIN_CLOSE = 7,
     LQ_COMMAND_FORCE_RELEASE = 8, /* an operator's release; token 0 selects the oldest holder */
     LQ_COMMAND_WHO = 9,           /* queries the holders of a key; read-only */
-    /* from the leader: grants the key to waiters that now fit its holder limit */
+    /* from the leader: grants the key to as many waiters as the limit on holders now allows */
     LQ_COMMAND_ADMIT = 10,
     LQ_COMMAND_EXTEND_ONLY = 11, /* a renewal that never shortens the lease */
     LQ_COMMAND_QUARANTINE = 12,  /* from the leader: see enum lq_quarantine_action */
@@ -50,11 +51,12 @@ enum lq_command_type {
 /* Actions of a QUARANTINE command. During a quarantine, no lock is granted. The numeric values are
  * stored in the log and must not change. */
 enum lq_quarantine_action {
-    /* restart the quarantine, because another copy of the cluster responded */
+    /* restart the quarantine period, because another copy of this cluster is still responding */
     LQ_QUARANTINE_RESTART = 1,
     LQ_QUARANTINE_EXPIRE = 2, /* end the quarantine if its time has elapsed */
     LQ_QUARANTINE_END = 3,    /* an operator ends the quarantine */
-    /* like LQ_QUARANTINE_END, and also stop probing the cluster that was backed up */
+    /* like LQ_QUARANTINE_END; a restored cluster also stops checking whether the original is
+     * running */
     LQ_QUARANTINE_FORCE_END = 4,
 };
 
@@ -74,8 +76,8 @@ struct lq_command {
      * reuse the current lease duration. */
     uint32_t lease_ms;
     struct lq_origin_id origin; /* the submitting node; unused in EXPIRE, ADMIT and QUARANTINE */
-    uint64_t seq;               /* numbers the submitting node's commands consecutively */
-    uint64_t owner;             /* ACQUIRE: the client's correlation id */
+    uint64_t seq;    /* sequence number; the submitting node numbers its commands consecutively */
+    uint64_t owner;  /* ACQUIRE: the client's correlation id */
     uint64_t token;  /* the lock's token in RELEASE, RENEW, EXTEND_ONLY, EXPIRE and FORCE_RELEASE */
     uint64_t target; /* CANCEL: `seq` of the acquire to cancel */
     const uint8_t *key; /* not owned */

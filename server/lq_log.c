@@ -1,3 +1,4 @@
+/* Formats log lines and writes them to standard error. */
 #include "lq_log.h"
 
 #include "lq_check.h"

@@ -18,7 +18,8 @@ enum lq_log_level {
 struct lq_log_field {
     const char *key;
     const char *text; /* NULL if the value is `number` */
-    uint64_t number;  /* the value, or the length of `text` (0 if NUL-terminated) */
+    /* the value if `text` is NULL; otherwise the length of `text`, or 0 if it is NUL-terminated */
+    uint64_t number;
 };
 
 #define LQ_TEXT(name, value)                                                                       \

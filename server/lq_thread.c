@@ -1,3 +1,4 @@
+/* Starts threads that run alongside the event loop. */
 #include "lq_thread.h"
 
 #include "lq_check.h"

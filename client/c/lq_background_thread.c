@@ -34,7 +34,8 @@ static void run_loss_callback(struct loquet_client *client)
     begin_work(client);
     on_lost(ticket, loss, context);
     if (lq_client_is_inherited(client)) {
-        _exit(0); /* the callback forked, and this is the child, which has no other thread */
+        /* a callback called fork, and this is the child process, where no other thread exists */
+        _exit(0);
     }
     end_work(client);
     client->in_callback = NULL;

@@ -1,3 +1,4 @@
+/* Formats the error messages for failed requests. */
 #include "lq_error_text.h"
 
 #include "lq_frame.h"
@@ -37,8 +38,8 @@ void lq_error_text_conflict(const struct lq_conflict *conflict, const char *firs
                    first, conflict->instances[0], second, conflict->instances[1]);
 }
 
-/* Returns the text that follows the server's name for an error that
- * satisfies lq_error_text_is_tls. */
+/* Returns the message for a TLS error (see lq_error_text_is_tls). The caller puts the server's name
+ * in front of it. */
 static const char *tls_text(enum lq_why why)
 {
     if (why == LQ_WHY_NO_TLS) {

@@ -1,3 +1,4 @@
+/* Converts information about a lock's holder to text and to the public struct loquet_holder. */
 #include "lq_holder_description.h"
 
 #include "lq_duration.h"

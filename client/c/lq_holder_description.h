@@ -22,8 +22,8 @@ void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t k
  * another version of the library. */
 void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder);
 
-/* Calls lq_holder_export. If the holder is known, also replaces the message in `why` with one that
- * names the holder and the key in `params`. */
+/* Copies `holder` to `ret_holder` with lq_holder_export. If the holder is known, also overwrites
+ * the message in `why`. The new message says who holds the key `params->key`. */
 void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,
                       struct loquet_holder *ret_holder, struct loquet_why *why);
 

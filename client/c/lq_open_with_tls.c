@@ -1,5 +1,5 @@
-/* This is a separate object file so that a program that does not call loquet_open_with can link the
- * static library without OpenSSL. */
+/* Implements loquet_open_with, which needs OpenSSL. The function has its own object file, so that
+ * programs that do not call it can link the static library without OpenSSL. */
 #include "lq_blocking_client.h"
 
 struct loquet_client *loquet_open_with(const struct loquet_options *options,

@@ -1,3 +1,4 @@
+/* Builds the name by which the CLI identifies itself to servers. */
 #include "lq_client_name.h"
 
 #include "lq_safe_text.h"
@@ -66,10 +67,11 @@ static bool is_file(const char *path)
     return stat(path, &status) == 0 && S_ISREG(status.st_mode);
 }
 
-/* Returns the name by which a user would know a command, such as "nightly.sh" for "bash -e
- * /opt/nightly.sh --all". An argument counts as the script only if it names an existing file and
- * follows nothing but options and numbers (as in "nice -n 5"). This keeps other arguments from
- * being mistaken for the script. */
+/* Returns the name by which a user would know a command. For example, returns "nightly.sh" for
+ * "bash -e /opt/nightly.sh --all". To avoid a wrong guess, an argument counts as the script only if
+ * both of these hold:
+ * - It names an existing file.
+ * - All earlier arguments are options or numbers, as in "nice -n 5". */
 static const char *program_of(char *const *args)
 {
     const char *name = base_name(args[0]);

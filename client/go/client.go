@@ -54,7 +54,7 @@ func (c *Config) fillDefaults() {
 			*field = otherwise
 		}
 	}
-	host, _ := os.Hostname() // On error, the default name just lacks the host or the program.
+	host, _ := os.Hostname() // Errors are ignored: the default name then omits the host or the program.
 	program, _ := os.Executable()
 	fill(&c.Endpoints, "LOQUET_ENDPOINTS", defaultHost)
 	fill(&c.Name, "LOQUET_NAME", fmt.Sprintf("%s/%d %s", host, os.Getpid(), filepath.Base(program)))

@@ -11,9 +11,9 @@ type validity struct {
 	lostAt     time.Duration
 }
 
-// reliable returns how long a holder may rely on a lease, counted from when it sent the request. The result is 10% less
-// than the lease, because NTP may slow the clock by that much. Another 10%, at most one second, is subtracted to give
-// the work time to stop.
+// reliable returns how long a holder may rely on a lease, counted from when the holder sent its request. It subtracts
+// two margins from the lease. The first is 10%, because NTP may slow the clock by that much. The second is another 10%,
+// but at most one second, to give the protected work time to stop.
 func reliable(lease time.Duration) time.Duration {
 	return lease - lease/10 - min(lease/10, time.Second)
 }

@@ -34,7 +34,8 @@ const (
 	// longest renewal interval, which bounds how long a forced release goes unnoticed
 	maxRenewGap = time.Minute
 	maxRetryGap = 10 * time.Second // longest delay after a failed renewal
-	// longest timer delay; timers stop while the machine is suspended, so the lease clock must be read this often
+	// Longest delay of any timer. Timers stop while the machine is suspended, so the client must reread its clock this
+	// often to notice an expired lease.
 	maxTimerDelay = time.Second
 	century       = 36500 * maxTime // stands in for "no deadline"
 )
@@ -42,18 +43,18 @@ const (
 // Connection limits and timeouts.
 const (
 	maxEndpoints = 16 // a cluster has at most nine members
-	maxAddresses = 32 // per host name
+	maxAddresses = 32 // maximum addresses used per host name
 	// Maximum waiting acquires per connection. If the connection is closed to abort one of them, all are aborted.
 	waitsPerConn     = 8
 	maxDials         = 16               // concurrent dials to a healthy server; far below its listen backlog
-	maxBatch         = 16 << 10         // maximum bytes per write; all requests in a write count as sent
+	maxBatch         = 16 << 10         // maximum bytes per write; all its requests count as possibly sent
 	dialTimeout      = 2 * time.Second  // connect timeout; allows for one lost SYN
 	probeTimeout     = time.Second      // how long to wait for a handshake before trying the next server
-	handshakeTimeout = 10 * time.Second // how long a server may queue a TLS handshake
+	handshakeTimeout = 10 * time.Second // timeout of a TLS dial; a busy server may queue the handshake
 	keepAlive        = 5 * time.Second  // TCP keepalive interval; idle connections are not pinged
 	pingAfter        = 2 * time.Second  // a server that owes a response is pinged after this much silence
 	pingTimeout      = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
-	// how long each server has to answer a ping when servers disagree on which cluster (instance ID) they belong to
+	// If servers report different cluster instance IDs, the client pings them all. This is the timeout of that ping.
 	instanceCheck   = 2 * time.Second
 	instancePoll    = 5 * time.Millisecond   // how often to check for ping responses during instanceCheck
 	idleTimeout     = 10 * time.Second       // how long a spare connection is kept

@@ -1,3 +1,4 @@
+/* Decides when an empty node may create a new cluster, and writes the first log entry. */
 #include "lq_cluster_creation.h"
 
 #include "lq_check.h"
@@ -103,7 +104,8 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
     LQ_CHECK(lq_creation_allows_init(&status) && cluster != 0);
     replica->options.cluster = replica->options.instance = cluster;
     replica->options.quarantine_ms = quarantine_ms;
-    replica->store.journal.cluster = cluster; /* no segment has been written yet */
+    /* the id may still change, because no journal segment has been written yet */
+    replica->store.journal.cluster = cluster;
     replica->creation.state = LQ_CREATION_FORMING;
     replica->creation.is_initialized = true;
     lq_creation_try(replica);
@@ -113,9 +115,9 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
  * initial members confirm this, no leader was elected before this process started. This node then
  * cannot have lost a disk with acknowledged entries.
  *
- * An empty disk in the peer's HELLO does not count as confirmation. The peer may still know of an
- * existing cluster, and would then refuse the link only after this node's reply. So one of these
- * must also be true:
+ * A HELLO that reports an empty disk is not enough. The peer may still know of an existing cluster.
+ * In that case the peer refuses the link, but not until it has received this node's reply. So one
+ * of these must also be true:
  * - The peer has sent a message after its HELLO, which proves that it accepted the link.
  * - Some peer has already created the cluster. That peer first waited for the same confirmations.
  */
@@ -176,9 +178,10 @@ void lq_creation_try(struct lq_replica *replica)
     }
 }
 
-/* An initial member that is waiting to create the cluster (FORMING) gets Raft state only by
- * creating it. So if a process connected with an empty disk and now reports a non-empty one, it has
- * created the cluster. */
+/* Records the state of an initial member that has just connected. If a peer process connected
+ * earlier with an empty disk and now reports a non-empty one, that peer has created the cluster.
+ * This holds because a member that is waiting to create the cluster (FORMING) has no other way to
+ * get Raft state. */
 void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello)
 {

@@ -37,7 +37,9 @@ struct lq_replica;
 enum lq_creation_record {
     LQ_CREATION_UNRECORDED,
     LQ_CREATION_WAS_INITIALIZED, /* lq_replica_init succeeded in an earlier run */
-    LQ_CREATION_WAS_FORBIDDEN,   /* an earlier run reported LQ_NOTE_CREATION_FORBIDDEN */
+    /* an earlier run of this node found that it must never create a cluster
+     * (LQ_NOTE_CREATION_FORBIDDEN) */
+    LQ_CREATION_WAS_FORBIDDEN,
 };
 
 enum lq_creation_state {
@@ -50,10 +52,13 @@ enum lq_creation_state {
 
 struct lq_creation_status {
     enum lq_creation_state state;
-    bool is_initialized;       /* by lq_replica_init, in this run or an earlier one */
-    uint64_t listen_left_ms;   /* time left to listen for an existing cluster (create_delay_ms) */
-    uint64_t existing_cluster; /* cluster whose node recently sent a HELLO; 0: none */
-    uint64_t quarantine_ms;    /* quarantine that this node would give the new cluster */
+    /* lq_replica_init has succeeded, in this run of the node or an earlier one */
+    bool is_initialized;
+    uint64_t listen_left_ms; /* time left to listen for an existing cluster (create_delay_ms) */
+    /* id of an existing cluster from which a HELLO recently arrived; 0 if there is none */
+    uint64_t existing_cluster;
+    /* length of the initial period without grants (quarantine) if this node creates the cluster */
+    uint64_t quarantine_ms;
 };
 
 struct lq_creation_status lq_replica_creation(const struct lq_replica *replica);

@@ -19,8 +19,8 @@
  * round trip. The value is also half of the limit on a follower's pending disk writes. */
 #define WINDOW_BYTES (UINT32_C(16) << 20)
 
-/* Limit on the bytes added to a peer's send queue at once, because the I/O layer reports a full
- * queue only afterwards. */
+/* Limit on the bytes added to a peer's send queue at once. The limit is needed because the I/O
+ * layer reports that the queue is full only after the bytes have been added. */
 #define SEND_BYTES (UINT32_C(1) << 20)
 
 struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
@@ -126,8 +126,8 @@ static uint64_t in_flight_bytes(const struct lq_engine *engine, const struct lq_
     return lq_raftlog_end(engine->log, peer->next - 1) - lq_raftlog_end(engine->log, match);
 }
 
-/* Keeps the next index above the match index, whatever the peer reports. Ends the stream of a node
- * that is no longer a member. */
+/* Keeps the index of the next entry to send above the peer's match index, whatever the peer
+ * reports. If the peer is no longer a member (`match` is 0), stops streaming entries to it. */
 static void sync_next_index(struct lq_engine_peer *peer, uint64_t match)
 {
     if (match == 0) {
@@ -218,11 +218,12 @@ static void send_append(struct lq_engine *engine, uint32_t node,
                         const struct raft_append_entries *append)
 {
     struct lq_engine_peer *peer = lq_engine_peer(engine, node);
-    /* libraft's heartbeat interval is set to 1 ms, so it emits a heartbeat after every response.
-     * Most of those are unnecessary. */
+    /* libraft's heartbeat interval is set to 1 ms, so libraft emits a heartbeat after every
+     * response. A message without entries is needed only if a real heartbeat is due or the commit
+     * index has changed. */
     bool must_send = engine->is_heartbeat || peer->sent_commit != append->leader_commit;
     if (peer->next != 0) {
-        peer->is_due = peer->is_due || must_send; /* lq_engine_stream sends it later */
+        peer->is_due = peer->is_due || must_send; /* lq_engine_stream sends the message later */
     } else if (append->n_entries > 0 || must_send) {
         probe(engine, peer, append);
     }
@@ -250,9 +251,10 @@ static struct lq_message append_result(const struct lq_engine *engine,
 
 /* Builds a vote response. A refusal always carries at least this node's current term.
  *
- * libraft would echo the candidate's term in a pre-vote response, even when it refuses because its
- * own term is higher. The candidate would never learn the higher term. A node with the higher term
- * and a node with the longer log would then refuse each other forever. */
+ * libraft echoes the candidate's term in a pre-vote response, even when it refuses because its own
+ * term is higher. Without this correction, the candidate would never learn the higher term. If one
+ * node had the higher term and another had the longer log, the two would refuse each other forever.
+ */
 static struct lq_message vote_result(const struct lq_engine *engine,
                                      const struct raft_request_vote_result *result)
 {

@@ -63,8 +63,9 @@ void lq_fast_election_iterate(struct lq_replica *replica)
 {
     struct lq_fast_election *fast_election = &replica->fast_election;
     if (fast_election->is_starting && lq_peers_has_quorum(replica, lq_replica_members(replica))) {
-        /* The vote that this node cast before it restarted would look like an election in progress,
-         * and prevent a fast election. Avoid that by treating the candidate as the dead leader. */
+        /* This node may have voted before it restarted. That old vote would look like an election
+         * in progress, and prevent a fast election. To avoid this, treat the candidate that got the
+         * vote as the dead leader. */
         begin(replica, fast_election->last_vote, 2 * (uint64_t)replica->options.heartbeat_ms);
     }
     if (!fast_election->is_active || replica->now_ms < fast_election->at_ms) {

@@ -3,7 +3,7 @@
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* The most that a peer's term may be ahead of this node's. */
+/* Maximum amount by which a peer's term may exceed this node's term. */
 #define TERM_STEP_MAX (UINT64_C(1) << 32)
 
 /* Minimum interval between REMOVED messages to a removed node. */
@@ -134,8 +134,8 @@ static bool is_removed(const struct lq_replica *replica, const struct lq_peer *p
            (peer->was_member || lq_table_origin(replica->table, peer->node, &origin));
 }
 
-/* Handles a peer's report that this node was removed. The report counts only if the peer has
- * applied more of the log than this node. */
+/* Handles a peer's report that this node was removed from the cluster. Stops this node if the peer
+ * has applied more of the log than this node has. Otherwise ignores the report. */
 static void receive_removed(struct lq_replica *replica, uint64_t index)
 {
     if (index > replica->applied) {

@@ -14,9 +14,8 @@
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* An incarnation of this node asks the leader for permission to submit commands (OPEN), and gives
- * up that permission at shutdown (CLOSE). This is the interval between retries of either request.
- */
+/* Interval between retries of an OPEN or CLOSE request. With OPEN, this node asks the leader for
+ * permission to submit commands. With CLOSE, it gives up that permission at shutdown. */
 #define OPEN_RETRY_MS 50
 
 /* Submissions (batches of commands) are resent if there has been no progress for RETRY_MS or twice
@@ -28,8 +27,8 @@
  * up about one megabyte. */
 #define SEND_COUNT 64
 
-/* A RESEND message that arrives this soon after the previous one is assumed to be about the same
- * lost submission. */
+/* If two RESEND messages from the leader arrive within this interval, they are assumed to be about
+ * the same lost submission (batch of commands). */
 #define RESEND_PAUSE_MS 5
 
 static void drop_submission(struct lq_proposer *proposer, struct lq_submission *submission)
@@ -279,9 +278,9 @@ static void opened(struct lq_replica *replica, const struct lq_origin_state *sta
     lq_effects_log_event(&replica->effects, LQ_NOTE_SERVING, proposer->id.incarnation, 0);
 }
 
-/* Called when a log entry has revoked this incarnation's permission to submit commands. Starts a
- * new incarnation of the node. The outcomes of the requests that were already submitted will never
- * be known. */
+/* Called when a log entry has revoked this node's permission to submit commands. Increments the
+ * node's incarnation number, under which it can ask for permission again. The outcomes of the
+ * requests that were already submitted will never be known. */
 static void closed(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;

@@ -200,7 +200,8 @@ static bool decompress(LZ4F_dctx *decompressor, struct lq_reader *frame, uint64_
     while (hint != 0 && state->len <= state_len) {
         uint64_t due = state_len - state->len;
         size_t used = frame->left, start = state->len;
-        /* Allow one extra byte, to detect output beyond `state_len`. */
+        /* Make room for one extra byte, to detect data that decompresses to more than `state_len`
+         * bytes. */
         size_t made = due < DECOMPRESS_LEN ? (size_t)due + 1 : DECOMPRESS_LEN;
         uint8_t *room = lq_buffer_extend(state, made);
         hint = LZ4F_decompress(decompressor, room, &made, frame->at, &used, NULL);

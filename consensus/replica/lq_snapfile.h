@@ -41,8 +41,8 @@ struct lq_snapfile_writer *lq_snapfile_begin(const struct lq_snapfile_head *head
 void lq_snapfile_add(struct lq_snapfile_writer *writer, const uint8_t *state, size_t len,
                      struct lq_buffer *out);
 
-/* Appends the rest of the file to `out`. Stores the file size in `ret_total`. Stores the checksum
- * from the last 8 bytes, which identifies the whole file, in `ret_check`. */
+/* Appends the rest of the file to `out`, and stores the file size in `ret_total`. The file ends
+ * with an 8-byte checksum that identifies the whole file. Stores that checksum in `ret_check`. */
 void lq_snapfile_end(struct lq_snapfile_writer *writer, struct lq_buffer *out, uint64_t *ret_total,
                      uint64_t *ret_check);
 

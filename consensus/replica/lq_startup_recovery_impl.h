@@ -25,7 +25,7 @@ struct lq_recovery {
     struct lq_snapfile_head snapshot;
     uint64_t snapshot_total, snapshot_check;
     struct lq_table *table; /* loaded from the snapshot, or NULL */
-    bool has_log;           /* the base of `log` has been set */
+    bool has_log;           /* `log` has been initialized with its starting position */
     struct lq_raftlog log;
     struct lq_boot_history boots;
     uint64_t lease_ms; /* the highest max_lease in the log; set by the replay */

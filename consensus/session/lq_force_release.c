@@ -1,3 +1,4 @@
+/* Submits an operator's request to release another client's lock. */
 #include "lq_force_release.h"
 
 #include "lq_check.h"

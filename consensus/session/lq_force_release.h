@@ -17,7 +17,7 @@ struct lq_force_release_params {
     size_t key_len;
     uint64_t token;      /* must not be 0 */
     const char *address; /* the operator's address */
-    const char *by;      /* the operator's self-reported name; this and `reason` may be empty */
+    const char *by;      /* the operator's self-reported name; `by` and `reason` may be empty */
     const char *reason;
 };
 

@@ -48,9 +48,10 @@ struct lq_request {
     /* ---- Owned by the hub, which manages all client sessions. */
     bool is_open;      /* a waiting acquire that can be canceled; listed in `by_owner` */
     bool is_cancelled; /* a cancel is in progress */
-    bool is_silent;    /* after a successful cancel, skip TIMEOUT because an ERROR follows */
-    /* Selects the response after a successful cancel: FAILED with this reason, or TIMEOUT if the
-     * value is LQ_REASON_NONE. */
+    /* if the cancel succeeds, send no TIMEOUT response, because an ERROR frame follows */
+    bool is_silent;
+    /* Selects the response to an acquire that was successfully canceled. LQ_REASON_NONE selects
+     * TIMEOUT. Any other value selects a FAILED frame with that reason. */
     uint8_t cancel_reason;
     struct lq_session *session;     /* NULL if no response is to be sent */
     struct lq_caller *caller;       /* the client's name; NULL if unknown or at feature level 1 */
@@ -60,10 +61,11 @@ struct lq_request {
     /* Node in session->requests or session->cancelling, or in hub->orphans if the request has no
      * session. */
     struct lq_list in_session;
-    struct lq_list in_unsubmitted; /* linked while decoded but not yet submitted */
+    /* list node for requests that are decoded but not yet submitted to the backend */
+    struct lq_list in_unsubmitted;
     union {
-        /* Node in hub->by_owner, where CANCEL looks up a waiting acquire. Of several acquires with
-         * the same owner and key, only the oldest is in the map. */
+        /* Entry in the map hub->by_owner, which a CANCEL frame uses to find a waiting acquire. If
+         * several acquires have the same owner ID and key, only the oldest is in the map. */
         struct lq_map_node by_owner;
         struct lq_map_node by_token; /* used by the backend to find submitted renewals by token */
     };
@@ -71,15 +73,16 @@ struct lq_request {
     struct lq_deadline wait;   /* the wait timeout; stopped when a cancel starts */
 
     /* ---- Owned by the backend. */
-    /* indexes the request by sequence number until its outcome arrives */
+    /* entry in the map of requests by sequence number, until the request's outcome arrives */
     struct lq_map_node by_seq;
-    /* links the request into a backend queue, such as that of requests not yet given a `seq` */
+    /* list node for a backend queue, such as the queue of requests that have no sequence number yet
+     */
     struct lq_list in_held;
     struct lq_list in_timer; /* in the list of requests ordered by timeout */
     uint64_t timeout_at_ms;  /* when the backend stops waiting for the outcome */
     uint64_t seq;
     uint8_t backend_state; /* a backend-specific enum */
-    bool was_queued;       /* an acquire that had to wait in a queue */
+    bool was_queued;       /* true for an acquire that had to wait in the lock's queue */
     bool is_overdue; /* the backend has reported a timeout, but the outcome may still arrive */
     /* Set on a renewal once the same session has sent a later request for the same token. */
     bool is_followed;
@@ -106,8 +109,8 @@ static inline bool lq_request_is_change(const struct lq_request *request)
     return request->op == LQ_OP_RELEASE || request->op == LQ_OP_RENEW;
 }
 
-/* Returns the command type for a renewal. An EXTEND_ONLY request must never shorten the lease, so
- * it becomes an EXTEND_ONLY command even when it is retried. */
+/* Returns the command type for a renewal. An EXTEND_ONLY request always maps to an EXTEND_ONLY
+ * command, even on a retry, because the request must never shorten the lease. */
 static inline uint8_t lq_request_renewal_type(const struct lq_request *request)
 {
     return request->frame_op == LQ_OP_EXTEND_ONLY ? LQ_COMMAND_EXTEND_ONLY : LQ_COMMAND_RENEW;

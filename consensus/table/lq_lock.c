@@ -1,6 +1,7 @@
-/* Locks and their holders. A lock always has either one exclusive holder or some shared holders. It
- * is created by its first grant, and deleted when its last holder leaves and no waiter is queued.
- * This file updates the maps, heaps, state size and digest together to keep them consistent. */
+/* Locks and their holders. A lock always has either one exclusive holder or some shared holders. A
+ * lock is created by its first grant. It is deleted when its last holder leaves and no waiter is
+ * queued. With each change, this file also updates the table's maps, heaps, state size and digest,
+ * so that they stay consistent. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"

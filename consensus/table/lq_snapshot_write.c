@@ -18,12 +18,13 @@ struct preserved {
 
 struct lq_snapshot {
     struct lq_table *table;
-    struct lq_list *next; /* the cursor: the next lock to write, or the list head at the end */
-    uint64_t last_token;  /* grants with a higher token are not part of the snapshot */
+    /* the cursor: the next lock to write, or the list head once no lock is left */
+    struct lq_list *next;
+    uint64_t last_token; /* grants with a higher token are not part of the snapshot */
     uint64_t digest;
     /* feature level when the snapshot started; the table's level may rise meanwhile */
     uint8_t level;
-    struct lq_heap preserved; /* struct preserved, keyed by token */
+    struct lq_heap preserved; /* the saved copies of locks (struct preserved), ordered by token */
     bool is_complete;
 };
 
@@ -93,7 +94,8 @@ static void write_waiter_1(const struct lq_waiter *waiter, struct lq_buffer *out
     LQ_CHECK(!writer.failed && writer.left == 0);
 }
 
-/* Encodes a lock of feature level 1, which has a single holder and a lease of whole seconds. */
+/* Encodes a lock in the format of feature level 1. At that level, a lock has a single holder and
+ * its lease is a whole number of seconds. */
 static void write_lock_1(const struct lq_lock *lock, struct lq_buffer *out)
 {
     struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_LOCK + (size_t)lock->key_len);
@@ -275,7 +277,8 @@ static void drop(struct lq_snapshot *snapshot, struct preserved *preserved)
     lq_free(preserved);
 }
 
-/* Returns the budget charged for a lock, including its waiters and shared holders. */
+/* Returns how much of the work budget of lq_snapshot_step a lock uses: 1, plus 1 for every 8
+ * waiters and shared holders. */
 static uint64_t cost_of(const struct lq_lock *lock)
 {
     uint64_t n_waiters = lock == NULL || lock->queue == NULL ? 0 : lock->queue->count;
@@ -283,7 +286,8 @@ static uint64_t cost_of(const struct lq_lock *lock)
     return 1 + (n_waiters + n_sharers) / 8;
 }
 
-/* Writes the lock with the next token, taking it from either the live list or the saved copies. */
+/* Writes the next lock in token order. That is either the table's current `lock` or the saved copy
+ * `preserved`. */
 static void write_next(struct lq_snapshot *snapshot, struct lq_lock *lock,
                        struct preserved *preserved, struct lq_buffer *out)
 {

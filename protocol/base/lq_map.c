@@ -89,7 +89,7 @@ static bool is_too_empty(const struct lq_map *map)
 static void step(struct lq_map *map)
 {
     if (map->count >= map->n_min / 2) {
-        /* half of the size from lq_map_reserve is in use, so the map may shrink again */
+        /* lq_map_reserve prevents shrinking only until half of the reserved size is in use */
         map->n_min = BUCKETS_MIN;
     }
     if (map->old == NULL) {

@@ -118,8 +118,8 @@ static void on_event(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     if (!relay(&tunnel->client, &tunnel->daemon)) {
-        /* libmicrohttpd accepts no more input. The tunnel stays open, because a response may be
-         * pending. */
+        /* libmicrohttpd accepts no more input. Stop reading from the client, but keep the tunnel
+         * open, because libmicrohttpd may still send a response. */
         tunnel->client.has_ended = true;
     }
     if (!relay(&tunnel->daemon, &tunnel->client) || tunnel->daemon.has_ended) {

@@ -15,10 +15,12 @@ enum lq_option_kind {
     LQ_OPTION_NUMBER, /* a decimal number */
     LQ_OPTION_BYTES,  /* a decimal number with an optional K, M or G */
     LQ_OPTION_TIME,   /* whole seconds, in the syntax of lq_duration.h */
-    LQ_OPTION_SWITCH, /* a flag without a value; true or false in files and variables */
+    /* a flag without a value; in files and environment variables, true or false */
+    LQ_OPTION_SWITCH,
 };
 
-/* The mode that an option applies to. --help has one section per group. */
+/* The server mode (standalone or cluster) that an option applies to. --help has one section per
+ * group. */
 enum lq_option_group {
     LQ_GROUP_BOTH,       /* standalone and cluster mode */
     LQ_GROUP_STANDALONE, /* standalone mode only */

@@ -1,10 +1,10 @@
-/* Starts and stops the three I/O workers, submits effects (the replica's disk requests) to them and
- * collects their results. Stopping joins the threads, and the memory is freed once the loop has
- * closed the libuv handle.
+/* Starts and stops the three I/O worker threads. Submits effects (the replica's disk requests) to
+ * the workers and collects their results. Stopping joins the threads. The memory is freed later,
+ * once the event loop has closed the libuv handle.
  *
- * The first worker whose write or sync fails sets has_failed and appends LQ_DISK_FAILED to the
- * finished list. Operations that finished earlier still report their results, but later ones do
- * not. */
+ * The first worker whose write or sync fails sets `disk->has_failed` and appends LQ_DISK_FAILED to
+ * the list of results. Operations that finished before the failure still report their results, but
+ * later ones do not. */
 #include "lq_disk.h"
 
 #include "lq_check.h"

@@ -33,10 +33,11 @@ enum lq_disk_result_kind {
     LQ_DISK_WRITTEN,
     LQ_DISK_DELETED,
     LQ_DISK_SNAPSHOT_FINISHED, /* `is_incoming` is true for a snapshot from the leader */
-    LQ_DISK_SNAPSHOT_FAILED,   /* the disk is full; `is_incoming` is set as above */
-    LQ_DISK_SNAPSHOT_LOADED,   /* `bytes` is the whole file, `restored` its decoded state */
-    LQ_DISK_SNAPSHOT_READ,     /* sets `offset` and `bytes`; `len` is 0 if the read failed */
-    LQ_DISK_FAILED,            /* sets `text`; no further results follow */
+    /* the disk is full; `is_incoming` is true for a snapshot from the leader */
+    LQ_DISK_SNAPSHOT_FAILED,
+    LQ_DISK_SNAPSHOT_LOADED, /* `bytes` is the whole file, `restored` its decoded state */
+    LQ_DISK_SNAPSHOT_READ,   /* sets `offset` and `bytes`; `len` is 0 if the read failed */
+    LQ_DISK_FAILED,          /* sets `text`; no further results follow */
 };
 
 struct lq_disk_result {
@@ -45,7 +46,7 @@ struct lq_disk_result {
     uint64_t offset;
     const uint8_t *bytes; /* valid until the next lq_disk_take */
     size_t len;
-    /* valid until the next lq_disk_take, except for parts that the caller moves out of it */
+    /* Valid until the next lq_disk_take. Parts that the caller moves out stay valid longer. */
     struct lq_snapshot_load *restored;
     const char *text;
 };
@@ -80,9 +81,8 @@ bool lq_disk_is_waiting_for_space(const struct lq_disk *disk);
 
 struct lq_disk_counters lq_disk_counters(struct lq_disk *disk);
 
-/* Returns the name of a stalled worker thread, or NULL if there is none. Each call that returns
- * NULL records what the workers are doing. A worker is stalled if it is still busy with the
- * recorded operation. Never blocks. */
+/* Returns the name of a stalled worker thread, or NULL if there is none. Never blocks. A worker is
+ * stalled if it is still busy with the same operation as at the last call that returned NULL. */
 const char *lq_disk_stalled(struct lq_disk *disk);
 
 /* Waits for operations in progress, drops queued ones, joins the threads and closes the libuv

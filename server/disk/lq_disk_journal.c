@@ -21,8 +21,8 @@ static void request_spare(struct lq_disk *disk)
 }
 
 /* Requests preallocation of the next segment after LQ_DISK_WARMUP_WRITES writes, or earlier if the
- * open segment is nearly full. A node that has just started has more urgent I/O than filling a file
- * with zeros. */
+ * open segment is three-quarters full. Preallocation fills a file with zeros. It is delayed because
+ * a node that has just started has more urgent I/O. */
 static void request_spare_if_due(struct lq_disk *disk, uint64_t end)
 {
     struct lq_disk_journal *journal = &disk->journal;

@@ -153,7 +153,7 @@ static void drop_part(struct lq_disk *disk, struct lq_disk_op *op)
     remove_file(disk, name);
 }
 
-/* ---- Finished files. */
+/* ---- Complete snapshot files. */
 
 /* The removal need not be durable. If the file reappears after a crash, startup removes it. */
 static void delete_finished(struct lq_disk *disk, struct lq_disk_op *op)

@@ -1,3 +1,4 @@
+/* Describes the contents of a data directory as JSON or text. */
 #include "lq_inspect.h"
 
 #include "lq_check.h"

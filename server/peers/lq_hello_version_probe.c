@@ -1,7 +1,8 @@
 /* Version probes correct a mistaken fallback to version 1 of the HELLO handshake. A node falls back
- * when its peer closes the connection without replying to version 2, but the peer may simply have
- * been dying. The node therefore retries version 2 periodically on a short-lived extra connection,
- * the probe. If the peer replies, the link is reestablished. */
+ * when its peer closes the connection without replying to a version 2 HELLO. However, the peer may
+ * support version 2 and have closed the connection only because it was exiting. The node therefore
+ * retries version 2 periodically on a short-lived extra connection, the probe. If the peer replies,
+ * the node reestablishes the link with version 2. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 #include "lq_log.h"

@@ -14,7 +14,8 @@ enum lq_pending_state {
     /* the TLS alert was sent; input is discarded until the client closes, so that no TCP reset
      * overtakes the alert */
     LQ_PENDING_ALERTED,
-    LQ_PENDING_REFUSED, /* the handshake failed; its TLS alert waits for the alert rate limit */
+    /* the handshake failed; the TLS alert is not sent yet, because alerts are rate-limited */
+    LQ_PENDING_REFUSED,
     LQ_PENDING_HANDSHAKING,
 };
 
@@ -30,7 +31,8 @@ struct lq_pending_conn {
     uint64_t deadline_ms;
     int epoll_fd; /* the epoll descriptor that watches this connection, or -1 */
     char address[LQ_STREAM_ADDRESS];
-    struct lq_tls_fault fault; /* `why` is empty if there is nothing to log */
+    /* why the connection failed; `fault.why` is empty if there is nothing to log */
+    struct lq_tls_fault fault;
 };
 
 struct lq_handshaker {

@@ -31,7 +31,9 @@ struct node {
     int epoll;
     bool leads;
     struct lq_bench_baseline_journal journal;
-    struct lq_bench_baseline_peer *logs[LQ_BENCH_BASELINE_FOLLOWERS]; /* a follower uses only [0] */
+    /* the leader's replication connections; a follower uses only [0], its connection to the leader
+     */
+    struct lq_bench_baseline_peer *logs[LQ_BENCH_BASELINE_FOLLOWERS];
     /* on a follower, the connection that forwards client operations to the leader */
     struct lq_bench_baseline_peer *upstream;
     struct lq_bench_baseline_peer *first_dirty;

@@ -4,9 +4,9 @@
 
 #include "durable_baseline.h"
 
-/* The open file descriptors of a node, which the node never closes. Links are connected stream
- * sockets. The leader has one link of each kind per follower, and a follower uses index 0 for its
- * links to the leader. */
+/* The open file descriptors of a node. The node never closes them. `logs` and `relays` hold
+ * connected stream sockets. On the leader, each array has one socket per follower. On a follower,
+ * index 0 of each array is its socket to the leader. */
 struct lq_bench_baseline_fds {
     int listener;
     int journal;

@@ -1,3 +1,4 @@
+/* Generates the lock keys that the benchmark uses. */
 #include "keys.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Prints the results of a benchmark run as a table or as JSON. */
 #include "report.h"
 
 #include <jansson.h>

@@ -13,7 +13,8 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#define COUNT_MAX 400 /* each client needs two of the 1024 descriptors */
+/* maximum number of clients; each needs 2 of the process's 1024 file descriptors */
+#define COUNT_MAX 400
 #define LEASE_S   10
 #define KEEP_MS   12000
 

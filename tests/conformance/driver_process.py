@@ -66,7 +66,8 @@ class Driver:
 
 
 def drivers(names):
-    """Builds and returns the named drivers. If `names` is empty, returns all drivers except the mutant."""
+    """Builds and returns the named drivers. If `names` is empty, returns all drivers except "planted", the
+    deliberately buggy one."""
     found = {name: Driver(name, path.parent, entry)
              for path in sorted(HERE.glob("drivers/*/driver.json")) for name, entry in json.loads(path.read_text()).items()}
     for name in names:

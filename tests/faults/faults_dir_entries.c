@@ -49,7 +49,8 @@ static uint64_t create_backup(const char *path)
     char name[BACKUP_NAME];
     uint64_t backup = lq_faults_next_seq();
     backup_name(backup, name);
-    /* Remove a stale backup, left if a process was killed right after linking. */
+    /* Remove any stale backup. One is left if a process was killed right after it created the hard
+     * link. */
     (void)lq_faults_raw(SYS_unlinkat, lq_faults_state_fd(), name, 0);
     if (lq_faults_raw(SYS_linkat, lq_faults_dir_fd(), path, lq_faults_state_fd(), name, 0) != 0) {
         lq_faults_abort("%s: cannot create a backup link: %s", path, strerror(errno));

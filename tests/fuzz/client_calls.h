@@ -58,9 +58,9 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
     return false;
 }
 
-/* Checks that a server response justifies the outcome. Two kinds of outcome need no response of
- * their own: "indeterminate", and TIMEOUT, BUSY or CLOSED for a request that was never sent or was
- * rejected with FAILED. */
+/* Checks that a server response justifies the outcome. These outcomes need no matching response:
+ * - INDETERMINATE;
+ * - TIMEOUT, BUSY or CLOSED, if the request was never sent or was rejected with FAILED. */
 static inline void check_outcome(const struct call *call,
                                  const struct lq_operation_outcome *outcome)
 {

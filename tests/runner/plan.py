@@ -1,4 +1,4 @@
-"""Selects the parts to run and decides which may run concurrently. Does no I/O."""
+"""Selects which parts of the test suite (rows of parts.txt) to run, and which may run concurrently. Does no I/O."""
 
 import dataclasses
 import fnmatch
@@ -37,7 +37,8 @@ def parse(table: str) -> list[Part]:
 
 
 def select(parts: list[Part], run: str, patterns: list[str]) -> list[Part]:
-    """Returns the parts that match `patterns`, or the parts of `run` if there are no patterns, plus their dependencies."""
+    """Returns the selected parts and their dependencies. `patterns` selects parts by name. If it is empty, `run`
+    ("quick", "all" or "long") selects them."""
     names = set() if patterns else {part.name for part in parts if part.run in RUNS[run]}
     for pattern in patterns:
         matches = fnmatch.filter([part.name for part in parts], pattern)

@@ -253,8 +253,8 @@ static void compare_digest(const struct sim_observed_node *node, struct sim_entr
     }
 }
 
-/* If this node is the first to raise the feature level, copies the new level and the node's last
- * token into the reference model. */
+/* If this node is the first to reach a higher feature level, copies that level and the last fencing
+ * token that the node's table issued into the reference model. */
 static void follow_level(const struct sim_observed_node *node)
 {
     struct sim_model *model = &node->checks->model;
@@ -327,8 +327,8 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
     }
 }
 
-/* If any running node is deliberately corrupted, the snapshot may have come from that node. The
- * receiver is then treated as corrupted too. */
+/* The node has just loaded a snapshot. If any running node is deliberately corrupted, the snapshot
+ * may have come from that node. `node` is then treated as corrupted too. */
 void sim_log_compare(struct sim_observed_node *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;

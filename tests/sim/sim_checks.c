@@ -1,3 +1,4 @@
+/* Receives the simulator's reports about nodes, and runs the checks at the end of a run. */
 #include "sim_checks.h"
 
 #include "sim_checks_impl.h"

@@ -91,8 +91,8 @@ void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uin
 /* Checks the reason in a FAILED frame. Call before sim_checks_response. */
 void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason);
 
-/* Checks an INSTANCE frame, which identifies the cluster to a client. All nodes must always report
- * the same instance id, or 0. */
+/* Checks an INSTANCE frame, which identifies the cluster to a client. Every nonzero instance id
+ * must be the same, on all nodes and at all times. */
 void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t instance);
 
 /* Checks the contents of a WHO response. Call before sim_checks_response. */

@@ -1,3 +1,4 @@
+/* Encodes a simulated client's requests, and matches the node's responses to them. */
 #include "sim_client_link.h"
 
 #include "lq_check.h"
@@ -346,7 +347,8 @@ void sim_link_cancel(struct sim_link *link, struct sim_pending *request)
                                          .key = name});
 }
 
-/* Marks the link as closing. Waiting acquires now get TIMEOUT or no response at all. */
+/* Marks the link as closing. From now on, the node may answer waiting acquires with TIMEOUT, or not
+ * at all. */
 static void mark_closing(struct sim_link *link)
 {
     link->is_closing = true;

@@ -14,8 +14,8 @@ struct sim_pending {
     uint64_t id;      /* assigned by the checker */
     uint8_t op;       /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
     uint8_t frame_op; /* opcode sent instead of `op`: SHARE, EXTEND or EXTEND_ONLY; 0 if none */
-    /* renewal: send 0 as the lease, which reuses the current length; that length is at least
-     * `lease_ms` */
+    /* Renewal: send a lease of 0, which tells the server to reuse the current lease length. The
+     * current length is at least `lease_ms`. */
     bool keeps_lease;
     bool is_invalid;           /* a field is out of range */
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
@@ -28,7 +28,7 @@ struct sim_pending {
     bool is_cancelled;
     uint32_t key;
     uint64_t owner, token;
-    uint64_t acquire; /* release, renewal: id of the acquire that got the grant, or 0 */
+    uint64_t acquire; /* release, renewal: id of the acquire request that obtained the lock, or 0 */
     uint64_t sent_us;
 };
 
@@ -60,7 +60,7 @@ struct sim_link {
     bool has_probed_3;
     bool has_instance;
     uint64_t instance; /* cluster instance id that the node last reported */
-    bool is_ready;     /* readiness that the node last reported */
+    bool is_ready;     /* whether the node last reported that it is ready */
     uint8_t level;     /* feature level that the node last reported; 0 if none */
     struct lq_buffer in, out;
     struct sim_pending *pending; /* oldest first */

@@ -73,9 +73,9 @@ static bool replaces_at_once(const struct sim *sim)
     return lq_rand_below(&rand, 2) == 0;
 }
 
-/* Returns whether the next two queued changes, a removal and an addition, should be combined into
- * one replace request. A corrupted node is always removed first, so that it cannot pass its state
- * to its replacement. */
+/* Returns whether the next two queued changes are a removal and an addition that should be combined
+ * into one replace request. Returns false if the node to remove is corrupted. That node must be
+ * removed before its replacement joins, so that its state cannot spread. */
 static bool is_replacement(const struct sim *sim)
 {
     const struct sim_goal *goals = sim->faults.goals;
@@ -83,8 +83,8 @@ static bool is_replacement(const struct sim *sim)
            goals[1].kind == SIM_GOAL_VOTER && !sim->nodes[goals[0].node].is_corrupted;
 }
 
-/* Returns N for the address "nodeN:1" of a replacement node. With half of the seeds, it reuses the
- * address of the node that it replaces. */
+/* Returns the number N in the replacement node's address, "nodeN:1". For half of the seeds,
+ * `new_node` reuses the address of `old_node`. */
 static uint32_t address_number_of(struct sim *sim, uint32_t old_node, uint32_t new_node)
 {
     struct lq_rand rand = lq_rand_of(sim->options.seed, UINT64_C(0x706C616365));
@@ -114,7 +114,8 @@ static bool step_of_replacement(struct sim *sim)
     return result == LQ_CHANGE_DONE;
 }
 
-/* Requests the next membership change that `goal` needs. Returns true once the goal is reached. */
+/* Requests the next membership change needed to reach `goal`. Returns true once the goal is
+ * reached. */
 static bool step_towards(struct sim *sim, const struct sim_goal *goal)
 {
     const struct lq_members *members = members_of_leader(sim);

@@ -34,7 +34,7 @@ def main(cache):
     tally = tree.Tally()
     for name, command in commands.items():
         tally.add(name, faults(command))
-    if not tally.failed:  # Count each checked file as one passed test, instead of each linter.
+    if not tally.failed:  # Report one passed test per checked file, instead of one per linter.
         tally.passed = len(python) + sum(path.is_relative_to(PAGE) for path in tree.with_suffix(".js"))
     return tally.close()
 

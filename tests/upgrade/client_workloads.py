@@ -51,7 +51,7 @@ class ProgramLoad(Load):
 
 class ThreadLoad(ProgramLoad):
     """Runs lq_users from 0.1.0, whose threads share one blocking C client (tests/client/threaded_workload.h). `mix` is the
-    library's Version."""
+    Version of the C library to load."""
 
     callers = 28
     programs = ("",)
@@ -73,8 +73,8 @@ class DriverLoad(ProgramLoad):
 
 
 def drivers(release, folder):
-    """Returns a release's conformance drivers, each with its own library and with the current one, as {name:
-    driver.json entry}."""
+    """Returns a release's conformance drivers as {name: driver.json entry}. Each driver appears twice: with that
+    release's client library, and with the current library."""
     # The Node.js and Go drivers find their library by a relative path, so copy them next to the current client/.
     tree = Path(folder, "tree")
     shutil.copytree(release.source / DRIVERS, tree / DRIVERS)

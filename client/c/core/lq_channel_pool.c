@@ -1,3 +1,4 @@
+/* Assigns requests to channels (connections to servers), and decides when to dial new ones. */
 #include "lq_channel_pool.h"
 
 #include "lq_check.h"
@@ -35,8 +36,8 @@ static uint64_t due_ms(const struct lq_channel *channel)
     return LQ_NEVER;
 }
 
-/* Inserts `link` before `list`, which is a list head or member, if `belongs` is true. Otherwise
- * removes `link`. */
+/* If `belongs` is true, inserts `link` before `list`, unless `link` is already in a list. `list`
+ * may be a list head or a member. If `belongs` is false, removes `link` from its list. */
 static void list_if(struct lq_list *list, struct lq_list *link, bool belongs)
 {
     if (!belongs) {
@@ -154,8 +155,8 @@ static struct lq_operation *first_for(struct lq_core *core, const struct lq_chan
     for (struct lq_list *at = queue->next; at != queue; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
-            /* Hold acquires back while the servers may belong to two different clusters (cluster
-             * instances). */
+            /* The servers may belong to two different clusters, which could both grant the lock.
+             * Leave acquires in the queue for now. */
             continue;
         }
         if (channel->has_extensions || !lq_operation_needs_extensions(request) ||
@@ -201,7 +202,8 @@ static struct lq_channel *channel_with_room(struct lq_core *core)
             return channel;
         }
         channel->is_draining = true;
-        /* expire now; not 0, which lq_core_due_ms uses to mean pending output */
+        /* Make the timer expire at once. Use 1, because lq_core_due_ms returns 0 to mean that
+         * output is pending. */
         channel->due_ms = 1;
         lq_channel_pool_refresh(core, channel);
     }

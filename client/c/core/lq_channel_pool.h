@@ -25,9 +25,9 @@ void lq_channel_pool_withdraw(struct lq_core *core, struct lq_operation *request
 /* Assigns queued requests to channels that have room. */
 void lq_channel_pool_assign(struct lq_core *core);
 
-/* Updates a channel's list memberships and timer, and closes the channel if it is drained or no
- * longer needed. Call this after every change to the channel's requests, but not while one of its
- * frames is being handled. */
+/* Updates a channel's list memberships and timer. Closes the channel if it has finished draining or
+ * is no longer needed. Call this after every change to the channel's requests. Do not call it while
+ * a frame from that channel is being handled. */
 void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* Updates a channel's list memberships and timer, without checking whether it is idle
@@ -47,7 +47,7 @@ void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel);
 /* Marks the socket as writable again. */
 void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel);
 
-/* Returns the first queued request that has a key, or NULL. */
+/* Returns the first queued request that names a lock key, or NULL. */
 const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *core);
 
 /* Records that a request was answered on the channel, which shows that its server works. */
@@ -56,8 +56,8 @@ void lq_channel_pool_record_response(struct lq_core *core, struct lq_channel *ch
 /* Stops assigning requests to the channel. Does nothing if the channel is closed. */
 void lq_channel_pool_drain(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Switches to the next address if the channel leads to the current one, for example because its
- * server is slow. */
+/* Makes new connections avoid this channel's server, for example because the server is slow. If the
+ * channel's address is the one that the core currently dials, switches to the next address. */
 void lq_channel_pool_avoid(struct lq_core *core, const struct lq_channel *channel);
 
 /* Closes all channels that are still dialing, because the current address has changed. */
@@ -66,8 +66,9 @@ void lq_channel_pool_stop_dialing(struct lq_core *core);
 /* Returns the earliest time to dial a connection, or LQ_NEVER if none is needed. */
 uint64_t lq_channel_pool_dial_ms(const struct lq_core *core);
 
-/* Marks the channel as dialing the current address, and decides from the queued requests whether it
- * will carry waiting acquires or all other requests (enum lq_channel_kind). */
+/* Marks the channel as dialing the current server address. Also chooses the channel's kind (enum
+ * lq_channel_kind) based on the queued requests. One kind carries waiting acquires, and the other
+ * kind carries all other requests. */
 void lq_channel_pool_count_dial(struct lq_core *core, struct lq_channel *channel);
 
 /* Creates a channel to the current address, for the driver to dial. */

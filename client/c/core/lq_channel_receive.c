@@ -113,14 +113,12 @@ static enum lq_why why_not_done(uint8_t reason)
 }
 
 /* Handles a FAILED frame, which means that the request was definitely not executed.
- * - An acquire that does not wait for the lock fails. The channel stays in use, because an election
- *   may be about to finish.
+ * - A non-waiting acquire fails. The channel stays in use, because an election may be about to
+ *   finish.
  * - A request that every server would reject also fails.
- * - Any other request moves to another server.
- *
- * In the last case, the channel is suspended if its server is not ready. If the frame's reason code
- * is unknown to this client, the channel gets no more requests, because another server may accept
- * them. */
+ * - Any other request moves to another server. If this server is not ready, its channel is
+ *   suspended. If this client does not know the frame's reason code, the channel gets no more
+ *   requests, because another server may accept them. */
 static void handle_failed(struct lq_core *core, struct lq_channel *channel,
                           struct lq_operation *request, uint8_t reason, uint64_t now_ms)
 {
@@ -184,8 +182,8 @@ static void handle_info(struct lq_core *core, struct lq_channel *channel,
     }
 }
 
-/* Completes the protocol handshake. `why` is the reason to report if the server is still
- * not ready. */
+/* Completes the protocol handshake. If the server is still not ready, suspends the channel with the
+ * reason `why`. */
 static void finish_probing(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
                            uint64_t now_ms)
 {
@@ -211,8 +209,8 @@ static void handle_probe_response(struct lq_core *core, struct lq_channel *chann
     }
 }
 
-/* Handles the response that tells why the server is not ready (lq_channel_inquire). Such a server
- * may still execute releases, unless it has no leader or is shutting down. */
+/* Handles the response to lq_channel_inquire, which asked why the server is not ready. If the
+ * reason is neither a missing leader nor a shutdown, the server can still execute releases. */
 static void handle_inquiry_response(struct lq_core *core, struct lq_channel *channel,
                                     const struct lq_frame *frame, uint64_t now_ms)
 {

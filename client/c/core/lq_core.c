@@ -1,3 +1,4 @@
+/* The entry points of the client core, a state machine that does no I/O. */
 #include "lq_core.h"
 
 #include "lq_channel_pool.h"
@@ -301,7 +302,7 @@ static void close_idle(struct lq_core *core)
 struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
 {
     close_idle(core);
-    lq_free(core->forgotten); /* the previous call returned this channel */
+    lq_free(core->forgotten); /* free the channel that the previous call returned */
     core->forgotten = NULL;
     if (lq_list_is_empty(&core->closed)) {
         return NULL;

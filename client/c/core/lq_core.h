@@ -98,8 +98,9 @@ enum lq_why {
     LQ_WHY_NO_TLS,    /* the client uses TLS but the server does not */
     LQ_WHY_NEEDS_TLS, /* the server requires TLS but the client does not use it */
     LQ_WHY_CERT_WITHDRAWN, /* the server no longer accepts this connection's certificate */
-    LQ_WHY_QUARANTINE,     /* after a restart or restore, servers accept only releases */
-    LQ_WHY_TWO_INSTANCES,  /* servers report different cluster instance IDs; see `conflict` */
+    /* the servers accept only releases during the grace period after a restart or restore */
+    LQ_WHY_QUARANTINE,
+    LQ_WHY_TWO_INSTANCES, /* servers report different cluster instance IDs; see `conflict` */
     /* the lease was renewed, but an earlier, unanswered renewal may still shorten it */
     LQ_WHY_STRAY_RENEWAL,
 };
@@ -121,21 +122,24 @@ struct lq_request_params {
     enum lq_goal goal;
     const void *key; /* must satisfy lq_key_is_valid; unused for PING */
     size_t key_len;
-    uint64_t token; /* for RELEASE and RENEW: the lock's token */
+    uint64_t token; /* RELEASE, RENEW: the lock's fencing token */
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */
     uint32_t lease_ms;
-    bool extends_only; /* RENEW: if true, a lease that already ends later may be left unchanged */
-    uint32_t wait_ms;  /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
-    uint16_t limit;    /* ACQUIRE: the maximum number of holders; 0 means 1 */
-    uint16_t index;    /* WHO: which holder to return, from 0 for the oldest */
-    /* Receives information about the lock's holder. A WHO request stores its response here. For an
-     * ACQUIRE it is optional: if it is set and another client holds the lock, the core queries the
-     * holder, which may delay the outcome by LQ_WHO_MS. The memory must stay valid until the
-     * outcome is taken or the core is freed. */
+    /* RENEW: if true, the renewal need not shorten a lease that ends later than requested */
+    bool extends_only;
+    uint32_t wait_ms; /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
+    uint16_t limit;   /* ACQUIRE: the maximum number of holders; 0 means 1 */
+    uint16_t index;   /* WHO: which holder to return, from 0 for the oldest */
+    /* Output: where the core stores information about the lock's holder. The memory must stay valid
+     * until the outcome is taken or the core is freed.
+     * - WHO: the core stores the response here.
+     * - ACQUIRE: may be NULL. Otherwise, if another client holds the lock, the core asks the server
+     *   who the holder is. That query may delay the outcome by LQ_WHO_MS. */
     struct lq_holder *holder;
     uint64_t deadline_ms; /* the request's deadline; unused for ACQUIRE */
-    /* Failed addresses are dialed again until this time. With 0, each address is tried once. */
+    /* Until this time, the core redials addresses that have failed. If the value is 0, the core
+     * tries each address only once. */
     uint64_t redial_until_ms;
     void *user; /* opaque pointer that is returned with the outcome */
 };
@@ -150,7 +154,8 @@ struct lq_denied {
 /* Two servers that report different cluster instance IDs, as when one belongs to a restored cluster
  * and the other to the original. */
 struct lq_conflict {
-    size_t addresses[2]; /* their address indexes; SIZE_MAX if the list was since replaced */
+    /* each server's index in the address list; SIZE_MAX if that list has since been replaced */
+    size_t addresses[2];
     uint64_t instances[2];
 };
 
@@ -159,7 +164,7 @@ struct lq_operation_outcome {
     void *user;
     uint64_t token;   /* the request's token or, for ACQUIRED, the granted token */
     uint64_t owner;   /* ACQUIRE: the owner ID last sent; each attempt uses a new ID */
-    uint64_t sent_ms; /* when the frame that started the lease was sent */
+    uint64_t sent_ms; /* when the client sent the frame that started the lease */
     uint64_t ends_ms; /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
     bool maybe_sent; /* a server may have received part of the request; always false for WHO */
@@ -168,8 +173,8 @@ struct lq_operation_outcome {
      * counted: RENEW, and EXTEND with a nonzero lease. */
     unsigned n_stray;
     enum lq_why why; /* LQ_WHY_NOTHING if and only if the request succeeded */
-    /* For LQ_WHY_HELD and LQ_WHY_FULL: the real cause may be that the cluster has no leader. The
-     * server runs an old release, which sends the same response in both cases. */
+    /* For LQ_WHY_HELD and LQ_WHY_FULL: true if the real cause may be that the cluster has no
+     * leader. A server of an old release has no separate response for a missing leader. */
     bool may_lack_leader;
     uint8_t error_code;          /* for LQ_WHY_ERROR_FRAME: an enum lq_wire_error */
     int code;                    /* for LQ_WHY_DIAL, LQ_WHY_BROKEN: errno, or 0 for a timeout */
@@ -200,7 +205,7 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses);
 void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint);
 
 /* Returns true if the driver should resolve the host names again, because every address has failed.
- * Returns true only once for each such round of failures. */
+ * After returning true, it returns false until every address has failed again. */
 bool lq_core_wants_lookup(struct lq_core *core);
 
 /* ---- Requests. */
@@ -229,16 +234,20 @@ void lq_core_last_error(const struct lq_operation *request,
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
 /* Releases a lock in the background, because its grant must not reach the caller. A failed release
- * is retried for a limited time, which never exceeds the lease:
- * - LQ_CLEANUP_RELEASE_MS if the client is closing;
- * - otherwise LQ_LEASE_FIRST_MS if the lease is longer than LQ_LEASE_DIRECT_MAX_MS;
- * - otherwise LQ_REQUEST_TIMEOUT_MS. */
+ * is retried for at most the length of the lease, and for at most the first of these limits that
+ * applies:
+ * - LQ_CLEANUP_RELEASE_MS, if the client is closing;
+ * - LQ_LEASE_FIRST_MS, if the lease is longer than LQ_LEASE_DIRECT_MAX_MS;
+ * - LQ_REQUEST_TIMEOUT_MS. */
 void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
                            uint64_t token, uint64_t now_ms);
 
-/* Starts shutting down. Acquires are canceled, new requests fail with CLOSED, other requests get
- * LQ_CANCEL_MARGIN_MS to finish, and automatic renewal stops. Background releases of unwanted
- * grants may still finish. This function is idempotent. */
+/* Starts shutting down the core. This function is idempotent.
+ * - Acquires in progress are canceled.
+ * - Other requests in progress get LQ_CANCEL_MARGIN_MS to finish.
+ * - New requests fail with CLOSED.
+ * - Automatic renewal stops.
+ * - Background releases of unwanted grants may still finish. */
 void lq_core_shutdown(struct lq_core *core, uint64_t now_ms);
 
 /* Returns whether the core has no requests, background releases or auto-renewed leases. */
@@ -267,7 +276,8 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
 void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                   enum lq_why why, int code);
 
-/* Returns an open channel that has bytes to write and is not known to be full, or NULL. */
+/* Returns an open channel that has bytes to write, or NULL. Skips channels whose socket send buffer
+ * is known to be full. */
 struct lq_channel *lq_core_next_output(struct lq_core *core);
 
 /* Returns the bytes to write now, at most LQ_CHANNEL_OUT_MAX. `ret_len` is 0 if there are none. A
@@ -328,7 +338,7 @@ struct lq_lease;
 /* What the client knows about the lease of a held lock. */
 struct lq_lease_info {
     uint64_t sent_ms; /* the earliest time at which the lease can have started */
-    uint64_t ends_ms; /* conservative expiry of the lease */
+    uint64_t ends_ms; /* the earliest time at which the lease may expire */
     /* The shortest lease requested by a stray renewal, or UINT32_MAX if there is none. A stray
      * renewal was sent but not answered, so a server may still execute it and replace a longer
      * lease. */
@@ -341,8 +351,8 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
                                 const struct lq_lease_info *known);
 
 /* Pauses automatic renewal while the caller renews the lock manually. The manual renewal may
- * shorten the lease, so the core treats the lock as lost no later than `lost_ms`. Pass LQ_NEVER as
- * `lost_ms` to resume automatic renewal. */
+ * shorten the lease. The core therefore considers the lock lost at the time `lost_ms` at the
+ * latest. To resume automatic renewal, pass LQ_NEVER as `lost_ms`. */
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms);
 
 /* Stops automatic renewal. Does nothing if the lock is not being renewed. */

@@ -1,3 +1,4 @@
+/* Manages the timer, sending and completion of one client request. */
 #include "lq_operation.h"
 
 #include "lq_channel.h"
@@ -40,7 +41,7 @@ void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request)
     }
 }
 
-/* ---- Completion. */
+/* ---- Completing requests. */
 
 static void append_done(struct lq_core *core, struct lq_operation *request, enum lq_phase phase)
 {

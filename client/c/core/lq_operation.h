@@ -48,19 +48,22 @@ struct lq_operation {
     enum lq_operation_role role;
     enum lq_goal goal;
     /* The type of frame that the request is sending, or whose response it awaits: ACQUIRE, RELEASE,
-     * RENEW, PING, WHO or EXTEND. Here, EXTEND only asks whether the servers allow a long lease. */
+     * RENEW, PING, WHO or EXTEND. An EXTEND step renews nothing. It only asks whether the servers
+     * allow a long lease. */
     enum lq_op step;
     /* The opcode on the wire. SHARE may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
      * RENEW. */
     uint8_t op;
     enum lq_phase phase;
     bool is_given_up;
-    bool must_shorten; /* the renewal must also take effect if it shortens the lease */
+    /* the renewal must set the requested lease even if the current lease ends later */
+    bool must_shorten;
     /* The lease must be shortened, which EXTEND_ONLY cannot do. The current frame is therefore a
      * RENEW or EXTEND, and is never resent. */
     bool is_shortening;
-    /* The requested lease exceeds the servers' max_lease. Below feature level 3, the renewal then
-     * names no duration, so that the server reuses the lease's current duration. */
+    /* True if the requested lease exceeds the servers' max_lease. Below feature level 3, such a
+     * renewal is sent without a duration, so that the server reuses the lease's current duration.
+     */
     bool is_capped;
     bool sent_before;     /* whether an earlier attempt may have reached a server */
     unsigned n_refused;   /* number of FAILED responses with a reason unknown to this client */
@@ -71,17 +74,17 @@ struct lq_operation {
     uint64_t failover_ms; /* when to resend an unanswered idempotent frame on another channel */
     uint64_t encoded_ms;  /* when the current frame was last encoded */
     uint64_t nonce;       /* for a ping: its nonce */
-    /* The core's count of failed dials (`dial.failures`) when the request started to wait for a
-     * connection. Shows whether every address has failed since then. */
+    /* The value of `core->dial.failures`, the count of failed dials, when the request started to
+     * wait for a connection. Used to tell whether every address has failed since then. */
     uint64_t failures_seen;
-    size_t frame_end; /* offset of the end of its frame in the channel's output */
+    size_t frame_end; /* offset in the channel's output at which this request's frame ends */
     bool is_plain; /* needs only the basic ACQUIRE and RENEW frames, which every server supports */
     uint32_t wait_ms, lease_ms;
     uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
     struct lq_holder *holder; /* receives the lock's holder; NULL if not wanted */
-    /* index of the address that rejected this acquire with TIMEOUT; saved while the client asks who
-     * holds the lock */
+    /* Index of the server address that responded to this acquire with TIMEOUT. It is saved here
+     * while the client asks who holds the lock. */
     size_t refused_by;
     struct lq_operation_outcome outcome;
     uint16_t key_len;
@@ -95,7 +98,8 @@ struct lq_fault {
     int code;           /* errno or 0 */
     size_t address;
     bool is_not_executed; /* unanswered requests were definitely not executed, and never will be */
-    bool is_counted;      /* counts as a failure of the address, so requests try the next one */
+    /* the fault counts as a failure of the server address, so requests try the next address */
+    bool is_counted;
 };
 
 /* ---- State of one request (lq_operation.c). */
@@ -204,8 +208,8 @@ void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint6
  * request is not retried after a FAILED response. */
 bool lq_operation_is_single_attempt(const struct lq_operation *request);
 
-/* Returns whether a request that failed with the error `why` tries each server only once, instead
- * of retrying until its deadline. */
+/* Returns true if, after the error `why`, the request is tried only once on each server. Returns
+ * false if that limit does not apply. */
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why);
 
 /* Fails a queued request because no known server supports it. */

@@ -64,8 +64,8 @@ static bool fetch(struct listing *listing)
 }
 
 /* Returns the age of the last exclusive lock on the page, or LQ_LOCKS_JSON_NONE. Shared locks are
- * skipped: they keep their position in the listing while their holders change, so their age says
- * nothing about the locks after them. */
+ * skipped. A shared lock keeps its position in the listing while its holders change, so its age
+ * says nothing about the ages of the locks listed after it. */
 static uint64_t last_age_ms(const struct lq_locks_json_page *page)
 {
     for (size_t i = page->n; i > 0; i--) {

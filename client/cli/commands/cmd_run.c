@@ -77,12 +77,13 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     }
 }
 
-/* Returns true if the lock stays held because of --keep-at-least, and its expiry time is unknown
- * because a renewal went unanswered.
+/* Returns true if both of these hold:
+ * - The lock stays held because of --keep-at-least.
+ * - Its expiry time is unknown, because a renewal went unanswered.
  *
- * A server may still execute that renewal, and so override a later `loquet renew` with the same
- * token. The lock still lasts until the --keep-at-least time, because `loquet run` never requests a
- * lease that ends earlier. */
+ * A server may still execute the unanswered renewal, which could override a later `loquet renew`
+ * with the same token. The lock lasts until the --keep-at-least time regardless, because `loquet
+ * run` never requests a lease that ends earlier. */
 static bool is_kept_with_unknown_expiry(const struct lq_run_report *report)
 {
     return report->held_until_ms > 0 && report->release == LOQUET_RENEWED && report->has_stray;

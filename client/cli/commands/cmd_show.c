@@ -12,8 +12,8 @@
 
 struct view {
     const struct lq_cli *cli;
-    struct lq_source *source;        /* holds the response about the lock */
-    struct lq_source history_source; /* the same node, with the history response */
+    struct lq_source *source;        /* the queried node, and its response about the lock */
+    struct lq_source history_source; /* the same node, and its response about the key's history */
     struct lq_locks_json_lock lock;
     struct lq_locks_json_history history;
 };

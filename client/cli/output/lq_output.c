@@ -1,3 +1,4 @@
+/* Prints the results and errors of CLI commands as text or JSON. */
 #include "lq_output.h"
 
 #include "lq_check.h"

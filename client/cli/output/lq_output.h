@@ -50,8 +50,9 @@ void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token);
  * no key. */
 const char *lq_out_key_warning(const struct lq_cli *cli);
 
-/* Flushes standard output. lq_out_end_json first prints and frees `object`. Both return LQ_EXIT_OK,
- * or LQ_EXIT_OUTPUT after a write error. The error is reported unless it is a broken pipe. */
+/* Both functions flush standard output. lq_out_end_json prints and frees `object` before it
+ * flushes. Both return LQ_EXIT_OK, or LQ_EXIT_OUTPUT after a write error. They print a message for
+ * any write error except a broken pipe. */
 enum lq_exit lq_out_end(void);
 enum lq_exit lq_out_end_json(json_t *object);
 

@@ -1,3 +1,4 @@
+/* Starts a command in its own process group, and signals and reaps its processes. */
 #include "lq_process_group.h"
 
 #include "lq_check.h"
@@ -10,9 +11,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* Executes the command in the forked child. All signals stay blocked until just before exec, so
- * that taking the terminal does not stop the child, and signals sent to the group reach the
- * command. */
+/* Executes the command in the forked child. All signals stay blocked until just before exec, for
+ * two reasons:
+ * - The child must not be stopped when it makes its group the terminal's foreground group.
+ * - Signals sent to the group in the meantime must reach the command. */
 __attribute__((noreturn)) static void become_command(const struct lq_run *run, pid_t parent,
                                                      int exec_fd)
 {

@@ -1,9 +1,11 @@
 /* Lets a command's parent track the command's process group, and also descendants that moved to
- * other groups or sessions. The group counts as ended once the parent has no children left to reap.
- * The parent must therefore be a child subreaper and have no unrelated children.
+ * other groups or sessions.
  *
- * Signals never reach an unrelated process, because the kernel cannot reuse the group ID until the
- * leader has been reaped and the group is empty. */
+ * The group counts as ended once the parent has no children left to reap. The parent must therefore
+ * be a child subreaper, and must have no unrelated children.
+ *
+ * A signal sent to the group never reaches an unrelated process. The kernel cannot reuse the group
+ * ID until the group is empty and its leader has been reaped. */
 #ifndef LQ_PROCESS_GROUP_H
 #define LQ_PROCESS_GROUP_H
 

@@ -78,7 +78,8 @@ class Client {
     if (result.failure) throw errorOf(key, 'renewed', result);
     if (result.response.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
     if (this.#closed) throw errorOf(key, 'acquired', { failure: CLOSED });
-    // An unanswered renewal may still shorten the lease, and other processes with this token would not know that.
+    // A server may still execute an unanswered renewal, which could shorten the lease. Other processes that use this
+    // token would not know about that risk.
     if (result.mayShorten) throw unansweredRenewalError(key, 'was renewed, but not adopted');
     const lock = new Lock(this.#pool, params, { token, ...result });
     lock.check();

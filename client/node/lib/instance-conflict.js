@@ -1,6 +1,6 @@
 // Refuses acquires while the client is connected to two different cluster instances, such as a cluster and its restored
-// copy. The two would grant the same keys independently. All connections are pinged first, because one may be a dead
-// connection to a cluster that has been replaced.
+// copy. The two would grant the same keys independently. Before refusing, the client pings all connections, because the
+// conflict may come from a dead connection to a cluster that has been replaced.
 'use strict';
 
 const { setTimeout: sleep } = require('node:timers/promises');

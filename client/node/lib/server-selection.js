@@ -1,5 +1,6 @@
-// Selects the current server. The first is chosen at random and kept while it works. After a failure the servers are
-// tried round-robin, with exponential backoff after each failed round. Every address of a host name counts as a server.
+// Selects the server to connect to. The first server is chosen at random and used as long as it works. After a failure,
+// the servers are tried round-robin. Each time all of them have failed, the backoff grows exponentially. Every address
+// of a host name counts as a separate server.
 'use strict';
 
 const dns = require('node:dns');
@@ -108,8 +109,8 @@ class Servers {
   }
 
   /**
-   * Returns whether TLS has failed with every endpoint. An endpoint's other addresses may be unreachable, as is common
-   * for localhost.
+   * Returns whether TLS has failed with every endpoint. One TLS failure per endpoint is enough if its other addresses
+   * are unreachable, as is common for localhost.
    */
   allRefuseTls() {
     const refusing = new Set(this.#all.filter(({ failure }) => failure?.type === TlsError).map(({ endpoint }) => endpoint));

@@ -15,7 +15,7 @@ LEVEL_3 = {"level": 3, "instance": 7}
 
 
 def ops(s):
-    """Returns the opcodes of all renewals so far, except those of token 0."""
+    """Returns the opcodes of all renewals so far. Skips those of token 0, which only check the allowed lease length."""
     return "".join(request.op for request in s.seen("K") if request.number)
 
 

@@ -161,7 +161,8 @@ START_TEST(unsent_requests_move_to_a_ready_server)
     answer(channel, sent, 'T', 1100); /* a request that was already sent can still be answered */
     expect(LOQUET_TIMEOUT, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
-    inform(channel, true, 1200); /* ignored, because another server is in use and works */
+    /* the client ignores this "ready", because it now uses another working server */
+    inform(channel, true, 1200);
     (void)acquire(60000, 30, 1201);
     ck_assert_uint_eq(written(other, 1201).owner, last_owner);
 }
@@ -266,7 +267,7 @@ START_TEST(refused_releases_and_renewals_try_another_server)
     (void)submit(LQ_GOAL_RELEASE, 1000);
     channel = connect_now(1000);
     renewal = written(channel, 1000);
-    if (_i == 0) { /* in the other case, the release has not been written yet when FAILED arrives */
+    if (_i == 0) { /* with _i == 1, the release is still unwritten when FAILED arrives */
         release = written(channel, 1000);
     }
     refuse(channel, renewal, LQ_REASON_STOPPING, 1001);
@@ -396,7 +397,7 @@ START_TEST(unanswered_requests_when_a_server_shuts_down)
     }
     answer_frame(channel, &error, 2000);
     ck_assert(!lq_core_is_open(channel));
-    if (_i == 1) { /* an older server may have granted the request */
+    if (_i == 1) { /* an older server, which may have granted the acquire before it sent ERROR */
         expect(LOQUET_INDETERMINATE, 2000);
         ck_assert_int_eq(outcome.why, LQ_WHY_STOPPING);
         return;

@@ -229,7 +229,8 @@ static bool run_batch(struct crash *crash)
             break;
         }
     }
-    if (rig->files.n > FILES_MAX - 8) { /* force a snapshot so that segments can be deleted */
+    /* too many segment files; record a snapshot so that old ones can be deleted */
+    if (rig->files.n > FILES_MAX - 8) {
         const struct lq_journal_tail *tail = &rig->journal.state.tail;
         struct lq_journal_record mark = {
             .kind = LQ_JOURNAL_RESTART, .index = tail->last.index + 1, .term = tail->term};

@@ -165,8 +165,8 @@ START_TEST(a_failed_election_returns_to_pre_vote)
 }
 END_TEST
 
-/* The target of a leadership transfer may request votes even though the leader is alive. That
- * permission must end with its first election. */
+/* The target of a leadership transfer may request votes even though the leader is alive. It may do
+ * so only in its first election. If that election fails, it must go back to pre-voting. */
 START_TEST(a_failed_transfer_does_not_disrupt_later)
 {
     const struct lq_message *request;
@@ -216,7 +216,8 @@ START_TEST(the_sole_voter_elects_itself_in_a_new_term)
     uint64_t before = LQ_ENGINES_START_MS;
     lq_engines_done(&engines);
     lq_engines_init(&engines, 1, 2);
-    lq_engines_start(&engines, 1); /* the replica, not the engine, raises the term at startup */
+    /* the term stays the same, because raising it at startup is the replica's job */
+    lq_engines_start(&engines, 1);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
     lq_engines_feed(&engines, 1, 2, &append, NULL);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);

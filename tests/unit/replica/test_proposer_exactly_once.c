@@ -85,8 +85,8 @@ static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
                                                                                : LQ_NODES_PASS;
 }
 
-/* The first outcome to arrive is used. Here it comes from the leader, long before the local table
- * applies the command. */
+/* A follower learns a command's outcome from the leader or from its own table, whichever is first.
+ * Here the leader's outcome arrives long before the follower's table applies the command. */
 START_TEST(the_leaders_outcome_can_precede_the_local_table)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);

@@ -68,9 +68,9 @@ static struct lq_replica *partition_node_3(unsigned n)
     return nodes.nodes[1].replica;
 }
 
-/* Makes follower `node`, which has kept up so far, appear to be lagging: it fell behind `behind_ms`
- * ago, and last made progress `still_ms` ago. Returns how long the leader then pauses between log
- * entries. */
+/* Makes the leader see the follower `node` as lagging for the first time. The follower fell behind
+ * `behind_ms` ago, and last made progress `still_ms` ago. Returns how long the leader then pauses
+ * between log entries. */
 static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t behind_ms,
                           uint64_t still_ms)
 {
@@ -136,9 +136,9 @@ END_TEST
 
 /* ---- Leases. */
 
-/* With 150 ms of one-way latency, a commit takes 300 ms. A grant that is this late would normally
- * be confirmed by a renewal first. Here it must be delivered at once, because the renewal would
- * take just as long. */
+/* With 150 ms of one-way latency, a commit takes 300 ms. Normally, a node renews the lease of a
+ * grant that is this old before it delivers the grant. Here the node must deliver the grant at
+ * once, because the renewal would take another 300 ms. */
 START_TEST(short_leases_work_with_high_latency)
 {
     struct lq_rig_client *clients[4];
@@ -164,8 +164,8 @@ START_TEST(short_leases_work_with_high_latency)
 END_TEST
 
 /* Consecutive faults inflate the estimates of the RTT and the commit time, although the real
- * latency is low. Despite the high estimates, the node must confirm a late grant with a renewal
- * before delivering it. */
+ * latency is low. A grant then arrives late. Despite the high estimates, the node must renew the
+ * grant's lease before it delivers the grant to the client. */
 START_TEST(a_late_grant_is_confirmed_despite_inflated_rtt_estimates)
 {
     struct lq_rig_client *client;

@@ -99,7 +99,7 @@ START_TEST(old_clients_get_busy_or_error)
     lq_script_answer(1, LQ_ANSWER_REFUSED, 0);
     LQ_RECEIVES(a, "B 1 k; B 2 k");
     lq_script_answer(2, LQ_ANSWER_REFUSED, 0);
-    LQ_RECEIVES(a, ""); /* ERROR is delayed until all outcomes are known */
+    LQ_RECEIVES(a, ""); /* the server delays its ERROR frame until every request has an outcome */
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(3, LQ_ANSWER_CANCELLED, 0);
     LQ_RECEIVES(a, "E 7");
@@ -107,9 +107,9 @@ START_TEST(old_clients_get_busy_or_error)
 }
 END_TEST
 
-/* An older client sends a renewal and then a release. The renewal is rejected, and such a client
- * gets no response for that. The server must also withhold the release's "not held" response, or
- * the client would mistake it for the response to the renewal. */
+/* An older client sends a renewal and then a release. The server rejects the renewal, but the old
+ * protocol has no response for a rejected renewal. The server must then also withhold the release's
+ * "not held" response. Otherwise the client would mistake it for the response to the renewal. */
 START_TEST(no_response_follows_an_omitted_one)
 {
     lq_script_begin("K 5 4 k; R 4 k");
@@ -172,8 +172,8 @@ START_TEST(stop_cancels_waiting_acquires)
 }
 END_TEST
 
-/* A lock is granted before the shutdown's cancel takes effect, and the grant cannot be delivered.
- * The server must release the lock before it exits. */
+/* A server that is shutting down cancels a waiting acquire, but the lock is granted first. The
+ * grant cannot be delivered to the client. The server must release the lock before it exits. */
 START_TEST(stop_releases_undelivered_grants)
 {
     lq_script_begin("A 9 5 1 k");

@@ -237,8 +237,8 @@ START_TEST(contended_leases_expire_before_requests_run)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 1 j; A 3 1 i");
     rig->now_ms += 2001;
-    /* The lease on key "i" has expired, but the lock is still in the table, so its release
-     * succeeds. */
+    /* All three leases have expired. Key "i" has no waiters, so its lock is still in the table, and
+     * the release of "i" succeeds. */
     lq_rig_send_text(a, "R 1 k; K 9 2 j; R 3 i");
     lq_rig_send_text(c, "A 0 5 3 k; A 0 5 3 j");
     lq_rig_iterate(rig);

@@ -1,3 +1,4 @@
+/* A test fixture that builds an old cluster's disk and backup for the disaster recovery tests. */
 #include "disaster_recovery_rig.h"
 
 const uint8_t secret[16] = {1, 2, 3};

@@ -1,3 +1,4 @@
+/* A test fixture that writes a journal to in-memory files and scans them. */
 #include "journal_rig.h"
 
 /* ---- Files. */

@@ -16,7 +16,7 @@
 
 /* ---- Files. */
 
-/* Segment files in ascending order. `names` holds their segment numbers. */
+/* The journal's segment files, in ascending order. `names` holds their segment numbers. */
 struct files {
     uint8_t *bytes[FILES_MAX];
     size_t lens[FILES_MAX];

@@ -1,3 +1,4 @@
+/* A test fixture that runs client sessions with virtual time and in-memory connections. */
 #include "session_rig.h"
 
 #include "lq_check.h"

@@ -49,7 +49,7 @@ struct lq_rig_client {
     size_t consumed;              /* bytes of `answers` that the test has consumed */
     uint64_t window;              /* bytes that the simulated kernel will still accept */
     struct lq_rig_bytes text;     /* responses as text; see session_frame_notation.h */
-    uint64_t token_base;          /* tokens in the text format are relative to this */
+    uint64_t token_base; /* a token in the text notation plus this offset gives the real token */
 };
 
 struct lq_rig {
@@ -94,8 +94,8 @@ bool lq_rig_is_busy(const struct lq_rig *rig);
 /* Runs event loop iterations, without advancing time, until no work is left. */
 void lq_rig_run_until_idle(struct lq_rig *rig);
 
-/* Advances time by `ms`, running iterations only at the hub's deadlines, and then finishes all work
- * due at the new time. */
+/* Advances time by `ms`. On the way, runs event loop iterations only when a timer of the session
+ * hub is due. Then finishes all work that is due at the new time. */
 void lq_rig_advance(struct lq_rig *rig, uint64_t ms);
 
 /* Starts a shutdown and runs one iteration, which cancels waits and writes the responses. */
@@ -103,8 +103,8 @@ void lq_rig_stop(struct lq_rig *rig);
 
 struct lq_table_counts lq_rig_counts(const struct lq_rig *rig);
 
-/* Returns the token that holds `key` in the table, even if it has expired, or 0 if the key is
- * absent. */
+/* Returns the token of the holder of `key`, even if its lease has expired. Returns 0 if the key is
+ * not in the table. */
 uint64_t lq_rig_holder(const struct lq_rig *rig, const void *key, size_t key_len);
 
 void lq_rig_append(struct lq_rig_bytes *bytes, const void *from, size_t len);

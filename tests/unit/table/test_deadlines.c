@@ -10,8 +10,8 @@ struct item {
     struct lq_deadline deadline;
     uint64_t end_ms;
     uint16_t length;
-    /* the duration, if it was not rounded; this and `length` are both 0 if the deadline is not
-     * running */
+    /* The duration, if the queue did not round it. Both `exact_ms` and `length` are 0 if the
+     * deadline is not running. */
     uint32_t exact_ms;
 };
 
@@ -132,8 +132,9 @@ static void begin_some(struct checked_queue *checked, size_t at, struct lq_rand 
     }
 }
 
-/* Runs with an even `_i` use few distinct durations, which produces long lists and, because the
- * time often stands still, ties. Runs with an odd `_i` use many durations. */
+/* Runs with an even `_i` use few distinct durations, which produces long lists. The clock often
+ * stands still, so these runs also produce equal expiry times. Runs with an odd `_i` use many
+ * durations. */
 START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -184,7 +185,8 @@ static void record_expired(const struct lq_deadline *deadline, void *argument)
     *(*ends_ms)++ = deadline->end_ms;
 }
 
-/* Expired deadlines are visited round-robin by duration, so that no duration starves. */
+/* Deadlines are grouped by duration. Expired deadlines are taken from the groups in round-robin
+ * order, so that no group starves. */
 START_TEST(expired_deadlines_are_visited_round_robin)
 {
     static const uint32_t lengths_ms[] = {1000, 1000, 1000, 2000, 2000, 1500, 9000};

@@ -15,7 +15,7 @@
 static struct lq_table_rig rig;
 static uint64_t seed;
 
-/* The state of one key, and the token with which the key was first acquired. */
+/* The expected state of one key. `place` holds the token of the grant that made the key held. */
 struct seen {
     char key[8];
     struct lq_holder holder;
