@@ -1,6 +1,7 @@
 /* Monitors the drift between the NTP-adjusted clock and the raw hardware clock
- * (protocol/base/lq_lease_clock.h). Large drift is normal for a while when NTP corrects an offset.
- * If it persists, the hardware clock runs at the wrong rate, and so do leases. */
+ * (protocol/base/lq_lease_clock.h). A large drift is normal for a while, when NTP corrects an
+ * offset. A drift that persists means that the hardware clock runs at the wrong rate. Leases then
+ * expire too early or too late. */
 #ifndef LQ_CLOCK_DRIFT_H
 #define LQ_CLOCK_DRIFT_H
 

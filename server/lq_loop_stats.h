@@ -1,5 +1,5 @@
-/* Measures the CPU time of event loop iterations, which is how long each one delays other clients.
- */
+/* Measures the CPU time of event loop iterations. That time matters because other clients must wait
+ * until the current iteration ends. */
 #ifndef LQ_LOOP_STATS_H
 #define LQ_LOOP_STATS_H
 

@@ -52,9 +52,10 @@ static void read_secret(uint8_t ret_secret[16])
     LQ_CHECK(getrandom(ret_secret, 16, 0) == 16);
 }
 
-/* Chooses the range of tokens to issue. The first token is the wall-clock time in microseconds,
- * which exceeds all earlier tokens unless the clock was set back. Only a server with a data
- * directory can detect a clock that was set back. Logs an error and returns false on failure. */
+/* Chooses the range of fencing tokens to issue. The first token is the wall-clock time in
+ * microseconds. That value exceeds the tokens of all earlier runs, unless the clock was set back.
+ * The server can detect such a clock change only if it has a data directory. Logs an error and
+ * returns false on failure. */
 static bool init_token_range(struct lq_server *server, const struct lq_config *config,
                              struct lq_local_options *options)
 {

@@ -58,8 +58,10 @@ static inline bool lq_client_tls_is_wanted(const struct loquet_options *options)
 bool lq_client_tls_open(const struct loquet_options *options, struct lq_client_tls **ret_tls,
                         struct loquet_why *ret_why);
 
-/* Like lq_client_tls_open, for options that may come from another library version. `ret_options`
- * receives a copy in this version's layout. It is inline so that only its callers link OpenSSL. */
+/* Like lq_client_tls_open, but `options` may come from a program that was built against another
+ * version of the library. `ret_options` receives a copy of the options in this version's layout.
+ *
+ * This function is inline so that a program needs to link OpenSSL only if it calls the function. */
 static inline bool lq_client_tls_read_options(const struct loquet_options *options,
                                               struct loquet_options *ret_options,
                                               struct lq_client_tls **ret_tls,
@@ -75,9 +77,10 @@ static inline bool lq_client_tls_read_options(const struct loquet_options *optio
 }
 
 /* Returns the SSL_CTX for connections that the client's state machine (struct lq_core) does not
- * manage. First reloads the certificate files if they have changed. The context verifies everything
- * except the host name. It stays valid until the next connection is made or this function is called
- * again. Available only in builds with OpenSSL. */
+ * manage. First reloads the certificate files if they have changed. The context verifies the
+ * server's certificate, but does not check its host name. The context stays valid until the next
+ * connection is made or this function is called again. This function exists only in builds with
+ * OpenSSL. */
 struct ssl_ctx_st *lq_client_tls_context(struct lq_client_tls *tls);
 
 /* Frees the TLS configuration. `tls` may be NULL. */

@@ -217,7 +217,7 @@ static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
     link->endpoint = address->endpoint;
     if (address->len > 0) {
         set_socket(driver, link, lq_socket_dial(driver->cluster.core, channel, address));
-    } else if (address->is_missing) { /* the lookup has failed, so do not wait for it */
+    } else if (address->is_missing) { /* the host name lookup has failed, so fail the dial now */
         lq_core_lost(driver->cluster.core, channel, lq_time_now_ms(), LQ_WHY_DIAL, EHOSTUNREACH);
     }
 }
@@ -280,7 +280,8 @@ static void run_turn(struct lq_driver *driver, bool read_all)
     driver->iteration++;
     read_links(driver, read_all);
     due_ms = lq_core_due_ms(core);
-    /* A `due_ms` of 0 means that output is pending, not that a timer is due. */
+    /* Run the core's timers if one is due. A `due_ms` of 0 is not a timer: it means that output is
+     * pending. */
     if (due_ms > 0 && due_ms <= lq_time_now_ms()) {
         read_links(driver, true);
         lq_core_tick(core, lq_time_now_ms());

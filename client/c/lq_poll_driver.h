@@ -17,7 +17,8 @@
 
 struct lq_driver_link; /* the socket of one channel */
 
-/* Hooks that let an external event loop watch the sockets, instead of using lq_driver_pollfds. */
+/* Hooks through which an external event loop watches the sockets. A caller that uses these hooks
+ * does not need lq_driver_pollfds. */
 struct lq_session_checker {
     void *context;
     /* Called for each new socket. Returns an opaque watcher for it. */
@@ -48,13 +49,14 @@ void lq_driver_init(struct lq_driver *driver);
  * stopped for all leases first. */
 void lq_driver_done(struct lq_driver *driver);
 
-/* Closes all sockets. Requests sent on them are handled as if the connections had broken. After a
- * fork, the child or the parent calls this to leave the connections to the other process. The
- * driver remains usable and opens new connections. */
+/* Closes all sockets. Requests sent on them are handled as if the connections had broken. The
+ * driver remains usable and opens new connections. After a fork, one of the two processes calls
+ * this, so that only the other process uses the existing connections. */
 void lq_driver_drop(struct lq_driver *driver);
 
-/* Parses a list of endpoints and resolves the names, which may block. Returns ALIVE on success.
- * Returns INVALID for a malformed list or CLOSED if no name resolves, and fills in `ret_why`. */
+/* Parses a list of endpoints and resolves their host names, which may block. Returns LOQUET_ALIVE
+ * on success. On failure, fills in `ret_why` and returns LOQUET_INVALID if the list is malformed,
+ * or LOQUET_CLOSED if no name resolves. */
 enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char *text,
                                            struct loquet_why *ret_why);
 

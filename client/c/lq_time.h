@@ -15,9 +15,10 @@ uint64_t lq_time_now_us(void);
 /* Returns the current CLOCK_BOOTTIME. NTP may speed this clock up or slow it down. */
 uint64_t lq_time_boottime_ms(void);
 
-/* Converts `ends_ms` from the lease clock to CLOCK_BOOTTIME. The result is never later than
- * `ends_ms`, even if CLOCK_BOOTTIME is slowed by the maximum amount. 0 means "no time" and is
- * returned unchanged. */
+/* Converts `ends_ms` from the lease clock (lq_lease_clock.h) to CLOCK_BOOTTIME. The conversion errs
+ * on the early side: CLOCK_BOOTTIME reaches the result no later than the lease clock reaches
+ * `ends_ms`. This holds even if NTP slows CLOCK_BOOTTIME by the maximum amount. An input of 0 means
+ * "no time" and is returned unchanged. */
 uint64_t lq_time_as_boottime(uint64_t ends_ms);
 
 /* Creates an alarm, a close-on-exec timerfd that becomes readable when it fires. Returns -1 and

@@ -7,7 +7,8 @@
 #define LQ_INTERRUPT_FDS 2
 
 struct lq_interrupt {
-    int fds[LQ_INTERRUPT_FDS]; /* wake up when one is readable; -1 if unused */
+    /* descriptors that wake the waiting command when they become readable; unused slots are -1 */
+    int fds[LQ_INTERRUPT_FDS];
     /* Called before each wait, and must not block. Returns false to abort the wait. */
     bool (*handle_events)(void *context);
     void *context;

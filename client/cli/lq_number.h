@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Parses an integer of at most `max`, which must be far below 2^60. Accepts surrounding whitespace,
- * a leading plus sign and a zero fraction such as ".00". */
+/* Parses an integer that is no greater than `max`. The caller must choose a `max` far below 2^60.
+ * Accepts surrounding whitespace, a leading plus sign and a zero fraction such as ".00". */
 bool lq_number_read(const char *text, uint64_t max, uint64_t *ret_value);
 
 /* Parses a token, which is a 64-bit decimal number, ignoring surrounding whitespace. Returns NULL

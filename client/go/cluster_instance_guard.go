@@ -18,7 +18,8 @@ func (p *pool) identified() []*conn {
 	return slices.DeleteFunc(all, func(c *conn) bool { return c.instance == 0 })
 }
 
-// conflict returns an error that names two of conns with different instance IDs, or nil if all IDs agree.
+// conflict compares the cluster instance IDs of the given connections. It returns nil if all IDs agree. Otherwise it
+// returns an error that names two servers with different IDs.
 func conflict(conns []*conn) *Error {
 	for _, c := range conns {
 		if first := conns[0]; c.instance != first.instance {
@@ -29,8 +30,8 @@ func conflict(conns []*conn) *Error {
 	return nil
 }
 
-// hasConflict reports whether the connected servers have different cluster instance IDs. Once the IDs agree, it skips
-// the comparison until a new ID arrives. The caller must hold p.mu.
+// hasConflict reports whether the connected servers have different cluster instance IDs. After finding that the IDs
+// agree, hasConflict does not compare them again until a server reports a new ID. The caller must hold p.mu.
 func (p *pool) hasConflict() bool {
 	p.mayConflict = p.mayConflict && conflict(p.identified()) != nil
 	return p.mayConflict
@@ -51,9 +52,9 @@ func (p *pool) checkInstances(isOver func() bool) *Error {
 	}
 }
 
-// pingInstances pings each connection that has been silent since the time in began, and closes those that do not
-// respond. If two connections have different cluster instance IDs, it returns that conflict in suspected. If two such
-// connections have both responded, it also returns the conflict in proven.
+// pingInstances pings each connection that has received nothing since the time began, and closes those that do not
+// respond. The result suspected is non-nil if two connections have different cluster instance IDs. The result proven is
+// non-nil if two such connections have both responded.
 func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
 	p.mu.Lock()
 	defer p.unlock()

@@ -69,8 +69,8 @@ type requestFrame struct {
 	key         string // the key; for opInfo, the client's name
 	wait, lease time.Duration
 	limit       uint16
-	// For a renewal: if nonzero, and the server is at feature level 3, the frame is sent as opExtendOnly with this
-	// lease.
+	// extend applies only to renewals. If it is nonzero and the server is at feature level 3, the renewal is sent as
+	// opExtendOnly, with extend as its lease.
 	extend time.Duration
 }
 
@@ -80,7 +80,7 @@ type response struct {
 	number uint64  // the owner ID, token, nonce or holder index echoed from the request; for opInstance, the instance ID
 	key    string  // the key; for opError and opInfo, the text
 	token  uint64  // opAcquire: the fencing token
-	failed byte    // opFailed: the opcode of the request
+	failed byte    // opFailed: the opcode of the request that failed
 	code   byte    // opError: the code; opFailed: the reason; opInfo: nonzero if the server is ready
 	level  byte    // opInfo: the feature level
 	holder *Holder // opWho: the holder

@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// A connClass is a class of requests that has its own connections. Aborting a waiting acquire may require closing its
-// connection, which must not affect renewals or many other acquires.
+// A connClass is a class of requests that has its own connections. The classes are kept apart because the client may
+// have to close a connection to abort a waiting acquire. That must not disrupt renewals, nor a large number of other
+// acquires.
 type connClass int
 
 const (
@@ -36,15 +37,15 @@ type pool struct {
 	goroutines sync.WaitGroup
 
 	mu            sync.Mutex
-	busy          int // number of calls and background releases that Close must wait for, plus 1 while the client is open
+	busy          int // number of calls and background releases that Close must wait for, plus 1 until Close is called
 	queues        [numClasses][]*request
 	conns         [numClasses][]*conn
 	servers       []*server
-	at            int                     // index of the server in use, or of the next to try
+	at            int                     // index in servers of the server in use, or of the next one to try
 	failures      uint64                  // total number of server failures so far
-	lookedUp      map[endpoint]time.Time  // when each name was last re-resolved
+	lookedUp      map[endpoint]time.Time  // when each endpoint's host name was last resolved again
 	waitDialAfter time.Time               // connections for waiting acquires are not dialed before this time
-	mayConflict   bool                    // an instance ID has arrived that may differ from those of other connections
+	mayConflict   bool                    // a server has reported a cluster instance ID that may differ from the others
 	dialTimers    [numClasses]*time.Timer // per class, the timer that starts the next dial
 }
 
@@ -117,7 +118,7 @@ func (p *pool) exit() {
 	p.ended()
 }
 
-// ended is like exit, but the caller must hold p.mu.
+// ended unregisters a call, as exit does, but the caller must already hold p.mu.
 func (p *pool) ended() {
 	if p.busy--; p.busy == 0 {
 		close(p.drained)

@@ -65,7 +65,7 @@ static void backend_cancel(struct lq_backend *backend, struct lq_request *reques
         return;
     }
     if (request->by_seq.link == NULL || request->backend_state == LQ_PROPOSER_CONFIRMING) {
-        return; /* the response is already on its way */
+        return; /* too late to cancel: the acquire's response is already on its way */
     }
     (void)lq_proposer_enqueue(replica, &cancel);
     lq_proposer_set_timer(replica, request, LQ_PROPOSER_TIMER_ACQUIRE);

@@ -13,10 +13,13 @@
  * flow control. */
 #define INFLIGHT_ENTRIES (1U << 30)
 
-/* How long libraft waits for a follower to get a snapshot before it requests the transfer again. A
- * repeated request does not disturb a running transfer, and restarts an abandoned one. Without this
- * timeout, libraft could wait forever: it ignores the follower's AppendEntries rejections unless
- * they name the index of the snapshot that it first requested. */
+/* How long libraft waits for a follower to install a snapshot. After this time, libraft requests
+ * the snapshot transfer again. That does not disturb a running transfer, and it restarts an
+ * abandoned one.
+ *
+ * Without this timeout, libraft could wait forever. While it waits, it ignores the follower's
+ * AppendEntries rejections, except those that name the index of the snapshot that libraft first
+ * requested. */
 #define INSTALL_TIMEOUT_MS 2000
 
 struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
@@ -33,12 +36,11 @@ struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
     raft_seed(&engine->raft, options->seed);
     raft_set_pre_vote(&engine->raft, true);
     raft_set_election_timeout(&engine->raft, options->election_ms);
-    /* Set the timeout to 1 ms so that libraft never skips a heartbeat. lq_engine_tick enforces the
-     * real interval.
-     *
-     * With a longer timeout, libraft skips the heartbeat to a peer that was just sent entries. That
-     * peer is healthy, but has nothing to respond to in the next interval. libraft would then put
-     * it back into Raft's probe state. */
+    /* Set libraft's heartbeat timeout to 1 ms, so that it never skips a heartbeat. lq_engine_tick
+     * enforces the real heartbeat interval. With a longer timeout, libraft would skip the heartbeat
+     * to a peer that has just been sent entries. That healthy peer would have nothing to respond to
+     * during the next interval. libraft would take the silence for a failure, and put the peer back
+     * into Raft's probe state. */
     raft_set_heartbeat_timeout(&engine->raft, 1);
     raft_set_install_snapshot_timeout(&engine->raft, INSTALL_TIMEOUT_MS);
     raft_set_max_inflight_entries(&engine->raft, INFLIGHT_ENTRIES);
@@ -249,8 +251,9 @@ static bool is_overdue_follower(const struct lq_engine *engine)
 }
 
 /* Returns the time, on libraft's clock, at which the leader will have been silent for the minimum
- * election timeout. From then on, this follower grants its pre-vote to the first candidate. By
- * default, libraft would refuse until the follower's own randomized timeout had also expired. */
+ * election timeout. From then on, this follower grants its pre-vote to the first candidate that
+ * asks. Left to itself, libraft would refuse pre-votes for longer, until the follower's own
+ * randomized election timeout expired. */
 static uint64_t silence_ms(const struct lq_engine *engine)
 {
     return engine->raft.election_timer_start + engine->options.election_ms;

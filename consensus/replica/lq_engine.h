@@ -17,13 +17,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Log entry types. The first three match libraft's numbers. The others are passed to libraft as
- * ordinary commands, so that it never sees an unknown type. */
+/* Log entry types. The first three have the same numbers as libraft's types. Entries of any other
+ * type are passed to libraft as ordinary commands, so that libraft never sees an unknown type. */
 enum lq_entry_type {
     LQ_ENTRY_COMMANDS = 1,
     LQ_ENTRY_BARRIER = 2, /* libraft's no-op entry at the start of a term */
     LQ_ENTRY_MEMBERS = 3,
-    LQ_ENTRY_LEVEL = 4, /* raises the feature level (lq_feature_level.h); unknown at level 1 */
+    /* raises the feature level (lq_feature_level.h); releases that support only feature level 1 do
+     * not know this type */
+    LQ_ENTRY_LEVEL = 4,
 };
 
 #define LQ_ENTRY_LAST LQ_ENTRY_LEVEL
@@ -46,7 +48,7 @@ struct lq_engine_callbacks {
     void (*on_term)(void *context, uint64_t term, uint64_t vote);
     /* Persists the new log entries from `first` to the end. They may replace existing entries. */
     void (*on_entries)(void *context, uint64_t first);
-    /* Sends a message to `node`. Its time and ping fields are not filled in yet. */
+    /* Sends a message to `node`. The engine leaves the message's time and ping fields unset. */
     void (*on_message)(void *context, uint32_t node, const struct lq_message *message,
                        const struct lq_message_entry *entries);
     /* Reports that `node` needs the snapshot at `point`, because the entries it lacks were
@@ -69,7 +71,8 @@ struct lq_engine_options {
 /* The persistent state that a node starts from. */
 struct lq_engine_start {
     uint64_t term, vote;
-    struct lq_raftlog_point snapshot; /* 0, 0: none */
+    /* the snapshot's last entry; all zero if there is no snapshot */
+    struct lq_raftlog_point snapshot;
     const struct lq_members *members; /* the configuration in the snapshot */
     uint64_t members_index;
 };
@@ -152,8 +155,9 @@ void lq_engine_forget_leader(struct lq_engine *engine, uint32_t dead_leader);
  * election was started. */
 bool lq_engine_skip_timeout(struct lq_engine *engine);
 
-/* Returns whether lq_engine_skip_timeout may still help: no new leader is known, and no real
- * election (as opposed to a pre-vote) is in progress. */
+/* Returns whether it is still useful to start an early election with lq_engine_skip_timeout. That
+ * is the case if no successor of `dead_leader` is known and no election is in progress. A pre-vote
+ * does not count as an election. */
 bool lq_engine_may_skip_timeout(const struct lq_engine *engine, uint32_t dead_leader);
 
 /* ---- Status. */
@@ -166,9 +170,10 @@ enum lq_engine_role {
 
 enum lq_engine_role lq_engine_role(const struct lq_engine *engine);
 uint64_t lq_engine_term(const struct lq_engine *engine);
-uint32_t lq_engine_leader(const struct lq_engine *engine); /* 0: unknown */
+uint32_t lq_engine_leader(const struct lq_engine *engine); /* 0 if no leader is known */
 uint64_t lq_engine_commit(const struct lq_engine *engine);
-uint64_t lq_engine_match(const struct lq_engine *engine, uint32_t node); /* 0: unknown */
+/* Returns the Raft matchIndex of `node`, or 0 if it is unknown. */
+uint64_t lq_engine_match(const struct lq_engine *engine, uint32_t node);
 uint64_t lq_engine_last_stored(const struct lq_engine *engine);
 bool lq_engine_is_installing(const struct lq_engine *engine);
 bool lq_engine_can_change(const struct lq_engine *engine);

@@ -60,8 +60,8 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
     struct raft_message request = {.type = RAFT_APPEND_ENTRIES};
     struct raft_append_entries *append = &request.append_entries;
     if (engine->fault != NULL) {
-        /* libraft failed on an earlier part of the batch. It would now neither accept nor free
-         * these entries. */
+        /* libraft has failed on an earlier part of the batch. Do not pass it the remaining entries,
+         * because it would neither accept nor free them. */
         return;
     }
     append->term = message->term;
@@ -86,13 +86,13 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
     engine->step_checks = NULL;
 }
 
-/* Tells libraft that its uncommitted Raft configuration is committed. Called before a newer
- * configuration is appended at `index`.
+/* Tells libraft that the Raft configuration that it considers uncommitted is now committed. Call
+ * this before appending a newer configuration at `index`.
  *
  * libraft remembers only two configurations: an uncommitted one, and the one to roll back to.
- * Without this call, it could roll back one configuration too far. The call is safe even if the
- * commit index lags, because a leader starts a change only after the previous change is committed.
- */
+ * Without this call, a rollback could restore a configuration that is too old. The earlier
+ * configuration really is committed, even if this node's commit index does not show that yet. A
+ * leader starts a change only after the previous change is committed. */
 static void commit_pending_members(struct lq_engine *engine, uint64_t index)
 {
     uint64_t pending = engine->raft.configuration_uncommitted_index;
@@ -240,9 +240,10 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
 }
 
 /* Handles a RequestVote response. Two kinds of response are dropped:
- * - Any response while this node is not a candidate. libraft would read `raft.candidate_state`
- *   before it checks the role, and in other roles that memory holds unrelated data.
- * - A granted pre-vote that is not for the next term. */
+ * - Any response that arrives while this node is not a candidate. libraft reads
+ *   `raft.candidate_state` without first checking the node's role, and in other roles that memory
+ *   holds unrelated data.
+ * - A granted pre-vote whose term is not the current term plus one. */
 static void receive_vote_result(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message)
 {
@@ -265,8 +266,8 @@ static void receive_timeout_now(struct lq_engine *engine, uint32_t node,
     struct raft_message now = {.type = RAFT_TIMEOUT_NOW};
     if (message->last_index == 0 || lq_raftlog_last(engine->log).index == 0 ||
         lq_engine_is_sole_voter(engine)) {
-        /* Ignore TimeoutNow if it is invalid, or if this node is the sole voter, which elects
-         * itself in a new term anyway. */
+        /* Ignore an invalid TimeoutNow. Also ignore it if this node is the sole voter, because a
+         * sole voter elects itself in a new term anyway. */
         return;
     }
     now.timeout_now.term = message->term;

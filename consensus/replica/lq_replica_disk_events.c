@@ -1,4 +1,5 @@
-/* Disk completions, accessors and graceful shutdown. */
+/* Handles the completion of the replica's disk operations. Also contains the replica's accessors
+ * and its graceful shutdown. */
 #include "lq_check.h"
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
@@ -124,8 +125,8 @@ void lq_replica_observe(struct lq_replica *replica, lq_replica_on_applied *on_ap
     replica->on_applied_context = context;
 }
 
-/* ---- Graceful shutdown. The node first gives up its right to submit commands, and then transfers
- * leadership. */
+/* ---- Graceful shutdown. The node first gives up its right to submit commands. Then, if it is
+ * still the leader, it transfers leadership. */
 
 void lq_replica_leave(struct lq_replica *replica)
 {

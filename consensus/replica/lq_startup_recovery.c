@@ -60,7 +60,7 @@ __attribute__((format(printf, 2, 3))) static void set_text(struct lq_recovery *r
     va_end(arguments);
 }
 
-/* ---- Reading. */
+/* ---- Reading the snapshot and the journal segments. */
 
 bool lq_recovery_snapshot(struct lq_recovery *recovery, const uint8_t *bytes, size_t len)
 {

@@ -53,25 +53,26 @@ enum lq_recovery_verdict lq_recovery_end(struct lq_recovery *recovery);
 /* Returns a message for the operator about a corrupt or torn disk, or "" if there is no problem. */
 const char *lq_recovery_text(const struct lq_recovery *recovery);
 
-/* Returns the number of the journal segment that the message refers to, or 0 if it refers to none.
- */
+/* Returns the number of the journal segment that the message from lq_recovery_text is about, or 0
+ * if the message is not about a segment. */
 uint64_t lq_recovery_fault_segment(const struct lq_recovery *recovery);
 
 /* A summary of the recovered state, for operators and tools. Available after lq_recovery_end. */
 struct lq_recovery_summary {
     uint64_t term, vote, boot;
-    uint64_t first_index, last_index, last_term; /* range of the log; `last_index` 0: empty */
-    uint64_t snapshot_index, snapshot_term;      /* 0, 0: none */
-    struct lq_members members; /* the latest configuration in the snapshot or log */
+    /* the log's range of entries; `last_index` is 0 if the log is empty */
+    uint64_t first_index, last_index, last_term;
+    uint64_t snapshot_index, snapshot_term; /* both 0 if there is no snapshot */
+    struct lq_members members;              /* the latest configuration in the snapshot or log */
 };
 struct lq_recovery_summary lq_recovery_summary(const struct lq_recovery *recovery);
 
 /* Applies the whole log on top of the snapshot, for inspecting a disk or for disaster recovery.
- * Stores the resulting Raft configuration and the lock table's counts. Returns false if an entry is
- * invalid; lq_recovery_text says which one.
+ * Stores the resulting Raft configuration in `ret_members` and the lock table's counts in
+ * `ret_counts`. Returns false if an entry is invalid; lq_recovery_text says which one.
  *
- * Call this only if lq_recovery_is_refused returns false for the verdict of lq_recovery_end.
- * Afterward, `recovery` must not be used to start a node. */
+ * Before calling this, check with lq_recovery_is_refused that the verdict of lq_recovery_end is not
+ * a refusal. After this call, `recovery` must not be used to start a node. */
 bool lq_recovery_replay(struct lq_recovery *recovery, struct lq_members *ret_members,
                         struct lq_table_counts *ret_counts);
 

@@ -1,7 +1,9 @@
-/* Acquires are sampled in time windows. Each window records every acquire until its sample array is
- * full. It then drops half of its samples and halves the sampling rate, so every sample represents
- * `window->stride` acquires. The number of acquires between two samples is randomized, because
- * clients often cycle through their keys and a fixed interval would miss some keys. */
+/* Acquires are sampled in consecutive time windows. At the start of a window, every acquire is
+ * recorded. Whenever the sample array fills up, half of the samples are dropped and the sampling
+ * rate is halved. Every sample thus represents `window->stride` acquires.
+ *
+ * The number of acquires between two samples is randomized. Clients often cycle through their keys,
+ * so a fixed interval would miss some keys. */
 #include "lq_hot_keys.h"
 
 #include "lq_limits.h"

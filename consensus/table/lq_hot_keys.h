@@ -1,5 +1,6 @@
-/* Tracks the most frequently acquired keys. At low rates every acquire is counted. At high rates
- * only a bounded sample is kept, so most acquires cost a busy server a single decrement. */
+/* Tracks the most frequently acquired keys. At low request rates, every acquire is counted. At high
+ * rates, only a bounded sample of the acquires is recorded. An acquire that is not sampled costs
+ * only the decrement of a counter. */
 #ifndef LQ_HOT_KEYS_H
 #define LQ_HOT_KEYS_H
 

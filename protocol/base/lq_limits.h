@@ -9,8 +9,9 @@
  */
 #define LQ_KEY_MAX 1024
 
-/* Maximum length in bytes of the client name stored with a lock, which consists of an address, a
- * space and the client's self-reported name. Longer names are truncated. */
+/* Maximum length in bytes of the client name that is stored with a lock. Longer names are
+ * truncated. A name consists of the client's address, a space and the text that the client reports
+ * about itself. */
 #define LQ_NAME_MAX 200
 
 /* Size of the largest frame header. The WHO response has the largest header. */
@@ -36,18 +37,19 @@
 /* Maximum number of keys held at the same time. */
 #define LQ_KEYS_DEFAULT 4000000
 
-/* Maximum number of waiters on one key. An ACQUIRE frame can wait for at most 255 s, and a longer
- * queue would almost certainly take longer than that to serve. */
+/* Maximum number of waiters on one key. A longer queue would be of little use: it would almost
+ * certainly take more than 255 s to serve, and an ACQUIRE frame cannot wait longer than 255 s. */
 #define LQ_WAITERS_PER_KEY_DEFAULT 10000
 
 /* Maximum number of waiters across all keys. */
 #define LQ_WAITERS_DEFAULT 1000000
 
-/* Maximum size of the table's state in bytes. lq_table.h defines the accounting. */
+/* Maximum size of the lock table's state in bytes. lq_table.h defines how that size is calculated.
+ */
 #define LQ_STATE_BYTES_DEFAULT (UINT64_C(2) << 30)
 
-/* Maximum lease. A lock whose holder died stays blocked for up to this long, and forced recovery
- * must wait as long. */
+/* Maximum length of a lease. If a holder dies, its lock stays held for up to this long. Forced
+ * recovery of a cluster must also wait this long. */
 #define LQ_LEASE_DEFAULT_MS 3600000
 
 /* Maximum quarantine (the period after a restart or restore in which no lock is granted). It
@@ -68,32 +70,34 @@
  * memory while each stays under the per-connection limit. */
 #define LQ_UNREAD_TOTAL_DEFAULT (UINT64_C(1) << 30)
 
-/* The server closes a connection after reading from it has been paused for this long. */
+/* The server stops reading from a client that has too many unread responses. If that pause lasts
+ * this many seconds, the server closes the connection. */
 #define LQ_UNREAD_TIMEOUT_S_DEFAULT 30
 
-/* ---- Work per event loop iteration, which must stay under 10 ms of CPU time. One unit of work is
- * about one microsecond. */
+/* ---- Limits on the work in one event loop iteration. An iteration must use less than 10 ms of CPU
+ * time. Work is estimated in units of about one microsecond. */
 
-/* Units of input work that an event loop iteration reads before it starts processing. A frame
- * counts as one unit (1 us), although most frames cost less and a queued acquire costs up to 4 us.
- */
+/* The event loop stops reading input and starts to process it once the estimated work reaches this
+ * many units. Each frame counts as one unit (1 us). In reality most frames cost less, and an
+ * acquire that joins a queue costs up to 4 us. */
 #define LQ_ITERATION_WORK 1024
 
-/* Units of work charged for a system call (read, write, accept or close). */
+/* Estimated cost of one system call (read, write, accept or close), in units of work. */
 #define LQ_ITERATION_CALL_COST 8
 
 /* Maximum number of bytes per read from a connection. One read holds at most 819 requests, so an
  * event loop iteration can exceed LQ_ITERATION_WORK by that many. */
 #define LQ_READ_BYTES 8192
 
-/* Maximum number of expired locks that one event loop iteration removes or passes to a waiter. The
- * next iteration handles the remainder before any new requests. */
+/* Maximum number of expired locks that one event loop iteration handles, by removing each lock or
+ * granting it to a waiter. The next iteration handles the remaining expired locks first, and only
+ * then new requests. */
 #define LQ_ITERATION_EXPIRES 512
 
-/* Maximum number of waiters that one event loop iteration admits as additional holders of shared
- * locks. The next iteration handles the remainder. The limit exists because each waiter may have
- * its own connection, and so cost a system call. Grants that result directly from a release or an
- * expiry do not count toward it. */
+/* Maximum number of waiters that one event loop iteration adds as further holders of shared locks.
+ * The next iteration handles the remaining waiters. The limit exists because each waiter may have
+ * its own connection, so each grant may cost a system call. A grant that results directly from a
+ * release or an expiry does not count toward the limit. */
 #define LQ_ITERATION_ADMITS 512
 
 /* Maximum number of waiting acquires that time out in one event loop iteration. The next iteration
@@ -104,9 +108,9 @@
  * an unsent response each count as one. */
 #define LQ_ITERATION_CLOSE_WORK 512
 
-/* Number of hash buckets that each insertion or removal migrates while a map is being resized. At
- * this rate, the migration is complete when the map is halfway to its next doubling. A bucket costs
- * two cache misses, about 0.3 us. */
+/* A hash map is resized incrementally: each insertion or removal moves this many buckets to the new
+ * array. At this rate, the resize is complete when the map has grown halfway to its next doubling.
+ * Moving a bucket costs two cache misses, about 0.3 us. */
 #define LQ_MAP_STEP 2
 
 /* Maximum number of locks or history events that a search examines in one event loop iteration.
@@ -125,8 +129,8 @@
  * is walked up to the offset within a single event loop iteration. */
 #define LQ_PAGE_OFFSET_MAX 20000
 
-/* Number of prefix searches that are cached to make polling cheap: enough for a few web UI users.
- */
+/* Number of key prefix searches whose results are cached. The cache makes it cheap to repeat a
+ * search, as the web UI does when it polls. This size is enough for a few web UI users. */
 #define LQ_SEARCH_CACHE_SIZE 16
 
 /* Minimum size of the event history. A quarter of the history is reserved for events about lost
@@ -142,8 +146,8 @@
 /* Interval at which a standalone server sweeps expired keys (docs/protocol.md, "Expiry"). */
 #define LQ_SWEEP_MS_DEFAULT 5000
 
-/* After an ERROR frame or the end of input, a connection is closed once its responses are sent, or
- * after this timeout. */
+/* A connection is closed after the server sends an ERROR frame or the client's input ends. The
+ * server first waits up to this long for the remaining responses to be sent. */
 #define LQ_LINGER_MS 1000
 
 /* The server detects an unreachable client host within this time (see docs/protocol.md). */
@@ -151,13 +155,13 @@
 
 /* ---- TLS. */
 
-/* Timeout from accepting a connection to completing its handshake. It allows for thousands of
- * handshakes queued ahead. */
+/* Maximum time from accepting a connection to completing its TLS handshake. The time is long enough
+ * for thousands of earlier handshakes to be processed first. */
 #define LQ_HANDSHAKE_MS 10000
 
-/* TLS alerts for failed handshakes are rate-limited per port. The first constant is the minimum
- * interval between two alerts. The second is the longest that an alert is delayed, and is shorter
- * than a client's 5 s timeout for a connection attempt. */
+/* The TLS alerts that report failed handshakes are rate-limited on each port. LQ_ALERT_GAP_MS is
+ * the minimum interval between two alerts. LQ_ALERT_LATE_MS is the maximum delay of an alert. That
+ * delay is shorter than the 5 s that a client allows for a connection attempt. */
 #define LQ_ALERT_GAP_MS  20
 #define LQ_ALERT_LATE_MS 4000
 

@@ -42,16 +42,18 @@
 #include <stdint.h>
 #include <uv.h>
 
-/* How long a connection may stay open without completing a request, so that a slow or idle client
- * cannot hold a slot. The shorter timeout applies while all slots are in use. */
+/* How long a connection may stay open without completing a request. The timeout keeps a slow or
+ * idle client from occupying one of the limited connection slots. LQ_ADMIN_FULL_TIMEOUT_MS applies
+ * instead while all slots are in use. */
 #define LQ_ADMIN_TIMEOUT_MS      10000
 #define LQ_ADMIN_FULL_TIMEOUT_MS 1000
 
 /* Maximum size of a request body. Valid bodies are far shorter. */
 #define LQ_ADMIN_BODY_MAX 4096
 
-/* An oversized body is read and discarded up to this size before it is rejected, because a response
- * sent in mid-upload could be lost to a TCP reset. A longer body is not read to its end. */
+/* If a request body is too large, the server still reads and discards up to this many bytes of it,
+ * and only then sends the rejection. A response that is sent during the upload could be lost to a
+ * TCP reset. */
 #define LQ_ADMIN_DISCARD_MAX 65536
 
 /* libmicrohttpd's memory per connection, for the headers and one chunk of the body. */
@@ -62,7 +64,8 @@
 #define LQ_ADMIN_JOBS_MAX 48
 #define LQ_ADMIN_JOB_MS   8000
 
-/* Maximum number of query parameters examined. No route accepts this many. */
+/* Maximum number of query parameters that are examined in one request. Every route accepts fewer
+ * parameters than this. */
 #define LQ_ADMIN_PARAMETERS_MAX 8
 
 /* One HTTP connection. */
@@ -81,7 +84,7 @@ struct lq_admin_conn {
 
 struct lq_admin {
     struct lq_admin_user user;
-    struct lq_address address; /* as configured */
+    struct lq_address address; /* the listening address, as configured */
     uv_loop_t *loop;
     struct MHD_Daemon *daemon;
     uv_poll_t poll;      /* polls libmicrohttpd's epoll descriptor */
@@ -95,8 +98,9 @@ struct lq_admin {
     struct lq_list tunnels;
     size_t n_tunnels;
     struct lq_list conns;
-    struct lq_list pending; /* connections that libmicrohttpd has not reported as started yet */
-    size_t n_conns;         /* number of connections, including pending and timed-out ones */
+    /* connections that were handed to libmicrohttpd, which has not reported their start yet */
+    struct lq_list pending;
+    size_t n_conns; /* number of connections, including pending and timed-out ones */
     uint64_t timeout_ms;
     struct lq_list jobs; /* requests with a deferred response, in order of arrival */
     size_t n_jobs;
@@ -128,8 +132,8 @@ void lq_admin_listen_admit(struct lq_admin *admin);
 
 /* ---- lq_admin_tls_tunnel.c */
 
-/* Takes ownership of a TLS stream, and opens a tunnel that relays its plaintext to libmicrohttpd.
- */
+/* Takes ownership of a TLS stream and opens a tunnel for it. A tunnel relays plaintext between the
+ * stream and libmicrohttpd. */
 void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream);
 
 /* Detaches the tunnel from its closed HTTP connection. The tunnel closes once the client has
@@ -199,7 +203,7 @@ struct lq_admin_request {
     const char *content_type; /* NULL if the header is absent */
     const char *body;
     size_t body_len;
-    uint32_t node; /* the node id in the path, if any */
+    uint32_t node; /* the node id in the URL path, if the path contains one */
     struct lq_admin_parameter parameters[LQ_ADMIN_PARAMETERS_MAX];
     size_t n_parameters;
     const char *address, *by; /* the client's address and self-reported name; may be empty */
@@ -384,7 +388,8 @@ struct lq_admin_response lq_admin_remove(const struct lq_admin_request *request)
 struct lq_admin_response lq_admin_replace(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_transfer(const struct lq_admin_request *request);
 
-/* Returns an error if the request body has any field, or else a response with status 0. */
+/* Checks that the request's JSON body has no fields. Returns a response with status 0 if so, and an
+ * error response otherwise. */
 struct lq_admin_response lq_admin_no_body(const struct lq_admin_request *request);
 
 /* Returns the HTTP response for the result of a cluster change. For LQ_CHANGE_INVALID the message
@@ -407,8 +412,8 @@ struct lq_admin_response lq_admin_raise(const struct lq_admin_request *request);
 
 /* ---- lq_admin_json.c */
 
-/* These functions set a field of a JSON object. Invalid UTF-8 becomes a placeholder, and a number
- * above 2^63-1 (such as UINT64_MAX for "never") becomes null. */
+/* These functions set a field of a JSON object. Invalid UTF-8 text is replaced by a placeholder. A
+ * number above 2^63-1, such as UINT64_MAX for "never", is written as null. */
 void lq_admin_set(json_t *object, const char *name, json_t *value); /* takes ownership of `value` */
 void lq_admin_set_text(json_t *object, const char *name, const char *text);
 void lq_admin_set_number(json_t *object, const char *name, uint64_t number);
@@ -430,8 +435,8 @@ void lq_admin_set_client_node(json_t *object, const struct lq_node_view *view, u
 /* Sets a key or name, which must be UTF-8, or null if it is empty. */
 void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len);
 
-/* Sets a JSON field to the time elapsed from `then_ms` to `now_ms`, which is at least 0. Sets it to
- * null if `then_ms` is LQ_NEVER. */
+/* Sets a JSON field to the time elapsed from `then_ms` to `now_ms`. The value is 0 if `then_ms` is
+ * in the future, and null if `then_ms` is LQ_NEVER. */
 void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms);
 
 /* Parses the request body as a JSON object, which the caller owns. An empty body counts as {}. On

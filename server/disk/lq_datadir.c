@@ -62,7 +62,7 @@ bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *
                            name, what, strerror(error), advice_for(dir, error));
 }
 
-/* ---- The lock. */
+/* ---- Locking the data directory against other processes. */
 
 /* Returns "process PID" from the lock file, or "another process" if the file has no pid. */
 static const char *holder(const struct lq_datadir *dir, char ret_text[32])
@@ -137,10 +137,12 @@ bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd)
 
 /* ---- Opening. */
 
-/* Syncs the parent directory, which makes a new data directory durable. An earlier start may have
- * crashed right after creating the directory, so the sync is repeated at every start until the
- * identity file exists. An inaccessible parent is an error only if this process created the
- * directory. */
+/* Syncs the parent directory, which makes a new data directory durable. The sync is repeated at
+ * every start until the identity file exists, because an earlier start may have crashed right after
+ * creating the directory.
+ *
+ * If permission to open the parent is denied, the sync is skipped. That is an error only if this
+ * process created the data directory. */
 static bool sync_parent(struct lq_datadir *dir, bool is_created_here)
 {
     int fd = -1;

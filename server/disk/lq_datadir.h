@@ -55,7 +55,8 @@ bool lq_datadir_write_identity(struct lq_datadir *dir, uint64_t cluster, uint32_
  * operator. On failure, sets dir->text and returns false. */
 bool lq_datadir_mark_rolled_back(struct lq_datadir *dir, const char *reason);
 
-/* Returns whether the directory is marked as rolled back. If so, dir->text explains what to do. */
+/* Returns whether the directory is marked as rolled back (restored from an old copy). If so,
+ * dir->text tells the operator what to do. */
 bool lq_datadir_is_rolled_back(struct lq_datadir *dir);
 
 struct lq_datadir_creation {
@@ -76,11 +77,11 @@ bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_c
 void lq_datadir_close(struct lq_datadir *dir);
 
 /* Recovers the node's state. Tries the snapshots, newest first, until one is valid. Then reads the
- * segments, oldest first. `secret` is the key for the lock table's hashes.
+ * journal segments, oldest first. `secret` is the key for the lock table's hashes.
  *
- * If the directory is writable, each file is synced before it is read, and obsolete files are
- * removed at the end. These are the temporary files and the snapshots older than the valid one,
- * except its immediate predecessor.
+ * If the directory is writable, each file is synced before it is read. Obsolete files are then
+ * removed at the end: all temporary files, and all snapshots that are older than the valid
+ * snapshot's immediate predecessor.
  *
  * Returns the finished recovery, which the caller frees with lq_recovery_free. If a file cannot be
  * read, sets dir->text and returns NULL. */

@@ -60,8 +60,8 @@ void lq_node_end(struct lq_node *node)
     lq_node_creation_iterate(node);
     lq_node_probes_iterate(node);
     lq_links_flush(node->links);
-    /* Send to the followers first, and start the local journal write afterwards. Replication takes
-     * longer than the local write, because it includes a network round trip. */
+    /* Start the local journal write only now, after the messages to the followers have been sent.
+     * Replication goes first because it takes longer: it includes a network round trip. */
     if (node->has_write) {
         node->has_write = false;
         lq_disk_submit(node->disk, &node->write);

@@ -106,8 +106,8 @@ static void log_role(const struct lq_node *node, const struct lq_effect *effect)
     }
 }
 
-/* Logs that the cluster accepts no more commands from this incarnation of the node. This is
- * expected during shutdown. */
+/* Logs that the cluster has stopped accepting the commands that this node submits under the id
+ * `incarnation`. This is expected during shutdown. */
 static void log_closed(const struct lq_node *node, uint64_t incarnation)
 {
     if (node->is_leaving) {

@@ -213,7 +213,8 @@ static bool write_once(struct lq_conn *conn)
     return len > 0;
 }
 
-/* Updates `is_full`. Call this after writing, so that data sent immediately does not count. */
+/* Updates `conn->is_full` from the amount of buffered output. Call this after writing to the
+ * socket, so that only the bytes that the kernel did not accept are counted. */
 static void update_full(struct lq_conn *conn)
 {
     const struct lq_links_options *options = &conn->links->options;
@@ -257,9 +258,9 @@ void lq_conn_linger(struct lq_conn *conn)
 
 /* ---- Events. */
 
-/* Closes the link if it has been silent for too long. A link that seems silent gets a second check
- * shortly afterward, because after a pause of this process, timers run before pending input is
- * read. */
+/* Closes the link if the peer has been silent for too long. If this process was paused, the link
+ * may only seem silent, because timers run before pending input is read. So the link is closed only
+ * if a second check, shortly afterward, also finds it silent. */
 static void check_silence(struct lq_conn *conn)
 {
     uint32_t silence_ms = conn->links->options.silence_ms;

@@ -21,7 +21,8 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
-/* The thread advances at most this many handshakes in progress before it starts a new one. */
+/* Handshakes in progress have priority over new ones. But after advancing this many of them, the
+ * thread starts one new handshake. */
 #define ACTIVE_PER_NEW 8
 
 static void move(struct lq_handshaker *handshaker, struct lq_pending_conn *conn,

@@ -47,7 +47,7 @@ def ticks_around(values: list[float]) -> list[int]:
 
 
 def draw(runs: dict[str, list[dict]], seconds: float) -> str:
-    """Returns the SVG for one repetition of the benchmark: the one in which Loquet had its median p95 latency."""
+    """Ranks the benchmark's repetitions by Loquet's p95 latency, and returns the SVG for the median repetition."""
     order = sorted(range(len(runs["loquet"])), key=lambda i: p95(runs["loquet"][i]))
     reports = [runs[system][order[len(order) // 2]] for system in SYSTEMS]
     ticks = ticks_around([piece[which] for r in reports for piece in r["slices_us"] if piece for which in LINES])

@@ -11,13 +11,15 @@
 #include <stdio.h>
 
 enum lq_user_kind {
-    LQ_USER_CHURN,   /* uses many keys, without contention */
-    LQ_USER_HOT,     /* waits for a few contended keys */
-    LQ_USER_POLL,    /* tries the contended keys without waiting */
-    LQ_USER_LONG,    /* holds a lock with automatic renewal, and sometimes abandons it */
-    LQ_USER_RENEW,   /* holds a lock with manual renewal */
-    LQ_USER_CANCEL,  /* waits, then cancels */
-    LQ_USER_FOREIGN, /* releases through a new ticket (loquet_ticket_make), not the acquired one */
+    LQ_USER_CHURN,  /* uses many keys, without contention */
+    LQ_USER_HOT,    /* waits for a few contended keys */
+    LQ_USER_POLL,   /* tries the contended keys without waiting */
+    LQ_USER_LONG,   /* holds a lock with automatic renewal, and sometimes abandons it */
+    LQ_USER_RENEW,  /* holds a lock with manual renewal */
+    LQ_USER_CANCEL, /* waits, then cancels */
+    /* releases its lock through a new ticket from loquet_ticket_make, not through the ticket that
+     * the acquire returned */
+    LQ_USER_FOREIGN,
     LQ_USER_KINDS,
 };
 
@@ -68,7 +70,8 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
 enum loquet_result lq_record_release(struct lq_user *user, struct loquet_ticket *ticket);
 enum loquet_result lq_record_renew(struct lq_user *user);
 
-/* Records any automatic renewal of the user's lock since the last check. */
+/* If the library has automatically renewed this thread's lock since the last check, records the
+ * renewal in the history. */
 void lq_record_auto_renewal(struct lq_user *user);
 
 /* Records that the library reported this thread's lock as lost. */

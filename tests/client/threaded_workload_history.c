@@ -11,8 +11,9 @@
 /* The maximum error of a computed lease expiry. */
 #define INEXACT_MS 5
 
-/* If an acquire returns within this time after its deadline, assume that its grant arrived too
- * late. With no response at all, it would return much later: 1.25 s after the deadline. */
+/* If an acquire returns less than this long after its deadline, assume that a grant arrived but was
+ * too late. An acquire that gets no response at all returns much later, 1.25 s after the deadline.
+ */
 #define LATE_GRANT_MS 500
 
 uint64_t lq_user_now(void)
@@ -74,8 +75,8 @@ static void fail(const char *call, enum loquet_result result, const struct loque
 }
 
 /* Returns whether the acquire returned just after its deadline. Such an acquire can be
- * indeterminate even without an injected fault: the library releases a grant that arrives late, and
- * reports that result. */
+ * indeterminate even without an injected fault. If its grant arrives late, the library releases the
+ * lock and reports an indeterminate result. */
 static bool is_at_deadline(const struct lq_user *user, uint32_t wait_ms)
 {
     uint64_t waited_ms = (lq_user_now() - user->asked) / 1000000;
@@ -95,7 +96,8 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
     put(user, user->asked, "send",
         ",\"op\":\"A\",\"key\":\"%s\",\"owner\":%" PRIu64 ",\"wait\":%u,\"lease\":%u", user->key,
         owner, (wait_ms + 999) / 1000, user->lease_s);
-    if (cancel != NULL) { /* the acquire may be canceled at any moment */
+    /* The acquire may be canceled at any moment, so record the CANCEL (C) as sent now. */
+    if (cancel != NULL) {
         put(user, lq_user_now(), "send", ",\"op\":\"C\",\"key\":\"%s\",\"owner\":%" PRIu64,
             user->key, owner);
     }
@@ -111,7 +113,7 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
         break;
     case LOQUET_TIMEOUT:
     case LOQUET_BUSY:
-    case LOQUET_CLOSED: /* also definitely not granted; no server was reachable */
+    case LOQUET_CLOSED: /* no server was reachable, so the lock was definitely not granted */
         put(user, lq_user_now(), "recv", ",\"op\":\"%s\",\"key\":\"%s\",\"owner\":%" PRIu64,
             result == LOQUET_TIMEOUT ? "T" : "B", user->key, owner);
         break;
@@ -179,8 +181,8 @@ enum loquet_result lq_record_renew(struct lq_user *user)
 }
 
 /* Returns the time at which the library sent the latest confirmed renewal. That time is computed as
- * the expiry minus 98% of the lease. Rounding could put it before the acquire, so it is clamped to
- * the time of the acquire. */
+ * the lease's expiry minus 98% of its length. Rounding could give a time before the acquire was
+ * sent. In that case, returns the acquire's send time. */
 static uint64_t renewal_sent(const struct lq_user *user)
 {
     uint64_t sent = monotonic(user, user->ends_ms - (uint64_t)user->lease_s * 980 - INEXACT_MS);
@@ -197,7 +199,8 @@ void lq_record_auto_renewal(struct lq_user *user)
     }
 }
 
-/* Records an unconfirmed renewal, which may be in transit or already executed. */
+/* Records in the history that a renewal was sent but not answered. The renewal may still be in
+ * transit, or the server may have executed it. */
 static void put_open_renewal(struct lq_user *user)
 {
     put_touch(user, renewal_sent(user), "send", "K");

@@ -1,7 +1,7 @@
 """A scripted server. It handles handshakes and pings itself, and passes all other requests to the Scene.
 
-Whichever test case is running, it fails the case on malformed requests, requests sent before the first pong, and frames
-that the simulated server version does not support.
+The server fails the running test case if the client sends a malformed request, a request before the first pong, or a
+frame that the simulated server version does not support.
 """
 
 import asyncio

@@ -14,8 +14,8 @@ from lqshell import run
 from network import GATEWAY
 
 HAS_TOOLS = bool(os.environ.get("LQ_CONTAINER_TOOLS"))
-# Whether containers can run as a different user, which requires root. If not, the container's user is mapped to the
-# caller and has the caller's file access.
+# Whether a container can run as a user other than the one who runs the tests. That requires root. Otherwise the
+# container's user is mapped to the user who runs the tests, and can access the same files.
 HAS_USERS = int(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) > 65535
 
 

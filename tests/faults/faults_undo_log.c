@@ -32,7 +32,7 @@
 struct head {
     char magic[8];
     uint64_t arena_bytes;
-    uint64_t active; /* 0 or 1 */
+    uint64_t active; /* index of the arena that holds the records: 0 or 1 */
     uint64_t used[2];
     uint64_t next_seq;
 };
@@ -112,7 +112,8 @@ void lq_faults_unlock(void)
     (void)pthread_mutex_unlock(&mutex);
 }
 
-/* Stores with release ordering, so that a reader sees the stores in order after a kill. */
+/* Stores `value` with release ordering. If this process is killed, a reader of the log then never
+ * sees this store without the earlier ones. */
 static void store(uint64_t *where, uint64_t value)
 {
     __atomic_store_n(where, value, __ATOMIC_RELEASE);
@@ -164,7 +165,7 @@ uint64_t lq_faults_next_seq(void)
     return head->next_seq;
 }
 
-/* ---- Applying a sync to the log. */
+/* ---- Updating the undo log when the process syncs its changes to disk. */
 
 /* Returns the mask of a DATA record's sectors that are within `scope`. */
 static uint64_t bits_within(const struct lq_faults_record *record,
@@ -202,8 +203,8 @@ static uint64_t names_within(const struct lq_faults_record *record, const char *
     return bits;
 }
 
-/* Returns the parts of the recorded change that a sync of `scope` applies to, as a mask for
- * `record->live`. */
+/* Returns which parts of the change in `record` are covered by a sync of `scope`. The result is a
+ * bit mask with the same layout as `record->live`. */
 static uint64_t covers(const struct lq_faults_scope *scope, const struct lq_faults_record *record)
 {
     if (record->seq >= scope->mark) {

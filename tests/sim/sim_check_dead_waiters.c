@@ -40,8 +40,9 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
     if (handovers->n_new == 0 || !has_key_of(&handovers->items[handovers->n - 1], command)) {
         handovers->n_new = 0;
     } else if (command->type != LQ_COMMAND_EXPIRE) {
-        /* This is the first command after the key's EXPIRE commands. If it could have triggered the
-         * expiry, exempt the resulting grants from the check. */
+        /* `command` is the first command after the EXPIRE commands for this key, so it may have
+         * triggered the expiry. If it is of a type that can do so, do not check the grants that
+         * resulted from the expiry. */
         handovers->n -= sim_depends_on_holders(command) ? handovers->n_new : 0;
         handovers->n_new = 0;
     }

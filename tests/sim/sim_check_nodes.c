@@ -166,8 +166,8 @@ void sim_nodes_committed(struct sim_observed_node *node, uint64_t index)
     if (index == 1) {
         return; /* the initial configuration is committed from the start */
     }
-    /* Nodes may not have the latest membership change yet, so a quorum of any configuration counts.
-     */
+    /* Some nodes may not have the latest membership change yet. So the entry passes the check if it
+     * is durable on a quorum of any node's current configuration. */
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
         const struct sim_observed_node *other = &checks->nodes[id];
         if (other->replica != NULL &&

@@ -87,9 +87,9 @@ void sim_requests_command(struct sim_checks *checks, const struct lq_command *co
     }
     grant = sim_requests_grant(checks, command->token);
     if (grant->is_delivered) {
-        /* The grant reached its client, so a client requested this release or renewal. The request
-         * cannot have been sent before the token's first request of the same kind, so use that time
-         * as a lower bound. */
+        /* The grant reached its client, so this release or renewal came from a client's request.
+         * Its send time is unknown. As a lower bound, use the send time of the first release or
+         * first renewal, respectively, for this token. */
         sim_leases_request_logged(checks, command->type == LQ_COMMAND_RELEASE ? grant->release_us
                                                                               : grant->renew_us);
     }
@@ -128,8 +128,8 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
 }
 
 /* Returns whether a node had enough time to release a grant after the grant's client disconnected.
- * It may not have had if there was an election. With the timeouts for high-latency links, an
- * election can outlast a short lease. */
+ * An election may have prevented the release: with the timeouts that are used for high-latency
+ * links, an election can last longer than a short lease. */
 static bool had_time(const struct sim_checks *checks, const struct sim_grant *grant)
 {
     return sim_distant_latency_us(checks->sim) == 0 || checks->disturbed_us < grant->upper_us;

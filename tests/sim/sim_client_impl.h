@@ -26,19 +26,19 @@ struct sim_hold {
     bool is_renewing;        /* a renewal is outstanding */
     bool is_lease_unknown;   /* the last renewal failed, so the lease length is uncertain */
     uint64_t valid_until_us; /* real time until which the client is certain to hold the lock */
-    uint64_t release_us;     /* when the client will release it */
-    uint64_t renew_us;       /* when the client will next renew it; UINT64_MAX for never */
+    uint64_t release_us;     /* when the client will release the lock */
+    uint64_t renew_us;       /* when the client will next renew the lock; UINT64_MAX for never */
 };
 
 struct sim_client {
     struct sim_clients *clients;
     unsigned number;
-    uint32_t rate_ppm;       /* its clock rate relative to real time, in parts per million */
-    bool is_basic;           /* it uses only the original ACQUIRE, RENEW and RELEASE frames */
-    uint32_t preferred_node; /* the node it usually connects to */
+    uint32_t rate_ppm; /* the client's clock rate relative to real time, in parts per million */
+    bool is_basic;     /* the client uses only the original ACQUIRE, RENEW and RELEASE frames */
+    uint32_t preferred_node; /* the node that the client usually connects to */
     uint64_t event;
-    uint64_t next_us;   /* time of its next action */
-    uint64_t resume_us; /* when it resumes reading; 0 if it is reading */
+    uint64_t next_us;   /* time of the client's next action */
+    uint64_t resume_us; /* when the client resumes reading responses; 0 if it is reading */
     struct sim_link *link;
     struct lq_list links; /* the current connection and any that are still closing */
     struct sim_hold *holds;
@@ -86,9 +86,9 @@ bool sim_client_chance(struct sim_clients *clients, unsigned percent);
 /* Performs one random action. */
 void sim_client_act(struct sim_client *client);
 
-/* If a short-lease acquire has had no response for the length of its lease, sends another acquire
- * for the same key. This exercises the case where the first acquire is in the log but still
- * uncommitted when its lease ends. */
+/* Sends a second acquire for a key if the first acquire has a short lease and has gone unanswered
+ * for the length of that lease. This exercises the case where the first acquire is in the log, but
+ * is still uncommitted when its lease ends. */
 void sim_client_repeat_acquire(struct sim_client *client);
 
 /* Shuts the client down gradually in the fault-free phase. Each call may cancel some acquires, and
@@ -135,8 +135,8 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
 /* Handles a FAILED response to a request other than an acquire. Only a renewal is retried. */
 void sim_client_request_failed(struct sim_client *client, const struct sim_pending *request);
 
-/* Sends the renewals and releases that are due, or releases every lock if `is_last` is set. Returns
- * the time at which the next one is due. */
+/* Sends the renewals and releases that are due. If `is_last` is set, releases every lock instead.
+ * Returns the time at which the next renewal or release is due. */
 uint64_t sim_client_service_holds(struct sim_client *client, bool is_last);
 
 /* ---- sim_liveness_probe.c: liveness probes, which check that nodes serve clients after faults stop.

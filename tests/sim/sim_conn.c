@@ -42,7 +42,7 @@ struct sim_conn {
     uint64_t window; /* how many more bytes the server can write while the client is not reading */
     struct lq_buffer held; /* bytes received but not yet read by the client */
     bool holds_end;
-    /* the client will read again once the bytes in `conn->held` have been delivered */
+    /* the client is about to resume reading; it will first receive the bytes in `conn->held` */
     bool is_resuming;
     /* The server's end of the connection. */
     struct lq_session *session;

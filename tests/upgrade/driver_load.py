@@ -54,7 +54,7 @@ class StrictUser(User):
 
 
 async def hold_throughout(client, finished):
-    """Holds a named, shared lock with a long lease for the whole run, then makes the calls that StrictUser never makes."""
+    """Holds a semaphore with a long lease for the whole run. Then tests the client calls that StrictUser does not use."""
     name = client.program.driver.name
     lock = await client.acquire(name, lease=HOUR, limit=2).gives("ok")
     await finished

@@ -54,7 +54,8 @@ static bool is_sent(const struct lq_operation *request)
     return request->phase == LQ_PHASE_SENT || request->phase == LQ_PHASE_CANCELING;
 }
 
-/* Adds `change` (+1 or -1) to each of the channel's counters that includes this sent request. */
+/* Updates the channel's counters of sent requests. `change` is +1 when `request` is added, and -1
+ * when it is removed. */
 static void count(struct lq_channel *channel, const struct lq_operation *request, int change)
 {
     size_t *counter =
@@ -110,10 +111,12 @@ void lq_channel_make_placeholder(struct lq_operation *request)
     count(request->channel, request, 1);
 }
 
-/* Maps related request and response opcodes to one representative opcode, or returns 0 if the
- * opcode is never matched. A response matches only a request with the same representative and the
- * same ID: the owner for acquires, the token for releases and renewals, the nonce for pings, and
- * the index for holder queries. */
+/* Maps a request opcode and the opcodes of its responses to one common opcode. Returns 0 for an
+ * opcode that is never matched to a request.
+ *
+ * A response matches a request only if both have the same common opcode and the same ID. The ID is
+ * the owner for acquires, the token for releases and renewals, the nonce for pings, and the index
+ * for holder queries. */
 static uint8_t kind_of(uint8_t op)
 {
     switch ((enum lq_op)op) {
@@ -142,8 +145,8 @@ static uint8_t kind_of(uint8_t op)
     return 0;
 }
 
-/* Returns the value that matches a response to its request. A FAILED frame carries it
- * in `owner`. */
+/* Returns the frame's ID, by which a response is matched to its request. A FAILED frame carries the
+ * ID in `frame->owner`. */
 static uint64_t number_of(const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_WHO) {
@@ -373,7 +376,8 @@ void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *r
         .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};
 
     channel->is_probed = channel->is_inquiring = true;
-    /* The frame always fits: only the handshake PINGs and the client's name were queued before. */
+    /* The frame always fits, because the buffer holds at most the handshake PINGs and the client's
+     * name. */
     LQ_CHECK(lq_channel_put_control(channel, &inquiry));
 }
 
@@ -382,7 +386,7 @@ void lq_channel_send_name(struct lq_channel *channel, const char *name)
     struct lq_frame info = {
         .op = LQ_OP_INFO, .key = (const uint8_t *)name, .key_len = (uint16_t)strlen(name)};
 
-    /* The frame always fits: only the handshake PINGs were queued before. */
+    /* The frame always fits, because the buffer holds at most the handshake PINGs. */
     LQ_CHECK(lq_channel_put_control(channel, &info));
 }
 
@@ -395,7 +399,8 @@ void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t 
         channel->ping_nonce = ping.owner;
         channel->ping_pending = true;
         channel->pinged_ms = now_ms;
-        /* If the buffer is full, the connection is stalled and the PING timeout will close it. */
+        /* The PING may not fit in the output buffer. The connection is then stalled anyway, and
+         * will be closed when the PING times out. */
         (void)lq_channel_put_control(channel, &ping);
     }
 }

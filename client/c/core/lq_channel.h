@@ -41,7 +41,8 @@ enum lq_channel_kind {
  * it may still be answered, but it accepts only pings until the server becomes ready. */
 enum lq_channel_phase {
     LQ_CHANNEL_DIALING,
-    LQ_CHANNEL_PROBING, /* connected, but the handshake PING is unanswered; counts as dialing */
+    /* connected, but the handshake PING is unanswered; lq_channel_is_dialing still returns true */
+    LQ_CHANNEL_PROBING,
     LQ_CHANNEL_OPEN,
     LQ_CHANNEL_CLOSED,
 };
@@ -68,18 +69,20 @@ struct lq_channel {
     bool is_probed; /* the server has answered the handshake PING */
     /* the server sends INFO and FAILED, so it also supports SHARE, EXTEND and WHO */
     bool has_extensions;
-    bool knows_level_3; /* the last INFO reported feature level 3, which supports EXTEND_ONLY */
+    /* the server's last INFO frame reported feature level 3, so the server supports EXTEND_ONLY */
+    bool knows_level_3;
     /* the server (at feature level 3) is not ready, and has yet to be asked why */
     bool needs_inquiry;
-    bool is_inquiring; /* the query for why the server is not ready is unanswered */
-    /* Releases may still be sent although the server is not ready. This is the case if the server
-     * has a leader, as during a quarantine. */
+    /* the client has asked why the server is not ready, and awaits the response */
+    bool is_inquiring;
+    /* The server is not ready, but the client may still send releases to it. This is the case if
+     * the server knows a leader, for example during a quarantine. */
     bool accepts_releases;
     bool has_responded; /* the server has answered a request, or a PING after the handshake */
     /* the connection is being reused after an idle period and has had no response yet, so it may be
      * dead */
     bool is_reused;
-    bool is_idle;      /* kept open without requests (lq_channel_pool_set_idle) */
+    bool is_idle; /* the connection has no requests but is kept open (lq_channel_pool_set_idle) */
     bool ping_pending; /* a PING is awaiting its response */
     void *io;          /* opaque pointer for use by the I/O layer */
 
@@ -87,13 +90,15 @@ struct lq_channel {
     uint64_t pinged_ms;   /* when the pending PING was queued */
     uint64_t ping_nonce;
     uint64_t instance; /* the server's cluster instance ID; 0 if none or unknown */
-    /* Deadline for the server to send anything, or 0. A channel that misses it is closed. It is set
-     * when connections seem to lead to two different clusters (lq_split_brain_guard.h). */
+    /* If nonzero, the server must send something by this time, or the channel is closed. This
+     * deadline is set when the client's connections seem to lead to two different clusters
+     * (lq_split_brain_guard.h). */
     uint64_t check_by_ms;
-    uint64_t due_ms; /* the connect or handshake timeout; for an idle channel, when to close it */
+    /* when the connection attempt or handshake times out; for an idle channel, when to close it */
+    uint64_t due_ms;
     uint64_t handshake_by_ms; /* deadline for the whole TLS and protocol handshake; 0 without TLS */
 
-    struct lq_list queued; /* requests assigned to this channel with no byte written yet */
+    struct lq_list queued; /* this channel's requests whose frames are still entirely unwritten */
     size_t n_queued;
     size_t n_sent;          /* number of requests in `sent`, excluding placeholders */
     size_t n_placeholders;  /* number of abandoned requests in `sent` that await a late response */
@@ -127,7 +132,8 @@ void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request);
 /* Removes a queued request, sent request or placeholder from its channel. */
 void lq_channel_remove(struct lq_operation *request);
 
-/* Removes a sent request from its channel, and leaves a placeholder to match its late response. */
+/* Removes a sent request from its channel. A placeholder takes the request's place, so that a
+ * response that arrives later is still recognized. */
 void lq_channel_leave_placeholder(struct lq_operation *request);
 
 /* Turns a sent request into a placeholder, which only absorbs the request's late response. */
@@ -137,8 +143,8 @@ void lq_channel_make_placeholder(struct lq_operation *request);
  * responses to the channel's own pings. */
 struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame);
 
-/* Returns the request that awaits a response, if there is exactly one. Returns NULL otherwise, and
- * also if a PING or an abandoned request awaits a response. */
+/* If exactly one request awaits a response, returns that request. Returns NULL if there are none or
+ * several, or if a PING or an abandoned request also awaits a response. */
 struct lq_operation *lq_channel_sole_request(struct lq_channel *channel);
 
 /* Returns whether the channel has queued or sent requests, not counting placeholders. */

@@ -154,9 +154,9 @@ void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
         lq_renewal_plan_renewed(&lease->plan, duration_ms, outcome->sent_ms,
                                 outcome->sent_ms + lq_renewal_plan_safe_ms(duration_ms));
     } else {
-        /* If the servers rejected the lease length as too long, retry at once without specifying a
-         * length. Below feature level 3, servers still accept such a renewal, which reuses the
-         * lease's current length. */
+        /* If the servers rejected the lease length as too long, retry at once with a renewal that
+         * specifies no length. Such a renewal reuses the lease's current length. Servers below
+         * feature level 3 accept it even if that length exceeds their maximum. */
         bool is_capped = outcome->why == LQ_WHY_RANGE && !lease->is_capped;
         lease->is_capped |= is_capped;
         lq_renewal_plan_retry(&lease->plan, is_capped ? 0 : lease->lease_ms, now_ms);

@@ -32,9 +32,11 @@ struct lq_lease {
     uint64_t token;
     uint32_t lease_ms;
     uint32_t stray_ms; /* shortest lease of any unanswered renewal, or UINT32_MAX */
-    /* during a manual renewal, the time at which the lock counts as lost; otherwise LQ_NEVER */
+    /* While a manual renewal is in progress, the lock counts as lost once this time is reached. The
+     * value is LQ_NEVER if no manual renewal is in progress. */
     uint64_t lost_ms;
-    bool is_capped;  /* the lease is longer than the servers now allow */
+    /* the servers have rejected a renewal because the lease exceeds their current maximum */
+    bool is_capped;
     bool left_stray; /* an automatic renewal went unanswered and may still be executed */
     enum lq_lease_state state;
     enum loquet_loss loss; /* valid in the state LQ_LEASE_LOST */

@@ -19,16 +19,19 @@
 
 enum lq_renewal_plan_act {
     LQ_RENEWAL_PLAN_CONTINUE,
-    LQ_RENEWAL_PLAN_TERM, /* ask the work to stop; returned once */
-    LQ_RENEWAL_PLAN_KILL, /* kill the work; returned on every call from then on */
+    /* ask the work that the lock protects to stop (SIGTERM); this action is returned only once */
+    LQ_RENEWAL_PLAN_TERM,
+    /* kill the protected work (SIGKILL); once due, this action is returned on every call */
+    LQ_RENEWAL_PLAN_KILL,
 };
 
 struct lq_renewal_plan {
     uint64_t ends_ms;       /* conservative expiry of the lease */
     uint64_t renew_ms;      /* when to send the next renewal */
-    uint64_t lease_term_ms; /* when to stop the work because the lease is expiring */
+    uint64_t lease_term_ms; /* when to stop the lock-protected work because the lease is expiring */
     uint64_t lease_kill_ms;
-    uint64_t term_ms; /* when to stop the work for a reason other than expiry, or LQ_NEVER */
+    /* when to stop the lock-protected work for a reason other than lease expiry, or LQ_NEVER */
+    uint64_t term_ms;
     uint64_t kill_ms;
     bool term_returned; /* lq_renewal_plan_next has already returned LQ_RENEWAL_PLAN_TERM */
 };

@@ -47,7 +47,8 @@ struct lq_locks_json_holder {
 struct lq_locks_json_waiter {
     const char *name;
     uint64_t position;
-    uint64_t node, lease_ms, limit, waited_ms, wait_left_ms; /* each may be LQ_LOCKS_JSON_NONE */
+    /* each is LQ_LOCKS_JSON_NONE if unknown or not applicable */
+    uint64_t node, lease_ms, limit, waited_ms, wait_left_ms;
 };
 
 /* ---- GET /v1/locks */
@@ -108,7 +109,7 @@ struct lq_locks_json_event {
     const char *word, *name, *by, *reason;
     uint64_t index, time_ms, ago_ms;
     uint64_t token; /* 0 if the event has no token */
-    /* each may be LQ_LOCKS_JSON_NONE */
+    /* each of these durations is LQ_LOCKS_JSON_NONE if unknown or not applicable */
     uint64_t lease_ms, held_ms, renewed_before_ms, overdue_ms, waited_ms;
 };
 
@@ -137,8 +138,8 @@ bool lq_locks_json_is_by_another(const struct lq_locks_json_event *event);
 /* The JSON names of the counters, in the order of `counters` below. */
 extern const char *const lq_locks_json_counters[LQ_LOCKS_JSON_COUNTERS];
 
-/* The values that only increase while a server runs. The struct has no pointers, so it may outlive
- * the JSON. */
+/* A server's cumulative statistics, which never decrease while the server runs. This struct has no
+ * pointers, so it may outlive the JSON that it was parsed from. */
 struct lq_locks_json_totals {
     uint64_t uptime_ms;
     uint64_t counters[LQ_LOCKS_JSON_COUNTERS];
@@ -162,7 +163,7 @@ struct lq_locks_json_activity {
 
 bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *ret_activity);
 
-/* ---- Validating the response of any route above */
+/* ---- Validating a response from any of the admin API routes above */
 
 enum lq_locks_json_route {
     LQ_LOCKS_JSON_PAGE,

@@ -87,8 +87,8 @@ static bool read_arguments(struct job *job)
            (n < 2 || read_address(cli, arguments[n - 1], &job->address));
 }
 
-/* Returns the request body, with the arguments that are not in the path. The caller frees it with
- * free(3). */
+/* Returns the JSON request body, which carries the action's arguments that are not part of the URL
+ * path. The caller frees the body with free(3). */
 static char *body_of(const struct job *job)
 {
     json_t *object = json_object();
@@ -114,9 +114,9 @@ static uint32_t joining(const struct job *job)
     return job->address == NULL ? 0 : job->new_node != 0 ? job->new_node : job->node;
 }
 
-/* Prints the configuration for the new node as soon as the leader accepts the change. Printing it
- * later would not work, because `loquet member replace` cannot finish until the operator has
- * started the new node. */
+/* Prints the new node's configuration. This is called as soon as the leader accepts the membership
+ * change, and not when the change finishes. `loquet member replace` cannot finish until the
+ * operator has started the new node with this configuration. */
 static void print_configuration(void *context, const char *cluster_id)
 {
     const struct job *job = context;

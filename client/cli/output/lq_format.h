@@ -30,8 +30,8 @@ struct lq_format lq_format_lease(uint64_t ms);
 /* Formats the remaining lease time ("21 s"), or "over" if it is 0. */
 struct lq_format lq_format_left(uint64_t ms);
 
-/* Formats a stored client name, "10.0.0.3 deploy", as "deploy (10.0.0.3)". An empty name yields
- * `unknown`. */
+/* Formats a stored client name for display. For example, "10.0.0.3 deploy" becomes "deploy
+ * (10.0.0.3)". If `name` is empty, the text in the parameter `unknown` is used instead. */
 struct lq_format lq_format_client(const char *name, const char *unknown);
 
 /* Names the responding server: "node 2", or "the server" in standalone mode. */

@@ -112,8 +112,8 @@ START_TEST(stale_idle_connection_is_not_a_failure)
     ck_assert_uint_eq(outcome.address, channel->address);
     (void)submit(LQ_GOAL_RELEASE, 2000);
     frame = written(channel, 2000);
-    /* Losing this connection does not count against the address, because the connection was idle
-     * and may have died long ago. */
+    /* Losing this connection does not count as a failure of the server's address. The connection
+     * was idle before the release, and may have died long ago. */
     lq_core_lost(core, channel, 2000, LQ_WHY_EOF, 0);
     ck_assert_uint_eq(dial(2000)->address, channel->address);
     (void)frame;
@@ -180,7 +180,8 @@ START_TEST(new_waiting_acquires_use_the_new_address)
      * the previous address. */
     (void)acquire(60000, 30, 2001);
     ck_assert_uint_ne(dial(2001)->address, old->address);
-    answer(old, frame, 'A', 2002); /* an acquire already waiting on `old` is still granted (A) */
+    /* the old channel still delivers the grant (A) for the acquire that was waiting on it */
+    answer(old, frame, 'A', 2002);
     expect(LOQUET_ACQUIRED, 2002);
     ck_assert(!lq_core_is_open(old));
 }
@@ -197,7 +198,8 @@ START_TEST(each_request_tries_every_address)
     params.redial_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
-    /* only one of the three addresses has failed since the release was submitted */
+    /* The release does not fail yet: only one of the three addresses has failed since it was
+     * submitted. */
     expect_nothing(1000);
     for (int i = 0; i < 2; i++) {
         expect_nothing(1020);
@@ -228,7 +230,8 @@ START_TEST(addresses_are_replaced)
 }
 END_TEST
 
-/* If the addresses are replaced after two of three have failed, the third is still tried. */
+/* The address list is replaced after two of its three addresses have failed. The acquire must then
+ * try all three new addresses before it fails. */
 START_TEST(each_address_is_tried_after_a_replacement)
 {
     use_addresses(3);
@@ -257,7 +260,8 @@ START_TEST(last_error_of_pending_request)
     ck_assert_int_eq(trouble.why, LQ_WHY_NOTHING);
     ck_assert_uint_eq(trouble.address, SIZE_MAX);
     lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 111);
-    lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 112); /* the repeated report is ignored */
+    /* a second failure report for the same channel is ignored */
+    lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 112);
     lq_core_last_error(request, &trouble);
     ck_assert_int_eq(trouble.why, LQ_WHY_DIAL);
     ck_assert_int_eq(trouble.code, 111);
@@ -268,7 +272,8 @@ START_TEST(last_error_of_pending_request)
 }
 END_TEST
 
-/* An idle connection to a previous address is closed by a timer that the core schedules. */
+/* The client switches to another address, and leaves an idle connection to the old address. The
+ * core must schedule a timer that closes this connection. */
 START_TEST(idle_connection_to_previous_address)
 {
     struct lq_frame frame;
@@ -303,7 +308,8 @@ START_TEST(backoff_resets_for_new_request)
     lq_core_tick(core, 3000);
     expect(LOQUET_TIMEOUT, 3000);
     ck_assert_uint_gt(core->dial.not_before_ms, 3000);
-    (void)acquire(100, 30, 3000); /* the queue was empty, so the backoff is reset */
+    /* no other request is queued, so this acquire resets the dial backoff */
+    (void)acquire(100, 30, 3000);
     (void)dial(3000);
     ck_assert_uint_eq(core->dial.backoff_ms, LQ_BACKOFF_MIN_MS);
 }

@@ -171,9 +171,10 @@ START_TEST(all_servers_are_old)
 }
 END_TEST
 
-/* A request needs a newer server than the connected one. A client that is auto-renewing a lease
- * must not search for a newer server, because the lease could expire during the search. The test
- * also checks that a server that is known to be too old is not tried again for a while. */
+/* The connected server is too old for a request. Normally the client would look for a newer server.
+ * It must not do so while it is auto-renewing a lease, because the lease could expire during the
+ * search. The test also checks that the client avoids a server for a while after finding it too
+ * old. */
 START_TEST(no_futile_search_for_newer_server)
 {
     struct lq_lease lease = {0};
@@ -231,7 +232,7 @@ START_TEST(the_only_server_is_old)
     ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
     expect(LOQUET_INVALID, 1000);
     ck_assert_int_eq(outcome.why, LQ_WHY_SERVER_TOO_OLD);
-    (void)acquire(60000, 30, 1001); /* the old server supports this acquire */
+    (void)acquire(60000, 30, 1001); /* a plain acquire, which even the old server supports */
     ck_assert_ptr_null(lq_core_next_dial(core, 1001, &address));
     ck_assert_int_eq(written(lq_core_next_output(core), 1001).op, 'A');
 }
@@ -297,7 +298,7 @@ START_TEST(long_lease_not_confirmed)
     struct lq_frame frame;
     channel = long_until_granted(0, &waiting);
     frame = written(channel, 1020);
-    if (_i == 0) { /* max_lease was lowered in the meantime */
+    if (_i == 0) { /* the server's max_lease was lowered between the grant and the extension */
         refuse(channel, frame, LQ_REASON_RANGE, 1030);
         expect(LOQUET_INDETERMINATE, 1030);
         ck_assert_int_eq(outcome.why, LQ_WHY_RANGE);
@@ -307,8 +308,8 @@ START_TEST(long_lease_not_confirmed)
     lq_core_tick(core, 6020);
     expect(LOQUET_INDETERMINATE, 6020);
     ck_assert_uint_eq(outcome.ends_ms, 0);
-    /* The unanswered extension may have been executed, so the client keeps trying to release the
-     * lock for longer than usual. */
+    /* The server may have executed the unanswered extension, so the lock may have a long lease. The
+     * client therefore retries its release for longer than usual. */
     expect_cleanup_release(NULL, 6019 + LQ_LEASE_FIRST_MS);
 }
 END_TEST

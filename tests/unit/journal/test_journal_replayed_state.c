@@ -239,9 +239,9 @@ START_TEST(entries_in_a_deleted_segment_can_be_overwritten)
 }
 END_TEST
 
-/* The journal file that held entry 7 has been deleted, so the entry's term is unknown. A new entry
- * then overwrites index 7, with the same term as the snapshot's last entry. The term at index 7
- * must now be known. */
+/* The journal file that held entry 7 has been deleted, so that entry's term is unknown. A new entry
+ * then overwrites index 7. Its term equals the term of the snapshot's last entry. The journal state
+ * must now know the term at index 7. */
 START_TEST(overwriting_a_deleted_entry_makes_its_term_known)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 2}, .last = {8, 2}};

@@ -117,8 +117,8 @@ static void assert_equal(const struct lq_command *got, const struct lq_command *
 
 #define COMMANDS 200
 
-/* Approximate number of commands per entry. LQ_OPS counts commands, so dividing it by this gives
- * the number of entries to test. */
+/* Approximate number of commands per entry. The test's size, LQ_OPS, is a number of commands.
+ * Dividing LQ_OPS by this constant gives the number of entries to test. */
 #define COMMANDS_USUAL 10
 
 /* The encoded commands, kept for comparison with the decoded commands. */

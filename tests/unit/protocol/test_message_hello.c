@@ -260,7 +260,8 @@ START_TEST(reserved_bytes_must_be_zero)
 }
 END_TEST
 
-/* The boot numbers must satisfy before < since <= boot. */
+/* A HELLO has three boot numbers (struct lq_boot). They must satisfy `before` < `since` <= `boot`.
+ */
 START_TEST(boot_numbers_must_be_ordered)
 {
     static const struct {

@@ -6,8 +6,9 @@
 #define ROUNDS 1000
 #define ALL    ROUNDS
 
-/* A restart normally increases the boot number a little, but sometimes makes it jump. This many
- * restarts add up to more than any single jump. */
+/* A boot number identifies one run of a node's process. A restart normally increases the number a
+ * little, but sometimes by a large jump. MANY_STARTS restarts together increase it by more than any
+ * single jump. */
 #define MANY_STARTS 700
 
 static uint64_t seed;
@@ -21,8 +22,8 @@ static uint64_t seed;
  *   !  HELLO to a 0.2.0 peer          l  the peers link with it and remember its boot */
 static const struct {
     const char *script;
-    /* minimum number of HELLOs refused in 1000 runs of the script; 0 means that no
-     * HELLO may be refused */
+    /* Minimum number of HELLOs that the peers must refuse in 1000 runs of the script. The value 0
+     * is special: the peers must not refuse any HELLO. */
     unsigned refused;
 } scenarios[] = {
     /* Intact disks. */
@@ -30,7 +31,7 @@ static const struct {
     {"sm?!", 0},
     {"smv?!s?!", 0},
     {"smvsmvs?!", 0},
-    {"smss?!", 0},     /* one boot was killed before any peer saw it */
+    {"smss?!", 0},     /* one run of the node was killed before it contacted any peer */
     {"sms?ssss?!", 0}, /* quick restarts */
     {"smS?!", 0},
     {"smslS?!", 0},
@@ -43,8 +44,8 @@ static const struct {
     {"rmvrmvs?vsmv?!", 0},
     {"rrrrms?!", 0},
     {"smsmrsrsrs?!", 0},
-    /* With release 0.2.0, the peers can log a boot for which the node's own journal shows no
-     * activity. */
+    /* A node on release 0.2.0 can have its boot number recorded in the peers' logs, although its
+     * own journal shows no activity during that boot. */
     {"pmS?!", 0},
     {"pvppmppS?!", 0},
     {"smp?!Slp?!mppp?!r?!s?!", 0},
@@ -54,18 +55,20 @@ static const struct {
     /* the node restarts twice from the copy, and the first run reaches no peer */
     {"smcsmbss?", ALL},
     {"smcsmbS?", ALL},
-    /* after the rollback, the node's only contacts were candidates that requested its vote */
+    /* after the rollback, the node talks only to candidates that request its vote */
     {"smcsmbsvsvSvS?", ALL},
-    /* after the rollback, the node reached a leader that does not know the boot that was lost */
+    /* after the rollback, the node talks to a leader that does not know of the run that the
+     * rollback erased */
     {"smcsmbsososos?", 990},
-    {"smscsmbs?", ALL}, /* copied after a boot that reached no peer */
+    {"smscsmbs?", ALL}, /* the disk is copied after a run in which the node contacted no peer */
     {"smscsmbS?", ALL},
     {"pmvcpmvbS?", ALL},
     {"pmvcpmvbpvpvpvs?", 990},
     {"smcrmrmbS?", ALL},
     {"rmcrmrmbS?", ALL},
     {"rmcsmbs?", ALL},
-    {"smcslbs?", 990}, /* the peers have the lost boot only in memory, not in their logs */
+    /* the peers remember the run that the rollback erased, but have not logged its boot number */
+    {"smcslbs?", 990},
     /* Fewer rollbacks are detected if the node or its peer runs an earlier release. */
     {"smcsmbs!", 990},
     {"smcsmbssssssssssssssssssss!", 920},
@@ -75,17 +78,20 @@ static const struct {
 };
 
 struct disk {
-    struct lq_boot_history boots; /* the journal as this release reads it */
-    /* The journal as release 0.2.0 reads it. A boot is "active" if its number may appear in a Raft
-     * log. That release marks the current boot as active on any record other than BOOT. */
+    /* the boot history that the current release derives from the journal */
+    struct lq_boot_history boots;
+    /* The boot state that release 0.2.0 derives from the journal. That release marks the current
+     * boot as "active" when it sees any record other than BOOT. "Active" means that the boot's
+     * number may appear in a Raft log. */
     struct lq_boot released;
-    struct lq_journal_scan scan; /* counts the batches */
+    struct lq_journal_scan scan; /* counts the journal's write batches */
     uint64_t term;
     uint8_t level; /* feature level of the running release */
 };
 
 struct peers {
-    /* the node's boot number in the peers' logs, and in its last accepted HELLO */
+    /* `logged` is the node's boot number as recorded in the peers' logs. `linked` is the boot
+     * number in the last HELLO that the peers accepted from the node. */
     uint64_t logged, linked;
 };
 
@@ -214,9 +220,9 @@ START_TEST(boot_numbers_do_not_run_out)
 }
 END_TEST
 
-/* A journal that a restore created has other records before its first BOOT record. The node's
- * earlier boots are then unknown, so a peer may remember any lower boot number without indicating a
- * rollback. */
+/* If a journal was created by a restore, other records precede its first BOOT record. The node's
+ * earlier boot numbers are then unknown. So if a peer remembers any lower boot number, that must
+ * not count as a disk rollback. */
 START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 {
     struct disk disk = {0};
@@ -230,9 +236,10 @@ START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 }
 END_TEST
 
-/* After old segments are deleted, the header of the oldest remaining segment supplies their last
- * boot number and term. A later TERM record may repeat that term. Such a record must still mark the
- * current boot as active, which means that its number may appear in a Raft log. */
+/* Old journal segments have been deleted. Their last boot number and term survive in the header of
+ * the oldest remaining segment. A later TERM record may repeat that term. Although the term does
+ * not change, the record must mark the current boot as active. "Active" means that the boot's
+ * number may appear in a Raft log. */
 START_TEST(boots_in_deleted_segments_are_accepted)
 {
     struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};

@@ -28,8 +28,8 @@ struct node {
     uint64_t term; /* the highest term seen */
     uint64_t rate_ppm, offset_us;
     bool is_leading;
-    /* `heard_term` is the term of the leader whose time this node sampled. `ping_us` is when this
-     * node sent the last ping that this leader echoed. */
+    /* `heard_term` is the term of the leader from which this node has sampled the cluster time.
+     * `ping_us` is the send time of this node's latest ping that the same leader has echoed. */
     uint64_t heard_term, ping_us;
     /* The latest cluster time received from the leader that created the log's last entry, and the
      * local time of its arrival. */
@@ -80,8 +80,8 @@ static struct entry *last_of(struct log *log)
 
 /* ---- Invariants. */
 
-/* Appends an entry. Checks that timestamps never decrease along the log, and that cluster time
- * never advances faster than real time between any two entries, within 1% and 2 ms. */
+/* Appends an entry, and checks two invariants. Timestamps never decrease along the log. Between any
+ * two entries, cluster time advances no faster than real time, with a tolerance of 1% plus 2 ms. */
 static void stamp(struct world *world, struct node *node)
 {
     struct entry *last = last_of(&node->log);
@@ -100,9 +100,10 @@ static void stamp(struct world *world, struct node *node)
     world->n_stamps++;
 }
 
-/* Checks that little cluster time is lost when the leader changes. The new leader last received a
- * time T from the old leader. Its own clock must start no earlier than T plus 97% of the time that
- * has passed since. The check applies only if the log ends with an entry of the old leader. */
+/* Checks that cluster time does not fall far behind when the leader changes. Let T be the last
+ * cluster time that the new leader received from the old leader. The new leader's clock must start
+ * at no less than T plus 97% of the time since T arrived. The check applies only if the old leader
+ * created the last log entry. */
 static void check_loss(const struct world *world, const struct node *node)
 {
     uint64_t silence_ms = own(world, node) - node->good_own_ms;
@@ -183,7 +184,7 @@ static void raise_term(struct world *world, struct node *node, uint64_t term)
         return;
     }
     node->term = term;
-    /* Sometimes the clock does not learn that its node has stepped down. */
+    /* A leader steps down. One time in four, its cluster clock is deliberately not told. */
     if (node->is_leading && below(world, 4) != 0) {
         lq_cluster_clock_follow(&node->clock, own(world, node));
     }
@@ -214,7 +215,7 @@ static void receive(struct world *world, struct message *message)
     raise_term(world, node, message->term);
     take_entries(&node->log, &message->log);
     take_time(world, node, message);
-    node->good_ms = 0; /* disables check_loss for the next election */
+    node->good_ms = 0; /* disables check_loss, unless the time is set again below */
     if (last_of(&node->log)->term == message->term) {
         node->good_ms = message->cluster_ms;
         node->good_own_ms = own(world, node);
@@ -352,7 +353,8 @@ START_TEST(clock_follows_the_leader_of_the_last_entry)
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 10), 99000);
     lq_cluster_clock_lead(&clock, 7, 1010);
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 1010), 99980);
-    lq_cluster_clock_observe(&clock, 8, 50, 1020); /* deposed without noticing */
+    /* a newer leader's time arrives while this clock still believes that its node leads */
+    lq_cluster_clock_observe(&clock, 8, 50, 1020);
     lq_cluster_clock_follow(&clock, 1020);
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 1020), 50);
 }
@@ -365,7 +367,8 @@ START_TEST(an_age_needs_an_echoed_ping)
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
     lq_cluster_clock_sample_leader(&clock, 500, 0);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
-    lq_cluster_clock_sample_leader(&clock, 500, 9000); /* echoes a ping time in the future */
+    /* invalid sample: the echoed ping's send time (9000) is in the future */
+    lq_cluster_clock_sample_leader(&clock, 500, 9000);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
     lq_cluster_clock_sample_leader(&clock, 500, 1000); /* a valid sample replaces the bogus one */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1000), 100);
@@ -381,7 +384,8 @@ START_TEST(an_age_needs_an_echoed_ping)
 }
 END_TEST
 
-/* Leadership alternates between two nodes, each time just before the new leader's clock ticks. */
+/* Two nodes take turns as leader. Each change of leader happens just before the new leader's clock
+ * advances to its next millisecond. */
 START_TEST(rounding_errors_do_not_accumulate)
 {
     struct lq_cluster_clock clocks[2];

@@ -175,7 +175,8 @@ START_TEST(impossible_log_positions)
         message.commit = UINT64_MAX;
         check_ignored(2, &message, NULL);
     }
-    /* First prevLogIndex is 0 but prevLogTerm is not, then the other way round. */
+    /* Two invalid messages. In the first, prevLogIndex is 0 but prevLogTerm is not. In the second,
+     * prevLogTerm is 0 but prevLogIndex is not. */
     message = append(4, 0, 4, 1);
     check_ignored(2, &message, &entry);
     message = append(4, 3, 0, 1);
@@ -263,7 +264,7 @@ START_TEST(an_unconfigured_node_survives_any_message)
 }
 END_TEST
 
-/* ---- Messages to a leader. */
+/* ---- Invalid and stale messages sent to a leader. */
 
 START_TEST(a_leader_ignores_entries_of_its_own_term)
 {
@@ -295,8 +296,9 @@ START_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
     for (uint64_t rejected = 0; rejected <= last + 2; rejected++) {
         for (uint64_t index = 0; index <= last + 2; index++) {
             if (rejected == 0 && index > match) {
-                /* Skip success responses above `match`. They are not ignored, even past the end of
-                 * the log, where libraft clamps the index. */
+                /* Do not test success responses with an index above `match`, because the leader
+                 * acts on them. It does so even if the index is past the end of its log, in which
+                 * case libraft clamps the index. */
                 continue;
             }
             message.rejected = rejected;

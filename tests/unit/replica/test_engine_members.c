@@ -42,7 +42,7 @@ static void lead_as_one(void)
     lq_engines_advance(&engines, 50);
 }
 
-/* ---- Every applied change must be reported to libraft. */
+/* ---- libraft must be told whenever a membership change has been applied. */
 
 START_TEST(changes_are_refused_until_the_last_one_is_reported_applied)
 {
@@ -241,11 +241,11 @@ START_TEST(rollback_restores_the_previous_configuration)
 }
 END_TEST
 
-/* A restarted leader does not know its commit index. It sends a lagging voter three membership
- * changes in one message, with a commit index that covers none of them. The first two changes grow
- * the cluster from three voters to five, and the third is later overwritten. The voter must then
- * hold elections with five voters. If it fell back to the original three, one vote besides its own
- * would make it the leader. */
+/* A restarted leader does not know its commit index. It sends three membership changes to a lagging
+ * voter in one message, and the message's commit index covers none of them. The first two changes
+ * grow the cluster from three voters to five. The third change is later overwritten. The lagging
+ * voter must then use the five-voter configuration in elections. If it fell back to the original
+ * three voters, it could become leader with only two votes, including its own. */
 START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_VOTER);

@@ -1,6 +1,6 @@
-/* Tests the Raft engine's assumptions about which memory libraft frees, and which it leaves to the
- * caller. For libraft 0.22.1, only the source code shows this. The next revision of libraft changes
- * the rules without a new version number. These tests count libraft's allocations and check that
+/* Tests the Raft engine's assumptions about which memory libraft frees, and which memory its caller
+ * must free. libraft 0.22.1 does not document these rules, and its next revision changes them
+ * without changing the version number. These tests count libraft's allocations and check that
  * repeated operations do not leak. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
@@ -91,7 +91,7 @@ static void tear_down(void)
     raft_heap_set_default();
 }
 
-/* ---- The repeated operations. */
+/* ---- The operations that the tests repeat to look for leaks. */
 
 static struct lq_members initial_members(void)
 {

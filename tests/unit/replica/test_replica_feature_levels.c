@@ -114,8 +114,9 @@ START_TEST(an_unseen_member_does_not_block_a_new_cluster)
 }
 END_TEST
 
-/* Tokens normally start from the wall clock time, but not if the clock shows the year 1970 or 2500.
- * The leader waits only a limited time for the clock to be corrected. */
+/* A new cluster normally derives its first fencing token from the wall clock. It must not do so if
+ * the clock shows the year 1970 or 2500. The leader waits for the clock to be corrected, but only
+ * for a limited time. */
 START_TEST(a_wrong_clock_does_not_advance_tokens)
 {
     nodes.wall_us = _i == 0 ? 5000000 : UINT64_C(16725225600000000);
@@ -174,7 +175,8 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     uint32_t id;
     form_at_1();
     ck_assert_uint_eq(first_token(1), 1);
-    /* There is nothing to do, because the leader's release supports only level 1. */
+    /* The request to raise the feature level does nothing, because the leader's release supports
+     * only level 1. */
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_DONE);
     install(1, 0);
     install(2, 0);
@@ -184,8 +186,8 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 2, 2), LQ_BLOCKER_NONE);
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_OLD_RELEASE);
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
-    /* Node 3 now supports level 2, but not the latest level. Raising the level must fail. It must
-     * not settle for level 2, because a level cannot be lowered again. */
+    /* Node 3 now supports feature level 2, but not the latest level. Raising the level must fail.
+     * The leader must not raise it to 2 instead, because a level can never be lowered again. */
     install(3, 2);
     lq_nodes_lead(&nodes, 1);
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
@@ -194,7 +196,9 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     lq_nodes_advance(&nodes, 10);
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_LINK_DOWN);
     ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
-    install(1, 0); /* restarting node 1 elects a new leader, which may never have seen node 3 */
+    /* Restarting node 1 causes an election. The new leader may never have had contact with node 3.
+     */
+    install(1, 0);
     id = lq_nodes_leader(&nodes);
     ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2),
                      id == 1 ? LQ_BLOCKER_NO_CONTACT : LQ_BLOCKER_LINK_DOWN);

@@ -5,8 +5,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* ---- Failing system calls. lq_file_calls is set before the threads start, but the variables below
- * may change while they run. */
+/* ---- System calls that fail on demand. The table of calls, lq_file_calls, is set before the disk
+ * threads start. The variables below are atomic because they may change while those threads run. */
 
 static atomic_int fail_with; /* the errno to inject, or 0 */
 static atomic_int n_left;    /* number of calls that succeed before the first failure */
@@ -16,7 +16,7 @@ static atomic_ulong n_durable; /* number of successful durable journal writes */
 static bool fails(void)
 {
     if (fail_with == EINTR && n_left-- % 2 == 0) {
-        return false; /* with EINTR, calls alternate between success and failure */
+        return false; /* when injecting EINTR, let every other call succeed */
     }
     if (fail_with == 0 || (fail_with != EINTR && n_left-- > 0)) {
         return false;
@@ -129,7 +129,8 @@ static void set_up(void)
     disk_set_up();
 }
 
-/* Makes the calls selected by `which` fail with `error`, starting with the `n`th. */
+/* Makes one kind of system call fail with `error`, from the `n`th call on. `which` points to the
+ * flag that selects the kind of call. */
 static void break_disk(bool *which, int n, int error)
 {
     *which = true;
@@ -438,7 +439,7 @@ START_TEST(unreadable_snapshot_reads_as_empty)
 }
 END_TEST
 
-/* ---- Independent workers, and stopping. */
+/* ---- Disk worker threads do not block each other. Stopping the workers. */
 
 START_TEST(workers_do_not_wait_for_each_other)
 {
@@ -465,7 +466,8 @@ static void *open_gate(void *argument)
 {
     (void)argument;
     await_waiting();
-    /* usually lets lq_disk_stop begin before the write is unblocked; either order is valid */
+    /* This delay usually lets lq_disk_stop begin before the write is unblocked. The test is valid
+     * in either order. */
     (void)usleep(20000);
     set_gate(false);
     return NULL;

@@ -71,7 +71,8 @@ START_TEST(each_request_is_answered)
 }
 END_TEST
 
-/* If an acquire is granted and then canceled in one iteration, the grant is its final answer. */
+/* A waiting acquire is granted, and is then canceled in the same event loop iteration. Its final
+ * result must be the grant. */
 START_TEST(grant_wins_over_a_later_cancel)
 {
     struct lq_request *waiter;
@@ -306,8 +307,9 @@ START_TEST(sweep_runs_in_batches)
 }
 END_TEST
 
-/* When there are many shared holders, they are removed as they expire and not by the periodic
- * sweep. Otherwise, a single acquire would have to remove them all in one event loop iteration. */
+/* If a lock has many shared holders, each is removed when its lease expires, without waiting for
+ * the periodic sweep. Otherwise the expired holders would pile up, and the next acquire would have
+ * to remove them all in one event loop iteration. */
 START_TEST(many_shared_holders_expire_on_time)
 {
     lq_local_rig_begin(&rig, START);

@@ -38,7 +38,8 @@ START_TEST(acquire_over_the_limit_is_busy)
     hold();
     lq_rig_send_text(b, "A 9 5 1 k; A 9 5 2 k; A 9 5 3 k; A 0 5 4 k; A 0 5 5 free");
     lq_rig_run_until_idle(rig);
-    LQ_RECEIVES(b, "B 3 k; B 4 k; B 5 free"); /* busy even if the key is free */
+    /* an acquire over the request limit gets BUSY (B), even if its key is free */
+    LQ_RECEIVES(b, "B 3 k; B 4 k; B 5 free");
     lq_rig_send_text(b, "A 0 5 6 free; P 1; C 1 k");
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "B 6 free; P 1; T 1 k");
@@ -128,9 +129,9 @@ START_TEST(bad_frame_after_held_back_input)
 }
 END_TEST
 
-/* The server holds back an acquire because the client has too many pending requests. When input
- * resumes, that acquire starts to wait for the lock. The malformed frame after it must cancel the
- * wait. */
+/* The client has too many pending requests, so the server postpones one of its acquires. When the
+ * server resumes processing the input, that acquire starts to wait for the lock. The next frame is
+ * malformed, which must cancel the wait. */
 START_TEST(bad_frame_after_a_held_back_acquire)
 {
     begin_with_requests_max(3);
@@ -200,8 +201,8 @@ START_TEST(reading_pauses_while_answers_pile_up)
 }
 END_TEST
 
-/* A client that has too many unread responses for 30 s is aborted, and its unsent grant is
- * released. */
+/* The server aborts a connection whose unread responses stay over the limit for 30 s. It also
+ * releases the lock whose grant it could not send to that client. */
 START_TEST(a_client_that_does_not_read_is_aborted)
 {
     begin_with_unread_max(30, 1000000);
@@ -243,8 +244,9 @@ START_TEST(stall_timer_runs_while_over_the_limit)
 }
 END_TEST
 
-/* A client that stops reading is aborted after a timeout. After a long idle period, that timeout
- * must start at the current time, not at the time of the previous event loop iteration. */
+/* The server aborts a client that stops reading, after a timeout. Here the server has been idle for
+ * a long time when that timeout starts. The timeout must count from the current time, not from the
+ * previous event loop iteration. */
 START_TEST(stall_timeout_excludes_earlier_idle_time)
 {
     begin_with_unread_max(30, 1000000);
@@ -262,8 +264,8 @@ START_TEST(stall_timeout_excludes_earlier_idle_time)
 }
 END_TEST
 
-/* A finished session that only has responses left to deliver is aborted if its client stops
- * reading. */
+/* A client has ended its input, and the server only has responses left to deliver. The server
+ * aborts the session if the client stops reading them. */
 START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
 {
     begin_with_unread_max(1000, 1000000);

@@ -32,7 +32,8 @@ struct rig {
     /* The result that the fake node returns for changes, and the latest change it received. */
     enum lq_change_result result;
     unsigned n_changes;
-    int kind; /* enum lq_change_kind, or -1 for a replacement, or -2 for a feature level raise */
+    /* an enum lq_change_kind, or -1 for replacing a member, or -2 for raising the feature level */
+    int kind;
     uint32_t node, new_node;
     char address[LQ_ADDRESS_MAX + 1];
 };

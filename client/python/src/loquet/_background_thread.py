@@ -122,7 +122,7 @@ _running: set[Runner] = set()
 
 @atexit.register
 def _drain() -> None:
-    """Finishes pending releases at exit, so that a grant that raced with Ctrl-C does not stay locked."""
+    """Finishes pending releases at exit. Otherwise a lock that was granted just as Ctrl-C arrived would stay held."""
     for runner in _running.copy():
         try:
             runner.call(runner.engine.drain)

@@ -46,7 +46,8 @@ class Lease:
     _renew_at = math.inf
     # The shortest lease among unanswered renewals. Such a renewal may arrive at any time and override a longer lease.
     _unanswered_ms = math.inf
-    # Whether the server's max_lease was lowered below this lease. If so, renewals ask to keep the current lease length.
+    # Whether the server's max_lease has been lowered to less than this lease's length. If so, renewals specify no
+    # length, which keeps the current one.
     _capped = False
     _last_error = ""  # why the last automatic renewal failed
     _notify_loss: Callable[[], None] | None = None
@@ -163,7 +164,8 @@ class Lease:
         call = IdempotentRequest("K" if fits_basic_frame(requested_ms) else "L", self.token, self.key, requested_ms, policy)
         call.extend_ms, call.must_shorten = lease_ms, must_shorten
         before = self.until
-        # If this renewal shortens the lease, assume so now: the server applies it before the response arrives.
+        # If this renewal shortens the lease, use the earlier expiry from now on. The server shortens the lease before its
+        # response reaches the client.
         self.until = min(before, now() + _valid_seconds(lease_ms))
         self._tick()
         try:
@@ -210,7 +212,8 @@ class Lease:
         except asyncio.CancelledError:
             self.release_in_background()
             raise
-        # A retried release gets NOT_HELD if an earlier attempt succeeded, which is not a loss.
+        # NOT_HELD (N) normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
+        # release the lock succeeded.
         if response.op == "N" and not (again or call.unanswered):
             self.loss = _NOT_HELD
             raise self.error(_NOT_HELD)

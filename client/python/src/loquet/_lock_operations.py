@@ -151,7 +151,11 @@ class Engine:
 
     @staticmethod
     async def _confirm(lease: Lease, lease_ms: int, left: float) -> None:
-        """Renews a new grant, either to extend it to the full lease or because a long wait left its start time uncertain."""
+        """Renews a lock right after it was granted.
+
+        This is needed if the lock was granted with a shorter lease than the caller wants. It is also needed after a long
+        wait, because the client then does not know when the lease started.
+        """
         is_long = lease_ms > lease.lease_ms
         try:
             if left > 0:
@@ -220,7 +224,10 @@ class Engine:
             await self.pool.close()
 
     def disown(self, why: str) -> None:
-        """Closes an engine whose event loop no longer runs in this process. Does not touch the loop or send anything."""
+        """Closes the engine without using its event loop or sending anything.
+
+        Call this when the loop no longer runs in this process, as in a forked child.
+        """
         self.closed = True
         for lease in self._active_leases:
             lease.loss = why
@@ -237,7 +244,11 @@ _inherited: list[Engine] = []
 
 
 def _after_fork() -> None:
-    """Closes the inherited sockets in a forked child. Otherwise the parent's waits would stay queued after the parent died."""
+    """Closes the inherited sockets in a forked child.
+
+    Otherwise the child would keep the connections open after the parent died, and the parent's waiting acquires would
+    stay queued on the server.
+    """
     for engine in _engines:
         engine.inherited = True
         engine.disown("it belongs to the parent of this forked process")

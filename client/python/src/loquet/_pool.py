@@ -184,7 +184,7 @@ class Pool:
             self._fail_over(server, Failure(Unavailable, f"cannot resolve host '{server.endpoint.host}': {problem}"))
 
     def report_ready(self, connection: Connection) -> None:
-        """Records that the server of `connection` is ready, and prefers it if the current server is failing or slow."""
+        """Records that the server of `connection` is ready. Switches to that server if the preferred one is failing or slow."""
         connection.server.clear_failure()
         connection.server.dialed_at = now()
         first = self.servers.rotation[0]
@@ -198,7 +198,8 @@ class Pool:
         """
         server = connection.server
         if connection.established:
-            # If this is the only address, keep its ready connections: it may be a load balancer for several servers.
+            # Retire the other connections to this server. But if the client knows only one address, keep the ready ones.
+            # That address may be a load balancer, so they may lead to other servers.
             is_only = len(self.servers.rotation) == 1
             for other in list(self.connections):
                 if other is not connection and other.server is server and other.established and not (is_only and other.ready):
