@@ -1,3 +1,4 @@
+/* Encodes and decodes the lock commands in a Raft log entry. lq_entry.h describes the format. */
 #include "lq_entry.h"
 
 #include "lq_check.h"
@@ -261,9 +262,11 @@ static bool skip_zeros(struct lq_reader *reader)
     return bytes != NULL && bytes[0] == 0 && bytes[1] == 0 && bytes[2] == 0;
 }
 
-/* Validates a segment header. The kind must be known, a segment of the leader's own commands must
- * not name a submitting node, the sequence numbers must not overflow, and there must be at least
- * one byte per command. */
+/* Returns whether a segment header meets these conditions:
+ * - The kind is known.
+ * - If the segment holds the leader's own commands, it names no submitting node.
+ * - The sequence numbers do not overflow.
+ * - The segment has at least one byte per command. */
 static bool is_valid_segment(const struct lq_segment *segment)
 {
     bool is_origin = segment->kind == LQ_SEGMENT_ORIGIN;
@@ -464,7 +467,9 @@ static bool read_command(struct lq_commands *commands, struct lq_command *ret_co
         }
     }
     if (reader.failed || (is_long && !needs_long_form(&command))) {
-        return false; /* each command has exactly one valid encoding */
+        /* Also reject a long form where the short form would do, so that each command has exactly
+         * one valid encoding. */
+        return false;
     }
     if (command.type > LQ_COMMAND_ADMIT) {
         commands->level = 3;

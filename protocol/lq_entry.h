@@ -106,7 +106,8 @@ void lq_entry_count_segment(struct lq_buffer *out);
 /* An iterator over the commands of one segment, or of all segments of an entry. */
 struct lq_commands {
     struct lq_reader reader;
-    struct lq_stamp stamp;     /* set only when iterating over an entry */
+    /* the entry's timestamp and limits; not set when iterating over a lone segment */
+    struct lq_stamp stamp;
     uint32_t segments_left;    /* segments after the current segment */
     uint32_t commands_left;    /* unread commands in the current segment */
     const uint8_t *end;        /* end of the current segment */

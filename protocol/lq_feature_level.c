@@ -1,3 +1,5 @@
+/* Encodes and decodes the log entry that raises the feature level, and picks a new cluster's
+ * starting fencing token. */
 #include "lq_feature_level.h"
 
 #include "lq_check.h"

@@ -33,10 +33,11 @@ struct lq_level_entry {
     uint8_t level;
     uint64_t token;
     /* The remaining fields exist from feature level 3. */
-    uint64_t instance;      /* the cluster's instance id; never 0 */
-    uint64_t max_lease_ms;  /* the leader's max_lease; 0 means unlimited */
-    uint64_t time_ms;       /* cluster time at which the entry was created */
-    uint64_t quarantine_ms; /* how long after time_ms a new cluster grants no locks, or 0 */
+    uint64_t instance;     /* the cluster's instance id; never 0 */
+    uint64_t max_lease_ms; /* the leader's max_lease; 0 means unlimited */
+    uint64_t time_ms;      /* cluster time at which the entry was created */
+    /* a new cluster grants no locks for this long after time_ms; may be 0 */
+    uint64_t quarantine_ms;
 };
 
 /* Returns the starting point for the fencing tokens of a new cluster. All of the cluster's tokens

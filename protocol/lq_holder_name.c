@@ -1,3 +1,4 @@
+/* Sanitizes, normalizes and truncates client names, so that they are safe to display. */
 #include "lq_holder_name.h"
 
 #include "lq_check.h"
@@ -23,7 +24,8 @@ struct clean {
     bool is_ascii; /* the text is pure ASCII and therefore already in NFC */
 };
 
-/* Returns the character that represents `character` in a name, or 0 to drop it. */
+/* Returns the character to store in a client name in place of `character`, or 0 if `character` must
+ * be omitted. */
 static ucs4_t printable(ucs4_t character)
 {
     if (uc_is_property_white_space(character)) {
@@ -118,8 +120,8 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
         return len;
     }
     if (len == 0) {
-        /* The server's part is empty. Use a placeholder, so that the client's text cannot pose as
-         * that part. */
+        /* The first word of the name, which the server supplies, is empty. Write a placeholder, so
+         * that the client's own text cannot become the first word. */
         ret_name[len++] = '?';
         text_len = truncated_len(text, text_len, LQ_NAME_MAX - 2);
     }

@@ -1,3 +1,4 @@
+/* Validates lock keys and UTF-8 text. */
 #include "lq_key.h"
 
 #include "lq_limits.h"

@@ -1,3 +1,4 @@
+/* In test builds, reads the environment variables that enable deliberate bugs and clock skew. */
 #include "lq_test_hooks.h"
 
 #include "lq_clock.h"

@@ -27,7 +27,8 @@ static void set_up_memory(void)
     (void)mallopt(M_MMAP_THRESHOLD, 1 << 20);
     (void)mallopt(M_TRIM_THRESHOLD, -1);
     (void)mallopt(M_TOP_PAD, 1 << 20);
-    /* use one arena, because the loop thread frees tables that other threads allocated */
+    /* Use a single malloc arena, because the event loop thread frees lock tables that other threads
+     * allocated. */
     (void)mallopt(M_ARENA_MAX, 1);
 }
 

@@ -1,3 +1,4 @@
+/* Detects that a client is being used in a forked child of the process that opened it. */
 #include "lq_fork.h"
 
 #include "lq_check.h"
@@ -5,7 +6,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
-/* This needs no lock, because it changes only in a child right after fork, while the child has a
+/* `generation` needs no lock. It changes only in a child right after fork, when the child has a
  * single thread. */
 static unsigned generation = 1;
 

@@ -8,11 +8,12 @@
 
 #include <stdbool.h>
 
-/* Returns this process's fork generation, which differs from that of its children. It is
- * never 0. */
+/* Returns this process's fork generation: a nonzero number that changes in the child at every fork.
+ */
 unsigned lq_fork_generation(void);
 
-/* Returns whether `number` is this process's fork generation. */
+/* Returns whether `number` is what lq_fork_generation returns in this process. It is not if
+ * `number` was inherited from a parent process. */
 bool lq_fork_is_current(unsigned number);
 
 /* Stores the error for using an inherited client in `ret_why`, which may be NULL. Returns

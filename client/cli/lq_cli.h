@@ -14,7 +14,8 @@
 #define LQ_CLI_WAIT_MS  0
 #define LQ_CLI_LEASE_MS 30000
 
-/* Default --wait for `member`, long enough for a standby to catch up with a typical table. */
+/* Default --wait for `loquet member`. It gives a standby enough time to copy a lock table of
+ * typical size. */
 #define LQ_CLI_CHANGE_WAIT_MS 60000
 
 /* Defaults and limits for `bench`. A benchmark key is the prefix followed by two numbers. */
@@ -47,8 +48,9 @@ enum lq_cli_on_lost {
 struct lq_cli {
     const struct lq_cli_command *command;
     const char *endpoints, *admin, *config;
-    const char *endpoints_origin, *admin_origin; /* source of each list, for error messages */
-    const char *cert, *key, *ca;                 /* TLS file paths, or NULL */
+    /* The option or other setting that supplied `endpoints` and `admin`, for error messages. */
+    const char *endpoints_origin, *admin_origin;
+    const char *cert, *key, *ca; /* TLS file paths, or NULL */
     bool json, no_json, verbose, quiet, help, no_wait, no_renew;
     enum lq_cli_on_lost on_lost;
     uint64_t began_ms; /* program start time */
@@ -64,7 +66,7 @@ struct lq_cli {
     bool is_forced;               /* --force of `cluster end-quarantine` */
     uint32_t quarantine_ms;       /* --quarantine of `cluster init` */
     const char *after, *reason;   /* NULL if not given */
-    uint32_t rows, offset, count; /* 0 if not given */
+    uint32_t rows, offset, count; /* numeric options; each is 0 if its option was not given */
     uint32_t interval_ms;
     uint32_t keep;     /* --keep of `snapshot`, or 0 if not given */
     const char *state; /* --state of `fence`, or NULL if not given */
@@ -112,8 +114,8 @@ struct lq_cli_command {
     bool has_file;       /* the argument after the action (subcommand) is a file path */
     bool is_hidden;      /* omitted from the help and from shell completion */
     bool runs_command;   /* the second and later arguments are a child command and its options */
-    /* Returns the name of action number `i`, or NULL past the last action. Set only for commands
-     * whose first argument is an action. */
+    /* Set only for commands whose first argument is an action (a subcommand). Returns the name of
+     * action number `i`, or NULL if `i` is past the last action. */
     const char *(*action)(size_t i);
     enum lq_exit (*run)(const struct lq_cli *cli);
 };

@@ -1,3 +1,4 @@
+/* Sends one request for a CLI command, waits for the response, and reports any failure. */
 #include "lq_single_request.h"
 
 #include "lq_blocking_request.h"

@@ -25,11 +25,12 @@ enum lq_exit lq_single_request(const struct lq_cli *cli, enum lq_goal goal,
                                const struct lq_held_lock *held,
                                struct lq_single_request_response *ret_response);
 
-/* The separate steps of lq_single_request, for sending several requests.
- * - open returns LQ_EXIT_OK, or prints the error and returns its exit code.
- * - send runs one request and prints nothing. It returns false if out of file descriptors.
- * - end closes the connections, reports the last request if it failed, and returns the exit code.
- */
+/* The steps of lq_single_request as separate functions, for callers that send several requests.
+ * - lq_single_request_open returns LQ_EXIT_OK, or prints the error and returns its exit code.
+ * - lq_single_request_send runs one request and prints nothing. It returns false if the process is
+ *   out of file descriptors.
+ * - lq_single_request_end closes the connections, prints an error if the last request failed, and
+ *   returns the exit code. */
 enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *driver);
 bool lq_single_request_send(struct lq_driver *driver, struct lq_request_params *params,
                             struct lq_single_request_response *ret_response);

@@ -265,8 +265,9 @@ static int open_null(int flags)
     return fd >= 0 ? fd : open("/", O_RDONLY);
 }
 
-/* Fills any closed standard descriptors. A closed standard output gets a read-only descriptor, so
- * that writing a result fails visibly. Returns true if standard output was closed. */
+/* Opens a placeholder for each standard descriptor that is closed. The placeholder for standard
+ * output is read-only, so that printing a result fails with an error. Returns true if standard
+ * output was closed. */
 static bool fill_standard_descriptors(void)
 {
     bool is_output_closed = false;

@@ -10,11 +10,12 @@ import (
 )
 
 // A conn is a connection that has completed the handshake. One goroutine reads and another writes, so callers never
-// block on the network and concurrent requests are batched into one write. On an idle connection a write cannot block,
-// so the caller writes directly, which avoids waking a thread.
+// block on the network and concurrent requests are batched into one write. A write to an idle connection cannot block,
+// so in that case the caller does the write itself. This avoids waking a thread.
 //
 // A conn accepts requests while its server is ready. Otherwise the conn is suspended until the server reports that it
-// is ready again. A draining conn accepts no new requests, and is closed once no caller is waiting on it.
+// is ready again. A conn can also be draining: it then accepts no new requests, and is closed once no caller is waiting
+// on it.
 type conn struct {
 	pool      *pool
 	server    *server
@@ -33,7 +34,7 @@ type conn struct {
 	writing     bool               // a goroutine is in flush
 	batch       []byte             // write buffer, owned by the goroutine in flush
 	level       byte               // the cluster's feature level
-	instance    uint64             // ID of the cluster instance, which a restore changes; 0 if not reported (yet)
+	instance    uint64             // ID of the cluster, changed by a restore from backup; 0 if not reported (yet)
 	received    time.Time          // when the last frame arrived
 	answered    bool               // at least one request has received a response other than FAILED
 	queue       []*request         // requests not yet sent
@@ -43,7 +44,7 @@ type conn struct {
 	silentSince time.Time          // when a frame last arrived, or when the connection last went from idle to busy
 	pinged      time.Time          // when the unanswered ping was sent; zero if there is none
 	idle        time.Duration      // how long the connection has had no caller
-	watchdog    *time.Timer        // nil while no check is scheduled
+	watchdog    *time.Timer        // timer that runs the watch method; nil while no run is scheduled
 }
 
 // A tag holds the fields that match a response to its request.
@@ -111,13 +112,13 @@ func (c *conn) flush(requests ...*request) {
 	c.pool.mu.Lock()
 	c.writing = false
 	if err != nil {
-		c.drain() // Let the reader close the connection, because responses may have arrived before the error.
+		c.drain() // Do not close yet. The reader goroutine first reads any responses that arrived before the error.
 	} else if len(c.queue)+len(c.control) > 0 {
 		c.wakeWriter()
 	}
 }
 
-// render encodes unsent frames into batch. From then on, those requests count as sent.
+// render encodes the queued frames into batch. From then on, the requests among them count as sent.
 func (c *conn) render(batch []byte) []byte {
 	batch, c.control = append(batch, c.control...), nil
 	now, sentAt := time.Now(), leaseClock()
@@ -140,7 +141,7 @@ func (c *conn) render(batch []byte) []byte {
 			r.op, r.lease = opExtendOnly, r.extend
 		}
 		q := r.requestFrame
-		// Send only the time left until the deadline as the wait (the "recompute the wait" rule in docs/protocol.md).
+		// Shorten the wait to the time left until the deadline (the "recompute the wait" rule in docs/protocol.md).
 		q.wait = min(q.wait, r.deadline.Sub(now))
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt = true, sentAt
@@ -240,7 +241,8 @@ func (c *conn) armWatchdog() {
 	}
 }
 
-// watch runs periodically. It pings a silent server, and closes the connection if it is dead or no longer needed.
+// watch runs periodically. It pings the server if the server has been silent. It closes the connection if the
+// connection is dead or no longer needed.
 func (c *conn) watch() {
 	c.pool.mu.Lock()
 	defer c.pool.unlock()
@@ -251,7 +253,7 @@ func (c *conn) watch() {
 	switch due := len(c.open) > 0; {
 	case c.closed:
 	case !due && c.class == immediateClass && c.callers == 0 && c.pool.pick(immediateClass) == c:
-		return // Keep the shared connection open. It needs no timer until it is used again.
+		return // Keep the connection that non-waiting requests share. It needs no timer until it is used again.
 	case c.idle > idleTimeout || c.draining && c.callers == 0 && !due:
 		c.close(c.timeoutError())
 	case due && c.pinged.IsZero() && time.Since(c.silentSince) >= pingAfter:

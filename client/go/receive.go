@@ -100,9 +100,10 @@ func (c *conn) handleResponse(a *response) {
 	}
 }
 
-// handleFailed completes a request that got a FAILED response and so was definitely not executed. If the server is not
-// ready, the connection is usually suspended. It is not if the request is an acquire without a wait, because such an
-// acquire may simply have coincided with an election.
+// handleFailed completes a request that got a FAILED response, which means that the request was not executed. If the
+// reason is that the server is not ready, handleFailed also stops using the connection until the server is ready. An
+// acquire without a wait never suspends the connection in this way, because it may simply have coincided with an
+// election.
 func (c *conn) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
@@ -122,8 +123,8 @@ func (c *conn) handleFailed(r *request, a *response) {
 func (c *conn) handleError(a *response) {
 	for _, requests := range c.open {
 		for _, r := range requests {
-			// A server that supports INFO frames responds to every request that it executed before it sends ERROR. r
-			// got no response, so it was not executed.
+			// Before a server sends ERROR, it responds to every request that it executed, provided that it supports
+			// INFO frames. Request r got no response, so such a server did not execute it.
 			if c.hasInfo && !r.abandoned {
 				r.sent = false
 			}

@@ -21,7 +21,7 @@ type server struct {
 	dialedAt [numClasses]time.Time // when the most recent dial started
 	backoff  time.Duration
 	resumeAt time.Time
-	failure  uint64 // value of pool.failures at this server's last failure
+	failure  uint64 // value of the counter pool.failures when this server last failed
 	why      *Error // the last failure; reset to nil when the server becomes ready
 }
 
@@ -30,8 +30,8 @@ func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS
 // jitter returns a random duration below maximum.
 func jitter(maximum time.Duration) time.Duration { return time.Duration(rand.Int63n(int64(maximum))) }
 
-// dialForQueue dials a server for the requests that are queued for the given class of connection. It also sets a timer
-// for the next attempt.
+// dialForQueue dials a server on behalf of the queued requests that need a connection of the given class. It also sets
+// a timer for the next dial attempt.
 func (p *pool) dialForQueue(class connClass) {
 	now := time.Now()
 	if class == waitClass && now.Before(p.waitDialAfter) {
@@ -84,8 +84,8 @@ func (p *pool) setDialTimer(class connClass, after time.Duration) {
 	})
 }
 
-// resetBackoff clears the backoff of each server, unless the server's last failure was a TLS failure. It is called when
-// a new request finds the queues empty, so that the request can dial immediately.
+// resetBackoff clears the backoff of every server whose last failure was not a TLS failure. The pool calls it when a
+// request arrives and no other request is queued. That request can then dial immediately.
 func (p *pool) resetBackoff() {
 	for _, s := range p.servers {
 		if !s.refusesTLS() {
@@ -102,7 +102,7 @@ func (p *pool) reached(s *server) {
 	}
 }
 
-// skipServer marks s as not working, and advances to the next server if s is the current one.
+// skipServer marks s as not working. If s is the pool's preferred server, the pool moves on to the next server.
 func (p *pool) skipServer(s *server) {
 	if s.works && p.tls != nil {
 		p.waitDialAfter = time.Now().Add(jitter(reconnectJitter))
@@ -144,8 +144,8 @@ func (p *pool) failed(s *server, why *Error) {
 	p.failHopeless()
 }
 
-// allRefuseTLS reports whether TLS has failed with every endpoint. If an endpoint has several addresses, a TLS failure
-// on one is enough when the others are unreachable, as is common for localhost.
+// allRefuseTLS reports whether TLS has failed with every endpoint. An endpoint with several addresses counts as failed
+// if TLS failed at one address and the other addresses are unreachable. That situation is common for localhost.
 func (p *pool) allRefuseTLS() bool {
 	for _, s := range p.servers {
 		refuses := func(other *server) bool { return other.endpoint == s.endpoint && other.refusesTLS() }
@@ -201,7 +201,8 @@ func (p *pool) unsentError() *Error {
 	return &Error{Kind: kind, text: why.text, cause: why.cause}
 }
 
-// setAddresses replaces the servers of e, keeping the state of addresses that remain.
+// setAddresses gives endpoint e one server for each address in ips. Servers whose address is still listed keep their
+// state.
 func (p *pool) setAddresses(e endpoint, ips []string) {
 	current := p.servers[p.at]
 	p.servers = slices.DeleteFunc(p.servers, func(s *server) bool { return s.endpoint == e && !slices.Contains(ips, s.ip) })

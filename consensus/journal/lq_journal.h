@@ -80,17 +80,20 @@ struct lq_journal_tail {
 
 struct lq_journal_state {
     struct lq_journal_tail tail;
-    uint64_t first_index; /* the log holds first_index .. tail.last.index, which may be empty */
+    /* the log spans first_index .. tail.last.index; this range may be empty */
+    uint64_t first_index;
     /* Run-length encoding of the entries' terms: the first index and the term of each run. It
      * covers at least the entries from the newest snapshot to the end of the log. */
     struct lq_journal_point *runs;
     size_t n_runs, runs_cap;
 };
 
-/* Returns true if the log is known to contain the entry (`index`, `term`), at or after the last
- * snapshot recorded in the journal. At startup, the snapshot file may be newer than the recorded
- * snapshot. In that case, call this function with the file's last entry. If it returns true, write
- * a MARK record. Otherwise the log is obsolete, so write a RESTART record. */
+/* Returns true if the log is known to contain the entry (`index`, `term`). Entries before the last
+ * snapshot that the journal has recorded do not count.
+ *
+ * At startup, the snapshot file may be newer than the recorded snapshot. In that case, pass the
+ * last entry that the file covers. If the result is true, write a MARK record. If it is false, the
+ * log is obsolete, so write a RESTART record. */
 bool lq_journal_state_has(const struct lq_journal_state *state, uint64_t index, uint64_t term);
 
 /* ---- Kinds of corruption. */
@@ -101,8 +104,8 @@ enum lq_journal_fault {
     LQ_JOURNAL_SEGMENT_MISSING = 1, /* there is a gap in the segment numbers */
     LQ_JOURNAL_NEWEST_MISSING = 2,  /* the last segment says that a newer one exists */
     LQ_JOURNAL_OLDEST_MISSING = 3,  /* there is a gap between the snapshot and the log */
-    /* Errors in a segment's size, its header or its seal (the trailer that is written once the next
-     * segment exists). */
+    /* Errors in a segment's size, header or seal. The seal is a trailer that is written to a
+     * segment once the next segment exists. */
     LQ_JOURNAL_SIZE = 4,
     LQ_JOURNAL_HEADER = 5,
     LQ_JOURNAL_VERSION = 6,
@@ -160,11 +163,13 @@ struct lq_journal_ends {
 
 /* ---- Reading. */
 
-/* Called for each record in write order, after its whole batch has been verified. The record's
- * bytes are valid only during the call, and `state` already reflects the record. After each call
- * the log is exactly state->first_index .. state->tail.last.index. Any other entries that the
- * callee holds were replaced by an ENTRY with a lower index or dropped by a RESTART. If the verdict
- * is CORRUPT, the callee must discard all records. */
+/* The scan calls this for each record, in the order written, after verifying the record's whole
+ * batch. The record's bytes are valid only during the call. `state` already reflects the record.
+ *
+ * After each call, the log consists of exactly the entries state->first_index ..
+ * state->tail.last.index. The callback must drop any entries that it has stored outside this range:
+ * an ENTRY record with a lower index has replaced them, or a RESTART record has discarded them. If
+ * the scan ends with CORRUPT, all records must be discarded. */
 typedef void lq_journal_on_record(void *context, const struct lq_journal_record *record,
                                   const struct lq_journal_state *state);
 
@@ -191,12 +196,12 @@ struct lq_journal_scan {
     struct lq_journal_header header; /* header of the newest segment so far; number 0 if none */
     uint64_t end;                    /* file offset at which the last valid batch ends */
     uint64_t seq;                    /* sequence number of the last valid batch */
-    /* the next segment's salt, from this segment's trailer; 0: no trailer */
+    /* salt of the next segment, read from this segment's trailer; 0 if there is no trailer */
     uint64_t successor_salt;
     bool is_torn;        /* a partially written batch follows `end` */
     bool follows_sealed; /* the previous segment has its seal (trailer) or was deleted */
     struct lq_journal_finding finding; /* set when a torn batch or corruption is found */
-    uint8_t *body; /* scratch buffer: one batch, without the 4 bytes that end each sector */
+    uint8_t *body; /* scratch copy of one batch, with the last 4 bytes of each sector removed */
     size_t body_cap;
 };
 
@@ -229,8 +234,9 @@ struct lq_journal_batch {
 
 struct lq_journal {
     struct lq_journal_state state; /* the state after every record added so far */
-    struct lq_journal_tail placed; /* like `state`, but without the records of the pending batch */
-    uint64_t durable_mark;         /* snapshot index in the newest durable MARK record */
+    /* the state after the last finished batch, so without the pending batch */
+    struct lq_journal_tail placed;
+    uint64_t durable_mark; /* snapshot index in the newest durable MARK record */
     struct lq_journal_ends ends;
     uint64_t cluster, node;
     uint64_t segment_bytes; /* size of new segments */
@@ -259,11 +265,13 @@ struct lq_journal_write {
 void lq_journal_init(struct lq_journal *journal, uint64_t cluster, uint64_t node,
                      uint64_t segment_bytes);
 
-/* Continues a journal whose scan ended CLEAN or TORN. Moves state out of `scan`, which may
- * afterward only be passed to lq_journal_scan_done. `segment_bytes` is the size of new segments.
+/* Continues writing a journal whose scan ended with CLEAN or TORN. Takes over the state in `scan`;
+ * afterward, the only valid use of `scan` is lq_journal_scan_done. `segment_bytes` is the size of
+ * new segments.
  *
  * Before this call, the caller must sync the scanned files, because a batch can be in the page
- * cache without being on disk. After it, the caller must add a BOOT record to the first batch. */
+ * cache without being on disk. After this call, the caller must add a BOOT record to the first
+ * batch. */
 void lq_journal_resume(struct lq_journal *journal, struct lq_journal_scan *scan,
                        uint64_t segment_bytes);
 
@@ -279,19 +287,25 @@ bool lq_journal_put(struct lq_journal *journal, const struct lq_journal_record *
 /* Returns true if the pending batch has no records. */
 bool lq_journal_is_empty(const struct lq_journal *journal);
 
-/* Finishes the pending batch, which must not be empty. No other batch may be in flight. On success
- * the caller must write and sync all of `ret_write`. Its bytes stay valid and unchanged until
- * lq_journal_durable, and records added meanwhile go into the next batch. Returns false if the
- * segment is full or does not exist yet; start a new segment and retry. */
+/* Closes the pending batch and describes the disk write for it in `ret_write`. The batch must not
+ * be empty, and no other batch may be in flight.
+ *
+ * On success, the caller must write and sync all of `ret_write`. Its bytes stay valid and unchanged
+ * until the caller calls lq_journal_durable. Records that are added meanwhile go into the next
+ * batch.
+ *
+ * Returns false if the segment is full or does not exist yet. The caller must then start a new
+ * segment and retry. */
 bool lq_journal_finish(struct lq_journal *journal, struct lq_journal_write *ret_write);
 
 /* Reports that the in-flight batch is on disk. If the write fails instead, the node must stop and
  * never use the journal again. */
 void lq_journal_durable(struct lq_journal *journal);
 
-/* Returns the file size of the next segment: `segment_bytes`, or more if the pending batch is a
- * single oversized entry. After lq_journal_finish has returned false, the result stays the same
- * until lq_journal_begin_segment. */
+/* Returns the file size that the next segment needs. This is normally journal->segment_bytes. It is
+ * more if the pending batch is a single entry that is too large for a normal segment. Once
+ * lq_journal_finish has returned false, the size does not change until lq_journal_begin_segment is
+ * called. */
 uint64_t lq_journal_next_segment_bytes(const struct lq_journal *journal);
 
 /* Starts the next segment. No batch may be in flight, and `salt` must be random and nonzero. The

@@ -1,5 +1,6 @@
-/* Recover and restore both load the old state (a lock table, with its log position and cluster id),
- * validate it, and produce the files of the new cluster. */
+/* Both disaster recovery operations, "recover" and "restore", take the same three steps. They load
+ * the old state, which is a lock table with its log position and cluster id. They validate that
+ * state. Then they produce the files of the new cluster. */
 #include "lq_disaster_recovery.h"
 
 #include "lq_check.h"
@@ -28,9 +29,10 @@ struct old_state {
     struct lq_table *table;
     uint64_t cluster;
     struct lq_raftlog_point last;
-    uint64_t term;         /* the highest term seen */
-    uint64_t boot;         /* this node's boot counter in the old journal; 0 if none */
-    uint64_t max_lease_ms; /* the highest max_lease in the log; 0: none */
+    uint64_t term; /* the highest term seen */
+    uint64_t boot; /* this node's boot counter in the old journal; 0 if none */
+    /* the highest max_lease option recorded in the log; 0 if none is recorded */
+    uint64_t max_lease_ms;
     struct lq_members members;
     bool was_standby; /* this node was a standby or not a member */
 };
@@ -159,9 +161,9 @@ static void write_segment(struct lq_disaster_recovery *result, uint64_t boot,
     lq_journal_done(&journal);
 }
 
-/* Advances the token counter past every token of the old cluster. Normally sets the counter to the
- * wall clock time and returns false. If the clock is behind the counter, adds
- * LQ_DISASTER_RECOVERY_TOKENS instead and returns true. */
+/* Advances the fencing token counter past every token of the old cluster. Normally, sets the
+ * counter to the wall clock time and returns false. Returns true if the wall clock is behind the
+ * counter; the counter is then increased by LQ_DISASTER_RECOVERY_TOKENS instead. */
 static bool advance_tokens(struct lq_table *table,
                            const struct lq_disaster_recovery_options *options)
 {
@@ -188,9 +190,9 @@ static void find_longest_lease(struct lq_disaster_recovery *result, const struct
     result->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));
 }
 
-/* Sets up the new cluster's quarantine, in which it grants no locks. The old cluster may itself
- * have been restored. If so, the new cluster inherits any unfinished quarantine and the list of
- * former members to probe. */
+/* Sets up the quarantine, the initial period in which the new cluster grants no locks. The old
+ * cluster may itself have come from a restore. In that case, the new cluster inherits the rest of
+ * the old cluster's quarantine, and its list of former members to probe. */
 static void quarantine(struct lq_disaster_recovery *result, const struct old_state *old,
                        const struct lq_disaster_recovery_options *options)
 {
@@ -245,7 +247,9 @@ static bool build_cluster(struct lq_disaster_recovery *result, const struct old_
     result->term = (old->term > old->last.term ? old->term : old->last.term) + 1;
     result->dropped = lq_table_counts(old->table).waiters;
     result->old_level = lq_table_level(old->table);
-    quarantine(result, old, options); /* must run before the waiters are dropped */
+    /* The quarantine's length also depends on the leases that waiters requested, so compute it
+     * before the waiters are dropped. */
+    quarantine(result, old, options);
     is_clock_behind = advance_tokens(old->table, options);
     lq_table_forget_origins(
         old->table, (struct lq_origin_id){.node = options->node, .incarnation = boot << 32 | 1});

@@ -47,7 +47,8 @@
 #define LQ_DISASTER_RECOVERY_TOKENS (UINT64_C(1) << 40)
 
 struct lq_disaster_recovery_options {
-    uint64_t cluster; /* the new id: random, not 0, and not the old id */
+    /* the new cluster's id; must be random, nonzero and different from the old id */
+    uint64_t cluster;
     /* For recover, the id of the node that owns the disk. For restore, any id except 0. Other nodes
      * may join the new cluster under their old ids, with empty disks. */
     uint32_t node;
@@ -57,8 +58,8 @@ struct lq_disaster_recovery_options {
     uint64_t wall_us;       /* the wall clock, in microseconds since 1970 */
     uint64_t max_lease_ms;  /* the old cluster's max_lease option; 0 if the operator gave none */
     uint64_t quarantine_ms; /* minimum quarantine requested by the operator */
-    bool is_drill;          /* do not probe the addresses of the old members */
-    uint8_t secret[16];     /* restore only: random key for the hash maps */
+    bool is_drill;      /* this is a rehearsal, so the new cluster will not probe the old members */
+    uint8_t secret[16]; /* restore only: random key for the hash maps */
 };
 
 /* The contents of the new files, or the reason for a refusal. */
@@ -70,11 +71,11 @@ struct lq_disaster_recovery {
     uint64_t last_index, last_term; /* the last entry recovered from the old cluster */
     uint64_t keys;                  /* number of locks that stay held */
     uint64_t dropped;               /* number of waiters that were dropped */
-    uint64_t last_token;            /* all new tokens are greater */
+    uint64_t last_token;            /* the new cluster's fencing tokens are all greater than this */
     uint8_t old_level;              /* the old cluster's feature level (lq_feature_level.h) */
     uint64_t lease_ms; /* the longest lease that a client of the old cluster may hold */
-    /* True if the old cluster's max_lease option was assumed to have its default value, because the
-     * files did not record it and the operator did not give it. */
+    /* True if neither the files nor the operator supplied the old cluster's max_lease option. The
+     * option's default value was assumed instead. */
     bool is_lease_assumed;
     uint64_t quarantine_ms;
     /* The old members. The new cluster probes their addresses to detect whether the old cluster is

@@ -1,9 +1,9 @@
 /* The leader's handling of commands.
  *
- * Each node submits its clients' commands to the leader in numbered batches (segments). The
- * submitter is identified by its node id and incarnation, together called an origin. The leader
- * accepts the commands in sequence order, puts them into log entries together with lease expiries,
- * and sends the outcomes back.
+ * Each node submits its clients' commands to the leader in numbered batches, called segments. A
+ * submitter is called an origin, and is identified by its node id and incarnation. The leader
+ * accepts each origin's commands in sequence order. It puts them into log entries, along with its
+ * own commands that expire leases. It then sends the outcomes back to the origin.
  *
  * A new leader proposes no commands until all entries of earlier terms are applied. Only then does
  * the lock table show which sequence number to expect from each origin. */
@@ -13,9 +13,9 @@
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 
-/* While a lock is held or a quarantine is active, an idle leader appends an empty entry at this
- * interval. The entry persists cluster time. If all nodes restart, cluster time therefore goes back
- * by at most this interval. */
+/* An idle leader appends an empty entry at this interval, as long as any lock is held or a
+ * quarantine is active. The entry's timestamp saves the cluster time to disk. A restart of all
+ * nodes therefore sets cluster time back by at most this interval. */
 #define IDLE_ENTRY_MS 1000
 
 void lq_lead_init(struct lq_replica *replica)
@@ -55,7 +55,7 @@ void lq_lead_begin(struct lq_replica *replica)
     lq_peer_rtt_begin(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
-        peer->received_loop = replica->loop_ms; /* peer silence is measured from the election */
+        peer->received_loop = replica->loop_ms; /* start the peer's silence timeout now */
         peer->refused_loop = replica->loop_ms;
         peer->n_outcomes = 0;
         peer->has_progress = false;
@@ -99,8 +99,8 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
     }
     if (cursor == NULL) {
         if (lead->n_cursors == LQ_MEMBERS_MAX) {
-            /* The array is full, so some cursors belong to former members. Discard them all, and
-             * rebuild each from the table when it is needed. */
+            /* The array is full, so some of its cursors must belong to former members. Discard
+             * every cursor. Those still in use are rebuilt from the lock table on demand. */
             lead->n_cursors = 0;
         }
         cursor = &lead->cursors[lead->n_cursors++];
@@ -203,15 +203,14 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     }
     cursor = lead->is_ready ? cursor_of(replica, commands.segment.origin) : NULL;
     if (cursor == NULL) {
-        /* Ignore the commands. There are two cases. If this leader is not ready, it will request a
-         * resend later. If the sender has lost its permission to submit commands, it will learn
-         * that from the log. */
+        /* Ignore the commands. Either this leader is not ready yet, and will request a resend
+         * later. Or the sender may no longer submit commands, and will learn that from the log. */
         return true;
     }
     last_seq = commands.segment.first_seq + commands.segment.n_commands - 1;
     if (commands.segment.first_seq > cursor->last_seq + 1) {
-        /* Some commands are missing. If this leader dropped them, it requests the resend later,
-         * once its queue has space. */
+        /* Commands before this segment are missing, so request a resend. If this leader dropped
+         * them itself, the request is postponed until the leader's queue has space. */
         if (!cursor->is_dropped) {
             request_resend(replica, cursor);
         }
@@ -224,7 +223,8 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     } else if (commands.level > lq_levels_in_log(replica)) {
         return false;
     } else if (commands.level > lq_table_level(replica->table)) {
-        cursor->is_dropped = true; /* the sender is at a newer feature level than this node */
+        /* These commands need a feature level that is in the log but not yet applied here. */
+        cursor->is_dropped = true;
     } else {
         cursor->last_seq = last_seq;
         enqueue(lead, bytes, len);

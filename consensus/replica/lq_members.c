@@ -1,3 +1,4 @@
+/* Edits, encodes and decodes the list of a cluster's members. */
 #include "lq_members.h"
 
 #include "lq_check.h"

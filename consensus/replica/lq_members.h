@@ -48,10 +48,10 @@ size_t lq_members_n_voters(const struct lq_members *members);
 bool lq_members_add(struct lq_members *members, uint32_t node, const char *address,
                     enum lq_role role);
 
-/* Appends the addresses in `from` to `members`, with the role LQ_ROLE_SPARE. Skips
- * `except_address`, and addresses that are already listed or do not fit. The ids in `from` are not
- * copied, because ids from different clusters may collide. Each new entry's id is its position in
- * `members`. */
+/* Appends a member with the role LQ_ROLE_SPARE to `members` for each address in `from`. Skips
+ * `except_address`, addresses that `members` already lists, and addresses for which it has no room.
+ * Each new member's id is its position in `members`, counting from 1. The ids in `from` are not
+ * used, because ids from different clusters may collide. */
 void lq_members_add_addresses(struct lq_members *members, const struct lq_members *from,
                               const char *except_address);
 

@@ -21,11 +21,11 @@
  * RTT. This is less than LAG_MAX_MS, so the leader never slows down for a stalled voter. */
 #define STALL_MS 300
 
-/* The longest pause between two entries. */
+/* The longest pause that the leader inserts between two entries to let a voter catch up. */
 #define PAUSE_MS 250
 
-/* An RTT estimate rises in limited steps, so that a burst of messages delayed by a fault has little
- * effect on it. */
+/* Limits on how much an RTT estimate rises at a time. Thanks to them, a burst of messages that a
+ * fault has delayed barely affects the estimate. */
 #define STEP_MS      100
 #define NEXT_STEP_MS 50
 #define RTT_MAX_MS   1000 /* longer samples measure queuing, not the link */
@@ -73,8 +73,9 @@ static uint64_t current_ms(const struct lq_rtt *rtt)
     return rtt->ms;
 }
 
-/* Returns the RTT that a commit takes. On a follower, this is the RTT to the leader. On the leader,
- * it is the highest RTT among the nearest voters that complete a quorum. */
+/* Returns the network round-trip time that a commit needs. On a follower, this is the RTT to the
+ * leader. The leader picks the nearest voters that form a quorum with it, and returns the highest
+ * RTT among those voters. */
 static uint64_t commit_rtt_ms(struct lq_replica *replica,
                               uint64_t (*estimate_ms)(const struct lq_rtt *))
 {
@@ -166,13 +167,14 @@ void lq_peer_rtt_iterate(struct lq_replica *replica)
         if (peer->lag.is_keeping_up && late_ms <= allowed_ms) {
             n_keeping_up++;
         } else if (peer->lag.is_keeping_up) {
-            /* The voter lags. If several do, the least delayed one determines the pause. */
+            /* This voter lags. If several voters lag, the one that exceeds its allowed lag the
+             * least determines the length of the pause. */
             is_waited_for = true;
             pause_ms = late_ms - allowed_ms < pause_ms ? late_ms - allowed_ms : pause_ms;
         }
     }
-    /* Pause only if some voter lags, and the voters that are up to date could not lose one member
-     * and still form a quorum. */
+    /* Pause only if some voter lags and there is no up-to-date voter to spare. That is, the
+     * up-to-date voters are at most a bare quorum. */
     is_waited_for = is_waited_for && n_keeping_up <= lq_members_n_voters(members) / 2 + 1;
     replica->lead.pause_ms = is_waited_for ? pause_ms : 0;
 }

@@ -118,8 +118,8 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
     full.time_ms = lq_replica_cluster_ms(replica);
     full.ping_ms = replica->now_ms;
     full.echo_ms = peer->ping_ms;
-    /* A message that waits for the disk does not count as sent. Pings therefore continue even if
-     * the disk stalls. */
+    /* Do not update `sent_ms` for a message that is held back until a disk write completes. This
+     * way, the node keeps sending pings even if its disk stalls. */
     if (!waits) {
         peer->sent_ms = replica->now_ms;
     }
@@ -161,8 +161,9 @@ uint8_t lq_replica_peer_level(const struct lq_replica *replica)
     return lq_levels_in_log(replica);
 }
 
-/* Decides whether to accept a peer's HELLO. The feature level is checked last, because
- * LQ_LINK_OLD_LEVEL is the only reason for refusal that earlier releases do not understand. */
+/* Decides whether to accept a peer's HELLO. The feature level is checked last, so that any other
+ * reason for refusal takes precedence. Earlier releases understand all of those reasons, but not
+ * LQ_LINK_OLD_LEVEL. */
 static enum lq_link_verdict check_hello(struct lq_replica *replica, const struct lq_hello *hello)
 {
     enum lq_link_verdict verdict;
@@ -280,8 +281,8 @@ void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_ful
 
 /* ---- Timers. */
 
-/* Revokes the right to submit commands from each node that is dead or has been silent for too long
- * (closes the node's origin). This removes its clients from the wait queues. Runs on the leader. */
+/* On the leader, finds the nodes that are dead or have been silent for too long, and revokes their
+ * right to submit commands. This also removes their clients from the wait queues. */
 static void watch_origins(struct lq_replica *replica)
 {
     struct lq_origin_state origin = {0};
@@ -296,8 +297,8 @@ static void watch_origins(struct lq_replica *replica)
     }
 }
 
-/* Returns why an established link must be closed, or NULL if it may stay open. A link that was
- * accepted can turn out to be invalid once this node has received more of the log. */
+/* Returns why an established link must be closed, or NULL if it may stay open. Log entries that
+ * arrive after a link was accepted can reveal that the peer should have been refused. */
 static const char *reason_to_unlink(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     if (lq_creation_refuses(replica, peer->is_new)) {

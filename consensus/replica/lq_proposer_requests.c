@@ -91,8 +91,8 @@ bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
     return false;
 }
 
-/* Sets `is_followed` on every pending renewal that has the same session and token as `next`, a
- * newer request. */
+/* Records that a newer request, `next`, follows any pending renewals with the same session and
+ * token. Sets `is_followed` on each of those renewals. */
 static void mark_followed(struct lq_proposer *proposer, const struct lq_request *next)
 {
     struct lq_map_node *node = lq_map_chain(&proposer->by_token, lq_map_hash_u64(next->token));
@@ -156,15 +156,15 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* ---- Handling the outcomes of applied commands. */
 
-/* Returns whether the outcome is recent enough to report to the client. An outcome younger than
- * `limit_ms` always is.
+/* Returns whether the outcome is recent enough to report to the client. The result is always true
+ * if the outcome is younger than `limit_ms`.
  *
- * On a slow network every outcome is older than that, so renewing the lock to get a newer one would
- * not help. An older outcome is therefore accepted if both of these hold:
+ * On a slow network, every outcome is older than `limit_ms`, so renewing the lock would not produce
+ * a younger outcome. An older outcome is therefore accepted if both of these hold:
  * - At least a quarter of its lease remains.
  * - Its age is normal for this cluster: below three times the usual round-trip time, or below 1.5
  *   times the usual commit time. The commit time matters if disks are slow, or if the leader is
- *   near this node but far from its quorum. */
+ *   near this node but far from the other voters. */
 static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome *outcome,
                              uint64_t limit_ms)
 {
@@ -184,8 +184,8 @@ static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcom
     return is_recent_enough(replica, outcome, lq_earlier(outcome->lease_ms / 4, FRESH_MS));
 }
 
-/* Returns whether enough of a renewed lease remains for the renewal to still be valid when the
- * client receives the response. */
+/* Returns whether a renewal's outcome is recent enough to report. The renewed lease must still be
+ * running when the client receives the response. */
 static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
     return is_recent_enough(replica, outcome, outcome->lease_ms / 2);
@@ -226,10 +226,11 @@ static void granted(struct lq_replica *replica, struct lq_request *request,
     }
 }
 
-/* Handles the outcome of a successful renewal. If enough of the lease remains, responds to the
- * client. Otherwise the renewal has to be repeated. But if the session has since sent another
- * request for the same token, repeating would reorder the responses. The outcome is then reported
- * as unknown (LQ_ANSWER_LOST). */
+/* Handles the outcome of a successful renewal. There are three cases:
+ * - Enough of the lease remains: responds to the client.
+ * - Too little remains, and the session has since sent another request for the same token: reports
+ *   the outcome as unknown (LQ_ANSWER_LOST). Renewing again would reorder the responses.
+ * - Too little remains, and there is no such request: submits the renewal again. */
 static void renewed(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
@@ -240,7 +241,8 @@ static void renewed(struct lq_replica *replica, struct lq_request *request,
         finish(replica, request, LQ_ANSWER_LOST, 0);
     } else {
         lq_list_remove(&request->in_held);
-        /* The list is in sequence order, and the repeated renewal gets the newest number. */
+        /* The repeated renewal gets the newest sequence number. Move it to the end of the list,
+         * which is sorted by sequence number. */
         lq_list_append(&replica->proposer.changes, &request->in_held);
         confirm(replica, request, request->token);
     }
@@ -258,9 +260,9 @@ static void answer_query(struct lq_replica *replica, struct lq_request *request)
     finish(replica, request, LQ_ANSWER_FOUND, 0);
 }
 
-/* Handles a command that the lock table refused. If the command was a renewal sent by confirm(),
- * the client's original request has already taken effect. Its outcome is then reported as unknown
- * instead of refused. */
+/* Handles a command that the lock table refused. The command may be a renewal that confirm() sent
+ * on behalf of a client's request. That request has already taken effect, so it cannot be reported
+ * as refused. Its outcome is reported as unknown instead. */
 static void refused(struct lq_replica *replica, struct lq_request *request,
                     enum lq_answer_kind kind)
 {

@@ -43,9 +43,9 @@ uint64_t lq_raftlog_term_of(const struct lq_raftlog *log, uint64_t index);
  * changes. */
 const struct lq_raftlog_entry *lq_raftlog_at(const struct lq_raftlog *log, uint64_t index);
 
-/* Returns the running total of payload bytes through `index`, so the difference of two results is
- * the size of the entries in between. For an index before the first entry, returns the total at the
- * base. */
+/* Returns the running total of payload bytes up to and including entry `index`. Subtracting two
+ * such totals gives the size of the entries in between. If `index` is before the first entry,
+ * returns the total as it was just before the first entry. */
 uint64_t lq_raftlog_end(const struct lq_raftlog *log, uint64_t index);
 
 /* Appends an entry and copies its payload. `term` must be at least the term of the last entry. */

@@ -1,3 +1,4 @@
+/* Parses the access control list (ACL) file, and checks permissions against its rules. */
 #include "lq_acl.h"
 
 #include "lq_key.h"
@@ -124,8 +125,9 @@ static bool has_comment(struct span key)
     return false;
 }
 
-/* Returns an error message for an invalid rule, or NULL. Globs, quotes and trailing comments are
- * rejected, because they would silently become part of a key that no client uses. */
+/* Returns an error message if the rule is invalid, and NULL otherwise. Globs, quotes and trailing
+ * comments are invalid. If they were accepted, they would be read as part of the key, and the rule
+ * would silently match nothing that clients use. */
 static const char *rule_error(const struct rule *rule)
 {
     struct span name = rule->name.text, key = rule->key.text;

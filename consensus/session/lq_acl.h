@@ -8,7 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Permissions. Each one includes those listed before it; SEE is the read permission. */
+/* Permissions, from weakest to strongest. Each implies the weaker ones. SEE is the read permission.
+ */
 enum lq_right {
     LQ_RIGHT_SEE,
     LQ_RIGHT_LOCK,
@@ -19,8 +20,8 @@ enum lq_right {
 
 enum lq_need_kind {
     LQ_NEED_KEY,
-    LQ_NEED_PREFIX,  /* every key that starts with `key` */
-    LQ_NEED_ANY_KEY, /* at least one key, no matter which */
+    LQ_NEED_PREFIX,  /* the permission is needed on every key that starts with `key` */
+    LQ_NEED_ANY_KEY, /* the permission is needed on at least one key, no matter which */
 };
 
 /* The permission that a request requires. */

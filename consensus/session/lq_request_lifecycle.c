@@ -1,8 +1,12 @@
-/* The life cycle of a request. It is created from a frame, queued for the next event loop
- * iteration, submitted to the backend, answered once, and freed. An acquire may also wait for its
- * lock in between, and is then called "open". Until it is answered, every request except a cancel
- * counts against its connection's limit. A wait can end by grant, timeout or cancel; the backend
- * resolves any race among them and answers exactly once. */
+/* The life cycle of a request. A request is created from a frame, queued for the next event loop
+ * iteration, submitted to the backend, answered once, and freed.
+ *
+ * Between submission and answer, an acquire may wait for its lock. Such an acquire is called
+ * "open". The wait ends with a grant, a timeout or a cancel. If these race, the backend picks one
+ * and answers exactly once.
+ *
+ * Each connection may have only a limited number of unanswered requests. Cancels do not count
+ * toward that limit. */
 #include "lq_check.h"
 #include "lq_limits.h"
 #include "lq_planted_faults.h"
@@ -194,7 +198,8 @@ static uint8_t answer_op(enum lq_answer_kind kind)
 }
 
 /* Returns the reason to report for a rejected request. Clients of release 0.2.0 understand
- * LQ_REASON_QUARANTINE only in response to WHO. */
+ * LQ_REASON_QUARANTINE only in response to a holder query (WHO). For their other requests, a
+ * quarantine is reported as LQ_REASON_NO_LEADER. */
 static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
 {
     bool supports_quarantine = request->op == LQ_OP_WHO || request->session->supports_level_3;
@@ -269,10 +274,12 @@ static void on_unknown(const struct lq_request *request)
     }
 }
 
-/* Returns true for a grant that must be released instead of delivered. This is the case if the
- * session cannot respond, or if the client sent EOF or otherwise ended the session while the
- * acquire was waiting. The server cannot tell a closed connection from a half-closed one, so
- * delivering the grant could leave the key locked for a dead client. */
+/* Returns true if `answer` is a grant that must be released instead of delivered. There are two
+ * cases:
+ * - The session can no longer send responses.
+ * - The acquire had to wait, and meanwhile the client sent EOF or otherwise ended the session. The
+ *   server cannot tell a closed connection from a half-closed one. The client may therefore be
+ *   dead, and delivering the grant would leave the key locked. */
 static bool is_undeliverable(const struct lq_request *request, const struct lq_answer *answer)
 {
     const struct lq_session *session = request->session;
@@ -294,9 +301,10 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
     }
 }
 
-/* Releases a lock that was granted too late: the client had half-closed its connection, and the
- * acquire was already being canceled. The acquire will get a TIMEOUT response. TIMEOUT promises
- * that the request does not hold the lock, so it is sent only after the release completes. */
+/* Releases a lock that was granted too late. The client had half-closed its connection, so the
+ * server was already canceling the acquire. The client will get a TIMEOUT response, which promises
+ * that the acquire does not hold the lock. That response must therefore wait until the release
+ * completes. */
 static void begin_undo(struct lq_hub *hub, struct lq_request *acquire, uint64_t token)
 {
     struct lq_frame grant = {
@@ -351,8 +359,9 @@ static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
     lq_request_free(hub, request);
 }
 
-/* Handles an acquire that was canceled before any leader saw it. TIMEOUT would imply that the key
- * is held, so a client that understands FAILED gets LQ_REASON_NO_LEADER instead. */
+/* Handles an acquire that was canceled before any leader saw it. A TIMEOUT response would wrongly
+ * imply that the key is held. So if the client supports FAILED frames, it gets one with the reason
+ * LQ_REASON_NO_LEADER. */
 static void on_withdrawn(struct lq_hub *hub, struct lq_request *request)
 {
     if (request->cancel_reason == LQ_REASON_NONE && lq_request_supports_failed(request)) {
@@ -424,8 +433,8 @@ void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
     lq_requests_take_answers(hub);
 }
 
-/* Executes a CANCEL frame. If no waiting acquire matches, that acquire has already been answered
- * and there is nothing to do. */
+/* Executes a CANCEL frame. Does nothing if no waiting acquire matches, because the acquire to be
+ * canceled must then have been answered already. */
 static void execute_cancel(struct lq_hub *hub, struct lq_request *request)
 {
     struct lq_request *named = find_open(hub, request, owner_hash(hub, request));

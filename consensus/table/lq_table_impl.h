@@ -9,16 +9,16 @@
 #include "lq_map.h"
 #include "lq_table.h"
 
-/* One holder of a key: a granted acquire and its lease. An exclusive grant (limit 1) is embedded in
- * struct lq_lock, and a shared grant in struct lq_sharer. The holder's name is stored in the
- * enclosing structure, where it needs no padding. */
+/* One holder of a key: a granted acquire and its lease. An exclusive grant (holder limit 1) is
+ * embedded in struct lq_lock, and a shared grant in struct lq_sharer. The holder's name id is
+ * stored in those enclosing structures, because here it would add padding. */
 struct lq_grant {
     struct lq_deadline lease; /* expired once cluster time reaches lease.end_ms */
     uint64_t token;
-    uint64_t owner;       /* the ID that the client chose to match responses to its acquire */
+    uint64_t owner;       /* the ID that the client gave its acquire; responses echo this ID */
     uint64_t incarnation; /* incarnation of the node that submitted the acquire */
     uint64_t seq;         /* sequence number of the acquire */
-    uint64_t granted_ms;  /* LQ_NEVER if granted at feature level 1 */
+    uint64_t granted_ms;  /* cluster time of the grant; LQ_NEVER if granted at feature level 1 */
     uint32_t node;        /* node that submitted the acquire */
     uint16_t length; /* lease duration, as an index into the possible durations (lq_deadlines.h) */
     uint16_t limit;
@@ -32,8 +32,9 @@ struct lq_queue {
     struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
     struct lq_list in_admits; /* in table->admits while the first waiter is eligible for the lock */
     struct lq_list in_queues;
-    /* The current listing scan skips this queue if this equals table->scan_id. That is the case if
-     * the scan has already visited the queue, or if the queue was created after the scan began. */
+    /* A listing of the wait queues skips this queue if `scan_id` equals table->scan_id. The two are
+     * equal if the listing has already visited the queue, or if the queue was created after the
+     * listing began. */
     uint64_t scan_id;
 };
 
@@ -55,9 +56,9 @@ struct lq_lock {
     uint8_t key[];
 };
 
-/* The holders of a shared lock. Each has requested a holder limit above 1. */
+/* The holders of a shared lock. Each holder's acquire allowed more than one holder at a time. */
 struct lq_shared_holders {
-    uint64_t token;         /* token of the first shared grant; the lock's sort key */
+    uint64_t token; /* token of the lock's first shared grant; sorts the lock in table->in_order */
     struct lq_list sharers; /* in ascending token order, so the oldest is first */
     uint32_t count;
     struct lq_heap ends;   /* struct lq_sharer, keyed by lease expiry */
@@ -85,13 +86,14 @@ struct lq_waiter {
     struct lq_list in_queue;
     struct lq_list in_origin;
     struct lq_lock *lock;
-    /* The node incarnation that submitted the acquire. It is always a current incarnation: when an
-     * incarnation loses the right to submit commands, its waiters are removed. */
+    /* The node incarnation that submitted the acquire. That incarnation may still submit commands,
+     * because its waiters are removed as soon as it loses that right. */
     struct lq_origin *origin;
     uint64_t seq;
     uint64_t owner;
-    uint64_t queued_ms; /* LQ_NEVER if queued at feature level 1 */
-    uint32_t wait_ms;   /* requested wait timeout; 0 if queued at feature level 1 */
+    /* cluster time when the wait began; LQ_NEVER if queued at feature level 1 */
+    uint64_t queued_ms;
+    uint32_t wait_ms; /* requested wait timeout; 0 if queued at feature level 1 */
     uint32_t name;
     uint16_t length;
     uint16_t limit;
@@ -126,14 +128,14 @@ struct lq_names {
     struct lq_name *recent[LQ_NAMES_RECENT];
 };
 
-/* An origin is one incarnation of a node, as a source of client commands. The table accepts those
- * commands only while the origin is open. The record is never deleted, so that an incarnation
- * cannot be reused. */
+/* An origin is one incarnation of a node, which submits commands for its clients. The table accepts
+ * the origin's commands only while `is_open` is true. The table never deletes this record, so that
+ * it can recognize and refuse an incarnation that was already used. */
 struct lq_origin {
     struct lq_list in_table;
     struct lq_origin_id id; /* the node's id and its latest incarnation */
     bool is_open;
-    uint64_t last_seq;      /* sequence number of the last applied command */
+    uint64_t last_seq;      /* sequence number of this origin's last applied command */
     struct lq_list waiters; /* every struct lq_waiter that this node incarnation submitted */
     uint64_t n_waiters;
 };
@@ -143,21 +145,22 @@ struct lq_table {
     struct lq_map locks;    /* struct lq_lock, by key */
     struct lq_map waiters;  /* struct lq_waiter, by submitting node and sequence number */
     struct lq_map by_token; /* struct lq_sharer, by token */
-    /* struct lq_sharer, by submitting node and sequence number; unused in standalone mode */
+    /* Every struct lq_sharer, keyed by the submitting node and the acquire's sequence number. A
+     * standalone server does not use this map. */
     struct lq_map by_command;
     struct lq_names names;
     struct lq_deadlines leases; /* the lease of every struct lq_grant */
     struct lq_heap contended; /* every wait queue, keyed by the earliest lease expiry of its lock */
     struct lq_list in_order;  /* every struct lq_lock, sorted by lq_lock_token */
     struct lq_list origins;   /* struct lq_origin, sorted by node id */
-    struct lq_list admits;    /* the wait queues whose first waiter is eligible for the lock */
+    struct lq_list admits;    /* the wait queues whose first waiter could be granted the lock now */
     uint64_t last_token;
     uint64_t time_ms;
     uint64_t state_bytes;
     struct lq_instance instance;
     uint8_t *former_members; /* owned storage for instance.former_members */
     uint8_t level;
-    bool is_standalone;           /* see lq_table_new_standalone */
+    bool is_standalone;           /* the table belongs to a standalone (unreplicated) server */
     struct lq_snapshot *snapshot; /* the snapshot in progress, or NULL */
     uint64_t digest;              /* sum of the lock and waiter hashes (lq_digest.c) */
 
@@ -166,7 +169,8 @@ struct lq_table {
     struct lq_searches *searches; /* NULL until first used (lq_prefix_search.c) */
     struct lq_lister *lister;     /* NULL until first used (lq_listing.c) */
     struct lq_list queues;        /* every struct lq_queue */
-    uint64_t scan_id;             /* id of the latest listing scan of `queues` (lq_listing.c) */
+    /* id of the latest pass over `queues` to list the wait queues (lq_listing.c) */
+    uint64_t scan_id;
 };
 
 /* The context of the command that is being applied. */
@@ -205,8 +209,9 @@ void lq_names_done(struct lq_names *names);
 uint64_t lq_names_free_part(struct lq_names *names, uint64_t budget);
 
 /* lq_name_intern interns a name and returns its id. The id stays valid while the name has
- * references. An unreferenced name's id is valid only until the next call. lq_name_find does the
- * same, but also accepts an empty name, and returns 0 for it. */
+ * references. If the name has no references, the id is valid only until the next name is interned.
+ *
+ * lq_name_find works like lq_name_intern, but also accepts an empty name, whose id is 0. */
 uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len);
 
 static inline uint32_t lq_name_find(struct lq_table *table, const uint8_t *text, uint8_t len)
@@ -275,7 +280,7 @@ struct lq_grantee {
     struct lq_origin_id origin;
     uint64_t seq;
     uint64_t owner;
-    uint64_t queued_ms; /* set only for a former waiter */
+    uint64_t queued_ms; /* when the recipient began to wait; set only for a former waiter */
     uint32_t name;
     uint16_t length;
     uint16_t limit;
@@ -344,8 +349,9 @@ void lq_shared_holders_end(struct lq_lock *lock);
  * `name`. */
 struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name);
 
-/* lq_shared_holders_add links a shared holder whose grant is filled in. lq_shared_holders_remove
- * unlinks and frees a shared holder. The caller starts and stops the lease. */
+/* lq_shared_holders_add adds `sharer` to its lock's holders; sharer->grant must already be filled
+ * in. lq_shared_holders_remove removes a holder and frees it. Neither function starts or stops the
+ * holder's lease; the caller does that. */
 void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer);
 void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer);
 
@@ -369,22 +375,23 @@ struct lq_waiter *lq_waiter_find(const struct lq_table *table, const struct lq_o
 /* Appends an initialized waiter to the queue of its lock. */
 void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter);
 
-/* Removes and frees the first waiter, and returns it as a grantee that owns a reference to its
- * name. */
+/* Removes and frees the lock's first waiter. Returns the waiter's details as a struct lq_grantee,
+ * which owns a reference to the client name. */
 struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock);
 
 /* Returns true if the lock has a waiter and the first waiter can be granted. */
 bool lq_queue_has_room(const struct lq_lock *lock);
 
-/* Updates the queue's position in table->contended and its membership in table->admits. Call it
- * after the holders or waiters of a lock have changed. */
+/* Updates the wait queue of `lock` in two indexes: repositions the queue in table->contended, and
+ * adds it to or removes it from table->admits. Call this function after the lock's holders or
+ * waiters have changed. */
 void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock);
 
 /* Removes a waiter from its queue and frees it. */
 void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter);
 
-/* Removes and frees `first`, and the waiters directly after it that the same node submitted. This
- * is cheaper than removing them one by one. */
+/* Removes and frees a run of adjacent waiters. The run starts at `first`, and continues as long as
+ * the waiters come from the same node. This is cheaper than removing them one by one. */
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first);
 
 /* ---- lq_table_queries.c */
@@ -407,7 +414,8 @@ void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *gran
 void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
                         enum lq_event_kind kind);
 
-/* ---- lq_snapshot_write.c, lq_listing.c, lq_prefix_search.c: hooks for incremental readers. */
+/* ---- lq_snapshot_write.c, lq_listing.c, lq_prefix_search.c. These modules read the table a part
+ * at a time, so the hooks below tell them of changes in between. */
 
 void lq_snapshot_preserve(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock);
@@ -439,8 +447,8 @@ static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *loc
 
 /* ---- lq_node_incarnations.c */
 
-/* Restores a node's origin (its incarnation record) from a snapshot. Origins must be added in
- * ascending order of node id; otherwise returns false. */
+/* Restores the record of a node's latest incarnation from a snapshot. Calls must come in ascending
+ * order of node id. Returns false for a call that is out of order. */
 bool lq_origin_restore(struct lq_table *table, struct lq_origin_id id, bool is_open,
                        uint64_t last_seq);
 
@@ -460,8 +468,9 @@ void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin);
 
 /* ---- lq_digest.c */
 
-/* These functions return what one object contributes to the digest. The objects are a grant, a
- * shared lock without its holders, and a waiter at its position in the queue. */
+/* Each function returns one object's contribution to the table's digest (checksum). There are three
+ * kinds of object: a grant; a shared lock, not counting its holders; and a waiter, including its
+ * position in the queue. */
 uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant);
 uint64_t lq_digest_shared_lock(const struct lq_lock *lock);
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter);

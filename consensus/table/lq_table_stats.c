@@ -205,8 +205,9 @@ void lq_monitor_late_renewal(const struct lq_apply *apply)
 {
     struct lq_monitor *monitor = apply->table->monitor;
     const struct lq_command *command = apply->command;
-    /* A renewal of token 0 does not mean that a lock was lost. Token 0 is never granted, and
-     * clients renew it only to check a lease against `max_lease` or to detect a quarantine. */
+    /* Do not report a refused renewal of token 0 as a lost lock. Token 0 is never granted. Clients
+     * renew it only as a probe, to check a lease length against `max_lease` or to detect a
+     * quarantine. */
     if (command->token == 0) {
         return;
     }

@@ -16,8 +16,8 @@
 struct lq_monitor_counts {
     uint64_t acquires, grants, handovers, releases, expiries, forced, renewals, late_renewals;
     struct lq_histogram hold, expiry_delay;
-    /* Histogram of renewals by how much of the lease had elapsed, in tenths. The last element stays
-     * 0. */
+    /* Histogram of renewals. Element i counts the renewals made during tenth i of the lease,
+     * counting from 0. The extra last element always stays 0. */
     uint64_t renewed_in[LQ_MONITOR_TENTHS + 1];
     /* sum over all renewals of the elapsed fraction of the lease, in ppm */
     uint64_t renewed_sum_ppm;
@@ -37,8 +37,10 @@ struct lq_gap {
 };
 
 struct lq_monitor {
-    uint64_t index;     /* log index being applied, or last applied; set by the table's caller */
-    uint64_t old_index; /* entries up to this index were counted and logged by an earlier process */
+    /* index of the log entry being applied or last applied; the table's user sets this */
+    uint64_t index;
+    /* an earlier run of the server already counted and logged the entries up to this index */
+    uint64_t old_index;
     struct lq_history *history; /* NULL if the history is disabled */
     struct lq_hot *hot;
     struct lq_monitor_counts counts;

@@ -1,3 +1,5 @@
+/* Computes the clock that measures leases: the raw monotonic clock plus the time that the
+ * machine was suspended. */
 #include "lq_lease_clock.h"
 
 #include "lq_planted_faults.h"
@@ -5,12 +7,13 @@
 /* Maximum number of attempts to sample the suspended time without being preempted. */
 #define SAMPLE_ATTEMPTS 4
 
-/* One year, added to the lease clock to keep it positive. The sum could otherwise be negative in a
- * time namespace: CLOCK_BOOTTIME may be close to zero there, while the raw clock lags the
- * NTP-adjusted clock by a few thousandths of the uptime. */
+/* One year, which is added to the lease clock to keep it positive. Without it, the lease clock
+ * could be negative in a time namespace. CLOCK_BOOTTIME may be close to zero there, and the raw
+ * clock may lag the NTP-adjusted clock by a few thousandths of the uptime. */
 #define EPOCH_OFFSET_US INT64_C(31536000000000)
 
-/* Raises the recorded suspended time, unless another thread has stored a larger value. */
+/* Stores `suspended_ns` as the machine's total suspended time, unless a larger value is already
+ * stored. */
 static void raise_suspended(struct lq_lease_clock *lease_clock, int64_t suspended_ns)
 {
     int64_t known_ns = atomic_load(&lease_clock->suspended_ns);
@@ -20,9 +23,11 @@ static void raise_suspended(struct lq_lease_clock *lease_clock, int64_t suspende
     }
 }
 
-/* Measures the machine's total suspended time, and returns a new reading of the raw clock. `raw_ns`
- * is the raw clock just before the call, and becomes the measurement's timestamp. A measurement
- * that is delayed by preemption thus looks stale at once, and the caller repeats it. */
+/* Measures the machine's total suspended time, and returns a new reading of the raw clock.
+ *
+ * `raw_ns` is the reading from just before this call, and becomes the measurement's timestamp. If
+ * preemption delays the measurement, the returned reading is far past that timestamp. The caller
+ * then treats the measurement as stale and repeats it. */
 static int64_t sample(struct lq_lease_clock *lease_clock, int64_t raw_ns,
                       lq_lease_clock_read_fn *read, void *context)
 {

@@ -18,27 +18,34 @@ enum lq_planted_fault {
     LQ_PLANT_NEW_NUMBER = 10,      /* resends a command with a new sequence number */
     LQ_PLANT_GRANT_CANCELLED = 11, /* a canceled waiter stays in the queue */
     LQ_PLANT_BAD_CHECKSUM = 12,    /* accepts an entry with a bad checksum */
-    LQ_PLANT_STALE_WRITE = 13,     /* acknowledges a write whose entries were replaced */
-    LQ_PLANT_STALE_GRANT = 14,     /* delivers a grant regardless of its age */
-    LQ_PLANT_EARLY_MESSAGE = 15,   /* sends messages before term and vote are durable */
-    LQ_PLANT_OLD_CLOCK = 16,       /* the leader sends a cached, outdated clock reading */
-    LQ_PLANT_EXPIRES_FIRST = 17,   /* expires leases before applying cancels that already arrived */
+    /* acknowledges entries as durable although they were replaced during the disk write */
+    LQ_PLANT_STALE_WRITE = 13,
+    LQ_PLANT_STALE_GRANT = 14,   /* delivers a grant regardless of its age */
+    LQ_PLANT_EARLY_MESSAGE = 15, /* sends messages before term and vote are durable */
+    LQ_PLANT_OLD_CLOCK = 16,     /* the leader sends a cached, outdated clock reading */
+    /* expires leases before it applies the cancels that have already arrived */
+    LQ_PLANT_EXPIRES_FIRST = 17,
     LQ_PLANT_SLEWED_CLOCK = 18,    /* measures leases with an NTP-adjusted clock */
     LQ_PLANT_TAKEN_BACK = 19,      /* reports a cancellation before it has taken effect */
     LQ_PLANT_KEEP_FOR_NOBODY = 20, /* a lock granted to a disconnected client stays held */
     LQ_PLANT_OVERTAKE = 21,        /* a reader overtakes a waiting writer */
     LQ_PLANT_LIMIT_FORGOTTEN = 22, /* after a cancel, admits more waiters than a semaphore allows */
-    LQ_PLANT_LEVEL_EARLY = 23,     /* writes entries of feature level 2 before it is active */
-    LQ_PLANT_TOKENS_KEPT = 24,     /* a feature level upgrade does not advance the token counter */
+    LQ_PLANT_LEVEL_EARLY = 23, /* writes entries of feature level 2 before that level is active */
+    LQ_PLANT_TOKENS_KEPT = 24, /* a feature level upgrade does not advance the token counter */
     LQ_PLANT_ENTRY_UNBOUNDED = 25, /* EXPIRE commands make an entry larger than a journal segment */
-    LQ_PLANT_SEGMENT_FIXED = 26,   /* a node stops if an entry exceeds its journal segment size */
-    LQ_PLANT_EXPIRE_FIRST_ONLY = 27,   /* EXPIRE considers only the earliest shared lease */
-    LQ_PLANT_EXPIRE_APPLIED_ONLY = 28, /* the leader ignores leases in uncommitted entries */
-    LQ_PLANT_EXTEND_SHORTENS = 29,     /* an extend-only renewal shortens a lease */
-    LQ_PLANT_KEPT_LEASE_UNCAPPED = 30, /* a same-length renewal ignores a lowered max_lease */
-    LQ_PLANT_RESTARTS_HIDE_COPY = 31,  /* accepts a rolled-back disk after many restarts */
-    LQ_PLANT_FALLBACK_IS_COPY = 32,    /* mistakes a HELLO version fallback for a disk rollback */
-    LQ_PLANT_FOUND_DESPITE_STATE = 33, /* an empty node re-creates a cluster known to exist */
+    /* a node stops if an entry is too large for one of its journal segments */
+    LQ_PLANT_SEGMENT_FIXED = 26,
+    LQ_PLANT_EXPIRE_FIRST_ONLY = 27, /* EXPIRE checks only the shared lease that ends first */
+    /* the leader fails to expire leases granted by entries that it has not applied yet */
+    LQ_PLANT_EXPIRE_APPLIED_ONLY = 28,
+    LQ_PLANT_EXTEND_SHORTENS = 29, /* an extend-only renewal shortens a lease */
+    /* a renewal that reuses the current lease duration ignores a lowered max_lease */
+    LQ_PLANT_KEPT_LEASE_UNCAPPED = 30,
+    LQ_PLANT_RESTARTS_HIDE_COPY = 31, /* accepts a rolled-back disk after many restarts */
+    /* mistakes a peer's fallback to HELLO version 1 for a disk rollback */
+    LQ_PLANT_FALLBACK_IS_COPY = 32,
+    /* a node with an empty disk creates a cluster although it knows that one exists */
+    LQ_PLANT_FOUND_DESPITE_STATE = 33,
     LQ_PLANT_LAST = LQ_PLANT_FOUND_DESPITE_STATE,
 };
 

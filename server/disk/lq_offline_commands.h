@@ -8,14 +8,18 @@
 #include <stdio.h>
 
 /* Prints the contents of a data directory, as `key: value` lines or as one JSON object. The output
- * has the identity, the recovery verdict and its explanation, the term, vote, boot counter, first
- * and last index, the snapshots (index, term, size, validity) and the segments (number, size). It
- * also has the members, feature level, held keys, waiters, last token and cluster time as of the
- * end of the log.
+ * covers:
+ * - the node's identity, and the verdict of startup recovery with an explanation;
+ * - the term, vote, boot counter, and first and last log index;
+ * - the snapshots (index, term, size, validity) and the journal segments (number, size);
+ * - the state at the end of the log: members, feature level, held keys, waiters, last token and
+ *   cluster time.
  *
- * Changes nothing, so a node may be running on the directory. The log may then appear to end in a
- * torn write, and the output mentions this. Returns the exit status: 0, 1 if the directory cannot
- * be read, or 2 if its contents are damaged. */
+ * This function only reads, so it is safe to call while a node is running on the directory. The log
+ * may then appear to end in a torn write, and the output mentions this.
+ *
+ * Returns the exit status: 0 on success, 1 if the directory cannot be read, or 2 if its contents
+ * are damaged. */
 int lq_offline_inspect(const char *path, bool as_json, FILE *out);
 
 struct lq_offline_options {

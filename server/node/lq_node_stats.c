@@ -10,9 +10,9 @@ static void record_leader(struct lq_node *node, const struct lq_replica_status *
     struct lq_node_stats *record = &node->record;
     if (record->n_leaders > 0 &&
         record->leaders[(record->n_leaders - 1) % LQ_LEADER_HISTORY].leader == status->leader) {
-        /* The leader is the same, so record nothing. The term may have changed nonetheless: during
-         * a leadership transfer, a voter learns of the new term while it still reports the old
-         * leader. */
+        /* The leader has not changed, so record nothing, even if the term has changed. That happens
+         * during a leadership transfer: a voter learns of the new term while it still reports the
+         * old leader. */
         return;
     }
     record->leaders[record->n_leaders++ % LQ_LEADER_HISTORY] = (struct lq_leader_change){

@@ -1,10 +1,10 @@
-/* Probes that find out which cluster responds at each address in a list. They use a separate set of
- * peer links, which dials the addresses repeatedly and closes each connection after the reply. DNS,
- * TLS and retries work as for ordinary links.
+/* Probes that find out which cluster responds at each address in a list. The probes have their own
+ * set of peer links. These links dial the addresses repeatedly, and close each connection after the
+ * reply. DNS, TLS and retries work as for ordinary links.
  *
- * A probe is a HELLO with `is_probe` set. A node of any cluster replies with its own HELLO. Release
- * 0.1.0 does not support probes, so the dialer falls back to a version 1 HELLO. The REFUSAL that
- * this provokes contains the cluster id. */
+ * A probe is a HELLO message with `is_probe` set. A node of any cluster replies with its own HELLO.
+ * Release 0.1.0 does not support probes, so the dialer falls back to a version 1 HELLO. The old
+ * node replies with a REFUSAL message, which contains its cluster id. */
 #include "lq_links_impl.h"
 
 void lq_cluster_id_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t len)

@@ -43,8 +43,9 @@ struct lq_trust_store {
     atomic_uint n_refs;
     gnutls_certificate_credentials_t credentials;
     gnutls_priority_t priority;
-    struct lq_anchors clients, peers; /* without peer_ca, `clients` is used for both */
-    struct lq_cert_id *revoked;       /* sorted */
+    /* CAs for clients and for peers; without peer_ca, `clients` serves both */
+    struct lq_anchors clients, peers;
+    struct lq_cert_id *revoked; /* sorted */
     size_t n_revoked;
     /* the --revoked file was empty, which can happen while it is being overwritten */
     bool is_revoked_empty;
@@ -59,7 +60,8 @@ struct lq_identity {
     const char *names; /* see lq_certificate_names; never empty */
     int64_t ends_s;
     size_t n_ids;
-    /* two IDs (lq_certificate_ids) for the CA, then two for each certificate in the chain */
+    /* Two IDs per certificate (see lq_certificate_ids): first for the CA, then for each certificate
+     * in the chain. */
     struct lq_cert_id ids[];
 };
 
@@ -70,9 +72,9 @@ struct lq_tls_fault {
     char names[LQ_TLS_WHY_MAX]; /* unverified names in the certificate, truncated; may be empty */
 };
 
-/* Loads the files, and checks that others would accept this server's certificate. Returns a trust
- * store with one reference, or NULL with the file and cause in `ret_error`. May be called from any
- * thread. */
+/* Loads the files, and checks that clients and peers would accept this server's certificate.
+ * Returns a trust store with one reference. On failure, returns NULL and describes the faulty file
+ * and the cause in `ret_error`. May be called from any thread. */
 struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
                                            struct lq_config_error *ret_error);
 

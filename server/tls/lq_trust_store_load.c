@@ -157,7 +157,7 @@ static const char *parse_revoked(struct loading *loading, const gnutls_datum_t *
 static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text)
 {
     struct lq_acl_fault fault;
-    if (text->size == 0) { /* the file is probably being overwritten */
+    if (text->size == 0) { /* reject an empty file, which is probably being overwritten */
         return "the file is empty; to allow nothing, write a line that begins with #";
     }
     loading->trust->rights = lq_acl_new(text->data, text->size, &fault);

@@ -1,3 +1,4 @@
+/* A non-blocking, buffered connection from the benchmark to a server. */
 #include "conn.h"
 
 #include <errno.h>

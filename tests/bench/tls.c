@@ -1,3 +1,4 @@
+/* TLS for benchmark connections, using OpenSSL. */
 #include "tls.h"
 
 #include <errno.h>

@@ -24,7 +24,7 @@ from case_fixture import CASES, Scene, Skipped, together, until
 from stall_monitor import StallMonitor, cpu_wait
 
 START_EVERY = 0.03  # seconds between case starts; cases run concurrently and mostly sleep
-STALL = 0.1  # a failed case is retried only if the machine or the suite stalled for this many seconds
+STALL = 0.1  # seconds; a failed case is retried only if the machine or the suite stalled at least this long
 TRIES = 4
 TRACE_LINES = 40
 

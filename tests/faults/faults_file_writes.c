@@ -178,8 +178,9 @@ static int fail(int error)
     return -1;
 }
 
-/* Syncs the file, or injects a sync failure, and marks the undo records in `scope` as durable or
- * lost. The scope was determined before the sync, so it does not cover concurrent writes. */
+/* Syncs the file, or injects a sync failure. Marks the undo records in `scope` as durable on
+ * success, and as lost on failure. The caller determined `scope` before the sync, so it excludes
+ * writes made during the sync. */
 static int sync_scope(int fd, bool only_data, const char *path, const struct lq_faults_scope *scope)
 {
     if (lq_faults_skips_sync()) {
@@ -263,8 +264,9 @@ static ssize_t pass_on(const struct lq_faults_write_args *args, size_t len)
     return lq_faults_raw(SYS_writev, args->fd, cut, count);
 }
 
-/* Returns how many bytes of a write succeed on a full disk: the part before the end of the file, or
- * 0 if that part contains a hole. */
+/* Returns how many bytes of a write would succeed on a full disk. Only the part of the write that
+ * lies within the file's current size can succeed. If that part overlaps a hole, the result is 0.
+ */
 static size_t len_without_growth(const struct lq_faults_file *file, off_t at, size_t len)
 {
     off_t size = size_of(file);

@@ -33,15 +33,17 @@ bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node
     return !observed->had_fault || observed->fault_us + FAULT_GRACE_US < us;
 }
 
-/* Here, a pause is a period without commits. An outage is a series of pauses, at least one of which
- * lasts LONG_PAUSE_US. Two pauses belong to the same series unless commits continue for
- * MIN_PAUSE_US between them. The reason is that a new leader may commit a few entries and stall
- * again before the waiting requests reach it. */
+/* A pause is a period without commits. Consecutive pauses form a series if commits flow for less
+ * than MIN_PAUSE_US between them. An outage is a series in which at least one pause lasts
+ * LONG_PAUSE_US.
+ *
+ * Pauses are grouped like this because a brief recovery may not help clients. A new leader may
+ * commit a few entries, and stall again before the waiting requests reach it. */
 #define LONG_PAUSE_US (UINT64_C(1500) * SIM_MS)
 #define MIN_PAUSE_US  (UINT64_C(300) * SIM_MS)
 
 struct outage {
-    uint64_t from_us, to_us; /* the current series of pauses; both 0 if none */
+    uint64_t from_us, to_us; /* start and end of the current series of pauses; both 0 if none */
     bool has_long_pause;
     uint64_t longest_us; /* longest outage or single pause so far */
 };
@@ -62,9 +64,9 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
     outage->longest_us = us > outage->longest_us ? us : outage->longest_us;
 }
 
-/* Returns the length of the longest outage (period with almost no commits) since `us`. This is
- * called only while a request is outstanding, so the cluster always had something to commit. The
- * result is an upper bound on how long the cluster was unavailable. */
+/* Returns the length of the longest outage (period with almost no commits) since time `us`. The
+ * result is an upper bound on how long the cluster was unavailable. A lack of commits cannot mean
+ * that the cluster was idle, because the caller has an outstanding request. */
 static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 {
     struct outage outage = {0};
@@ -97,8 +99,8 @@ static uint64_t tolerated_outage_us(const struct sim_checks *checks,
     }
     /* If a grant was delayed, the node renews the lease before it sends the grant to the client.
      * That renewal takes a round trip. The node closes the session if the renewal completes too
-     * late, or once half of the renewed lease has passed. The tolerated outage is therefore just
-     * under half of the lease at most. */
+     * late, or once half of the renewed lease has passed. So limit the tolerated outage to 45% of
+     * the lease, just under half. */
     return lease_us * 9 / 20 < most_us ? lease_us * 9 / 20 : most_us;
 }
 
@@ -114,9 +116,10 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
         uint64_t us = tolerated_outage_us(checks, request);
         tolerated_us = us < tolerated_us ? us : tolerated_us;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
-        /* The node may close the session in two more cases. The client may be reading too slowly.
-         * Or the requested lease may exceed a new leader's max_lease. The node renews a delayed
-         * grant before delivering it, and that leader could reject the renewal. */
+        /* The node may also close the session in these two cases:
+         * - The client reads too slowly.
+         * - The requested lease may exceed the max_lease of a new leader. The node renews a delayed
+         *   grant before delivering it, and the new leader could reject that renewal. */
         if (request->is_slow_reader || request->may_exceed_max_lease) {
             return;
         }
@@ -133,8 +136,8 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
 
 /* A node reports "not ready" after it has been unable to commit for 1.5 s on its own clock. A
  * short-lived leader may still have committed something during that time. The checker therefore
- * looks at the last NOT_READY_US, and accepts the report if the periods without commits add up to
- * ELECTION_US. */
+ * adds up the periods without commits within the last NOT_READY_US. It accepts the report if their
+ * total reaches ELECTION_US. */
 #define NOT_READY_US (UINT64_C(1600) * SIM_MS)
 #define ELECTION_US  (UINT64_C(1100) * SIM_MS)
 

@@ -1,6 +1,7 @@
 /* Checks responses to WHO, the query for a key's holders. Each response must describe the key's
- * state at some time between request and response. Every WHO query is a command in the log, so the
- * model's state is recorded when the query is applied. */
+ * state at some time between request and response. Every WHO query passes through the log as a
+ * command. When that command is applied, the checker records the key's state in the reference
+ * model, and later compares the response with that record. */
 #include "lq_frame.h"
 #include "lq_heap.h"
 #include "sim_checks_impl.h"

@@ -1,12 +1,14 @@
-/* Builds client requests. Basic clients use only ACQUIRE, RENEW and RELEASE. The rest also use
- * SHARE, EXTEND and WHO when the cluster supports them, which allows shared locks, millisecond
- * precision and long leases. Both kinds of client compete for the same keys. */
+/* Builds client requests. There are two kinds of client, which compete for the same keys. Basic
+ * clients use only ACQUIRE, RENEW and RELEASE. The other clients also use SHARE, EXTEND and WHO, if
+ * the cluster supports them. Those requests provide shared locks, long leases in milliseconds, and
+ * holder queries. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "sim_client_impl.h"
 
-/* SHARE requests occasionally ask for a long lease, of one second plus a random time up to this.
- * Only the older ACQUIRE and RENEW requests are limited to whole seconds. */
+/* A SHARE request occasionally asks for a long lease: one second, plus a random time of up to
+ * LONG_LEASE_MS. The lease need not be a whole number of seconds; only the older ACQUIRE and RENEW
+ * requests have that restriction. */
 #define LONG_LEASE_MS 90000
 
 /* Chance that a client sends a request of feature level 2 before the cluster supports that level.
@@ -152,7 +154,8 @@ static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
         request->keeps_lease = !hold->is_lease_unknown && chance(client, 30);
         hold->lease_ms += request->keeps_lease ? 0 : (uint32_t)below(client, 1000 * more_s + 1);
     } else if (may_exceed_max_lease(client, hold->lease_ms)) {
-        /* do not renew: the node may close the connection if a RENEW exceeds max_lease */
+        /* Do not renew. The node may close the connection if a RENEW asks for more than max_lease.
+         */
         return false;
     } else {
         hold->lease_ms = (hold->lease_ms + 999) / 1000 * 1000;

@@ -66,9 +66,9 @@ static void finish(struct sim *sim)
     }
 }
 
-/* Partitions a random peer from the cluster, so that the peer never learns of the restart of `node`
- * that the rollback will erase. This needs at least five voters, so that the peer and the
- * rolled-back node do not form a quorum. */
+/* Partitions a random peer from the cluster. `node` is about to restart, and the rollback will
+ * later erase that restart from its disk. The partitioned peer never learns of the restart. There
+ * must be at least five voters, so that this peer and the rolled-back node do not form a quorum. */
 static void set_one_apart(struct sim *sim, const struct sim_node *node, size_t n_voters)
 {
     struct sim_node *other = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
@@ -136,8 +136,9 @@ static void roll_back(struct sim *sim, struct sim_node *node)
         node->detected_by[id] = has_index(&sim->nodes[id], rollback->open_index, 0);
     }
     sim_network_set_zone(sim, node->id, SIM_ZONE_ROLLED_BACK);
-    /* A HELLO message lists only the sender's recent boots. In most runs, restart the node so often
-     * that the list no longer reaches back to the boot that the rollback erased. */
+    /* A HELLO message lists only the sender's most recent process starts (boots). In most runs,
+     * restart the node so often that the boot erased by the rollback is too old to fall within that
+     * list. */
     if (sim_percent(sim, 70)) {
         sim_restarts_begin(node, RESTARTS_MAX, rollback->later_boot + NEAR_BOOTS);
     } else {

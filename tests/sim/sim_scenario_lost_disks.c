@@ -95,8 +95,8 @@ void sim_lost_disks_inject(struct sim *sim)
 {
     uint32_t first = (uint32_t)sim_between(sim, 1, sim->n_initial);
     bool are_all_empty = sim_percent(sim, 75), are_all_reached = sim_percent(sim, 50);
-    /* Require at least two initial members. A sole one has no peers to wait for, so it would create
-     * a new cluster before it could hear from the existing one. */
+    /* Require at least two initial members. A single initial member has no peers to wait for. It
+     * would create a new cluster before any node of the existing cluster could reach it. */
     if (sim->n_initial < 2 || sim->scenarios.is_running || !are_initial_members_healthy(sim)) {
         return;
     }

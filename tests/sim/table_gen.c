@@ -1,3 +1,4 @@
+/* Generates random lock table commands for tests. */
 #include "table_gen.h"
 
 #include "lq_heap.h"

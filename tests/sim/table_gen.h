@@ -1,6 +1,8 @@
-/* A generator of random lock table commands. So that most commands have an effect, it uses few keys
- * and few submitting nodes. It also consults the reference model to pick times near lease expiries,
- * table limits low enough to be reached, and tokens and waiters that exist. */
+/* A generator of random lock table commands.
+ *
+ * Most commands should have an effect, so the generator uses few keys and few submitting nodes. It
+ * also consults the reference model when it picks values. It picks times near lease expiries, table
+ * limits that are low enough to be reached, and tokens and waiters that exist. */
 #ifndef TABLE_GEN_H
 #define TABLE_GEN_H
 

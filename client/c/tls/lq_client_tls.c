@@ -1,7 +1,9 @@
-/* Loads the certificate files when a client is opened, and reloads them before a connection if any
- * has changed. A reload is all-or-nothing. If the files are unusable, such as a new certificate
- * next to the old key, the old configuration stays in use and the reload is retried for the next
- * connection. */
+/* Loads the certificate files when a client is opened. Before each new connection, reloads them if
+ * any file has changed.
+ *
+ * A reload is all-or-nothing. The files may be unusable, for example if the certificate has been
+ * replaced but its key has not. The old configuration then stays in use, and the next connection
+ * retries the reload. */
 #include "lq_api_args.h"
 #include "lq_client_tls_impl.h"
 #include "lq_list.h"

@@ -42,8 +42,8 @@ struct run {
     size_t at; /* index of the admin address to try first */
     bool is_begun, may_have_begun, is_notified;
     uint64_t began_ms;
-    /* The change is in effect once a leader of `term` has committed `target_index`. 0 if not known
-     * yet. */
+    /* The change is in effect once the leader of `term` has committed `target_index`. Each field is
+     * 0 until its value is known. */
     uint64_t term, target_index;
     uint64_t lost_ms; /* when the leader became unreachable, or 0 if it is reachable */
 };
@@ -75,7 +75,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
     struct lq_reply_change reply = lq_reply_change(call->status, call->json);
     char address[LQ_ENDPOINT_TEXT_MAX];
     lq_endpoints_text(run->change->admins, at, address, sizeof address);
-    if (call->is_denied) { /* another node may have different certificates or ACLs */
+    if (call->is_denied) { /* go on to the next node, whose certificates or ACL may differ */
         (void)snprintf(round->denial, sizeof round->denial, "%.77s: %s", address, call->reason);
         return;
     }
@@ -233,7 +233,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
         return end(run,
                    run->is_begun || run->may_have_begun ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
     }
-    if (run->is_begun) { /* only reached when waiting: --no-wait returns once the change starts */
+    if (run->is_begun) { /* never true with --no-wait, which exits as soon as the change starts */
         return is_lost(run, round) && end(run, LQ_MEMBER_UNKNOWN);
     }
     if (run->may_have_begun) {

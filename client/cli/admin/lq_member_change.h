@@ -23,10 +23,10 @@ struct lq_member_change {
 
 enum lq_member_end {
     LQ_MEMBER_IN_EFFECT,
-    LQ_MEMBER_BEGUN,       /* started by the leader; with --no-wait, it may already be complete */
-    LQ_MEMBER_BUSY,        /* not started: another change is in progress */
-    LQ_MEMBER_REFUSED,     /* the change is not possible */
-    LQ_MEMBER_DENIED,      /* not started: ACL or certificate error */
+    LQ_MEMBER_BEGUN,   /* the leader started the change; with --no-wait, it may even be complete */
+    LQ_MEMBER_BUSY,    /* not started: another change is in progress */
+    LQ_MEMBER_REFUSED, /* the change is not possible */
+    LQ_MEMBER_DENIED,  /* not started: ACL or certificate error */
     LQ_MEMBER_NO_LEADER,   /* not started: no responding node is the leader */
     LQ_MEMBER_UNREACHABLE, /* not started: no node responded */
     LQ_MEMBER_UNKNOWN,     /* possibly started, but not confirmed to be in effect */
@@ -34,7 +34,8 @@ enum lq_member_end {
 
 struct lq_member_outcome {
     enum lq_member_end end;
-    uint32_t leader;     /* the node that made the change or the last known leader; 0 if unknown */
+    /* the leader that made the change, or else the last known leader; 0 if unknown */
+    uint32_t leader;
     char cluster_id[32]; /* "" if unknown */
     char message[400];   /* the error message; unused for LQ_MEMBER_IN_EFFECT and LQ_MEMBER_BEGUN */
 };

@@ -1,3 +1,4 @@
+/* Parses the admin API's JSON responses to status queries, member queries and change requests. */
 #include "lq_status_parser.h"
 
 #include "lq_locks_parser.h"

@@ -1,3 +1,4 @@
+/* Verifies a snapshot file and extracts its metadata, without building a lock table. */
 #include "lq_backup_verify.h"
 
 #include "lq_check.h"
@@ -70,9 +71,9 @@ static bool read_head(struct lq_reader *reader, struct lq_backup *backup)
 
 /* ---- Table state. */
 
-/* Decompresses until the frame ends or the output exceeds `limit`, keeping the first bytes in
- * `ret_head`. Returns the output size. `*ret_is_whole` is set if the frame ended exactly at the end
- * of the input. */
+/* Decompresses `frame` until it ends or the output exceeds `limit` bytes. Stores the first bytes of
+ * the output in `ret_head` and discards the rest. Returns the size of the output. Sets
+ * `*ret_is_whole` to whether the compressed data was complete, with no bytes left over. */
 static uint64_t decompress(struct lq_reader frame, uint64_t limit, uint8_t ret_head[STATE_HEAD_LEN],
                            bool *ret_is_whole)
 {

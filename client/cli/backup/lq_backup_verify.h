@@ -12,7 +12,8 @@
 
 struct lq_backup {
     char cluster_id[17];
-    char instance_id[17];  /* equals the cluster ID below feature level 3 */
+    /* identifies the cluster instance; below feature level 3, this is the cluster ID */
+    char instance_id[17];
     uint64_t max_lease_ms; /* 0 if not recorded */
     uint64_t index, term;  /* the last Raft log entry included */
     uint8_t level;
@@ -21,7 +22,7 @@ struct lq_backup {
     size_t n_members;
     struct lq_backup_member {
         uint32_t node;
-        const char *role; /* static string */
+        const char *role; /* name of the member's role; a static string */
         char address[LQ_ADDRESS_MAX + 1];
     } members[LQ_MEMBERS_MAX];
 };

@@ -1,10 +1,10 @@
 /* The download runs in rounds. Each round polls the status of all nodes, then requests a snapshot
  * from each ready node in turn.
  *
- * The snapshot must include the highest commit index seen in the first round. This makes a
- * follower's snapshot as good as the leader's. The required index stays the same in later rounds.
- * So if a request times out while a node is building the snapshot, a later request can use that
- * snapshot. */
+ * The snapshot must include the highest commit index that any node reported in the first round. A
+ * follower's snapshot is then as good as the leader's. Later rounds require the same index. So if a
+ * request times out while a node is building the snapshot, that snapshot still satisfies a later
+ * request. */
 #include "lq_snapshot_download.h"
 
 #include "lq_http.h"
@@ -19,8 +19,8 @@
 #include <poll.h>
 #include <string.h>
 
-/* Default timeouts without --wait. GRACE_MS applies while no node is ready (as in an election), and
- * BUSY_MS while a node is building the snapshot. */
+/* Timeouts that apply if --wait is not given. GRACE_MS limits the time in which no node is ready,
+ * as in an election. BUSY_MS limits the time that a node may take to build the snapshot. */
 #define GRACE_MS 4000
 #define BUSY_MS  60000
 
@@ -51,7 +51,7 @@ struct run {
     const struct lq_endpoints *admins;
     const struct lq_atomic_file *temp;
     struct lq_fetched *fetched;
-    uint64_t index; /* required commit index; 0 until a node is ready */
+    uint64_t index; /* log index that the snapshot must include; 0 until some node is ready */
     /* State of the current round, in which each node is tried once. */
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];
     struct lq_reply_status statuses[LQ_ENDPOINTS_MAX];

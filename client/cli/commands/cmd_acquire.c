@@ -45,7 +45,8 @@ static enum lq_exit release_unprinted(struct lq_driver *driver, const struct lq_
     return LQ_EXIT_OUTPUT;
 }
 
-/* Releases the lock after a signal, because the sender does not expect a lock to be left behind. */
+/* Releases the lock after a signal. Whoever interrupts the command does not expect it to leave a
+ * lock held. */
 static enum lq_exit release_on_signal(const struct lq_cli *cli, struct lq_driver *driver,
                                       const struct lq_held_lock *held, int signal)
 {

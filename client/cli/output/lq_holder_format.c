@@ -1,3 +1,4 @@
+/* Formats a lock holder as text or JSON for the command-line client. */
 #include "lq_holder_format.h"
 
 #include "lq_check.h"

@@ -1,3 +1,5 @@
+/* Prints errors, warnings and JSON results for the commands that query the admin API about
+ * locks. */
 #include "lq_lock_query_output.h"
 
 #include "lq_check.h"

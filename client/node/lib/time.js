@@ -21,9 +21,11 @@ let wallAhead = Date.now() - performance.now();
 let uptimeAhead = uptime() - performance.now();
 
 /**
- * Returns monotonic milliseconds, including time that the machine was suspended, because leases keep running then. A
- * jump of the wall clock, which is cheap to read, triggers a check of the uptime. The uptime distinguishes a suspend
- * from a change of the wall clock.
+ * Returns a monotonic time in milliseconds. The time includes periods in which the machine was suspended, because
+ * leases keep running then.
+ *
+ * Every call reads the wall clock, which is cheap. If the wall clock has jumped, the function also reads the system
+ * uptime, which shows whether the machine was suspended or the wall clock was changed.
  */
 function now() {
   const awake = performance.now();

@@ -63,8 +63,9 @@ START_TEST(new_node_without_a_leader_is_not_ready)
 }
 END_TEST
 
-/* Only a client that sends the feature level 3 probe gets the cluster's instance id (a D frame) and
- * is told of level 3. Clients of release 0.2.0 would understand neither. */
+/* A client announces support for feature level 3 with a special ping, the level 3 probe. Only such
+ * a client is sent the cluster's instance id (a D frame) and is told that the level is 3. Clients
+ * of release 0.2.0 would understand neither. */
 START_TEST(only_a_level_3_probe_gets_the_instance_id)
 {
     char expected[80];

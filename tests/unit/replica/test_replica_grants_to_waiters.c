@@ -93,8 +93,9 @@ START_TEST(a_release_after_lease_expiry_is_too_late)
 }
 END_TEST
 
-/* One command can grant a lock to only a few hundred waiters. The leader continues on its own until
- * all have the lock, without further client requests. */
+/* One command grants a lock to at most a few hundred waiters. If more waiters fit, the leader must
+ * keep granting until all of them hold the lock. It must not need further client requests to do so.
+ */
 START_TEST(a_release_admits_many_waiters)
 {
     enum { READERS = 3000 };

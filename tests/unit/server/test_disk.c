@@ -120,7 +120,8 @@ START_TEST(journal_resumes_after_restart)
 }
 END_TEST
 
-/* Nothing has been written since the restart, so the segment to seal is not open. */
+/* The segment was created before a restart and has not been written since, so its file is not open.
+ * Writing the segment's trailer (sealing it) must still work. */
 START_TEST(segment_of_an_earlier_boot_is_sealed)
 {
     struct lq_recovery *recovery;

@@ -1,5 +1,5 @@
-/* Tests the output buffer against a flat byte array, the recovery of unsent grants after a
- * disconnect, and the chunk pool. */
+/* Tests the output buffer by comparing it with a flat byte array. Also tests the pool of buffer
+ * chunks, and that unsent grants can be read back after a disconnect. */
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_outbuf.h"

@@ -1,3 +1,4 @@
+/* Simulates the network between the client under test and a model of the servers. */
 #include "client_network.h"
 
 struct lq_core *core;
@@ -9,8 +10,8 @@ struct lq_channel *channel_of(int i)
 
 /* ---- Data that the client sends to the servers. */
 
-/* Handles the client's query whether a lease length is allowed: marks every acquire with that
- * length as checked. */
+/* Handles a request by which the client checks whether the server allows a lease length. Marks
+ * every acquire with that lease length as checked. */
 static void note_check(const struct lq_frame *frame)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
@@ -197,8 +198,8 @@ static void send_garbage(struct conn *conn, int index)
         {.op = LQ_OP_ERROR, .code = LQ_WIRE_UNKNOWN_OP, .key = (const uint8_t *)"x"},
         {.op = LQ_OP_PING, .owner = 3, .key = (const uint8_t *)""},
     };
-    /* If the server supports FAILED frames, never pick frames[0], the "shutting down" error. Such a
-     * server shuts down only through stop_server. */
+    /* frames[0] is the "shutting down" error. Skip it if the server supports FAILED frames, because
+     * only stop_server may shut down such a server. */
     size_t least = conn->probed ? 1 : 0;
     fault(6000);
     conn->in_len = lq_response_encode(&frames[least + below(3 - least)], conn->in, sizeof conn->in);

@@ -1,3 +1,4 @@
+/* Executes a test node's disk operations in memory. */
 #include "replica_disk.h"
 
 #include "fast_assert.h"

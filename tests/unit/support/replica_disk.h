@@ -9,7 +9,8 @@
  * completion report, and is otherwise executed at once. */
 void lq_nodes_queue_disk_effect(struct lq_nodes_node *node, const struct lq_effect *effect);
 
-/* Executes the queued effects in order, and reports their completions to the replica. */
+/* Executes the node's queued disk operations in order, and reports each completion to the replica.
+ */
 void lq_nodes_run_disk(struct lq_nodes *nodes, struct lq_nodes_node *node);
 
 /* Runs startup recovery on the node's disk, acting as a release whose highest feature level is

@@ -1,3 +1,5 @@
+/* Converts the text notation of tests into request frames, and response frames into that
+ * notation. */
 #include "session_frame_notation.h"
 
 #include "lq_check.h"

@@ -47,7 +47,8 @@ class Connection(asyncio.Protocol):
         self._settled = asyncio.Event()  # set when the handshake completes or the connection closes
         self._input = b""
         self._output: list[bytes] = []
-        self._sent: dict[tuple[int, bytes], list[Request]] = {}  # pending requests by (number, key), oldest first
+        # Pending requests, oldest first, indexed by the number (such as an owner or token) and key that a response echoes.
+        self._sent: dict[tuple[int, bytes], list[Request]] = {}
         self._identity: str | None = None
         self._pinged_at = math.inf
         self.silent_since = now()  # when data last arrived, or when the connection last went from idle to busy
@@ -276,8 +277,8 @@ class Connection(asyncio.Protocol):
     def _handle_error(self, code: int, text: str) -> None:
         if code == wire.E_NEEDS_TLS and not self.established:
             self._end(Failure(Denied, self.describe("requires TLS: set ca, and for mTLS also cert and key"), reached=True))
-        # Servers that support INFO respond to all executed requests before sending ERROR, so requests without a
-        # response were not executed.
+        # A server that supports INFO frames sends ERROR only after responding to every request that it executed.
+        # On such a server, the requests that are still pending were not executed.
         elif code in _CLOSE_REASONS:
             self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(_CLOSE_REASONS[code]), reached=True))
         else:

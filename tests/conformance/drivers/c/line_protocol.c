@@ -1,3 +1,4 @@
+/* Parses and writes the text lines that a C test driver exchanges with the conformance suite. */
 #include "line_protocol.h"
 
 #include <stdarg.h>
