@@ -19,11 +19,12 @@ enum lq_op {
     LQ_OP_BUSY = 'B',     /* response: not granted, a server limit was reached */
     LQ_OP_NOT_HELD = 'N', /* response: this token does not hold the key */
     LQ_OP_ERROR = 'E',    /* response: fatal error, the server closes the connection */
-    LQ_OP_INFO = 'I',     /* request: the client's name; response: the server's readiness */
-    LQ_OP_FAILED = 'F',   /* response: the request definitely had no effect */
-    LQ_OP_SHARE = 'S',    /* request: like ACQUIRE, with a holder limit and times in ms */
-    LQ_OP_EXTEND = 'L',   /* request: like RENEW, with the lease in ms */
-    LQ_OP_WHO = 'W',      /* request and response: queries the holders of a key */
+    /* request: sets the client's name; response: reports whether the server is ready */
+    LQ_OP_INFO = 'I',
+    LQ_OP_FAILED = 'F', /* response: the request definitely had no effect */
+    LQ_OP_SHARE = 'S',  /* request: like ACQUIRE, with a holder limit and times in ms */
+    LQ_OP_EXTEND = 'L', /* request: like RENEW, with the lease in ms */
+    LQ_OP_WHO = 'W',    /* request and response: queries the holders of a key */
     /* Request: like EXTEND, but never shortens the lease. Response: the lease already ends later,
      * so nothing changed. */
     LQ_OP_EXTEND_ONLY = 'X',
@@ -55,16 +56,17 @@ enum lq_wire_reason {
     LQ_REASON_LEVEL = 3, /* the cluster's feature level does not support this request yet */
     LQ_REASON_NO_LEADER = 4,
     LQ_REASON_STOPPING = 5,
-    /* no grants yet: locks from before a restart or restore may still be held */
+    /* the server grants nothing yet, because locks from before a restart or restore may still be
+     * held */
     LQ_REASON_QUARANTINE = 6,
 };
 
-/* The PING nonce ("loquet?2") with which a client opts in to INFO and FAILED frames. The server
- * sends neither to other clients. */
+/* A client sends a PING with this nonce ("loquet?2") to opt in to INFO and FAILED frames. The
+ * server sends neither frame to other clients. */
 #define LQ_PROBE_NONCE UINT64_C(0x6c6f717565743f32)
 
-/* The PING nonce ("loquet?3") that additionally opts in to INSTANCE frames, and to feature levels
- * above 2 in INFO frames. */
+/* A client sends a PING with this nonce ("loquet?3") to opt in to two more things: INSTANCE frames,
+ * and INFO frames that report a feature level above 2. */
 #define LQ_PROBE_3_NONCE UINT64_C(0x6c6f717565743f33)
 
 /* Value of `held_ms` in a WHO response for a lock granted at feature level 1, which does not record
@@ -74,8 +76,8 @@ enum lq_wire_reason {
 /* A decoded request or response. Fields that its opcode does not use are 0. */
 struct lq_frame {
     uint8_t op;      /* enum lq_op; any byte value if decoding failed */
-    uint8_t wait_s;  /* ACQUIRE request */
-    uint8_t lease_s; /* ACQUIRE and RENEW requests */
+    uint8_t wait_s;  /* ACQUIRE request: how long to wait for the lock */
+    uint8_t lease_s; /* ACQUIRE and RENEW requests: the requested lease */
     /* In ERROR, an enum lq_wire_error. In FAILED, an enum lq_wire_reason. If decoding returned
      * LQ_DECODED_BAD, the error code to respond with. */
     uint8_t code;
@@ -90,7 +92,7 @@ struct lq_frame {
      */
     uint16_t holders;
     uint32_t waiters; /* WHO response: number of waiters */
-    uint32_t wait_ms; /* SHARE request */
+    uint32_t wait_ms; /* SHARE request: how long to wait for the lock */
     /* In SHARE, EXTEND and EXTEND_ONLY: the requested lease. A renewal passes 0 to reuse the
      * current duration. In a WHO response: the remaining lease. */
     uint32_t lease_ms;
@@ -102,7 +104,7 @@ struct lq_frame {
     /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY and the ACQUIRE response.
      */
     uint64_t token;
-    /* WHO response: the holder's name (lq_holder_name.h); not owned, like `key` */
+    /* WHO response: the holder's name (lq_holder_name.h). The frame does not own the memory. */
     const uint8_t *name;
     /* Not owned: points into the decoded bytes or to the caller's memory. ERROR and INFO frames
      * carry their text here. */

@@ -1,3 +1,4 @@
+/* Parses and formats network addresses of the form HOST:PORT. */
 #include "lq_address.h"
 
 #include <netdb.h>

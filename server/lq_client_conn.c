@@ -54,8 +54,9 @@ void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
     conn->session = lq_session_new(server->hub, conn);
     identify_client(conn);
     lq_client_conn_serve(conn);
-    /* Read immediately, to preserve the order of events. This client's requests or EOF may be older
-     * than the input that is waiting on other connections. */
+    /* Read from the new connection immediately, so that events are handled in the order they
+     * happened. This client's requests or EOF may have arrived before the input that is waiting on
+     * other connections. */
     read_up_to(conn, FIRST_READS);
 }
 
@@ -101,11 +102,11 @@ static void set_interest(struct lq_client_conn *conn, int interest)
     }
 }
 
-/* Updates the events to poll for. Polls for a disconnect even while reading is paused, unless the
- * client is already known to have half-closed.
+/* Updates the events to poll for. A disconnect is polled for even while reading is paused, unless
+ * the client is known to have half-closed.
  *
- * The TLS layer may have buffered input, which does not make the socket readable. In that case,
- * polls for writability as a way to wake the loop. */
+ * Input that the TLS layer has already buffered does not make the socket readable. If there is such
+ * input, the socket is polled for writability, only to wake the event loop. */
 static void update_interest(struct lq_client_conn *conn, bool is_blocked)
 {
     int interest = is_blocked ? UV_WRITABLE : 0;
@@ -158,15 +159,15 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
 {
     enum lq_session_action action = lq_session_action(conn->session);
     bool has_more = false;
-    /* counts toward the work limit of this event loop iteration: every action costs at least one
-     * system call */
+    /* Every session action costs at least one system call, so count it toward the work limit of
+     * this event loop iteration. */
     conn->server->n_calls++;
     if (action == LQ_SESSION_ACTION_ABORT || write_once(conn, &has_more) == LQ_STREAM_BROKEN) {
         lq_client_conn_close(conn);
         return;
     }
-    /* A connection with unsent output needs liveness checks (lq_server_watch). There is no need to
-     * start them here, because write_once already has. */
+    /* If output is left unsent, the connection needs liveness checks (lq_server_watch). write_once
+     * has already started them. */
     conn->is_blocked = has_more;
     if (action == LQ_SESSION_ACTION_CLOSE && !has_more) {
         linger(conn);

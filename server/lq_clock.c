@@ -1,3 +1,4 @@
+/* Reads the server's clocks, and simulates clock errors in test builds. */
 #include "lq_clock.h"
 
 #include "lq_check.h"

@@ -10,7 +10,7 @@
  * when its timer fires, and at least once a second. */
 uint64_t lq_clock_ms(void);
 
-/* Returns the lease clock in microseconds, for measuring durations. */
+/* Returns the same clock as lq_clock_ms in microseconds, for measuring durations. */
 uint64_t lq_clock_us(void);
 
 #ifdef LOQUET_PLANTED

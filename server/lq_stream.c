@@ -1,3 +1,4 @@
+/* Non-blocking plaintext streams over sockets, and detection of dead TCP peers. */
 #include "lq_stream.h"
 
 #include "lq_check.h"
@@ -13,12 +14,11 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-/* A connection is dropped after this much silence, by TCP keepalive or by our liveness check. It is
- * below the documented LQ_DEAD_CLIENT_MS because both use coarse timers. */
+/* TCP keepalive or the server's own liveness check drops a connection after this much silence. Both
+ * use coarse timers and may fire late, so the value is below the documented LQ_DEAD_CLIENT_MS. */
 #define SILENCE_MS (LQ_DEAD_CLIENT_MS - 2000)
 
-/* The keepalive timer fires after 4, 7, 10 and 13 s of idle time. The last of these equals
- * SILENCE_MS. */
+/* The keepalive timer fires after 4, 7, 10 and 13 s of idle time. The 13 s equal SILENCE_MS. */
 #define KEEPALIVE_IDLE_S  4
 #define KEEPALIVE_AGAIN_S 3
 #define KEEPALIVE_PROBES  3
@@ -88,9 +88,10 @@ static void set_option(int fd, int level, int name, int value)
     (void)setsockopt(fd, level, name, &value, sizeof value);
 }
 
-/* TCP_USER_TIMEOUT is deliberately not set, because it has two problems. It drops a responsive host
- * whose receive window stays closed. It also measures from the first time the window closed, even
- * if the window has reopened since. The liveness checks in lq_server.c are used instead. */
+/* TCP_USER_TIMEOUT is deliberately not set, because it has two problems. First, it drops the
+ * connection to a responsive host whose receive window stays closed. Second, its timer runs from
+ * the first time the window closed, even if the window has reopened since. The liveness checks in
+ * lq_server.c are used instead. */
 struct lq_stream lq_stream_tcp(int fd)
 {
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -134,10 +135,10 @@ bool lq_stream_is_unresponsive(const struct lq_stream *stream)
     if (!read_info(stream, &info) || info.tcpi_state == TCP_CLOSE) {
         return true;
     }
-    /* Require both a long silence and unanswered packets, because a live host can show either one
-     * alone. If its receive window has long been closed, TCP probes it only rarely, so long
-     * silences are normal. If the window has just closed, probes follow each other quickly, so
-     * unanswered probes are normal. */
+    /* Require both a long silence and unanswered packets, because a live host can show either
+     * symptom alone. If the host's receive window has been closed for a long time, TCP probes it
+     * only rarely, so long silences are normal. If the window has just closed, probes follow each
+     * other quickly, so several may be unanswered at once. */
     return info.tcpi_last_ack_recv > SILENCE_MS && (info.tcpi_probes >= 2 || info.tcpi_unacked > 0);
 }
 

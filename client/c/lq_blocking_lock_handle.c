@@ -165,7 +165,8 @@ struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const cha
         return NULL;
     }
     if (lq_client_is_inherited(client)) {
-        return make(client, key, len, token); /* unusable after fork: all its requests will fail */
+        /* The client was inherited through fork, so all requests on this ticket will fail. */
+        return make(client, key, len, token);
     }
     lq_client_lock(client);
     ticket = lq_ticket_new(client, key, len, token);

@@ -10,7 +10,8 @@ struct loquet_ticket {
     struct loquet_client *client; /* NULL once the client is closed */
     struct lq_list in_client;
     struct lq_lock_state lock_state;
-    struct lq_list in_lost; /* in the client's `lost` list until the callback runs */
+    /* links the ticket into `client->lost` while its `on_lost` callback is queued */
+    struct lq_list in_lost;
     loquet_lost_fn *on_lost;
     void *context;
     enum loquet_loss loss;

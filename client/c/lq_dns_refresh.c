@@ -1,3 +1,4 @@
+/* Resolves the servers' host names again, in a separate thread. */
 #include "lq_dns_refresh.h"
 
 #include "lq_check.h"
@@ -6,11 +7,14 @@
 #include <stdatomic.h>
 #include <sys/prctl.h>
 
-/* A lookup in progress. Lock order: this struct's mutex before the client's. */
+/* A DNS lookup in progress. A thread that needs both mutexes must lock this struct's mutex first,
+ * and then the client's. */
 struct lq_dns_refresh {
     pthread_mutex_t mutex;
     struct loquet_client *client; /* NULL once the client is closed */
-    atomic_int n_owners; /* reference count, held by the lookup thread and the closing client */
+    /* Reference count. The lookup thread holds one reference, and the client takes another while it
+     * closes. */
+    atomic_int n_owners;
     struct lq_endpoints endpoints;
 };
 

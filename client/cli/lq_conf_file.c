@@ -1,3 +1,4 @@
+/* Locates and reads the CLI's configuration files. */
 #include "lq_conf_file.h"
 
 #include <errno.h>

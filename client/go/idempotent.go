@@ -77,8 +77,8 @@ func (p *pool) attempt(ctx context.Context, r *request) {
 	}
 }
 
-// releaseInBackground releases a grant that will not be returned to the application, as the protocol's "release a late
-// grant" rule requires. The caller must hold p.mu, and p.busy must be positive.
+// releaseInBackground releases a grant that will not be returned to the application. The protocol's "release a late
+// grant" rule requires this release. The caller must hold p.mu, and p.busy must be positive.
 func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration) {
 	deadline := time.Now().Add(min(lease, firstLease))
 	p.busy++
@@ -113,8 +113,8 @@ func checkContext(ctx context.Context) *Error {
 	return nil
 }
 
-// withContextErr adds the error of ctx, if any, to the causes of err. If ctx was canceled and err does not report an
-// unknown outcome, it returns the cancellation instead of err.
+// withContextErr adds the error of ctx, if any, to the causes of err. If ctx was canceled, the result is a cancellation
+// error instead of err. An err that reports an unknown outcome is never replaced in this way.
 func withContextErr(ctx context.Context, err *Error) *Error {
 	ended := contextErr(ctx)
 	if ended == nil {

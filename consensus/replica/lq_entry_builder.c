@@ -34,7 +34,8 @@ static size_t entry_max(const struct lq_replica *replica)
     return len < LQ_ENTRY_MAX ? len : LQ_ENTRY_MAX;
 }
 
-/* Returns an upper bound on the size of a client command with `n_expires` EXPIREs before it. */
+/* Returns an upper bound on the combined size of a client command and the `n_expires` EXPIRE
+ * commands that precede it. */
 static size_t command_bytes(size_t key_len, size_t n_expires)
 {
     return 2 * LQ_SEGMENT_HEADER + n_expires * LQ_EXPIRE_BYTES(key_len) + LQ_COMMAND_BYTES(key_len);
@@ -47,7 +48,8 @@ struct draft {
     size_t len_max;   /* hard limit on the entry's size (see entry_max) */
     size_t empty_len; /* size of the entry's header */
     bool has_expired, has_admitted;
-    bool needs_barrier; /* a command must wait until the entries in flight are applied */
+    /* a command could not be added, and must wait until all proposed entries are applied */
+    bool needs_barrier;
 };
 
 static bool fits(const struct draft *draft, size_t len)
@@ -57,8 +59,8 @@ static bool fits(const struct draft *draft, size_t len)
 
 /* ---- Commands that the leader generates. */
 
-/* A batch (segment) of leader-generated commands at the end of the entry. `at.position` is 0 until
- * the first command is added. */
+/* A batch (segment) of leader-generated commands at the end of the entry. While the batch is empty,
+ * `at.position` is 0. */
 struct leader_segment {
     struct lq_lead *lead;
     struct lq_segment_writer at;
@@ -76,8 +78,8 @@ static struct leader_segment leader_segment_of(const struct draft *draft)
 }
 
 /* Returns whether the entry has room for `command`, which is an EXPIRE or ADMIT. Client commands
- * may have filled the entry, so that not even one such command fits. In that case the next entry is
- * reserved for EXPIREs and ADMITs, so that they are not starved. */
+ * may have filled the entry so completely that no EXPIRE or ADMIT fits at all. This function then
+ * reserves the next entry for those two kinds of command, so that they are not starved. */
 static bool has_room(const struct leader_segment *segment, const struct lq_command *command)
 {
     if (!fits(segment->draft, LQ_SEGMENT_HEADER + LQ_EXPIRE_BYTES(command->key_len))) {
@@ -130,13 +132,13 @@ static void visit_expired(void *context, const struct lq_command *expire)
 
 /* ---- Lease expiry. */
 
-/* Schedules EXPIRE commands for the leases that have ended. The EXPIREs are added in the next event
- * loop iteration, after all client commands that have arrived by then. This delay matters if the
- * process was paused: it must read the input in its sockets before it grants the keys to new
- * holders.
+/* Schedules EXPIRE commands for the leases that have ended. The EXPIREs are added to an entry in
+ * the next event loop iteration, after all client commands that have arrived by then. The delay
+ * matters if this process was paused. The leader must then read the requests that are waiting in
+ * its sockets before it grants the keys to new holders.
  *
- * Does nothing while earlier EXPIREs are proposed but not yet applied, because the same leases
- * would be found again. */
+ * Does nothing while earlier EXPIREs are proposed but not yet applied, because it would find the
+ * same leases again. */
 static void record_expired(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
@@ -149,8 +151,8 @@ static void record_expired(struct lq_replica *replica)
 }
 
 /* Adds EXPIRE commands for the ended leases that record_expired() found. Client commands that were
- * already queued when it found them must go first, so nothing is added until they have all left the
- * queue. */
+ * already queued at that time must precede the EXPIREs in the log. This function therefore adds
+ * nothing until all of those commands have left the queue. */
 static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
@@ -168,9 +170,9 @@ static void add_expired(struct draft *draft)
 
 /* ---- Admitting waiters. */
 
-/* Returns whether the leader should propose an ADMIT command. One command grants a lock to only a
- * limited number of waiters, and an ADMIT grants it to the next ones. A new ADMIT is proposed only
- * after the previous ADMIT has been applied. */
+/* Returns whether the leader should propose an ADMIT command. Any single command grants a lock to
+ * only a limited number of waiters. If more waiters could be granted the lock, an ADMIT continues
+ * with them. A new ADMIT is proposed only after the previous ADMIT has been applied. */
 bool lq_lead_is_admitting(const struct lq_replica *replica)
 {
     struct lq_command admit;
@@ -228,8 +230,8 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
     return true;
 }
 
-/* Adds as much of a queued batch of commands as possible. Returns whether all of it is now in an
- * entry. */
+/* Adds as many commands of a queued batch (segment) as possible to the entry. Returns true if none
+ * of the batch's commands is left to add. */
 static bool add_segment(struct draft *draft, struct lq_queued_segment *queued)
 {
     struct lq_buffer *entry = &draft->replica->lead.entry;
@@ -265,8 +267,8 @@ static void drop_segment(struct lq_lead *lead)
     lq_free(queued);
 }
 
-/* Moves queued batches of client commands (segments) into the entry, until they would exceed
- * `options.entry_bytes`. The first batch is exempt from that limit. */
+/* Moves queued batches of client commands (segments) into the entry. Stops before their total size
+ * would exceed `options.entry_bytes`. The first batch is exempt from that limit. */
 static void add_segments(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
@@ -284,9 +286,9 @@ static void add_segments(struct draft *draft)
 
 /* ---- Proposing. */
 
-/* Handles an entry that libraft refused. Drops the queued commands; the nodes that submitted them
- * will resend them. Also forgets which sequence number is expected next from each node, so that
- * these numbers are read from the lock table again. */
+/* Handles an entry that libraft refused. Drops the queued commands, which the submitting nodes will
+ * resend. Also clears the cache of the next sequence number expected from each node, so that these
+ * numbers are read from the lock table again. */
 static void on_refused(struct lq_lead *lead)
 {
     lead->n_cursors = 0;

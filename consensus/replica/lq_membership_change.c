@@ -26,13 +26,13 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
 /* Proposes `members` as the new configuration, if libraft can accept a change now. There are two
  * more conditions.
  *
- * A quorum of the new voters must be up. Otherwise the change cannot commit, and may even stall the
- * cluster. This leader would need that quorum to be reelected. The removed or demoted node could
- * not win an election either, because it lacks the new entry. The stall would last until the nodes
- * that are down return.
+ * First, a quorum of the new voters must be up. Otherwise the change cannot commit, and the cluster
+ * may even be left without a leader until the nodes that are down return. The current leader could
+ * not be reelected without that quorum. The removed or demoted node could not win an election
+ * either, because its log lacks the new configuration.
  *
- * If only one voter remains, it must be this leader. Any other sole voter would lead without an
- * election, in a term that already had a leader. */
+ * Second, if only one voter remains, it must be the current leader. Any other node would become
+ * leader without an election, in a term that already had a leader. */
 static enum lq_change_result change_list(struct lq_replica *replica,
                                          const struct lq_members *members)
 {
@@ -99,7 +99,7 @@ static enum lq_change_result promote(struct lq_replica *replica, uint32_t node)
         return LQ_CHANGE_BUSY;
     }
     if (!has_origin(replica, node)) {
-        return LQ_CHANGE_BUSY; /* the node has not caught up far enough yet */
+        return LQ_CHANGE_BUSY; /* the node has not yet registered its running process in the log */
     }
     replica->promoting = node;
     replica->is_catching_up = false;
@@ -131,7 +131,8 @@ static enum lq_change_result remove_member(struct lq_replica *replica, uint32_t 
     return change_list(replica, &members);
 }
 
-/* Returns the linked voter with the highest match index, or 0. */
+/* Among the voters that this node is connected to, returns the one with the highest match index.
+ * Returns 0 if there is none. */
 static uint32_t most_up_to_date(const struct lq_replica *replica)
 {
     uint32_t node = 0;
@@ -266,9 +267,9 @@ static void finish_replacing(struct lq_replica *replica)
     replica->replacing.new_node = 0;
 }
 
-/* Performs the next step of a replacement. The old node is removed last, so that fault tolerance
- * never drops. If the new node has the same address, the old node is removed first: it must be down
- * already, and members cannot share an address. */
+/* Performs the next step of replacing a member. The old node is normally removed last, so that
+ * fault tolerance never drops. If both nodes have the same address, the old node is removed first,
+ * because members cannot share an address. In that case the old node must be down already. */
 static enum lq_change_result replacing_step(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_engine_members(replica->engine);

@@ -16,9 +16,9 @@
 /* Interval between checks while the node is ready. */
 #define CHECK_MS 20
 
-/* Indexes the pending releases and renewals by token. A node that is not ready rejects new
- * requests, except those whose token already has a pending request. The index is used to detect
- * that exception. */
+/* Indexes the pending releases and renewals by token. A node that is not ready normally rejects new
+ * requests. It makes an exception if a request for the same token is already pending, and uses this
+ * index to find out. */
 static void index_changes(struct lq_proposer *proposer)
 {
     for (struct lq_list *at = proposer->changes.next; at != &proposer->changes; at = at->next) {

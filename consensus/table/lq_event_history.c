@@ -1,8 +1,12 @@
-/* The history consists of two ring buffers, one for loss events and one for all other events.
- * Adding a record only copies it; records are overwritten but never removed. A record's position
- * counts all bytes written before it, so the position alone shows whether the record has been
- * overwritten. Records in the same hash bucket are chained, newest first, so a lookup reads few
- * records of other keys. */
+/* The history consists of two ring buffers, one for events about lost locks and one for all other
+ * events. Adding a record only copies it into a buffer. Records are never removed, only
+ * overwritten.
+ *
+ * A record's position is the total number of bytes written to the buffer before it. The position
+ * alone therefore shows whether the record has been overwritten.
+ *
+ * Records are hashed by key, and the records of each hash bucket are chained, newest first. A
+ * lookup therefore reads few records of other keys. */
 #include "lq_event_history.h"
 
 #include "lq_check.h"
@@ -18,14 +22,15 @@
  * time the buffer reaches. */
 #define MARKS 64
 
-/* Prefetch distance ahead of the write position. */
+/* How many bytes ahead of the write position the ring buffer is prefetched into the CPU cache. */
 #define FETCH_BYTES 512
 
 struct record {
-    uint64_t before; /* position of the next older record in the same chain */
+    uint64_t before; /* position of the next older record in the same hash chain */
     uint64_t number; /* sequence number, which orders records across both rings */
     struct lq_event_fields facts;
-    uint8_t texts[]; /* concatenation of key, name, by and reason */
+    /* the strings of struct lq_event, concatenated: `key`, `name`, `by` and `reason` */
+    uint8_t texts[];
 };
 
 #define RECORD_MAX (sizeof(struct record) + LQ_KEY_MAX + 3 * UINT8_MAX + 8)
@@ -35,7 +40,8 @@ struct mark {
 };
 
 struct ring {
-    uint8_t *bytes; /* records do not wrap, so the last one may extend past `size` */
+    /* a record is never split at the end of the ring, so it may extend past `size` */
+    uint8_t *bytes;
     size_t size;
     size_t at; /* head % size */
     /* Position of the next record, counted in bytes without wrapping. It starts at 2 * size, so
@@ -237,10 +243,12 @@ static bool is_wanted(const struct lq_history_search *search, const struct recor
            !is_outdated(search, &record->facts);
 }
 
-/* Drops a late renewal of `token` from the results, to make room for an older one. A late renewal
- * is one that was refused because the lock was lost. The results keep only two per token: the
- * newest, and the oldest, which shows by how much the client missed its deadline. The search runs
- * from newest to oldest, so the second one in the results is dropped. */
+/* Drops one late renewal of `token` from the results, to make room for an older one. A late renewal
+ * is a renewal that was refused because the lock was lost.
+ *
+ * The results hold at most two late renewals per token: the newest and the oldest. The oldest shows
+ * by how much the client missed its deadline. The search runs from newest to oldest, so this
+ * function drops the second of the two that the results hold so far. */
 static void drop_late_between(struct lq_history_search *search, uint64_t token)
 {
     struct lq_buffer *found = &search->found;

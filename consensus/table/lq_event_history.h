@@ -29,8 +29,8 @@ enum lq_event_kind {
 struct lq_event_fields {
     uint64_t index, time_ms;
     uint64_t token; /* 0 if the event concerns a waiter */
-    /* When the lock was granted, or LQ_NEVER if unknown. LQ_EVENT_GRANTED_AFTER_WAIT and events
-     * about a waiter instead store the time when the acquire was queued. */
+    /* When the lock was granted, or LQ_NEVER if unknown. For LQ_EVENT_GRANTED_AFTER_WAIT and for
+     * events about a waiter, this field instead holds the time when the acquire was queued. */
     uint64_t since_ms;
     uint64_t end_ms;   /* expiry time of the grant's lease */
     uint32_t lease_ms; /* 0 if unknown */

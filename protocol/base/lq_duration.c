@@ -1,3 +1,4 @@
+/* Parses and formats human-readable durations, such as "1h 30m". */
 #include "lq_duration.h"
 
 #include <inttypes.h>
@@ -118,8 +119,8 @@ bool lq_duration_parse(const char *text, uint64_t max_ms, uint64_t *ret_ms)
         if (at == NULL || part.unit_ms >= unit_ms || (part.unit_ms == 0 && !is_first)) {
             return false;
         }
-        /* Units must decrease from one component to the next. A number without a unit has a unit_ms
-         * of 0, so it must be the last component. */
+        /* Remember this unit, because the next component must have a smaller one. A number without
+         * a unit has a `unit_ms` of 0, so no component can follow it. */
         unit_ms = part.unit_ms;
         sum_ms += part.ms;
         if (sum_ms > max_ms) {
@@ -165,8 +166,9 @@ static void append_seconds(char *text, size_t cap, uint64_t ms)
     append(text, cap, "%" PRIu64 "%.*s s", ms / SECOND_MS, len, decimals);
 }
 
-/* Formats `ms` as seconds if it is at most `seconds_ms`, and otherwise as days, hours, minutes and
- * seconds, omitting the zero components. */
+/* Formats the duration `ms`. A duration of at most `seconds_ms` is written in seconds only. A
+ * longer one is written in days, hours, minutes and seconds, omitting the components that are zero.
+ */
 static void write_units(char *ret_text, size_t cap, uint64_t ms, uint64_t seconds_ms)
 {
     static const struct {

@@ -14,7 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Sending a block takes about 0.1 ms. The client has LQ_ADMIN_TIMEOUT_MS to read each block. */
+/* The snapshot is sent in blocks of this size. Sending a block takes about 0.1 ms. The client has
+ * LQ_ADMIN_TIMEOUT_MS to read each block. */
 #define BLOCK_BYTES ((size_t)128 * 1024)
 
 /* Maximum concurrent downloads; further requests wait. Each download can keep a deleted snapshot

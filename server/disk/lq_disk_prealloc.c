@@ -20,7 +20,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
-/* ---- Creating the spare file. */
+/* ---- Creating the spare file, which becomes the next journal segment. */
 
 static void discard_spare(struct lq_disk *disk)
 {

@@ -53,9 +53,9 @@ static uint64_t next_delay(const struct lq_links_peer *peer)
     return lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
 }
 
-/* Schedules a reconnect after a link broke. The reconnect is normally immediate. If there was
- * already an immediate one within the last `retry_max_ms`, it is delayed, so that a link that keeps
- * breaking backs off. */
+/* Schedules a reconnect after a link broke. The reconnect is normally immediate. It is delayed if
+ * the previous immediate reconnect was less than `options.retry_max_ms` ago. A link that keeps
+ * breaking therefore backs off. */
 void lq_dialer_reconnect(struct lq_links_peer *peer)
 {
     uint64_t now_ms = lq_clock_ms(), stable_ms = peer->links->options.retry_max_ms;
@@ -100,8 +100,9 @@ void lq_dialer_stop(struct lq_links_peer *peer)
 static void give_up(struct lq_links_peer *peer, const char *why)
 {
     struct lq_links *links = peer->links;
-    /* In probe mode, this node only asks which cluster runs at a former member's address. Failures
-     * are expected then, so they are not logged or reported. */
+    /* In probe mode (lq_cluster_id_probe.c), this node dials a former member's address only to
+     * learn which cluster runs there. Failures are expected in that mode, so they are not logged or
+     * reported. */
     bool is_probe = lq_links_are_probes(links);
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);

@@ -1,3 +1,4 @@
+/* Wire codes and log texts for the reasons why one node refuses a connection with another. */
 #include "lq_link_refusal.h"
 
 #include "lq_check.h"
@@ -76,9 +77,9 @@ static void advise_new_id(struct lq_link_refusal_text *text, uint32_t node, uint
            node, node, cluster);
 }
 
-/* Sets the advice for a node that seems to have lost its disk: how to rejoin under a new id, or how
- * to recover or recreate the whole cluster. `where` is the id of a node that still has the old
- * data. */
+/* Sets the advice for a node that seems to have lost its disk. The advice explains how to rejoin
+ * under a new id, and how to recover or recreate the whole cluster. `where` is the id of a node
+ * that still has the old data. */
 static void advise_lost_disk(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster,
                              uint32_t where)
 {

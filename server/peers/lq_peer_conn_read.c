@@ -143,9 +143,9 @@ void lq_conn_read(struct lq_conn *conn)
     while (conn->state != LQ_CONN_CLOSED && !is_drained && sum < LQ_ITERATION_BYTES) {
         sum += read_once(conn, LQ_ITERATION_BYTES - sum, &is_drained);
     }
-    /* While this process was paused, peers may have connected, sent a HELLO and disconnected again.
-     * One more read detects such a closed connection before it is accepted as the link to that
-     * peer. */
+    /* While this process was paused, a peer may have connected, sent a HELLO and disconnected
+     * again. Read once more to detect the disconnect, so that a closed connection is not accepted
+     * as the link to that peer. */
     if (conn->state == LQ_CONN_HELD) {
         (void)read_once(conn, 1, &is_drained);
     }

@@ -1,3 +1,4 @@
+/* Starts and stops a TLS handshake thread, and passes connections to and from it. */
 #include "lq_check.h"
 #include "lq_handshaker_impl.h"
 #include "lq_log.h"

@@ -1,7 +1,7 @@
 /* A handshaker is a thread that handles a port's connections from their first byte to the end of
- * the TLS handshake. A handshake costs as much as a hundred requests and anyone can start one, so
- * the event loop sees only connections that have completed it. Each port has its own handshaker, so
- * a flood of clients cannot delay peers.
+ * the TLS handshake. One handshake costs as much CPU time as a hundred requests, and anyone can
+ * start one. The event loop therefore receives a connection only after its handshake. Each port has
+ * its own handshaker, so a flood of clients cannot delay connections from other nodes.
  *
  * All functions must be called from the event loop. */
 #ifndef LQ_HANDSHAKER_H

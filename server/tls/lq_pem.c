@@ -1,3 +1,4 @@
+/* Parses PEM files of certificates and CRLs. */
 #include "lq_pem.h"
 
 #include "lq_check.h"
@@ -53,9 +54,10 @@ static bool has_only_comments(const gnutls_datum_t *text)
     return true;
 }
 
-/* Returns why `text` has invalid data outside its PEM blocks, or NULL. Plain text between blocks is
- * allowed, because tools write it there. DER, UTF-16 or a block without a BEGIN line is an error,
- * because skipping it would ignore data that the operator meant to be used. */
+/* Checks the data outside the PEM blocks of `text`. Returns NULL if it is valid, or else the
+ * reason. Plain text between blocks is allowed, because tools write it there. DER, UTF-16 and a
+ * block without a BEGIN line are errors. Skipping them would silently ignore data that the operator
+ * intended to load. */
 static const char *stray_in(const gnutls_datum_t *text)
 {
     unsigned char *end = text->data + text->size;

@@ -63,7 +63,7 @@ struct client {
     struct lq_bench_grpc_call granting;
     int64_t lease;
     struct lq_bench_grpc_call watching;
-    bool has_watch; /* a watch exists and its key has not been deleted yet */
+    bool has_watch; /* a watch exists, and the watched key has not been deleted yet */
     int64_t watch;
 };
 
@@ -172,8 +172,8 @@ static uint8_t *put_release(struct lq_bench_slot *slot, uint8_t *out)
     return send_step(slot, DELETING, path_delete, len, out);
 }
 
-/* Marks the connection's output buffer as filled up to `end`. The driver must do this itself for
- * requests that the load generator did not start, such as the later steps of an acquire. */
+/* Marks the connection's output buffer as filled up to `end`. The driver must call this function
+ * for each request that it sends on its own initiative, such as the later steps of an acquire. */
 static void advance_output(struct lq_bench_conn *conn, const uint8_t *end)
 {
     conn->out_len = (size_t)(end - conn->out);
@@ -201,8 +201,8 @@ static int fail_unexpected(struct lq_bench_conn *conn)
     return lq_bench_conn_fail(conn, "response matches no request");
 }
 
-/* Reports to the load generator that the lock was acquired: either no waiter has an older etcd key,
- * or clients do not contend for the lock. */
+/* Reports to the load generator that the lock was acquired. Called when no other waiter has an
+ * older etcd key, or when clients do not contend for the lock. */
 static void grant(struct lq_bench_slot *slot, uint64_t now_ns)
 {
     lq_bench_load_on_response(slot->conn->load, slot, LQ_BENCH_RESPONSE_GRANTED,

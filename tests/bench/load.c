@@ -1,3 +1,4 @@
+/* Sets up the load generator's connections and runs its event loop. */
 #include "load.h"
 
 #include <errno.h>

@@ -50,7 +50,7 @@ struct lq_bench_slot {
 
 enum lq_bench_response {
     LQ_BENCH_RESPONSE_GRANTED,
-    LQ_BENCH_RESPONSE_TIMEOUT, /* a timeout frame (T); for Redis, the key is already held */
+    LQ_BENCH_RESPONSE_TIMEOUT, /* Loquet sent TIMEOUT, or Redis reported the key as already held */
     LQ_BENCH_RESPONSE_BUSY,
     LQ_BENCH_RESPONSE_RELEASED,
     LQ_BENCH_RESPONSE_NOT_HELD,

@@ -134,8 +134,8 @@ static void use_all(struct loquet_uv_ticket *ticket)
     MUST(loquet_uv_ticket_ends_ms(ticket) == 0);
 }
 
-/* Runs the child's side of the test. A request of the parent is still waiting, and the child sees
- * its outcome as unknown. */
+/* Runs the child's side of the test. The child inherits an acquire that the parent is still waiting
+ * for. In the child, that acquire must end with an unknown outcome. */
 static void be_child(struct loquet_uv_ticket *ticket, uv_signal_t *signal)
 {
     bool closed = false;

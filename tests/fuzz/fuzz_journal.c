@@ -207,7 +207,7 @@ static void forge_header(struct lq_reader *input, uint8_t *file)
 {
     struct lq_journal_header header = {.segment_bytes = SEGMENT, .number = 1, .salt = 5};
     header.tail.term = lq_read_u8(input);
-    if (header.tail.term >= 128) { /* not the first segment */
+    if (header.tail.term >= 128) { /* forge the header of a segment that has a predecessor */
         header.number = 2;
         header.prev_salt = 9;
         header.prev_end = lq_read_u16(input);
@@ -350,8 +350,8 @@ static void change_files(struct lq_reader *input, struct files *files)
     }
 }
 
-/* Checks that the scan returned exactly the written records, from segment `oldest` up to and
- * including batch `seq`. */
+/* Checks that the records that the scan read are exactly those that were written. The comparison
+ * starts at segment `oldest` and ends with the batch numbered `seq`, inclusive. */
 static void check_read(const struct fingerprints *read, const struct fingerprints *written,
                        uint64_t oldest, uint64_t seq)
 {

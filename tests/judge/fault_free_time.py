@@ -98,7 +98,7 @@ class Unexcused:
         self.calls.update(client_of(call.conn.client) for call in history.acquires + history.touches
                           if call.outcome in ("A", "R", "K") and call.sent > begin and not case.in_fault(call.sent, call.answered))
         # The history checker's "connections" rule extends the grace period by the fault's duration, to allow for TCP
-        # retransmission. This check uses no such extension, because loopback drops no packets.
+        # retransmission. Here the grace period is not extended, because the tests run on loopback, which drops no packets.
         self.failures = [conn.close_event for conn in history.connections.values()
                          if conn.close_event and conn.close_event["why"] != "own" and not case.in_fault(conn.closed, conn.closed)]
 

@@ -1,3 +1,4 @@
+/* Helpers for all unit test programs: environment variables, random numbers and a suite runner. */
 #include "lq_test.h"
 
 #include <errno.h>

@@ -30,7 +30,10 @@ def at_once(action, items):
 
 @functools.cache
 def disk_with_libraries():
-    """Returns a disk image with the packages' dependencies but without Loquet. It is cached because installing them is slow."""
+    """Returns a disk image with the packages' dependencies but without Loquet.
+
+    The image is cached, because installing the dependencies is slow.
+    """
     path = os.path.join(disks.name, "libraries")
     with Network() as network:
         machine = Machine(network, 1)

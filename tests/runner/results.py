@@ -76,7 +76,7 @@ def require(results: dict[Part, Result], names: set[str]) -> None:
 
 
 def summary(results: dict[Part, Result]) -> list[str]:
-    """Returns the summary lines. Only test cases add to the passed total. Any kind of failure adds to the failed one."""
+    """Returns the summary lines. The "passed" total counts only test cases. The "failed" total counts failures of any kind."""
     passed: collections.Counter[str] = collections.Counter()
     for part, result in results.items():
         passed[part.counts] += result.passed

@@ -46,7 +46,8 @@ struct sim_handovers {
     uint64_t index;
     struct sim_handover items[SIM_HANDOVERS];
     size_t n;
-    /* How many of the last `items` come from the current run of EXPIRE commands for one key. */
+    /* The number of trailing `items` that were added by the latest consecutive EXPIRE commands for
+     * one key. */
     size_t n_new;
 };
 
@@ -54,8 +55,8 @@ struct sim_handovers {
 struct sim_who_query {
     uint64_t us, now_ms; /* when the query was applied, in real time and in cluster time */
     uint32_t key, n_holders, n_waiters;
-    /* The position of the queried holder, and that holder's limit on simultaneous holders. `limit`
-     * is 0 if there is no such holder. */
+    /* `index` is the queried holder's position among the key's holders. `limit` is the maximum
+     * number of holders that this holder allows, or 0 if there is no holder at `index`. */
     uint16_t index, limit;
     struct sim_model_holder holder; /* the queried holder */
 };
@@ -71,7 +72,7 @@ struct sim_id_list {
 
 /* What the committed log says about an acquire request. */
 struct sim_acquire {
-    enum sim_fact_kind fact; /* the acquire's latest result; 0 if nothing was committed */
+    enum sim_fact_kind fact; /* the latest committed event of this acquire; 0 if none */
     uint64_t token;
 };
 
@@ -84,19 +85,22 @@ struct sim_grant {
     uint32_t lease_ms; /* lease length of the latest grant or renewal */
     /* The earliest and latest real time at which the current lease can have started. */
     uint64_t lower_us, upper_us;
-    uint64_t due_ms;   /* cluster time when the checker first saw the lease expired, or 0 */
+    /* cluster time when the checker first noticed that the lease had expired, or 0 */
+    uint64_t due_ms;
     bool is_delivered; /* the client received the grant */
-    /* The lock was granted while the client was disconnecting, so the client got TIMEOUT instead.
-     */
+    /* The lock was granted while the client was disconnecting, so the client received TIMEOUT
+     * instead of the grant. */
     bool is_unwanted;
     bool is_release_acked;         /* a client received a successful release response */
     unsigned n_releases;           /* number of release requests sent */
     uint64_t release_us, renew_us; /* when the first release and first renewal were sent, or 0 */
     enum sim_fact_kind end;        /* how the grant ended; 0 while it is held */
     uint64_t end_us;
-    /* These four fields hold the time of the latest event of a kind, or 0. In order: a successful
-     * renewal, a failed release, a failed renewal, and an extend-only renewal that had no effect.
-     */
+    /* When each of these events last happened to the token, or 0 if never:
+     * - `renewed_us`: a renewal succeeded.
+     * - `not_released_us`: a release failed.
+     * - `not_renewed_us`: a renewal failed.
+     * - `unchanged_us`: an extend-only renewal had no effect. */
     uint64_t renewed_us;
     uint64_t not_released_us, not_renewed_us, unchanged_us;
 };
@@ -117,7 +121,8 @@ struct sim_observed_node {
     bool is_entry_done; /* entry `index` has been applied completely */
     uint64_t commit_index, durable_index; /* as of the node's latest event loop iteration */
     unsigned n_iterations;
-    /* While the node is the leader: its term, and the real and cluster time when it took over. */
+    /* Whether the node is the leader. If so, the next three fields hold its term, and the real time
+     * and cluster time at which it became leader. */
     bool is_leading;
     uint64_t lead_term, lead_us, lead_cluster_ms;
 };
@@ -156,12 +161,13 @@ struct sim_checks {
     struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* used by sim_check_holders.c */
 
     /* ---- sim_check_leases.c */
-    /* Every entry applied from now on got its timestamp at or after this real time. */
+    /* A lower bound, in real time, on when the leader timestamped any entry that is applied from
+     * now on. */
     uint64_t lower_us;
     uint64_t disturbed_us; /* time of the latest fault, start, stop or election on any node */
-    /* when the newest leader last ran its event loop, in real time and in cluster time */
+    /* the real time and the cluster time of the newest leader's latest event loop iteration */
     uint64_t led_us, led_cluster_ms;
-    bool is_disturbed; /* `disturbed_us` is set */
+    bool is_disturbed; /* whether `disturbed_us` holds a valid time */
     struct sim_batch batch;
     /* The cluster time at which an entry last contained the maximum number of EXPIRE commands. */
     uint64_t batch_cluster_ms;
@@ -169,9 +175,9 @@ struct sim_checks {
     /* ---- sim_check_nodes.c */
     struct sim_hash_table leaders; /* maps each term to its leader */
     uint64_t term;                 /* highest term that had a leader */
-    /* The cluster time from which the leader of `term` can expire leases. This is the timestamp of
-     * the leader's first entry. Until that entry is applied, the time of the election is used
-     * instead. */
+    /* The cluster time from which the leader of `term` can expire leases. It is the timestamp of
+     * that leader's first entry. Until that entry is applied, this field holds the time of the
+     * election. */
     uint64_t term_cluster_ms;
     bool has_term_entry;
 
@@ -223,8 +229,8 @@ void sim_requests_check_overdue(struct sim_checks *checks);
 /* Returns the record for `token`, creating it if necessary. */
 struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token);
 
-/* The first function returns the request with this id. The second returns what the committed log
- * says about an acquire request. */
+/* sim_requests_at returns the request with this id. sim_requests_acquire returns what the committed
+ * log says about an acquire request. */
 struct sim_request *sim_requests_at(struct sim_checks *checks, uint64_t id);
 struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
                                          const struct sim_request *request);
@@ -244,12 +250,12 @@ void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_leases_command(struct sim_checks *checks, const struct lq_command *command,
                         const struct lq_stamp *stamp);
 
-/* Adds the size of a newly applied command to the measured size of its log entry. If it is an
- * EXPIRE command, also counts it in the run of EXPIRE commands at the end of the entry. */
+/* Adds the size of a newly applied command to the size of its log entry (see struct sim_batch).
+ * Also counts the consecutive EXPIRE commands at the end of the entry. */
 void sim_leases_measure(struct sim_checks *checks, const struct lq_command *command);
 
-/* Checks the entry's timestamp, and checks that no lease is overdue for expiry. Called when the
- * first node has applied the whole entry. */
+/* Checks the entry's timestamp, and checks that no lease is overdue for expiry. Called once per
+ * entry, when a node first finishes applying it. */
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry);
 void sim_leases_end(struct sim_checks *checks);
 
@@ -266,7 +272,7 @@ void sim_nodes_check_durability(const struct sim_observed_node *node);
 void sim_nodes_committed(struct sim_observed_node *node, uint64_t index);
 
 /* Returns whether the availability checks apply to a client that connected to `node` at time `us`.
- * They apply if the node was already serving at that time and has had no recent fault. */
+ * The checks apply if the node was already serving clients at `us` and has had no recent fault. */
 bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us);
 
 #endif

@@ -154,8 +154,8 @@ static void schedule_renew_and_release(struct sim_clients *clients,
         hold->renew_us = renews ? last_us : UINT64_MAX;
         hold->release_us = last_us + (renews ? 200 * SIM_MS : 0);
     } else if (request->may_exceed_max_lease) {
-        /* Always renew this lease. The renewal may reach another leader whose max_lease is shorter
-         * than the lease, and that case needs testing. */
+        /* Always renew this lease, to test a special case: the renewal reaches a new leader whose
+         * max_lease setting is shorter than the lease. */
         hold->renew_us = now_us + sim_client_below(clients, lease_us * 9 / 10);
         hold->release_us = hold->renew_us + 300 * SIM_MS;
     } else if (sim_client_chance(clients, 30)) {

@@ -1,3 +1,4 @@
+/* Converts between the simulator's key numbers and the key names that clients send. */
 #include "sim_client_key_names.h"
 
 #include <stdio.h>

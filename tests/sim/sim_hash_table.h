@@ -10,7 +10,7 @@
 
 #define SIM_HASH_TABLE_NONE UINT32_MAX
 
-/* A zeroed struct is an empty index. */
+/* A zeroed struct is an empty hash table. */
 struct sim_hash_table {
     struct sim_hash_table_slot {
         uint64_t key;

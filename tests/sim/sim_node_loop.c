@@ -130,8 +130,9 @@ static void handle_input(struct sim_node *node, const struct sim_input *input)
     }
 }
 
-/* Advances a graceful stop as loquetd does: transfer leadership, cancel waiting requests, and then
- * announce that this node submits no more commands (close its origin). */
+/* Performs the next stage of a graceful stop, in the same order as loquetd. The node first
+ * transfers leadership and cancels waiting requests. It then announces that it will submit no more
+ * commands. */
 static void continue_leaving(struct sim_node *node)
 {
     if (!node->began_stop) {
@@ -321,9 +322,9 @@ static bool execute_all(struct sim_node *node)
 
 /* ---- The event loop iteration. */
 
-/* Returns the node's clock reading at the start of this event loop iteration. Sometimes it returns
- * an earlier time, to simulate a slow or preempted iteration that processes messages sent after it
- * read the clock. */
+/* Returns the node's clock reading at the start of this event loop iteration. The result is
+ * sometimes earlier than `now_ms`, to simulate an iteration that is slow or preempted. Such an
+ * iteration processes messages that were sent after it read the clock. */
 static uint64_t began_ms(const struct sim_node *node, uint64_t now_ms)
 {
     bool is_long = sim_between(node->sim, 0, 7) == 0;

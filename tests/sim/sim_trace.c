@@ -1,3 +1,4 @@
+/* Records and prints the timeline of a simulator run. */
 #include "sim_world.h"
 
 #include "lq_mem.h"

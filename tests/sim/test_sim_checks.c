@@ -507,8 +507,9 @@ START_TEST(allows_close_during_outage)
 }
 END_TEST
 
-/* Simulates `first_us` without commits, `works_us` with commits, and `second_us` without. Then the
- * node resets a connection that has an outstanding release. */
+/* Simulates two outages, in which nothing commits, of lengths `first_us` and `second_us`. Between
+ * them, commands commit for `works_us`. Finally, the node resets a connection that has an
+ * outstanding release. */
 static void two_outages(uint64_t first_us, uint64_t works_us, uint64_t second_us)
 {
     uint64_t since_us = sim.now_us;
@@ -529,7 +530,8 @@ START_TEST(allows_close_during_briefly_interrupted_outage)
 }
 END_TEST
 
-/* One leader steps down, and its successor fails immediately. */
+/* A leader steps down, which causes a short pause. Its successor fails immediately, which causes a
+ * long outage. */
 START_TEST(allows_close_when_short_pause_precedes_outage)
 {
     two_outages(400 * SIM_MS, 0, 4500 * SIM_MS);

@@ -27,8 +27,11 @@
 #define OPS_DEFAULT 1000000
 #endif
 
-/* Lengths and intervals, in commands: the length of one random history, and the intervals between
- * workload changes, digest recomputations and snapshot restores. */
+/* These constants are numbers of commands:
+ * - HISTORY: the length of one random command sequence.
+ * - EPISODE: the interval between workload changes.
+ * - RECOMPUTE: the interval between recomputations of the digest.
+ * - RESTORE: the interval between restores from a snapshot. */
 #define HISTORY   20000
 #define EPISODE   500
 #define RECOMPUTE 64

@@ -82,8 +82,9 @@ class Fallback(UpgradeCase):
         wait_until(what, is_done)
 
     def test_healthy_nodes_keep_running(self):
-        """Two nodes are restarted without reaching any peer. The two versions of such a node's HELLO then differ in
-        content. When the node falls back to version 1, release 0.2.0 mistakes the difference for a disk rollback.
+        """Two nodes are started and killed again before they reach any peer. Afterwards, such a node reports different
+        content in version 1 and version 2 of its HELLO. When the node falls back to version 1, a peer that runs release
+        0.2.0 mistakes the difference for a disk rollback.
         """
         one, two, released = self.nodes()
         self.cluster.stop()

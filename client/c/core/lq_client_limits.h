@@ -16,8 +16,8 @@
  * waiting, and a live server responds in milliseconds. */
 #define LQ_CANCEL_MARGIN_MS 500
 
-/* Total time allowed for remaining work, such as releasing unwanted grants, when a client is
- * closed. Calls in progress have their own, shorter timeouts. */
+/* How long closing a client may spend on remaining work, such as releasing unwanted grants. Calls
+ * in progress have their own, shorter timeouts. */
 #define LQ_CLOSE_MS 2000
 
 /* Timeout for releasing an unwanted grant while the client is closing. It is short because the
@@ -40,14 +40,14 @@
  * 1,000 waiting acquires need 125 connections. */
 #define LQ_CHANNEL_WAITS 8
 
-/* Connections for waiting acquires are reused. These limits are how long an idle connection stays
- * open, and how many may be idle. They let a caller that acquires in a loop reuse its connection,
- * without burdening the server. */
+/* A connection for waiting acquires stays open when it becomes idle, so that a caller that acquires
+ * in a loop can reuse it. To avoid burdening the server, these constants limit how long such a
+ * connection stays idle, and how many may be idle at once. */
 #define LQ_CHANNEL_IDLE_MS  10000
 #define LQ_CHANNEL_IDLE_MAX 2
 
-/* The maximum number of concurrent dials to a working address. It is far below a server's listen
- * backlog. */
+/* The maximum number of concurrent connection attempts to an address that is known to work. The
+ * number is far below a server's listen backlog. */
 #define LQ_CHANNEL_DIALS 16
 
 /* Size of the output buffer. It holds 15 maximum-size frames, or several hundred typical ones. */
@@ -60,14 +60,14 @@
 #define LQ_DIAL_MS 2000
 
 /* Timeout for the handshake PING on a new connection, if there are other addresses to try. A live
- * server responds in milliseconds, and the timeout allows for two TCP retransmissions, after 200 ms
- * and a further 400 ms. A non-waiting acquire can still try four frozen servers within
- * LQ_REQUEST_TIMEOUT_MS. */
+ * server responds in milliseconds. The timeout allows for two TCP retransmissions, after 200 ms and
+ * a further 400 ms. It is still short enough for a non-waiting acquire to try four frozen servers
+ * within LQ_REQUEST_TIMEOUT_MS. */
 #define LQ_PROBE_TIMEOUT_MS 1000
 
 /* If a release or renewal gets no response within a third of its timeout, it is resent on another
- * connection. This is the minimum wait before resending, because one lost packet costs at least 200
- * ms. */
+ * connection. The client waits at least this long before resending, because one lost packet delays
+ * a response by at least 200 ms. */
 #define LQ_RESPONSE_MIN_MS 500
 
 /* Bounds of the exponential backoff after all addresses have failed. The minimum is short enough to
@@ -107,22 +107,22 @@
 
 /* ---- TLS (lq_tls_backoff.h). */
 
-/* Timeout for the TLS handshake and the protocol handshake together. It matches what
- * servers allow. */
+/* Timeout for the TLS handshake and the protocol handshake together. Servers allow the same time.
+ */
 #define LQ_HANDSHAKE_MS 10000
 
-/* How long the client waits for the server to verify the client certificate, before it tries
- * another address. A server that got this far in the handshake is busy rather than frozen. The
- * value is half of LQ_REQUEST_TIMEOUT_MS, so a non-waiting acquire has the other half left for the
- * next server. */
+/* How long the client waits for a server to verify the client certificate. After this time, the
+ * client tries another address. A server that has reached this stage of the handshake is busy
+ * rather than frozen. The value is half of LQ_REQUEST_TIMEOUT_MS, so a non-waiting acquire has the
+ * other half left for the next server. */
 #define LQ_TLS_VERIFY_MS 2500
 
 /* Backoff before redialing an address after a certificate was rejected, with 25% jitter. */
 #define LQ_TLS_BACKOFF_MS 1000
 
-/* The maximum random delay before waiting acquires reconnect after a lost connection. The delay
- * gives priority to clients that need to renew: a server can complete a few hundred of their
- * handshakes first. */
+/* After a connection is lost, waiting acquires reconnect with a random delay of at most this
+ * length. The delay gives priority to clients that need to renew a lease. In this time, a server
+ * can complete the TLS handshakes of a few hundred such clients. */
 #define LQ_JITTER_MS 250
 
 /* The maximum size of a certificate file. A bundle of all public CAs is about 220 kB. */
@@ -141,8 +141,8 @@
 #define LQ_RENEW_MAX_MS       60000
 #define LQ_RENEW_RETRY_MAX_MS 10000
 
-/* How long to remember that a server lacks the protocol extensions. It may have been upgraded
- * since. */
+/* How long the client remembers that a server lacks the protocol extensions. The client then
+ * forgets this, because the server may have been upgraded in the meantime. */
 #define LQ_OLD_SERVER_TTL_MS 60000
 
 /* Timeout for asking who holds the lock after an acquire has failed. A live server responds in

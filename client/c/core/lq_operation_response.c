@@ -121,8 +121,8 @@ static void granted(struct lq_core *core, struct lq_operation *request, uint64_t
                !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
         renew_grant(core, request, LQ_REQUEST_TIMEOUT_MS, now_ms);
     } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
-        /* After a long wait, the lease may have started at any time since the request was sent. A
-         * renewal restarts it at a known time. */
+        /* The lease may have started at any time since the request was sent. After a long wait,
+         * that is too imprecise, so restart the lease at a known time by renewing it. */
         renew_grant(core, request, LQ_RESPONSE_MARGIN_MS, now_ms);
     } else {
         lq_operation_grant(core, request);
@@ -239,8 +239,8 @@ static void renewed(struct lq_core *core, struct lq_operation *request, uint64_t
     }
 }
 
-/* Handles an EXTEND_ONLY response: the lease already expires later than requested, and is
- * unchanged. */
+/* Handles an EXTEND_ONLY response. It means that the server left the lease unchanged, because the
+ * lease already expires later than requested. */
 static void ends_later(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (!request->must_shorten || LQ_PLANTED(LQ_PLANT_CLIENT_NEVER_SHORTEN)) {

@@ -1,3 +1,4 @@
+/* Limits how often the client starts TLS handshakes. */
 #include "lq_tls_backoff.h"
 
 #include "lq_check.h"

@@ -41,13 +41,14 @@ bool lq_tls_backoff_all_refuse(const struct lq_core *core);
 void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_channel *channel,
                                uint64_t now_ms);
 
-/* Lengthens the reconnect backoff during a leader election, which more TLS handshakes would only
- * delay. The client assumes an election if all addresses have failed and it still has a TLS
- * connection to a server that is not ready. That server will report when the election is over. */
+/* Lengthens the reconnect backoff during a leader election, because more TLS handshakes would only
+ * delay the election. The client assumes an election if all addresses have failed, but a TLS
+ * connection is still open to a server that is not ready. That server will notify the client when
+ * the election is over. */
 void lq_tls_backoff_await_leader(struct lq_core *core, uint64_t now_ms);
 
-/* Cancels the random reconnect delay if it would leave a newly queued acquire too little time to
- * connect. */
+/* Cancels the random reconnect delay if `request`, a newly queued acquire, would have too little
+ * time left to connect after the delay. */
 void lq_tls_backoff_limit_jitter(struct lq_core *core, const struct lq_operation *request);
 
 #endif

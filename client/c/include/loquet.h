@@ -366,10 +366,10 @@ enum loquet_result loquet_lock(struct loquet_client *client,
                                const struct loquet_lock_request *request,
                                struct loquet_ticket **ret_ticket, struct loquet_why *ret_why);
 
-/* Sets the lease to expire `lease_ms` milliseconds from now. It otherwise behaves like
- * loquet_renew. A value of 0 renews the lease for its current length. That also works for a ticket
- * from loquet_ticket_make, but such a ticket still does not know its lease afterwards. After
- * DENIED, nothing has changed. */
+/* Sets the lease to expire `lease_ms` milliseconds from now. This function otherwise behaves like
+ * loquet_renew. If `lease_ms` is 0, the lease is renewed for its current length. Passing 0 also
+ * works for a ticket from loquet_ticket_make, but the ticket does not learn the lease's length from
+ * such a renewal. After DENIED, nothing has changed. */
 enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
                                    struct loquet_why *ret_why);
 

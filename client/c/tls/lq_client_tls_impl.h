@@ -26,8 +26,8 @@ struct lq_client_tls_client {
     char problem[256]; /* why the current files could not be loaded, or "" */
 };
 
-/* Every OpenSSL call must be made between these two functions, which do not nest. Each of them
- * clears the thread's OpenSSL error queue. */
+/* Call lq_client_tls_enter before using OpenSSL and lq_client_tls_leave afterwards. Such pairs must
+ * not be nested. Both functions clear the thread's OpenSSL error queue. */
 void lq_client_tls_enter(void);
 void lq_client_tls_leave(void);
 
@@ -35,8 +35,8 @@ void lq_client_tls_leave(void);
  * `client->problem`. */
 SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client);
 
-/* Writes the first name in the context's certificate, in the form that servers display
- * (docs/security.md), or "" if there is none. */
+/* Writes the first name in the client certificate of `context` to `ret_name`, or "" if there is
+ * none. The name is formatted as servers display it (docs/security.md). */
 void lq_client_tls_context_name(const SSL_CTX *context, char *ret_name, size_t cap);
 
 /* These functions implement struct lq_client_tls_calls. The server's certificate must

@@ -1,3 +1,4 @@
+/* The CLI's HTTP client for the admin API, built on libcurl. */
 #include "lq_http.h"
 
 #include "lq_check.h"
@@ -23,8 +24,8 @@
 #define ANSWER_MAX    ((size_t)1 << 20)
 #define URL_MAX_BYTES (sizeof "https://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
 
-/* An aborted TLS handshake is retried at most REPEATS_MAX times. No retry starts later than
- * REPEAT_MS after the call of lq_http_new. */
+/* An aborted TLS handshake is retried at most REPEATS_MAX times. Retries stop REPEAT_MS after
+ * lq_http_new was called. */
 #define REPEATS_MAX 7
 #define REPEAT_MS   1500
 
@@ -308,12 +309,12 @@ static void await(const struct lq_http *http, uint64_t wait_ms)
                                       wait_ms < POLL_MS ? (int)wait_ms : POLL_MS, NULL));
 }
 
-/* Retries an aborted TLS handshake, and returns whether a retry was started. This is safe, because
- * no request has been sent yet.
+/* Retries an aborted TLS handshake, and returns whether a retry was started. Retrying is safe,
+ * because no request has been sent yet.
  *
  * The retry helps to diagnose an admin port that does not use TLS. Such a port normally replies to
- * the handshake in plaintext, from which the client can tell that TLS is off. Releases up to 0.2.0
- * instead close the connection without a reply, one time in eight. */
+ * the handshake in plaintext, which shows the client that TLS is off. However, about one time in
+ * eight, a server of release 0.2.0 or older closes the connection without replying. */
 static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
 {
     struct lq_http_call *call;

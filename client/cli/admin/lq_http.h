@@ -15,7 +15,8 @@
 /* Default request timeout. The admin API normally responds immediately. */
 #define LQ_HTTP_MS 3000
 
-/* Timeout for searches and forced releases, which the server abandons after 8 s. */
+/* Request timeout for lock searches and forced releases. The server itself abandons these requests
+ * after 8 s. */
 #define LQ_HTTP_SLOW_MS 10000
 
 #define LQ_HTTP_REASON_MAX 320
@@ -49,8 +50,8 @@ struct lq_http_call {
 void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
                      struct lq_http_call *calls, size_t n);
 
-/* Creates a set of concurrent calls, for callers that need not wait for all of them. `interrupt`
- * may be NULL. */
+/* Creates an empty set of concurrent calls. Use it instead of lq_http_perform if you do not need to
+ * wait for every call to finish. `interrupt` may be NULL. */
 struct lq_http *lq_http_new(const struct lq_interrupt *interrupt);
 
 /* Starts a call to `address` ("HOST:PORT"). `http` holds at most LQ_ENDPOINTS_MAX calls, and `call`

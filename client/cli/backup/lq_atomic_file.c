@@ -1,3 +1,4 @@
+/* Creates a file atomically, by writing a temporary file and renaming it. */
 #include "lq_atomic_file.h"
 
 #include "lq_check.h"

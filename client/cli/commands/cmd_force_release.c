@@ -23,7 +23,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-/* If no node is ready, keep retrying for longer than an election takes. */
+/* How long to keep retrying if no node is ready. This is longer than an election takes. */
 #define ELECTION_MS 4000
 #define PAUSE_MS    200
 

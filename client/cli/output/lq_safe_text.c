@@ -1,3 +1,4 @@
+/* Escapes untrusted text for terminal output, and detects misleading characters. */
 #include "lq_safe_text.h"
 
 #include "lq_check.h"

@@ -1,3 +1,4 @@
+/* Helper functions for the frontend and supervisor processes of `loquet run`. */
 #include "lq_run.h"
 
 #include "lq_output.h"

@@ -30,11 +30,11 @@
 /* The parameters of a run. The frontend prepares them, and the supervisor inherits them by fork. */
 struct lq_run {
     const struct lq_cli *cli;
-    /* The lock client. It must have no pending request. After the fork, its connections belong to
-     * the supervisor. */
+    /* The client that talks to the lock servers. It must have no pending request. After the fork,
+     * its connections belong to the supervisor. */
     struct lq_driver *driver;
     struct lq_signals *signals;
-    struct lq_held_lock held;    /* `lease_ms` is the value of --lease */
+    struct lq_held_lock held;    /* the acquired lock; `held.lease_ms` is the value of --lease */
     struct lq_min_hold min_hold; /* --keep-at-least */
     char **argv;                 /* the command, NULL-terminated */
     int tty_fd;                  /* controlling terminal, or -1 */
@@ -58,13 +58,14 @@ enum lq_run_end {
 struct lq_run_report {
     enum lq_run_end end;
     int number;
-    bool lost;                  /* the lock was lost, or about to expire, during the run */
-    bool killed;                /* the supervisor had to terminate the command */
-    bool continued_unlocked;    /* the command kept running after the loss (--on-lost) */
-    bool has_stray;             /* an unacknowledged renewal may still shorten the lease */
-    uint64_t held_until_ms;     /* when --keep-at-least ends; 0 if the lock was not left held */
-    enum loquet_result release; /* result of the release; RENEWED if the lock was left held */
-    char why[256];              /* why the lock was lost or not released */
+    bool lost;               /* the lock was lost, or about to expire, during the run */
+    bool killed;             /* the supervisor had to terminate the command */
+    bool continued_unlocked; /* the command kept running after the loss (--on-lost) */
+    bool has_stray;          /* an unacknowledged renewal may still shorten the lease */
+    uint64_t held_until_ms;  /* when --keep-at-least ends; 0 if the lock was not left held */
+    /* result of releasing the lock; LOQUET_RENEWED if the lock was left held instead */
+    enum loquet_result release;
+    char why[256]; /* why the lock was lost or not released */
 };
 
 enum lq_run_kind {
@@ -78,11 +79,12 @@ enum lq_run_kind {
 struct lq_run_message {
     enum lq_run_kind kind;
     int number;
-    struct lq_run_report report; /* set for LOST and REPORT */
+    struct lq_run_report report; /* set only for LQ_RUN_LOST and LQ_RUN_REPORT */
 };
 
-/* Redirects this process's standard input and output to /dev/null, so that the other end of a pipe
- * notices when the command closes them. */
+/* Redirects this process's standard input and output to /dev/null. If they are pipes, this process
+ * would otherwise keep them open, and the other end would not notice when the command closes them.
+ */
 void lq_run_detach_stdio(void);
 
 /* Sets the process title to "lq-keeper KEY", so that killing loquet by name does not also kill the

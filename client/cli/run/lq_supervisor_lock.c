@@ -130,8 +130,8 @@ static bool has_run(const struct lq_supervisor *supervisor)
     return supervisor->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
 }
 
-/* Finishes the run. A renewal may still be in flight. Its response will never be read, but a server
- * may still execute it. If so, sets `supervisor->report.has_stray`. */
+/* Finishes the run. If a renewal is still in flight, its response will never be read, but a server
+ * may still execute it. Records that possibility in `supervisor->report.has_stray`. */
 static void end(struct lq_supervisor *supervisor)
 {
     struct lq_operation_outcome open = {.n_stray = 0};
@@ -163,7 +163,8 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
         }
         params.lease_ms = hold_ms;
     }
-    params.user = supervisor; /* marks the final request for lq_supervisor_step */
+    /* lets lq_supervisor_step recognize the outcome of this final request */
+    params.user = supervisor;
     (void)begin(supervisor, &params, last_by_ms(supervisor, now_ms));
 }
 

@@ -15,8 +15,8 @@ START_TEST(no_minimum_leaves_the_lease_unchanged)
 }
 END_TEST
 
-/* A renewal never ends the lease before the --keep-at-least time. Each renewal requests all of the
- * remaining time, until less than 30 s is left. */
+/* A renewed lease never expires before the minimum hold time (--keep-at-least) is over. Each
+ * renewal requests all of the remaining hold time, or the normal 30 s lease if that is longer. */
 START_TEST(renewals_cover_the_minimum)
 {
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);

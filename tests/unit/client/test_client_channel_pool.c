@@ -415,7 +415,8 @@ START_TEST(unsolicited_responses)
     ck_assert(!lq_core_is_open(channel));
     expect(LOQUET_INDETERMINATE, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_UNSOLICITED);
-    (void)acquire(5000, 30, 2000); /* an unsent request survives the protocol error */
+    /* The protocol error must not fail a request that has not been sent yet. */
+    (void)acquire(5000, 30, 2000);
     channel = connect_now(2000);
     frame.owner = last_owner;
     answer_frame(channel, &frame, 2001);

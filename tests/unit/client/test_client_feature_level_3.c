@@ -198,8 +198,8 @@ START_TEST(acquire_fails_in_quarantine_without_being_sent)
 }
 END_TEST
 
-/* The client sends a release to a server that is in quarantine. In the second case, the client
- * lacks permission to ask why the server is not ready, and sends the release anyway. */
+/* The client sends a release even to a server that is in quarantine. When `_i` is 1, the client is
+ * not permitted to learn why the server is not ready. It must send the release in that case too. */
 START_TEST(release_is_sent_during_quarantine)
 {
     struct lq_channel *channel;

@@ -44,7 +44,8 @@ START_TEST(requests_wait_for_the_handshake_response)
     frame = written(channel, 1500);
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_eq(frame.owner, last_owner);
-    lq_core_tick(core, 1000 + LQ_PROBE_TIMEOUT_MS); /* the expired probe timeout has no effect */
+    /* the PING was answered, so its timeout has no effect */
+    lq_core_tick(core, 1000 + LQ_PROBE_TIMEOUT_MS);
     answer(channel, frame, 'A', 2001);
     expect(LOQUET_ACQUIRED, 2001);
 }
@@ -209,7 +210,7 @@ START_TEST(waiting_acquires_open_only_the_connections_needed)
     for (int i = 0; i < LQ_CHANNEL_WAITS; i++) {
         ck_assert_int_eq(written(channels[0], 1001).op, 'A');
     }
-    for (int i = 1; i < 3; i++) { /* channels for the other 12 acquires */
+    for (int i = 1; i < 3; i++) { /* the 12 acquires that did not fit need two more channels */
         channels[i] = connect_probing(1002);
         pings[i] = expect_ping(channels[i], 1002);
     }

@@ -42,7 +42,7 @@ static bool allows_init(uint32_t id)
     return lq_creation_allows_init(&status);
 }
 
-/* Returns the HELLO that node 4 of `cluster` sends to node `to`. */
+/* Returns a HELLO from node 4, a member of the existing cluster with ID `cluster`, to node `to`. */
 static struct lq_hello survivor(uint64_t cluster, uint32_t to)
 {
     return (struct lq_hello){
@@ -67,9 +67,12 @@ START_TEST(empty_nodes_wait_for_init_and_write_nothing)
         ck_assert_ptr_null(nodes.nodes[id].segments[1]);
         lq_replica_wake(replica_of(id), lq_nodes_local_ms(&nodes, id));
         lq_replica_init(replica_of(id), CREATED, 5000);
-        lq_rig_send_text(lq_nodes_connect(&nodes, id), "P 1"); /* triggers an iteration */
+        /* makes the node run its event loop */
+        lq_rig_send_text(lq_nodes_connect(&nodes, id), "P 1");
     }
-    lq_nodes_advance(&nodes, 4900); /* the wait for init does not count toward the quarantine */
+    /* The quarantine is still active 4.9 s after init, so the 60 s before init did not count toward
+     * it. */
+    lq_nodes_advance(&nodes, 4900);
     ck_assert(lq_replica_quarantine(replica_of(1)).is_active);
     lq_nodes_advance(&nodes, 2000);
     for (uint32_t id = 1; id <= 3; id++) {
@@ -82,7 +85,7 @@ END_TEST
 START_TEST(init_is_refused_while_an_existing_cluster_is_heard)
 {
     struct lq_hello blank = survivor(CREATED, 1);
-    blank.is_blank = true; /* a still empty member that has already received `cluster init` */
+    blank.is_blank = true; /* a member that has received `cluster init` but has no data yet */
     nodes.options.cluster = 0;
     nodes.options.create_delay_ms = DELAY_MS;
     lq_nodes_start(&nodes, 1);
@@ -109,7 +112,7 @@ START_TEST(each_creation_gets_a_new_instance_id)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).instance, first);
     tear_down();
     set_up();
-    lq_nodes_advance(&nodes, 7); /* the nodes' seeds depend on the time */
+    lq_nodes_advance(&nodes, 7); /* gives the nodes new random seeds, which depend on the time */
     (void)lq_nodes_form(&nodes, 3);
     ck_assert_uint_ne(lq_nodes_status(&nodes, 1).instance, first);
 }
@@ -166,8 +169,8 @@ START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
 }
 END_TEST
 
-/* A HELLO does not prove that node 3 agrees to create the cluster. If it knew of an existing
- * cluster, it would send the same HELLO and only then refuse the link. */
+/* A HELLO from node 3 does not prove that node 3 agrees to create the cluster. If node 3 knew of an
+ * existing cluster, it would still send the same HELLO, and would refuse the link afterwards. */
 START_TEST(hellos_alone_create_no_cluster)
 {
     lq_nodes_partition(&nodes, 3, true); /* links come up, but messages are dropped */
@@ -240,9 +243,10 @@ START_TEST(a_peer_that_restarts_with_data_forbids_creation)
 }
 END_TEST
 
-/* Node 1 has created the cluster, but node 3 has never seen node 2 with an empty disk. If node 2
- * then connects with data, node 3 must not create the cluster. For all that node 3 knows, it may
- * already have connected to node 1, voted for node 2, and then lost its own disk. */
+/* Node 1 has created the cluster. Node 2 then connects to node 3, and already has data. Node 3 has
+ * never seen node 2 with an empty disk, so node 3 must not create the cluster. It cannot rule out
+ * that it has itself been a member before: it may have connected to node 1, voted for node 2, and
+ * then lost its own disk. */
 START_TEST(a_member_never_seen_empty_forbids_creation_if_it_has_data)
 {
     struct lq_hello hello;

@@ -69,8 +69,8 @@ static void check_all(const struct log_and_model *pair)
     LQ_FAST_ASSERT(pair->log.count == pair->last - pair->base && pair->log.bytes == bytes);
 }
 
-/* Performs a random operation: usually an append, sometimes a truncation or compaction, rarely a
- * restart. */
+/* Performs a random operation on the log: usually an append, sometimes a truncation or compaction,
+ * and rarely lq_raftlog_restart, which empties the log. */
 static void step(struct log_and_model *pair, struct lq_rand *rand)
 {
     uint64_t kept = pair->last - pair->base, index;

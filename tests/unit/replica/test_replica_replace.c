@@ -114,7 +114,7 @@ START_TEST(a_voter_is_replaced)
     lq_rig_send_text(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
     lq_rig_send_text(waiter, "A 60 60 8 key");
-    lq_nodes_advance(&nodes, 100); /* until a heartbeat spreads the commit index */
+    lq_nodes_advance(&nodes, 100); /* time for a heartbeat to carry the commit index to followers */
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, other), 1);
     ck_assert(is_origin_open(other, old_node));
     lq_nodes_start(&nodes, 4);
@@ -192,8 +192,8 @@ START_TEST(a_new_leader_resumes_a_repeated_replacement)
 }
 END_TEST
 
-/* Unless the request is repeated, a new leader does not know about the replacement and does
- * nothing. */
+/* A new leader does not know about a replacement that its predecessor started. It continues the
+ * replacement only if the request is repeated. */
 START_TEST(a_new_leader_does_not_resume_unprompted)
 {
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);

@@ -153,7 +153,8 @@ START_TEST(silent_handshakes_time_out)
     struct node *c = &rig.nodes[3];
     raw_send(half, HELLO, 20);
     node_start(c);
-    c->withholds_hello = true; /* as if it never managed to persist its boot number */
+    /* as if the node could not persist the boot number that its HELLO must carry */
+    c->withholds_hello = true;
     held = raw_connect(c->port);
     raw_hello(held, &(struct lq_hello){.cluster = CLUSTER, .from = 1, .to = 3, .boot = 1});
     node_stop(b); /* replaced below by a listener that never replies */
@@ -313,8 +314,8 @@ START_TEST(refused_dialer_receives_the_reason)
 }
 END_TEST
 
-/* When the dialing node refuses the HELLO sent in reply, the accepting node already considers the
- * link established. It receives the reason for the refusal over that link. */
+/* The accepting node replies with its own HELLO and then considers the link established. If the
+ * dialing node refuses that HELLO, the accepting node receives the reason over the link. */
 START_TEST(dialer_may_refuse_the_reply)
 {
     struct node *c = &rig.nodes[3];

@@ -35,8 +35,8 @@ START_TEST(clock_ahead_of_the_last_token)
 {
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 2 * HOUR), 0);
     ck_assert_uint_eq(first, NOW + 2 * HOUR);
-    ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 1),
-                      0); /* the clock was set back, but is still above the last token */
+    /* The clock was set back, but its value still exceeds the last token. */
+    ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 1), 0);
     ck_assert_uint_eq(first, NOW + 1);
     ck_assert_uint_eq(next.clock_us, NOW + HOUR);
 }

@@ -202,8 +202,8 @@ START_TEST(level_1_rejects_level_2_requests)
 }
 END_TEST
 
-/* A client that has sent a request of feature level 2 gets FAILED for all its rejected requests,
- * including those of level 1. */
+/* Once a client has sent a request of feature level 2, the server reports every rejection to it
+ * with a FAILED frame. That includes rejections of level 1 requests. */
 START_TEST(level_2_requests_enable_failed_frames)
 {
     lq_script_begin("S 0 1000 1 1 k; L 0 2 k; W 3 k; A 0 5 4 k; K 5 5 k");

@@ -1,3 +1,4 @@
+/* Checks the client core's behavior in the randomized simulation of test_client_random.c. */
 #include "client_invariants.h"
 
 bool shut;
@@ -96,14 +97,15 @@ static void check_indeterminate(struct call *call, const struct lq_operation_out
     MUST(call->begun, "nothing was sent, so it is not indeterminate");
     MUST(late || had_fault(call) || (call->is_checked && had_outage(call)),
          "indeterminate without a fault");
-    /* The "cancel at the deadline" rule requires the connection to be closed. */
+    /* If the response timed out, the client must have closed the connection (the "cancel at the
+     * deadline" rule in docs/protocol.md). */
     if (outcome->why == LQ_WHY_RESPONSE_TIMEOUT && !call->answered && !call->given_up && !shut) {
         MUST(model.conns[call->wire_conn].number != call->wire_number, "its session is still open");
     }
 }
 
-/* Checks an acquire that the client never sent. That is an error if some server had a leader for
- * long enough. */
+/* Checks an acquire that the client never sent. The client should have sent it if any server was
+ * ready for long enough before the deadline. */
 static void check_unasked(const struct call *call)
 {
     uint64_t pause_ms = call->params.wait_ms == 0 ? 0 : LQ_BACKOFF_MAX_MS + LATE_MS;
@@ -125,8 +127,8 @@ static void check_unasked(const struct call *call)
 /* Checks that a permanent rejection had a valid cause. */
 static void check_refusal(enum lq_why why)
 {
-    /* After a fault, the client may take a server for an old release because the server's INFO
-     * frame was lost. */
+    /* A fault may have dropped a server's INFO frame. The client may then mistake that server for
+     * an old release. */
     bool has_old = model.n_faults > 0;
 
     for (size_t i = 0; i < model.n_addresses; i++) {

@@ -1,3 +1,4 @@
+/* The fixture for tests of the client's state machine (struct lq_core). */
 #include "client_rig.h"
 
 struct lq_core *core;
@@ -28,8 +29,8 @@ void teardown(void)
     core = NULL;
 }
 
-/* ---- Helpers that act as the application. Their requests keep reconnecting until the deadline,
- * except for acquires that do not wait for the lock. */
+/* ---- Helpers that act as the application. For their requests, the core keeps reconnecting until
+ * the deadline. The exception is a non-waiting acquire. */
 
 struct lq_request_params params_of(enum lq_goal goal, uint64_t now_ms)
 {

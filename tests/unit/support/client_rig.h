@@ -26,8 +26,8 @@ void setup(void);
 
 void teardown(void);
 
-/* ---- Helpers that act as the application. Their requests keep reconnecting until the deadline,
- * except for acquires that do not wait for the lock. */
+/* ---- Helpers that act as the application. For their requests, the core keeps reconnecting until
+ * the deadline. The exception is a non-waiting acquire. */
 
 struct lq_request_params params_of(enum lq_goal goal, uint64_t now_ms);
 
@@ -63,8 +63,8 @@ void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len,
 
 void answer_frame(struct lq_channel *channel, const struct lq_frame *frame, uint64_t now_ms);
 
-/* Responds to a request with `op`. A grant carries TOKEN, and an ERROR
- * carries LQ_WIRE_UNKNOWN_OP. */
+/* Sends a response with opcode `op` to `request`. A grant carries TOKEN, and an ERROR frame carries
+ * LQ_WIRE_UNKNOWN_OP. */
 void answer(struct lq_channel *channel, struct lq_frame request, char op, uint64_t now_ms);
 
 /* Sends an INFO frame that reports whether the server is ready. */
@@ -75,7 +75,7 @@ void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason,
 
 /* ---- Common setups and checks. */
 
-/* Writes the two handshake PINGs (probes) of a new connection, and returns the second. */
+/* Writes the two handshake PINGs (probes) of a new connection, and returns the second PING. */
 struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms);
 
 /* Dials, and completes the handshake like a server at feature level 3. */

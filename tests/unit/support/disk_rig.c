@@ -1,3 +1,4 @@
+/* The fixture for the disk I/O tests. */
 #include "disk_rig.h"
 
 uv_loop_t loop;

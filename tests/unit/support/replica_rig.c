@@ -1,3 +1,4 @@
+/* A test fixture that runs a cluster of nodes in memory, with simulated disks and links. */
 #include "replica_rig.h"
 
 #include "fast_assert.h"
@@ -194,8 +195,8 @@ static void send_all(struct lq_nodes *nodes, uint32_t from, const struct lq_effe
     }
 }
 
-/* Delivers a peer's HELLO to `node`. The node may refuse it only because the peer's disk was rolled
- * back. The refusal is then reported to the peer, which stops. */
+/* Delivers a peer's HELLO to `node`. The only permitted reason for refusing the HELLO is that the
+ * peer's disk was rolled back. Such a refusal is reported to the peer, and the peer then stops. */
 static void handshake(struct lq_nodes *nodes, struct lq_nodes_node *node, const struct input *input)
 {
     enum lq_link_verdict verdict = lq_replica_link_up(node->replica, &input->hello);

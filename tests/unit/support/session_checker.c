@@ -1,3 +1,4 @@
+/* Checks the responses in randomized session tests against the rules of docs/protocol.md. */
 #include "session_checker.h"
 
 #include "lq_check.h"
@@ -34,7 +35,7 @@ struct lq_session_checker {
         size_t key_at;
         uint16_t key_len;
         uint64_t order;
-    } * granted; /* acquires granted in the current iteration */
+    } * granted; /* acquires granted in the current event loop iteration */
     size_t n_granted, cap_granted;
     uint64_t seen[256];
     bool is_stopping;
@@ -187,8 +188,9 @@ static const char *check_answers(struct lq_session_checker *watch, struct watche
 
 /* ---- Checks at the end of an event loop iteration. */
 
-/* Marks the tokens that the server may have released when a connection closed. These are the tokens
- * of grants that were never written, and tokens with an unanswered release or renewal. */
+/* Records which tokens the server may have released when this client's connection closed. A token
+ * qualifies if its grant was never written to the client, or if the client had sent a release or
+ * renewal for it that got no response. */
 static void record_lost(struct lq_session_checker *watch, const struct watched *watched)
 {
     const struct lq_rig_client *client = watched->client;
@@ -225,8 +227,8 @@ static bool has_strict_checks(const struct watched *watched)
            !watched->client->is_eof_delivered;
 }
 
-/* Checks that none of this client's waiting acquires was overtaken by a later one in this event
- * loop iteration. */
+/* Checks FIFO order for each of this client's waiting acquires: no later acquire of the same key
+ * may have been granted in this event loop iteration. */
 static const char *check_fifo(const struct lq_session_checker *watch, const struct watched *watched)
 {
     for (size_t i = 0; i < watched->pending.n; i++) {

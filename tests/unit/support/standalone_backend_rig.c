@@ -1,3 +1,4 @@
+/* A test fixture that submits requests directly to the standalone server's backend. */
 #include "standalone_backend_rig.h"
 
 #include <check.h>

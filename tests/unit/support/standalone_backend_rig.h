@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-/* The start time and the sweep interval, in ms. */
+/* The fixture's start time, and the interval between sweeps for expired leases, in ms. */
 #define LQ_LOCAL_RIG_START UINT64_C(1000)
 #define LQ_LOCAL_RIG_SWEEP UINT64_C(5000)
 

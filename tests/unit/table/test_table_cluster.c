@@ -73,8 +73,8 @@ START_TEST(nothing_is_due)
 }
 END_TEST
 
-/* Expired leases are grouped by duration, and the groups take turns in the listing. Within a group,
- * leases are listed in order of expiry. */
+/* Expired leases are grouped by duration. The listing takes one lease from each group in turn.
+ * Within a group, leases are listed in order of expiry. */
 START_TEST(expired_leases_are_listed_round_robin_by_duration)
 {
     run_script("A 1 0 2 7 a; A 1 0 255 7 b; A 1 0 1 7 c; A 1 0 2 7 d; A 1 9 2 8 a");
@@ -287,7 +287,8 @@ START_TEST(a_snapshot_keeps_acquire_status_and_origins)
 }
 END_TEST
 
-/* ---- Closing an origin with many waiters. The fixture verifies the digest after each command. */
+/* ---- Closing an origin (a node's right to submit commands) that has many waiters. The fixture
+ * verifies the table's digest after each command. */
 
 /* Checks the order of the waiters for "k" by force-releasing the lock until the queue is empty. */
 static void check_queue(const char *script)
