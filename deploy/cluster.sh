@@ -162,7 +162,7 @@ launch() {
         print_options >"$dir/node$node/options"
     fi
     mapfile -d '' own <"$dir/node$node/options"
-    # This cluster is new, so skip the delay in which empty nodes check whether an earlier cluster is still running.
+    # Nodes without data normally wait to see whether their cluster already exists. This one is new, so skip the wait.
     [ ! -e "$dir/awaits-init" ] || local -x LOQUETD_CREATE_DELAY_MS=0
     # shellcheck disable=SC2086 # a list of options
     setsid "$loquetd" --node-id="$node" --name="node$node" --data-dir="$dir/node$node/data" \

@@ -20,7 +20,7 @@ enum lq_notice_kind {
 };
 
 struct lq_log_rate_limit {
-    /* fires one second after the first logged line, to end the rate limit period */
+    /* Ends the current rate limit period. Fires one second after the period's first log line. */
     uv_timer_t timer;
     uint64_t counts[LQ_NOTICE_KINDS];
 };
@@ -34,8 +34,9 @@ void lq_log_rate_limit_close(struct lq_log_rate_limit *client_log);
 /* Counts an event against the rate limit. Returns the message to log, or NULL to suppress it. */
 const char *lq_log_rate_limit_admit(struct lq_log_rate_limit *client_log, enum lq_notice_kind kind);
 
-/* Callbacks that log a lock that expired or was force-released, and an invalid client frame.
- * `context` is a struct lq_log_rate_limit. */
+/* Logging callbacks. lq_log_rate_limit_loss logs a lock that expired or was force-released.
+ * lq_log_rate_limit_bad_frame logs an invalid client frame. `context` is a struct
+ * lq_log_rate_limit. */
 void lq_log_rate_limit_loss(void *context, const struct lq_event *event);
 void lq_log_rate_limit_bad_frame(void *context, const struct lq_caller *caller, uint8_t error);
 

@@ -156,7 +156,8 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
     if (caller->sleeping) {
         (void)pthread_cond_signal(&caller->outcome_came);
     } else if (caller->polling) {
-        /* the caller is still blocked in poll, because another thread read its response */
+        /* Another thread has read this caller's response, so the caller's own poll would not
+         * return. Wake the caller. */
         wake_poller(client);
     }
 }

@@ -62,8 +62,8 @@ struct loquet_client {
     uint64_t close_by_ms;   /* deadline for closing; LQ_NEVER unless the client is closing */
     pthread_cond_t changed; /* signaled when a call or callback returns, or the worker exits */
 
-    /* In a forked child, the next entry in the list of clients that were inherited from the parent
-     * and then closed. */
+    /* A forked child keeps a list of the inherited clients that it has closed. This points to the
+     * next client in that list. */
     struct loquet_client *abandoned;
 };
 
@@ -107,9 +107,9 @@ void lq_client_iterate(struct loquet_client *client);
  * polling. */
 void lq_client_poll(struct loquet_client *client);
 
-/* Submits a request and waits for its outcome, releasing the mutex while it waits. Returns the
- * result (see lq_api_args_result), or LOQUET_INVALID without an outcome if the parameters are
- * invalid. Fills in `ret_why`, which may be NULL. */
+/* Submits a request and waits for its outcome, with the mutex released during the wait. Returns the
+ * request's result (see lq_api_args_result). If the parameters are invalid, returns LOQUET_INVALID
+ * and produces no outcome. Fills in `ret_why` unless it is NULL. */
 enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request_params *params,
                                  const struct lq_call_context *call,
                                  struct lq_operation_outcome *ret_outcome,

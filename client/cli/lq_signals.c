@@ -40,8 +40,8 @@ static void add(struct lq_signals *signals, int number)
     }
 }
 
-/* Blocks SIGPIPE and SIGXFSZ. The write that raises them also fails, which is enough to handle the
- * error. */
+/* Blocks SIGPIPE and SIGXFSZ. A write that raises one of these signals also returns an error, so
+ * the error is handled there. */
 static void block_write_signals(void)
 {
     sigset_t set;

@@ -40,10 +40,12 @@ func (c *Client) TryAcquire(ctx context.Context, key string, options ...Option) 
 }
 
 // An acquisition is one call of Acquire. It has these steps:
-//  1. If the lease is long, check that the server allows it.
+//
+//  1. If the lease is too long to request directly, check that the server allows its length. The acquire then asks
+//     for a short lease.
 //  2. Send the acquire. Retry only if it was definitely not executed.
-//  3. Renew the grant if the lease must be extended, or if the wait has left its start time uncertain.
-//  4. Return the lock if the deadline has not passed; otherwise release it.
+//  3. Renew the grant if its short lease must be extended, or if a long wait makes it uncertain when the lease began.
+//  4. Return the lock if the call's deadline has not passed; otherwise release it.
 type acquisition struct {
 	*Client
 	acquireParams
@@ -118,8 +120,9 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 	return r
 }
 
-// shouldRetry reports whether to send another acquire after r, following the "never resend an acquire" and "prefer a
-// ready server" rules. WaitForever is implemented by repeating the longest wait that the server supports.
+// shouldRetry reports whether to send another acquire now that request r has completed. It follows the "never resend an
+// acquire" and "prefer a ready server" rules of docs/protocol.md. With [WaitForever] it also retries after a timeout,
+// because the server supports only waits of limited length.
 func (a *acquisition) shouldRetry(r *request) bool {
 	switch {
 	case r.err == nil:

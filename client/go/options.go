@@ -96,7 +96,8 @@ func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
 	return q
 }
 
-// renewal builds a plain renewal request. A lease of 0 renews for the same length as last time.
+// renewal builds a request that may shorten the lease, unlike an extend-only renewal. A lease of 0 renews for the same
+// length as last time.
 func renewal(key string, token uint64, lease time.Duration) requestFrame {
 	if lease > 0 && isBasicLease(lease) {
 		return requestFrame{op: opRenew, number: token, key: key, lease: lease}

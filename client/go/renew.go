@@ -10,8 +10,9 @@ import (
 // Renew sets the lease to expire after the given duration from now, which may shorten it. Later automatic renewals use
 // the same duration. Renew tries for at most five seconds, and cannot recover a lost lock.
 //
-// If an earlier, shorter renewal got no response and may still override this one, Renew returns [ErrUnknown]. The lock
-// is then still held, but relies only on the shorter lease.
+// An earlier renewal with a shorter duration may have gone unanswered. The server could still execute that renewal and
+// cut the new lease short. In this case Renew returns [ErrUnknown]. The lock is still held, but only the shorter
+// duration is guaranteed.
 func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	if err := checkLease(lease); err != nil {
 		return err
@@ -76,7 +77,8 @@ func (l *Lock) renew(ctx context.Context, r request) *Error {
 	return got.err
 }
 
-// schedule sets the timer if the lock is still held, and returns the remaining validity. The caller must hold l.mu.
+// schedule sets l.timer if the lock is still held, and returns how much longer the lock is guaranteed to be held. The
+// caller must hold l.mu.
 func (l *Lock) schedule() time.Duration {
 	left := l.remaining()
 	if left > 0 {
@@ -113,8 +115,8 @@ func (l *Lock) autoRenew() {
 	defer func() { <-l.renewalSlot }()
 	lease := l.validity.lease // Safe without l.mu: only the holder of renewalSlot changes l.validity.
 	err := l.renew(l.ctx, request{requestFrame: extension(l.key, l.token, lease)})
-	// ErrInvalid means that the server's max_lease was lowered below this lease. Servers below feature level 3 still
-	// let a lock renew for the length that it already has, so retry with that kind of renewal.
+	// ErrInvalid means that the server's max_lease was lowered below this lease. Retry with a renewal that names no
+	// length and so reuses the current one. Servers below feature level 3 accept that even above max_lease.
 	if err != nil && err.Kind == ErrInvalid {
 		q := renewal(l.key, l.token, 0)
 		q.extend = lease

@@ -174,7 +174,7 @@ func dialError(e endpoint, err error) *Error {
 		return fail(ErrTLS, "the certificate of %s is not trusted: %v", e, unverified.Err).because(err)
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return fail(ErrTLS, "%s does not use TLS", e).because(err)
-	// Do not wrap err, because it would match context.DeadlineExceeded and look like the caller's deadline.
+	// Do not wrap err. The result would match context.DeadlineExceeded, as if the caller's own deadline had passed.
 	case os.IsTimeout(err):
 		return fail(ErrUnavailable, "cannot connect to %s: timed out", e)
 	}

@@ -47,8 +47,8 @@ static void report_command(struct lq_replay *replay, const struct lq_stamp *stam
     replay->outcomes.count = 0;
 }
 
-/* Decodes the next batch of commands and prefetches their table data. Returns LQ_COMMANDS_ONE if
- * more commands may follow. */
+/* Decodes the next batch of commands into `prefetch`, and prefetches the lock table memory that
+ * they will use. Returns LQ_COMMANDS_ONE if the batch is full, so that more commands may follow. */
 static enum lq_commands_next read_ahead(const struct lq_table *table, struct lq_commands *commands,
                                         struct lq_prefetch *prefetch)
 {
@@ -77,7 +77,8 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
     do {
         next = read_ahead(replay->table, &commands, &prefetch);
         if (commands.level > lq_table_level(replay->table)) {
-            /* a member that supports only the table's feature level could not apply this command */
+            /* A command needs a feature level that is not active yet. Members that run an earlier
+             * release could not apply it. */
             return LQ_REPLAY_LEVEL;
         }
         for (size_t i = 0; i < prefetch.n; i++) {

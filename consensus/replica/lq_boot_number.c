@@ -8,18 +8,21 @@
 #define FIRST_MAX (UINT64_C(1) << 30)
 #define END       (UINT64_C(1) << 31)
 
-/* Each start raises the boot number by a random amount. The amount is at most 1/STEP_PART of the
- * distance to END, so that the numbers never run out. At one start per second, they come close to
- * END after a month. The chance that a disk and an old copy of it pick the same next number is at
- * most 1 in 8192. */
+/* Each start of the process increases the boot number by a random amount. So that the numbers never
+ * run out, the amount is at most 1/STEP_PART of the remaining distance to END. Even at one start
+ * per second, the numbers take a month to come close to END.
+ *
+ * A node that starts from an old copy of its disk may pick the same next number as it did on the
+ * real disk. The chance of that is at most 1 in 8192. */
 #define STEP_PART (UINT64_C(1) << 17)
 
-/* The largest increase of the boot number when the previous number cannot be in any Raft log. It is
- * small, so that several such boots in a row fit in the 64-bit bitmap lq_boot.near. */
+/* The largest increase of the boot number if the previous number is certain not to be in any Raft
+ * log. The increase is small so that several consecutive boot numbers of this kind fit in the
+ * 64-bit bitmap `near` of struct lq_boot. */
 #define SMALL_STEP_MAX 32
 
-/* The smallest increase of the boot number. Each start uses two numbers, one for each BOOT record
- * in the journal (lq_boot_history.h). */
+/* The smallest increase of the boot number. Each start of the process writes two BOOT records to
+ * the journal, and each record needs its own number (lq_boot_history.h). */
 #define STEP_MIN 2
 
 #define NEAR_BITS 64

@@ -26,13 +26,15 @@
 
 struct lq_boot {
     uint64_t boot;   /* the boot number; 0: no boot yet */
-    uint64_t before; /* the last earlier boot whose number may be in a Raft log; 0 if none */
-    uint64_t since;  /* number of the first boot that followed boot `before` */
+    uint64_t before; /* the latest boot number below `boot` that may be in a Raft log; 0 if none */
+    uint64_t since;  /* the first boot number that this disk used after the number in `before` */
     uint64_t near;   /* recent boots: bit i is set if the disk had boot number `boot` - 1 - i */
     uint8_t level;   /* feature level of the HELLO that this came from; 0 if from the journal */
-    /* Whether this boot's number may appear in a Raft log. This flag is stored in the journal, but
-     * is not sent in a HELLO. If `boot` is 0, the flag instead means that the disk had earlier
-     * boots with unknown numbers, which may appear in a log. */
+    /* Whether the number in `boot` may appear in a Raft log. This flag is stored in the journal,
+     * but is not sent in a HELLO.
+     *
+     * The flag has a second meaning when `boot` is 0: the node has run on this disk before, with
+     * unrecorded boot numbers, and those numbers may appear in a Raft log. */
     bool is_active;
 };
 
@@ -51,9 +53,9 @@ struct lq_boot lq_boot_of(const struct lq_hello *hello);
  * May return false positives, but no false negatives. */
 bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot);
 
-/* Like lq_boot_may_include, for a `boot` that was found in a Raft log. From LQ_BOOT_ACTIVE_LEVEL
- * on, a node reports which of its boots can be in a log. For such a node, only those boots match.
- */
+/* Like lq_boot_may_include, but for a boot number that was found in a Raft log. A node that
+ * supports feature level LQ_BOOT_ACTIVE_LEVEL reports which of its boot numbers can be in a log. If
+ * `info` comes from such a node, returns true only for those numbers. */
 bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot);
 
 /* Returns whether `info` explicitly lists `boot`. Unlike lq_boot_may_include, this has no false

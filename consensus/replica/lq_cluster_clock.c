@@ -4,8 +4,9 @@
 /* The clock rates of two nodes differ by at most a factor of 101 / 99, or 2.02%. A lower bound on
  * another node's time therefore advances at 98% of the local clock, and an upper bound at 103%.
  *
- * Two clock readings that differ by n ms may be only slightly more than n - 1 ms apart. The lower
- * bound allows for this by rounding down: 98% of n, rounded down, is at most n - 1. */
+ * Clocks are read in whole milliseconds. When two readings differ by n, the time between them may
+ * thus be barely more than n - 1 ms. Rounding down keeps the lower bound valid, because 98% of n,
+ * rounded down, is at most n - 1. */
 #define SLOWER_PERCENT (2 * LQ_CLOCK_RATE_PERCENT)
 #define FASTER_PERCENT (2 * LQ_CLOCK_RATE_PERCENT + 1)
 
@@ -46,8 +47,8 @@ void lq_cluster_clock_init(struct lq_cluster_clock *clock, uint64_t last_term,
         (struct lq_cluster_clock){.term = last_term, .cluster_ms = last_stamp_ms, .own_ms = own_ms};
 }
 
-/* If the log now ends with an entry from another term, this node is no longer the leader, even if
- * lq_cluster_clock_follow was not called. */
+/* A changed `term` means that the log now ends with another leader's entry. This node has then lost
+ * its leadership, even if lq_cluster_clock_follow was not called. */
 void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uint64_t cluster_ms,
                               uint64_t own_ms)
 {
@@ -59,9 +60,9 @@ void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uin
     }
 }
 
-/* The estimate may have been updated at the very end of a millisecond, so the new leader does not
- * count that millisecond as elapsed. Otherwise every change of leader could push cluster time
- * forward by a rounding error. */
+/* Local time is read in whole milliseconds, and the estimate of cluster time may have been updated
+ * at the very end of one. The new leader therefore does not count that millisecond as elapsed.
+ * Otherwise every change of leader could push cluster time forward by a rounding error. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms)
 {
     lq_cluster_clock_follow(clock, own_ms); /* in case this node still leads an earlier term */
@@ -93,11 +94,11 @@ void lq_cluster_clock_forget_leader(struct lq_cluster_clock *clock)
     clock->knows_leader = false;
 }
 
-/* Every sample gives a valid upper bound on the leader's time. A new sample replaces the stored one
- * in two cases:
- * - Its bound is at least as tight. (The bound from a delayed message is looser.)
- * - It echoes an earlier ping time. Without this case, a bogus ping time in the future could stay
- *   stored. */
+/* Every sample of the leader's time gives a valid upper bound on that time, but a delayed sample
+ * gives a looser bound. A new sample replaces the stored sample in two cases:
+ * - The new sample's bound is at least as tight.
+ * - The new sample's ping time (`echo_own_ms`) is earlier than the stored ping time. The stored
+ *   time may be bogus and lie in the future, and might otherwise never be replaced. */
 void lq_cluster_clock_sample_leader(struct lq_cluster_clock *clock, uint64_t cluster_ms,
                                     uint64_t echo_own_ms)
 {

@@ -29,11 +29,13 @@ struct lq_cluster_clock {
     /* The basis of this node's estimate: at local time `own_ms`, the leader of `term` had a cluster
      * time of at least `cluster_ms`. */
     uint64_t term, cluster_ms, own_ms;
-    /* On the leader, cluster time is `base_ms` plus the time elapsed since `base_own_ms`. */
+    /* If this node is the leader, cluster time is `base_ms` plus the local time elapsed since
+     * `base_own_ms`. */
     bool is_leading;
     uint64_t base_ms, base_own_ms;
-    /* The tightest known upper bound on the leader's time. This node sent a ping at local time
-     * `ping_own_ms`, and the leader's cluster time was `leader_ms` at that moment or later. */
+    /* The sample that gives the tightest known upper bound on the leader's cluster time; valid if
+     * `knows_leader` is set. This node sent a ping at local time `ping_own_ms`. The leader read its
+     * clock no earlier than that, and reported `leader_ms`. */
     bool knows_leader;
     uint64_t leader_ms, ping_own_ms;
 };
@@ -43,19 +45,21 @@ struct lq_cluster_clock {
 void lq_cluster_clock_init(struct lq_cluster_clock *clock, uint64_t last_term,
                            uint64_t last_stamp_ms, uint64_t own_ms);
 
-/* Updates the estimate. `term` is the term of the last entry in this node's log. `cluster_ms` is a
- * cluster time that the leader of that term has reached, taken from an entry's timestamp or from a
- * message. Do not pass the time from a leader's message until the log ends with an entry of that
- * leader's term.
+/* Updates this node's estimate of cluster time. `term` is the term of the last entry in this node's
+ * log. `cluster_ms` is a cluster time that the leader of `term` is known to have reached. It may
+ * come from an entry's timestamp. It may also come from a leader's message, but only if that
+ * leader's term is `term`.
  *
- * If `term` has changed, the estimate is replaced. Otherwise it can only increase. */
+ * If `term` differs from that of the previous call, the estimate is replaced. Otherwise the
+ * estimate can only increase. */
 void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uint64_t cluster_ms,
                               uint64_t own_ms);
 
-/* Starts advancing cluster time from the current estimate, because this node was elected in `term`.
- * Just before this call, pass the term of the last log entry and the log's last timestamp to
- * lq_cluster_clock_observe. That ensures that cluster time is no earlier than any timestamp in the
- * log. */
+/* Call this when this node is elected leader in `term`. Cluster time then advances from the node's
+ * current estimate.
+ *
+ * The caller must first call lq_cluster_clock_observe with the term of the last log entry and the
+ * log's last timestamp. Cluster time then starts no earlier than any timestamp in the log. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms);
 
 /* Turns the leader's cluster time back into an estimate when it steps down. Does nothing on a

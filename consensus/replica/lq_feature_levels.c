@@ -1,16 +1,17 @@
 /* Tracks the feature level of this node's log and the levels that members support, and raises the
- * level. An operator or the first leader of a new cluster can raise it. protocol/lq_feature_level.h
- * defines the levels.
+ * cluster's level. The level is raised at an operator's request, or by the first leader of a new
+ * cluster. protocol/lq_feature_level.h defines the levels.
  *
- * A new cluster starts at level 1. Its first leader raises the level before it lets any node submit
- * commands, so nothing is granted before the level entry. That entry advances the last fencing
- * token to the wall clock time. A re-created cluster therefore issues higher tokens than its
- * predecessor.
+ * A new cluster starts at level 1. Its first leader appends a log entry that raises the level.
+ * Until then no node may submit commands, so no lock is granted before that entry. The entry also
+ * advances the fencing token counter to the wall clock time. A re-created cluster therefore issues
+ * higher tokens than its predecessor.
  *
- * For this first raise, the leader must know that every initial member supports a higher level, and
- * it needs a plausible wall clock. It waits briefly for both, because a peer's first HELLO may use
- * the format of an earlier release, and a clock may be set shortly after the machine boots. After
- * the wait, the leader proceeds without them. */
+ * The first leader needs two things for that entry:
+ * - It must know that every initial member supports a higher level. This can take a moment, because
+ *   a peer's first HELLO may use the format of an earlier release.
+ * - Its wall clock must be plausible. A clock may be set only shortly after the machine boots.
+ * The leader waits briefly for both, and then proceeds even if they are missing. */
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_replica_impl.h"
@@ -115,8 +116,9 @@ void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us)
     replica->levels.wall_us = wall_us;
 }
 
-/* Builds the log entry that raises the feature level. The entry also sets the cluster instance ID.
- * If the cluster has already served clients, the ID stays the one that those clients know. */
+/* Builds the log entry that raises the feature level. The entry also sets the cluster instance ID,
+ * which clients use to tell clusters apart. A cluster that has already served clients keeps the ID
+ * that they have seen. */
 static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level)
 {
     const struct lq_replica_options *options = &replica->options;
@@ -171,10 +173,12 @@ bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica)
            !replica->levels.is_settled && lq_levels_is_cluster_unused(replica);
 }
 
-/* Finds the first member that is not known to support feature level `level`, and returns the
- * reason. A member that is down does not block the level if it supported that level earlier. If the
- * cluster was created with `loquet cluster init`, no member blocks levels up to 3, because that
- * command requires level 3 of all initial members. */
+/* Finds the first member that is not known to support feature level `level`. Stores its id in
+ * `ret_node` and returns the reason, or returns LQ_BLOCKER_NONE if there is no such member.
+ *
+ * A member that is down counts as supporting the level if it did so when it was last connected. In
+ * a cluster created with `loquet cluster init`, all members count as supporting levels up to 3,
+ * because that command requires level 3 of all initial members. */
 static enum lq_level_blocker first_blocker(struct lq_replica *replica, uint8_t level,
                                            uint32_t *ret_node)
 {
@@ -204,8 +208,9 @@ static uint8_t highest_supported(struct lq_replica *replica)
     return level;
 }
 
-/* Raises the level of a new cluster when it is time. This function needs no timer, because the node
- * keeps asking for permission to submit commands, and those retries wake the event loop. */
+/* Raises the feature level of a new cluster once its members and the wall clock are ready, or the
+ * wait for them has timed out. The timeout needs no timer. During the wait, this node repeatedly
+ * asks for permission to submit commands, and each retry wakes the event loop. */
 void lq_levels_iterate(struct lq_replica *replica)
 {
     struct lq_levels *levels = &replica->levels;

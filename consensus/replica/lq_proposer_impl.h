@@ -12,11 +12,11 @@ enum lq_proposer_state {
     LQ_PROPOSER_CONFIRMING,
 };
 
-/* Request timeout classes. Each has its own duration and its own list. */
+/* The kinds of request timeout. Each kind has its own duration and its own list of requests. */
 enum lq_proposer_timer {
-    LQ_PROPOSER_TIMER_BUSY,    /* a try-acquire that could not be submitted yet */
-    LQ_PROPOSER_TIMER_ACQUIRE, /* an acquire whose wait has ended */
-    LQ_PROPOSER_TIMER_CHANGE,  /* a release or renewal */
+    LQ_PROPOSER_TIMER_BUSY,    /* for a non-waiting acquire that could not be submitted yet */
+    LQ_PROPOSER_TIMER_ACQUIRE, /* for the outcome of an acquire that has no wait time left */
+    LQ_PROPOSER_TIMER_CHANGE,  /* for the outcome of a release or renewal */
     LQ_PROPOSER_NO_TIMER,
 };
 
@@ -27,8 +27,8 @@ void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *reques
 /* Assigns a sequence number to `request` and adds its command to the outbox. */
 void lq_proposer_submit_request(struct lq_replica *replica, struct lq_request *request);
 
-/* Gives the final response to a submitted request whose outcome will never be known. A query
- * changes nothing, so it is reported as definitely not done. */
+/* Gives the final response to a submitted request whose outcome will never be known. If the request
+ * is a query, it cannot have changed anything, so the response says that it was not executed. */
 void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request);
 
 /* Adds a release or renewal to the index by token, or removes it. Later requests use the index to

@@ -6,8 +6,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* The most that one event loop iteration adds to `replica->loop_ms`, the clock for peer timeouts.
- * The cap keeps a pause of this process from being mistaken for silent peers. */
+/* `replica->loop_ms` is the clock for peer timeouts. One event loop iteration advances it by at
+ * most this much. Otherwise, after this process was paused, all peers would appear to have been
+ * silent. */
 #define LOOP_STEP_MS 200
 
 /* A message buffer larger than this is freed instead of reused. */
@@ -133,8 +134,9 @@ void lq_replica_flush(struct lq_replica *replica)
     if (replica->stop != NULL) {
         return;
     }
-    /* Only a limited number of commands is applied per event loop iteration. Reset that budget
-     * here, because the next iteration may apply entries as soon as it handles its first event. */
+    /* Each event loop iteration may apply only a limited number of commands. Reset the count at the
+     * end of this iteration, because the next one may apply commands as soon as it handles its
+     * first event. */
     lq_apply_reset_budget(replica);
     lq_proposer_flush(replica);
     lq_lead_flush(replica);

@@ -48,8 +48,9 @@ struct lq_replica_options {
     /* Cluster id. Peers with another id are refused. 0: not set yet, see lq_replica_init. */
     uint64_t cluster;
     uint32_t node; /* this node's id, not 0 */
-    /* The initial members of a new cluster, identical on all of them. Used only at the first start,
-     * and ignored once the disk has any state. Empty for a node that is added later. */
+    /* The initial members of a new cluster. Every initial member must be given the same list. The
+     * list is used only at the first start, and is ignored once the disk has any state. It is empty
+     * for a node that is added later. */
     struct lq_members bootstrap;
     /* The initial members listed in the node's configuration. After a restore from a backup, the
      * new cluster probes their addresses to detect whether the old cluster is still running. */
@@ -59,29 +60,32 @@ struct lq_replica_options {
     uint32_t create_delay_ms;
     struct lq_table_limits limits; /* limits that apply while this node is the leader */
     uint8_t secret[16];            /* random key for the hash maps */
-    uint32_t seed;                 /* random seed for delays and for a new disk's boot counter */
+    uint32_t seed; /* random seed for delays and for the first boot number of a new disk */
     uint32_t heartbeat_ms;
     uint32_t election_ms; /* election timeout; randomized between 1 and 2 times this */
-    /* The leader removes a node's clients from wait queues once the node is silent this long. */
+    /* If a node is silent for this long, the leader removes that node's clients from the wait
+     * queues. */
     uint32_t origin_timeout_ms;
-    uint64_t segment_bytes;    /* size of a journal file */
-    uint32_t entry_bytes;      /* target size of the client commands in one entry */
+    uint64_t segment_bytes; /* size of a journal file */
+    uint32_t entry_bytes;   /* target for the total size of the client commands in one log entry */
     uint64_t snapshot_entries; /* number of log entries that triggers a snapshot */
     uint64_t snapshot_bytes;   /* total size of log entries that triggers a snapshot */
-    uint64_t trailing_entries; /* entries kept after a snapshot, for slow followers */
+    /* The number of log entries to retain although a snapshot covers them, so that slow followers
+     * can catch up. */
+    uint64_t trailing_entries;
     /* Limit on the total size of the commands that were submitted but are not applied yet. Above
      * it, new client requests wait on this node. */
     uint64_t outbox_bytes;
-    /* The length of the quarantine, a period in which a cluster grants no locks. It applies if this
-     * node creates the cluster. It is also the minimum length of any quarantine while this node is
-     * the leader. */
+    /* The length of the quarantine, a period in which a cluster grants no locks. If this node
+     * creates the cluster, the cluster starts with a quarantine of this length. While this node is
+     * the leader, any other quarantine also lasts at least this long. */
     uint64_t quarantine_ms;
     /* The random instance id to give the cluster if this node creates it. A cluster keeps its
      * instance id until it is restored from a backup. If 0, the id is derived from `seed`. */
     uint64_t instance;
     /* For tests: the highest feature level that this node supports. A value below LQ_LEVEL_MAX
-     * emulates an earlier release. To emulate that release while reading the disk, call
-     * lq_recovery_limit. */
+     * emulates an earlier release. This option does not affect how the disk is read at startup;
+     * lq_recovery_limit does that. */
     uint8_t level_max;
 };
 
@@ -91,9 +95,9 @@ void lq_replica_defaults(struct lq_replica_options *options);
 /* Returns an error message for the operator if the options are invalid, otherwise NULL. */
 const char *lq_replica_options_error(const struct lq_replica_options *options);
 
-/* Starts a node from the state that `recovery` read, and takes ownership of that state. Afterwards
- * `recovery` may only be passed to lq_recovery_free. The verdict of lq_recovery_end must allow a
- * start, and the options must be valid. */
+/* Creates a replica from the state that `recovery` read from disk. The replica takes ownership of
+ * that state, so the only call allowed on `recovery` afterwards is lq_recovery_free. The options
+ * must be valid, and lq_recovery_end must have returned a verdict that lets the node start. */
 struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
                                   struct lq_recovery *recovery, uint64_t now_ms);
 
@@ -105,9 +109,9 @@ void lq_replica_free(struct lq_replica *replica);
 /* Starts an event loop iteration and sets the time. May be called again within the iteration. */
 void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms);
 
-/* Sets the wall clock, in microseconds since 1970. Call this in every iteration. It is used only
- * when the feature level is raised, as the starting value for new lock tokens. Leases do not depend
- * on it. */
+/* Sets the wall clock time, in microseconds since 1970. Call this in every event loop iteration.
+ * The time has one use: when the cluster's feature level is raised, new fencing tokens start from
+ * this value. Leases do not depend on the wall clock. */
 void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us);
 
 /* Runs the timers that are due. Call this after the iteration's events. */
@@ -129,15 +133,18 @@ enum lq_link_verdict {
  * result, the caller closes the new connection. */
 enum lq_link_verdict lq_replica_link_up(struct lq_replica *replica, const struct lq_hello *hello);
 
-/* Reports that the link to `node` is down and has no replacement. `is_refused` means that a new
- * connection was refused, so the peer's process is dead. The refusal may be reported in a later
- * call. */
+/* Reports that the connection to peer `node` has closed, and that no other connection has replaced
+ * it. Set `is_refused` if an attempt to reconnect was refused, which means that the peer's process
+ * is dead. If that refusal comes later, report it with another call. */
 void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_refused);
 
-/* Reports that the peer `node` refused the link for `reason`. This node stops in two cases:
- * - It was removed from the cluster. It could not serve clients and would only get in their way.
- * - Its disk was rolled back.
- * The other reasons can be fixed while this node runs. */
+/* Reports that the peer `node` refused this node's connection for `reason`. Two reasons make this
+ * node stop:
+ * - This node was removed from the cluster. It can no longer serve clients, so it should not
+ *   attract their connections.
+ * - This node's disk was rolled back to an older copy.
+ * For any other reason the node keeps running, because the problem can be fixed without a restart.
+ */
 void lq_replica_link_refused(struct lq_replica *replica, uint32_t node,
                              enum lq_link_verdict reason);
 
@@ -165,14 +172,15 @@ void lq_replica_snapshot_finished(struct lq_replica *replica, bool is_incoming);
 /* Reports that writing or finishing a snapshot failed because the disk is full. */
 void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming);
 void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes, size_t len);
-/* Like lq_replica_snapshot_loaded, but takes the result of lq_snapshot_load_new. If `restored` is
- * the snapshot that the replica expects, the replica takes ownership of its lock table. */
+/* Like lq_replica_snapshot_loaded, but for a snapshot that lq_snapshot_load_new has already decoded
+ * into `restored`. If that is the expected snapshot, the replica takes ownership of the lock table
+ * in `restored`. */
 void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot_load *restored);
 void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const uint8_t *bytes,
                               size_t len); /* `len` 0: the read failed */
 
-/* Reports whether a disk effect is blocked until space is freed. The caller still reports the
- * effect's completion once it finishes. */
+/* Reports whether a disk operation that the replica requested is waiting for free disk space. When
+ * the operation eventually finishes, the caller must report its completion as usual. */
 void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting);
 
 /* Starts a graceful shutdown: the node stops submitting commands (closes its origin) and transfers
@@ -210,9 +218,9 @@ enum lq_effect_kind {
     LQ_EFFECT_SNAPSHOT_FINISH,
     /* Delete the temporary file of `snapshot`. */
     LQ_EFFECT_SNAPSHOT_DROP,
-    /* Delete the finished file of `snapshot`. Unused snapshots that were already on disk at startup
-     * are not deleted this way: the I/O layer removes those itself. It may keep the one just before
-     * the snapshot in use until the next startup. */
+    /* Delete the finished file of `snapshot`. The replica never requests this for unused snapshots
+     * that were already on disk at startup. The I/O layer removes those files itself. It may spare
+     * one of them until the next startup: the predecessor of the snapshot in use. */
     LQ_EFFECT_SNAPSHOT_DELETE,
     /* Read the whole temporary file of the incoming `snapshot`, so that it can be verified before
      * it is finished. Complete with lq_replica_snapshot_loaded. Alternatively, call
@@ -225,8 +233,9 @@ enum lq_effect_kind {
     /* Write a log line for the event in the effect's `note` field. The fields `a` and `b` are the
      * event's arguments (see enum lq_note). */
     LQ_EFFECT_NOTE,
-    /* Stop the process. `text` gives the reason, and no other effect follows. If the disk was
-     * rolled back, the I/O layer durably records that no node may start on this disk again. */
+    /* Stop the process. `text` gives the reason. The replica makes no further I/O requests. If the
+     * reason is a disk rollback, the I/O layer must first durably mark the disk, so that no node
+     * starts on it again. */
     LQ_EFFECT_STOP,
 };
 
@@ -260,14 +269,14 @@ enum lq_note {
      * node, and `b` is an enum lq_change_kind. */
     LQ_NOTE_CHANGE_FAILED = 13,
     LQ_NOTE_LEVEL = 14, /* the feature level is now `a`; `b` is the last lock token */
-    /* Node `a` prevents the new cluster from going above feature level 1. The reason is in `b`, an
-     * enum lq_level_blocker. */
+    /* A newly created cluster stays at feature level 1 because of node `a`. The reason is in `b`,
+     * an enum lq_level_blocker. */
     LQ_NOTE_LEVEL_NOT_RAISED = 15,
     /* Raising the feature level normally advances the lock token counter to the wall clock time.
      * That step was skipped, because the clock's reading, `a`, is implausible. */
     LQ_NOTE_BAD_WALL_CLOCK = 16,
-    /* Node `a` revealed that the cluster already exists, so this node must not create it. The I/O
-     * layer records this fact and stops dialing peers. */
+    /* This node learned from node `a` that the cluster already exists, so this node must not create
+     * the cluster. The I/O layer records this fact and stops dialing peers. */
     LQ_NOTE_CREATION_FORBIDDEN = 17,
     /* The quarantine, in which no locks are granted, started (`a` is 1) or ended (`a` is 0). `b` is
      * the time left in ms. */
@@ -327,13 +336,14 @@ enum lq_change_kind {
 enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_change_kind kind,
                                         uint32_t node, const char *address);
 
-/* Replaces `old_node` with `new_node` at `address`, in steps. The new node is added, catches up,
- * and is promoted if the old node was a voter. Then the old node is removed. If both have the same
- * address, the old node is removed first. Returns DONE once all steps are complete.
+/* Replaces `old_node` with `new_node`, which is at `address`. The steps are:
+ * 1. Add the new node, and let it catch up.
+ * 2. Promote the new node, if the old node was a voter.
+ * 3. Remove the old node. This step comes first if both nodes have the same address.
+ * Returns DONE once all steps are complete. To cancel the replacement, remove the new node.
  *
- * After a leader change, repeat the call and the new leader resumes the replacement. If the old
- * node was already removed by then, the new node becomes a voter. Removing the new node cancels the
- * replacement. */
+ * After a leader change, repeat the call on the new leader to resume the replacement. If the old
+ * node is already gone at that point, the new node is made a voter. */
 enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t old_node,
                                          uint32_t new_node, const char *address);
 
@@ -355,9 +365,10 @@ enum lq_change_result lq_replica_raise_level(struct lq_replica *replica);
 
 /* ---- Backups. */
 
-/* If the newest finished snapshot covers the log up to `index`, stores its name in `ret_name` and
- * returns true. Otherwise returns false, and the caller should try again later. Such a call also
- * schedules a new snapshot, provided that `index` has been applied. */
+/* Requests a snapshot that covers the log up to `index`. If the newest finished snapshot does so,
+ * stores its name in `ret_name` and returns true. Otherwise returns false, and the caller should
+ * try again later. In that case a new snapshot is scheduled, provided that entry `index` has been
+ * applied. */
 bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
                               struct lq_snapshot_name *ret_name);
 
@@ -394,10 +405,12 @@ struct lq_replica_status {
 
 struct lq_replica_status lq_replica_status(const struct lq_replica *replica);
 
-/* Returns the reason why this node cannot commit a client request now, or NULL if it is ready as
- * far as it can tell. A node is ready if it accepts requests, its earlier requests were committed,
- * and the leader responded within about one election timeout. A leader needs such responses from a
- * quorum. */
+/* Returns why this node cannot commit a client request now, or NULL if it appears ready. A node is
+ * ready if all of these hold:
+ * - It accepts client requests.
+ * - Its earlier requests were committed.
+ * - It got a response within about one election timeout: from the leader if it is a follower, or
+ *   from a quorum if it is the leader. */
 const char *lq_replica_not_ready(struct lq_replica *replica);
 
 #define LQ_NOT_READY_QUARANTINE "the cluster is in quarantine: no locks are granted"
@@ -408,7 +421,8 @@ struct lq_replica_peer {
     bool is_new;   /* the peer's HELLO showed no earlier state, so it may help create a cluster */
     uint8_t level; /* highest feature level that it supports; 0: never linked */
     uint64_t boot; /* boot number in the peer's latest accepted HELLO */
-    uint64_t echo_age_ms; /* age of the latest ping that it echoed; LQ_NEVER: none */
+    /* Time since this node sent the latest ping that the peer answered; LQ_NEVER if none. */
+    uint64_t echo_age_ms;
     uint64_t match_index; /* Raft's matchIndex on the leader, otherwise 0 */
 };
 

@@ -9,10 +9,12 @@
 /* Commands applied per event loop iteration. The rest wait for the next iteration. */
 #define LQ_ITERATION_COMMANDS 1024
 
-/* Limits on entries that are proposed but not yet applied. Once LQ_INFLIGHT_MAX entries are in
- * flight, new commands are batched for a later entry. A command that just missed an entry then
- * waits for two commits, which hurts when commits are slow. The leader may therefore propose one
- * extra entry every LQ_INFLIGHT_PAUSE_MS, until LQ_INFLIGHT_SLOW_MAX entries are in flight. */
+/* Limits on the number of log entries in flight, that is, proposed but not yet applied.
+ *
+ * Once LQ_INFLIGHT_MAX entries are in flight, new commands are collected for a later entry. Such a
+ * command waits for two commits: that of an entry in flight, and that of its own entry. When
+ * commits are slow, this adds much latency. The leader may therefore exceed LQ_INFLIGHT_MAX by
+ * proposing one more entry every LQ_INFLIGHT_PAUSE_MS, up to a total of LQ_INFLIGHT_SLOW_MAX. */
 #define LQ_INFLIGHT_MAX      4
 #define LQ_INFLIGHT_PAUSE_MS 20
 #define LQ_INFLIGHT_SLOW_MAX 64
@@ -21,15 +23,16 @@
  * size of a peer message. */
 #define LQ_ENTRY_MAX (UINT32_C(2) << 20)
 
-/* Number of slots for the fencing tokens that the leader remembers while it builds a log entry.
- * These are the tokens for which the entry already has an EXPIRE command. */
+/* While the leader builds a log entry, it remembers the fencing tokens for which it has already
+ * added an EXPIRE command. This is the number of slots for those tokens. */
 #define LQ_EXPIRED_SLOTS 256
 
 /* Size of one chunk of a snapshot transfer. */
 #define LQ_CHUNK_BYTES (UINT32_C(128) << 10)
 
-/* Target size of the commands in one submission to the leader. It is small compared to an entry, so
- * that entries pack well. A submission may exceed it by its header and one command. */
+/* Target size of the commands in one submission, a batch that a node sends to the leader. The
+ * target is much smaller than a log entry, so that submissions fill an entry with little waste. A
+ * whole submission may exceed the target by the size of the submission header plus one command. */
 #define LQ_SUBMISSION_BYTES (UINT32_C(16) << 10)
 #define LQ_SUBMISSION_MAX   (LQ_SUBMISSION_BYTES + LQ_SEGMENT_HEADER + LQ_COMMAND_MAX)
 

@@ -47,10 +47,10 @@ void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, ui
     }
 }
 
-/* Writes a journal record that allows this run's boot number to enter the Raft log. The record is
- * written as soon as a leader is known, without waiting until this node learns that it is a member.
- * By then the record could be queued behind a backlog of log entries, and the node would start to
- * serve clients later. */
+/* Writes the journal record that must be on disk before this process's boot number may enter the
+ * Raft log. The record is written as soon as a leader is known. It could wait until this node
+ * learns that it is a member, but by then a backlog of log entries might be ahead of it in the
+ * write queue. That would delay serving clients. */
 void lq_rollback_iterate(struct lq_replica *replica)
 {
     const struct lq_journal_record repeated = {
@@ -80,8 +80,9 @@ static struct lq_logged_boot *find_logged_boot(const struct lq_replica *replica,
     return NULL;
 }
 
-/* Remembers the boot number of the node process that `origin` identifies. Stops this node if the
- * number is one of its own but is missing from its disk, which reveals a rollback. */
+/* Remembers the boot number in `origin`, which identifies one run of some node's process. If that
+ * run was this node's, but this node's disk has no record of it, the disk was rolled back. In that
+ * case this node stops. */
 static void record_origin(struct lq_replica *replica, struct lq_origin_id origin)
 {
     struct lq_rollback *rollback = &replica->rollback;
@@ -107,8 +108,9 @@ static void record_origin(struct lq_replica *replica, struct lq_origin_id origin
     }
 }
 
-/* Remembers the boot numbers in the log entries from index `first` on. The ORIGIN_OPEN commands
- * that carry them are at the start of an entry, so the rest of each entry is skipped. */
+/* Remembers the boot numbers in the log entries from index `first` on. Boot numbers appear in
+ * ORIGIN_OPEN commands, which always precede the client commands of an entry. The client commands
+ * are therefore not scanned. */
 void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
 {
     for (uint64_t index = first; index <= lq_raftlog_last(&replica->log).index; index++) {
@@ -151,13 +153,14 @@ void lq_rollback_check_own(struct lq_replica *replica)
 
 /* ---- Lost disks. */
 
-/* Returns whether the peer `node` had a legitimate reason to connect with an empty disk. It did in
- * three cases:
- * - It is a new non-voter.
- * - It has since registered in the Raft log (ORIGIN_OPEN) without restarting.
- * - It is still creating the cluster with this node.
- *
- * Any other voter or previously registered node has lost its disk, and with it its votes. */
+/* Returns whether it is legitimate that the peer `node` connected with an empty disk. There are
+ * three such cases:
+ * - The peer is a new non-voter.
+ * - The peer's current process, which started with that empty disk, has since registered in the
+ *   Raft log with an ORIGIN_OPEN command.
+ * - The peer and this node are still creating the cluster.
+ * In any other case, the peer is a voter or registered in an earlier run. It has lost its disk,
+ * including the record of its votes. */
 static bool is_joining(const struct lq_replica *replica, uint32_t node, uint64_t boot)
 {
     struct lq_origin_state origin;
@@ -207,11 +210,12 @@ static enum lq_link_verdict check_disk(const struct lq_replica *replica,
 }
 
 /* Returns whether the peer still uses a disk that this node has refused as rolled back. `info`
- * lists the runs (boots) of the peer's process on its current disk, so it then includes the boot
- * that was refused.
+ * lists the peer's boots (process runs) on its current disk. If the list includes the refused boot,
+ * it is the same disk.
  *
- * A delayed HELLO can make an intact disk look rolled back. The refusal counts as such a mistake if
- * `info` also includes a later boot that appears in the Raft log. */
+ * The refusal may have been a mistake, because a delayed HELLO can make an intact disk look rolled
+ * back. The disk is taken to be intact, and the result is false, if `info` also includes a later
+ * boot that appears in the Raft log. */
 static bool has_refused_boot(const struct lq_replica *replica, const struct lq_peer *peer,
                              const struct lq_boot *info)
 {
@@ -230,9 +234,10 @@ static bool is_same_boot_on_other_disk(const struct lq_boot *known, const struct
            info->since != known->since;
 }
 
-/* Returns whether the peer's disk was rolled back, judging by what the peer sent on an earlier
- * connection. Wiping the disk does not count as a rollback if the peer had nothing to lose at that
- * time, because its disk was empty or it had just created the cluster. */
+/* Returns whether the peer's disk was rolled back, by comparing `info` with the HELLO that the peer
+ * sent on an earlier connection. That HELLO may have shown an empty disk, or a node that had just
+ * created the cluster. The peer then had no data to lose, so a disk that was wiped since does not
+ * count as rolled back. */
 static bool is_rolled_back(const struct lq_replica *replica, const struct lq_peer *peer,
                            const struct lq_boot *info)
 {

@@ -16,25 +16,28 @@ enum lq_answer_kind {
     LQ_ANSWER_TIMEOUT,   /* acquire without a wait: definitely not granted */
     LQ_ANSWER_BUSY,      /* acquire: definitely not granted, because a limit was reached */
     LQ_ANSWER_CANCELLED, /* acquire: definitely not granted, and never will be */
-    LQ_ANSWER_WITHDRAWN, /* like CANCELLED, but no leader saw the acquire; the key may be free */
+    /* Like CANCELLED, but the acquire never reached a leader. It is therefore unknown whether the
+     * key is held. */
+    LQ_ANSWER_WITHDRAWN,
     LQ_ANSWER_RELEASED,
     LQ_ANSWER_RENEWED,
     LQ_ANSWER_UNCHANGED, /* EXTEND_ONLY: the lease already expires later than requested */
     LQ_ANSWER_NOT_HELD,
-    LQ_ANSWER_FOUND,       /* holder query (WHO): the result is in `request->found` */
-    LQ_ANSWER_REFUSED,     /* not executed and never will be: this node is not ready */
-    LQ_ANSWER_TOO_LONG,    /* like REFUSED, because the lease is out of range */
-    LQ_ANSWER_QUARANTINED, /* like REFUSED, because earlier locks may still be held */
-    LQ_ANSWER_OVERDUE,     /* not final: the backend timed out waiting for the outcome */
-    LQ_ANSWER_LOST,        /* the request may or may not have taken effect; we will never know */
+    LQ_ANSWER_FOUND,    /* holder query (WHO): the result is in `request->found` */
+    LQ_ANSWER_REFUSED,  /* not executed and never will be: this node is not ready */
+    LQ_ANSWER_TOO_LONG, /* like REFUSED, because the lease is out of range */
+    /* not executed: locks from before a restart or restore may still be held */
+    LQ_ANSWER_QUARANTINED,
+    LQ_ANSWER_OVERDUE, /* not final: the backend timed out waiting for the outcome */
+    LQ_ANSWER_LOST,    /* it will never be known whether the request took effect */
 };
 
-/* The backend's result for a request. Every kind except OPEN and OVERDUE is final, meaning that the
- * backend no longer holds the request.
+/* The backend's result for a request. Most kinds are final: the backend no longer holds the
+ * request. Only after LQ_ANSWER_OPEN or LQ_ANSWER_OVERDUE does another answer follow.
  *
- * OVERDUE and LOST mean that the outcome is unknown. The server never guesses an outcome, so it
- * closes the connection instead of responding. If the lock is granted after OVERDUE, the server
- * releases it. */
+ * LQ_ANSWER_OVERDUE and LQ_ANSWER_LOST mean that the outcome is unknown. The server never guesses
+ * an outcome, so it closes the connection instead of responding. If an overdue acquire is granted
+ * later, the server releases the lock. */
 struct lq_answer {
     struct lq_request *request;
     enum lq_answer_kind kind;
@@ -56,7 +59,8 @@ struct lq_backend_ops {
      * the race. */
     void (*cancel)(struct lq_backend *backend, struct lq_request *request);
 
-    /* Ends the iteration after all requests were submitted. Runs one batch of background work. */
+    /* Ends the event loop iteration, and runs one batch of background work. Called after all of the
+     * iteration's requests were submitted. */
     void (*end)(struct lq_backend *backend);
 
     /* Stores the next answer in `ret_answer`, or returns false if there is none. */

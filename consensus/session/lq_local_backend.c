@@ -1,11 +1,12 @@
-/* `submit` applies a request's command immediately and turns the outcomes into answers for the hub.
- * Only a queued acquire stays in the backend. It is looked up by sequence number when a release, an
- * expiry or a cancel resolves it.
+/* The backend's `submit` function applies a request to the lock table immediately, and queues the
+ * results for the session hub to take. The backend retains a request only if it is an acquire that
+ * has to wait. When a release, an expiry or a cancel ends the wait, the request is found by its
+ * sequence number.
  *
- * Quarantine: a restart loses all locks, but their holders may still be running. Until the longest
- * lease in use has elapsed, every key is therefore treated as held by an unknown client. Acquires
- * that can wait are held back in arrival order, without a sequence number, and are applied when the
- * quarantine ends. */
+ * A restart loses all locks, but their holders may still be running. The server therefore starts
+ * with a quarantine that lasts as long as the longest lease in use. During the quarantine, every
+ * key is treated as held by an unknown client. Acquires that are willing to wait are set aside in
+ * arrival order, and get no sequence number yet. They are applied when the quarantine ends. */
 #include "lq_local_backend.h"
 
 #include "lq_check.h"
@@ -164,8 +165,9 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     }
 }
 
-/* Applies `command`, which belongs to the request `submitted` (may be NULL). Returns the number of
- * outcomes as a measure of the cost. */
+/* Applies `command` to the lock table. `submitted` is the client request that produced the command,
+ * or NULL if there is none. Returns the number of outcomes, which callers use as a measure of the
+ * work done. */
 static size_t apply(struct lq_local *local, const struct lq_command *command,
                     struct lq_request *submitted)
 {
@@ -274,8 +276,8 @@ static void end_quarantine(struct lq_local *local)
 
 /* ---- Expiry. */
 
-/* Expires one batch of overdue grants, each of which may admit several waiters. Returns true if
- * more may be due. */
+/* Ends one batch of grants whose leases have expired. Each expiry may pass the lock to several
+ * waiters. Returns true if more expired grants may remain. */
 static bool expire_due(struct lq_local *local, enum lq_lease_filter which)
 {
     struct lq_command expire;
@@ -303,9 +305,10 @@ static void admit(struct lq_local *local)
 }
 
 /* Returns the time of the next sweep, which removes expired leases. Sweeps are normally periodic.
- * If the table has more shared holders than one event loop iteration can expire, the sweep runs as
- * soon as a lease expires. Otherwise expired holders could pile up on a key, and the next acquire
- * would have to remove them all at once. */
+ *
+ * Expired holders of a shared lock can pile up between sweeps, and the next acquire of that key
+ * must remove them all at once. That is too slow if the table has more shared holders than one
+ * event loop iteration may expire. In that case the sweep is due as soon as any lease expires. */
 static uint64_t sweep_at_ms(const struct lq_local *local)
 {
     bool has_many_holders = lq_table_counts(local->table).sharers > LQ_ITERATION_EXPIRES;

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A client repeats a change request until the change is done, so identical requests are logged only
- * once in this period. */
+/* A client repeats a request to change the cluster until the change is done. To avoid flooding the
+ * log, identical requests are logged at most once per this many ms. */
 #define CHANGE_LOG_MS 2000
 
 /* A request that is being received. */
@@ -233,8 +233,8 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     const struct lq_admin_conn *conn = conn_of(connection);
     (void)version;
     if (conn == NULL || (conn->is_encrypted && conn->tunnel == NULL)) {
-        /* The connection was closed. Ignore its buffered input, because the client may no longer be
-         * authorized. */
+        /* The connection was closed, possibly because the client is no longer authorized. Do not
+         * process any request that is still buffered. */
         return MHD_NO;
     }
     if (input == NULL) {

@@ -32,7 +32,8 @@ struct lq_disk_uring {
     uv_poll_t poll;
     int fd;               /* the open segment, with O_DIRECT; -1 if none */
     uint64_t number, end; /* the segment's number and the end of its written data */
-    uint8_t *blocks;      /* WRITE_MAX bytes, starting with the block that contains `end` */
+    /* write buffer of WRITE_MAX bytes; starts with the file block that contains `end` */
+    uint8_t *blocks;
     const char *unusable; /* why io_uring cannot be used; NULL if it can */
     int error;
     bool is_logged, is_given_up;
@@ -49,9 +50,10 @@ static void log_fallback(const char *unusable, int error)
 
 /* ---- Called on the journal worker's thread. */
 
-/* Opens and locks the segment for direct writes. The lock matters if this process is killed: a
- * write in flight can outlive the process, and keeps the file open and locked. The next process
- * waits for the lock before it reads the segment. */
+/* Opens the journal segment for direct writes, and locks it with flock. If this process is killed,
+ * a write may still be in flight after the process is gone. That write keeps the file open, and
+ * thus locked. The restarted server waits for the lock, so it reads the segment only after the
+ * write has finished. */
 static int open_direct(struct lq_disk *disk, struct lq_disk_uring *ring)
 {
     char name[LQ_DATADIR_NAME];
@@ -87,8 +89,8 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end)
         lq_file_close(&ring->fd);
         return;
     }
-    /* Drop cached pages, which would make the kernel hand the write to one of its worker threads.
-     */
+    /* Drop the file's cached pages. While any exist, the kernel hands a direct write to one of its
+     * worker threads. */
     (void)posix_fadvise(ring->fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
@@ -122,7 +124,8 @@ bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
     io_uring_prep_write(entry, ring->fd, ring->blocks, (unsigned)len, write->offset - head);
     ring->start_us = lq_clock_us();
     n = io_uring_submit(&ring->uring);
-    /* never use this io_uring again, because the failed entry is still in its submission queue */
+    /* If submitting fails, the write stays in the submission queue, so this io_uring must never be
+     * used again. */
     if (n != 1) {
         ring->unusable = "a write could not be submitted to io_uring";
         ring->error = -n;

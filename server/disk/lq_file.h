@@ -44,9 +44,10 @@ int lq_file_read_all(int fd, uint64_t max, struct lq_buffer *bytes);
 /* Writes all `len` bytes. */
 int lq_file_write(int fd, const uint8_t *bytes, size_t len, uint64_t offset);
 
-/* Writes all `len` bytes and syncs them, along with the metadata needed to read them back.
- * `*needs_separate_sync` starts as false. It is set once the kernel or file system turns out to need separate
- * write and sync calls. */
+/* Writes all `len` bytes and syncs them, along with the metadata needed to read them back. Tries to
+ * do both in one system call. If the kernel or file system does not support that, sets
+ * `*needs_separate_sync`, and later calls write and sync separately. The caller initializes that
+ * flag to false and keeps it between calls. */
 int lq_file_write_durable(int fd, const uint8_t *bytes, size_t len, uint64_t offset,
                           bool *needs_separate_sync);
 

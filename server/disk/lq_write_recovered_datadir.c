@@ -61,7 +61,7 @@ static bool rename_into_place(struct lq_datadir *dir, const char *to)
         return refuse_occupied(dir, to);
     }
     if (error == 0) {
-        /* `to` is shorter than the temporary path, so it fits. */
+        /* `to` fits in dir->path, because it is shorter than the temporary path stored there. */
         (void)snprintf(dir->path, sizeof dir->path, "%s", to);
         error = lq_file_open(dir->fd, "..", O_RDONLY | O_DIRECTORY, &fd);
     }

@@ -15,8 +15,8 @@ struct lq_bench_slot;
 struct lq_bench_driver {
     const char *name;
 
-    /* True if the server queues waiters and passes a released key to the next waiter with a higher
-     * token. */
+    /* True if the server queues waiters, and on a release grants the lock to the next waiter. Each
+     * such grant has a higher fencing token than the previous one. */
     bool hands_over;
 
     /* `init` is called once, before any connection is opened, and may make blocking calls to the

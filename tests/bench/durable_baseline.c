@@ -157,7 +157,8 @@ int lq_bench_baseline_run(const char *folder, const char *listen_address)
     (void)sigaddset(&ends, SIGCHLD);
     (void)sigaddset(&ends, SIGINT);
     (void)sigaddset(&ends, SIGTERM);
-    /* The forked nodes inherit this signal mask, so they have to be stopped with SIGKILL. */
+    /* The forked nodes inherit this signal mask. SIGTERM is thus blocked in them, and they have to
+     * be stopped with SIGKILL. */
     (void)sigprocmask(SIG_BLOCK, &ends, NULL);
     rv = open_all_fds(&floor, folder, listen_address);
     if (rv == 0)

@@ -62,7 +62,7 @@ enum {
     BY_CREATION = 1, /* a value of Compare.CompareTarget */
     SORT_ASCENDING = 1,
     SORT_DESCENDING = 2,
-    SORT_BY_CREATION = 2, /* a value of RangeRequest.SortTarget, which is numbered differently */
+    SORT_BY_CREATION = 2, /* a value of RangeRequest.SortTarget */
     EVENT_DELETE = 1,
 };
 
@@ -249,7 +249,7 @@ int lq_bench_etcd_get_created(const uint8_t *bytes, size_t len, struct lq_bench_
         if (f.number == TXN_RESPONSE_SUCCEEDED)
             created.succeeded = f.value != 0;
         else if (f.number == TXN_RESPONSE_RESPONSES && f.bytes != NULL)
-            /* overwritten by each response, so the last one counts */
+            /* Each operation has a response, and the oldest key is in the last one. */
             created.oldest = creation_of(&f);
     }
     if (in.bad || created.revision <= 0)

@@ -36,7 +36,8 @@ struct lq_bench_etcd_created {
 };
 int lq_bench_etcd_get_created(const uint8_t *bytes, size_t len, struct lq_bench_etcd_created *ret);
 
-/* Encodes a query for the newest key with `prefix` that was created before `revision`. */
+/* Encodes a query that finds the newest key among those that start with `prefix` and were created
+ * before `revision`. */
 size_t lq_bench_etcd_put_before(struct lq_bench_etcd_buffer buffer, struct lq_bench_etcd_key prefix,
                                 int64_t revision);
 

@@ -59,9 +59,11 @@ struct lq_bench_grpc {
     struct lq_bench_grpc_call *first, *last; /* list of calls with pending input */
 };
 
-/* Initializes a zeroed `grpc` and writes the HTTP/2 preface to the connection's output. Returns 0,
- * or -1 after calling lq_bench_conn_fail(). Call lq_bench_grpc_done() in both cases. That function
- * also accepts a struct that was only zeroed. */
+/* Initializes `grpc`, which must be zeroed, and writes the HTTP/2 preface to the connection's
+ * output. Returns 0 on success. On failure, calls lq_bench_conn_fail() and returns -1.
+ *
+ * Free `grpc` with lq_bench_grpc_done(), even after a failure. That is also safe for a zeroed
+ * `grpc` that was never initialized. */
 int lq_bench_grpc_init(struct lq_bench_grpc *grpc, struct lq_bench_conn *conn);
 void lq_bench_grpc_done(struct lq_bench_grpc *grpc);
 

@@ -142,7 +142,7 @@ START_TEST(calls_on_an_inherited_client_fail)
 }
 END_TEST
 
-/* ---- A client that the child opens, and a grandchild. */
+/* ---- A forked child that opens its own client and then forks again. */
 
 #ifndef __SANITIZE_THREAD__ /* TSan does not allow threads in a forked child */
 static void use_both(void *context)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds and tests this working tree in bare Debian roots, which are kept in build/roots. Needs root.
+# Builds and tests this working tree in minimal Debian root file systems (roots), stored in build/roots. Run as root.
 #
 # usage: tests/platforms/run.sh STEP RELEASE         (RELEASE: bookworm, trixie or sid)
 #   bootstrap   create the bare root
@@ -26,7 +26,7 @@ bootstrap() {
     tests/platforms/bootstrap.sh "$release" "$bare"
 }
 
-# Copies the working tree to /src in the root, keeping any existing build directory there.
+# Copies the working tree to /src in the Debian root file system. An existing build directory there is preserved.
 copy_source() {
     bootstrap
     [ -e "$root/src" ] || { cp -aT "$bare" "$root" && mkdir "$root/src"; }

@@ -124,9 +124,9 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
     }
 }
 
-/* Checks that a request did not take effect. Called when the server has rejected the request with
- * FAILED, or has sent ERROR without responding to it. If the request is committed later,
- * sim_check_requests.c reports that. */
+/* Checks that a request did not take effect, as the server has claimed. The server claims this by
+ * responding with FAILED, or by sending ERROR while the request is unanswered. This checks only the
+ * log so far; sim_check_requests.c reports a violation if the request is committed later. */
 static void check_not_done(struct sim_checks *checks, const struct sim_request *request)
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;

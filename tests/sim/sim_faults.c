@@ -223,9 +223,10 @@ static void begin_flaky(struct sim *sim)
     sim->network.damage = sim_percent(sim, 50) ? (unsigned)sim_between(sim, 1, 200) : 0;
 }
 
-/* Tests that votes are durable. Crashes a node, often the leader, and partitions two nodes from
- * each other so that both may campaign in the same term. In addition, every node in the cluster
- * will crash right after its next vote, and lose any state that is not on disk. */
+/* Injects a fault that tests whether votes are durable:
+ * - One node crashes, often the leader.
+ * - Two nodes are partitioned from each other, so that both may campaign in the same term.
+ * - Every node is set to crash right after its next vote, losing any state that is not on disk. */
 static void inject_voter(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim), *one = draw_up(sim), *other = draw_up(sim);
@@ -298,9 +299,10 @@ static void inject_full(struct sim *sim)
     }
 }
 
-/* Returns whether a node that lost its disk may restart with the same id. If all initial members
- * came back empty, they would form a new cluster. So at most one initial member may return empty,
- * and only if there are at least two. */
+/* Returns whether a node that lost its disk may restart on an empty disk with the same id. The
+ * danger is that all initial members restart empty, because they would then form a new cluster. An
+ * initial member may therefore do so only if there are other initial members and none of them has
+ * been wiped. */
 static bool may_restart_empty(const struct sim *sim, const struct sim_node *node)
 {
     if (node->is_added) {
@@ -460,10 +462,11 @@ static void enable_mix(struct sim *sim)
 {
     for (uint64_t n = sim_between(sim, 2, 6); n > 0; n--) {
         unsigned kind = (unsigned)sim_between(sim, 0, SIM_N_FAULTS - 1);
-        /* Two kinds of fault cannot be mixed with others, so they are replaced by crashes:
-         * - Corrupted state could win a majority or spread through a snapshot while other nodes are
-         *   down.
-         * - A high-latency node changes all timeouts. */
+        /* Two kinds of fault cannot be combined with other kinds, so a crash is used in their
+         * place:
+         * - Corruption of a node's memory. While other nodes are down, the corrupt state could win
+         *   a majority or spread through a snapshot.
+         * - A high-latency node, because it requires different timeouts on all nodes. */
         enable(sim, kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_HIGH_LATENCY
                         ? SIM_FAULT_CRASH
                         : kind);

@@ -105,7 +105,8 @@ static void watch_signals(void)
     struct sigaction action = {.sa_handler = on_abort, .sa_flags = SA_NODEFER};
     (void)sigaction(SIGABRT, &action, NULL);
     (void)sigaction(SIGALRM, &action, NULL);
-/* in sanitizer builds, let the sanitizer report the crash and then abort */
+/* Sanitizer builds define LOQUET_FREES_ALL. In those builds the sanitizer handles SIGSEGV: it
+ * reports the crash and then aborts. */
 #ifndef LOQUET_FREES_ALL
     (void)sigaction(SIGSEGV, &action, NULL);
 #endif

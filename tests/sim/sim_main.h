@@ -13,7 +13,7 @@ struct sim_arguments {
     uint64_t first, n_seeds;
     unsigned jobs;
     int plant;
-    const char *failover; /* NULL, "closed" or "silent" */
+    const char *failover; /* the argument of --failover, "closed" or "silent"; NULL if not given */
 };
 
 /* Exit statuses: 0 for success, 1 for a failure, 2 for a usage error. */

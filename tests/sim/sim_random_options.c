@@ -9,8 +9,8 @@
 #define EXTREME_PERCENT   15
 #define MAX_LEASE_PERCENT 15
 
-/* A low max_lease. It still exceeds every lease requested by the simulated clients that use only
- * ACQUIRE and RENEW. */
+/* The lower of the two values for the max_lease option. Some simulated clients use only ACQUIRE and
+ * RENEW frames, and this value exceeds every lease that those clients request. */
 #define LOW_MAX_LEASE_MS 25000
 
 static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *options)
@@ -24,7 +24,8 @@ static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *optio
     options->limits.waiters = sim_percent(sim, 10) ? 1 : LQ_WAITERS_DEFAULT;
 }
 
-/* Sizes are small so that new segments, snapshots and compactions are frequent. */
+/* The size options get small values, so that nodes often start a new journal segment, take a
+ * snapshot and compact their log. */
 void sim_random_options_init(struct sim *sim)
 {
     struct lq_replica_options *options = &sim->replica;

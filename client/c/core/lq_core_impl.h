@@ -51,7 +51,7 @@ struct lq_core {
     struct lq_list ready;     /* open channels with bytes to write */
     struct lq_list with_room; /* open channels with room for a waiting acquire */
     struct lq_list closed;    /* channels waiting for lq_core_next_closed */
-    /* the current channel for all requests except waiting acquires, or NULL */
+    /* the connection that carries every request other than a waiting acquire; NULL if none */
     struct lq_channel *common;
     struct lq_channel *forgotten; /* the channel last returned by lq_core_next_closed */
     size_t n_dialing[LQ_CHANNEL_N_KINDS];
@@ -61,17 +61,18 @@ struct lq_core {
     struct lq_tls_backoff_address addresses[LQ_ADDRESSES_MAX];
     uint64_t waits_from_ms; /* earliest time to dial a channel for waiting acquires */
     uint64_t nonce;         /* nonce of the most recent PING */
-    uint64_t owner;         /* owner of the most recent acquire attempt */
+    uint64_t owner;         /* owner ID assigned to the most recent acquire attempt */
     uint64_t n_begun;       /* number of requests created so far */
     bool wants_lookup;
-    /* For each address, when its server was found to lack the protocol extensions, or 0. */
+    /* For each address, the time at which its server was found to be too old for the protocol
+     * extensions; 0 if it was not. */
     uint64_t old_ms[LQ_ADDRESSES_MAX];
     bool has_unsupported;       /* an open channel's server is too old for some queued request */
     char name[LQ_NAME_MAX + 1]; /* the name sent to servers; "" for none */
     /* Two channels report different cluster instance IDs, so acquires stay queued. */
     bool has_conflict;
-    /* Two cluster instance IDs were seen, and all channels were pinged to find out whether both
-     * clusters are still running. */
+    /* Servers have reported two different cluster instance IDs. The client has pinged all its
+     * connections, and is waiting to see whether both clusters are still running. */
     bool is_checking;
     bool is_shut;
 };

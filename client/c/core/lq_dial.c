@@ -14,7 +14,8 @@ void lq_dial_init(struct lq_dial *dial, size_t n_addresses, uint64_t random)
     };
 }
 
-/* Starts a new attempt at the address `at`. Channels dialed from now on belong to it. */
+/* Starts a new attempt to connect, to the address with index `at`. Connections that are dialed from
+ * now on count as part of this attempt. */
 static void begin_attempt(struct lq_dial *dial, size_t at)
 {
     dial->at = at;

@@ -59,15 +59,16 @@ void lq_dial_connected(struct lq_dial *dial);
  * have now failed in turn, which starts a backoff. */
 bool lq_dial_failed(struct lq_dial *dial, uint64_t now_ms);
 
-/* Records a failure of `address`, which was used earlier. The current address does not change. */
+/* Records a failure of `address`, an address that was the current one earlier. Does not advance to
+ * another address. */
 void lq_dial_failed_at(struct lq_dial *dial, size_t address);
 
 /* Returns whether every address has failed since an earlier moment. `failures` is the value that
  * `dial->failures` had at that moment. */
 bool lq_dial_all_failed(const struct lq_dial *dial, uint64_t failures);
 
-/* Advances to the next address if `address` is the current one and there is another. Returns
- * whether it advanced. */
+/* Stops using `address` and advances to the next address. Does nothing if `address` is not the
+ * current address, or is the only one. Returns whether it advanced. */
 bool lq_dial_leave(struct lq_dial *dial, size_t address);
 
 /* Makes `address` the current address, without assuming that it works. */

@@ -29,8 +29,8 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
 
     LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
     if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CANCEL)) {
-        /* Ignore a full output buffer: the connection is then stalled, so the CANCEL would get no
-         * response anyway. */
+        /* This fails if the output buffer is full. Ignore the failure: such a connection is
+         * stalled, so the CANCEL would get no response anyway. */
         (void)lq_channel_put_control(request->channel, &frame);
     }
     request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
@@ -74,8 +74,8 @@ void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uin
         break;
     case LQ_PHASE_SENT:
         if (request->step == LQ_OP_ACQUIRE) {
-            /* An acquire with a wait of 0 has a fixed response timeout. Canceling the acquire must
-             * not extend that timeout. */
+            /* A non-waiting acquire already has a deadline for its response. Do not wait past that
+             * deadline for the response to the CANCEL. */
             cancel(core, request,
                    request->wait_ms == 0 ? lq_earlier(until_ms, request->step_by_ms) : until_ms);
         } else {
@@ -103,10 +103,11 @@ void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *requ
 
 /* ---- Deadlines and slow responses. */
 
-/* Handles a CANCEL that was not answered in time. There are two cases:
- * - The caller requested the cancel, and other requests share the connection. The connection takes
- *   no new requests, but stays open until those requests finish.
- * - Otherwise the connection is closed at once (the "cancel at the deadline" rule). */
+/* Handles a CANCEL that was not answered in time, by closing the connection. When it closes depends
+ * on the case:
+ * - If the application canceled the acquire and other requests share the connection, the connection
+ *   accepts no new requests and closes once those requests finish.
+ * - Otherwise it closes at once (the "cancel at the deadline" rule of docs/protocol.md). */
 static void end_margin(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;

@@ -30,9 +30,9 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *h
     return lq_out_end();
 }
 
-/* Servers may round up a lease that exceeds EXACT_MS, adding at most 1/64 of its length.
- * requested_lease_ms guesses the original length: it returns the roundest value that could have
- * become `actual_ms`. */
+/* A server may round up a lease that is longer than EXACT_MS, by at most 1/64 of its length.
+ * requested_lease_ms tries to undo that rounding. It returns the roundest duration (whole hours,
+ * whole minutes, and so on) that the server could have rounded up to `actual_ms`. */
 #define EXACT_MS (LOQUET_LEASE_MAX * 1000)
 static uint32_t requested_lease_ms(uint64_t actual_ms)
 {
@@ -47,9 +47,10 @@ static uint32_t requested_lease_ms(uint64_t actual_ms)
     return (uint32_t)((actual_ms + 50) / 100 * 100);
 }
 
-/* Estimates the lease length after a renewal that reused the previous length, since the renewal's
- * response does not state it. The estimate is the remaining time that a holder query reports. That
- * query does not report tokens, so the length stays unknown if the lock has several holders. */
+/* Estimates the lease length after a renewal that reused the previous length. The renewal's
+ * response does not state the length, so this queries the lock's holder and uses the remaining
+ * time. If the lock has several holders, the length stays unknown: the query reports no tokens, so
+ * it cannot show which holder is ours. */
 static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uint64_t sent_ms)
 {
     struct lq_request_params params =
@@ -64,7 +65,8 @@ static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uin
     }
     /* The lease was renewed about one round trip before this response, so add that time back. */
     held->lease_ms = requested_lease_ms(holder.left_ms + response.round_trip_us / 1000);
-    /* The estimate may be too long, so cap the expiry at what the server reported. */
+    /* The estimated lease length may be too long, so never rely on more than the remaining time
+     * that the server reported. */
     held->ends_ms = sent_ms + lq_earlier(lq_renewal_plan_safe_ms(held->lease_ms),
                                          lq_renewal_plan_safe_ms(holder.left_ms));
 }

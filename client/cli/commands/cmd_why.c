@@ -19,8 +19,8 @@
 
 struct inquiry {
     struct lq_best_node_query selector;
-    /* The node whose response supplied `lock`. This is a copy, so later queries do not change it.
-     */
+    /* The node that reported the lock state in `lock`. It is copied out of `selector`, so that
+     * later queries do not change it. */
     struct lq_source best;
     json_t *responses; /* keeps alive the JSON that the other fields point into */
     struct lq_locks_json_lock lock;

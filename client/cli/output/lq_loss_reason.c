@@ -63,10 +63,10 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
     return found;
 }
 
-/* Returns the next grant of the key after the grant with `token` ended, or NULL if unknown. Servers
- * retain loss events longer than grant events, so the next grant may be missing from the history. A
- * grant is therefore returned only if the history is complete since the grant with `token` ended.
- */
+/* Returns the event that granted the key again after the grant with `token` ended, or NULL if
+ * unknown. Servers discard grant events sooner than loss events, so the history may lack that
+ * event. The result is therefore NULL unless the history has no gaps after the end of the grant
+ * with `token`. */
 static const struct lq_locks_json_event *next_in(const struct lq_locks_json_history *history,
                                                  uint64_t token)
 {
@@ -137,9 +137,10 @@ static uint64_t lag_ms(const struct lq_locks_json_event *event)
                : 0;
 }
 
-/* Formats how long ago an event happened. The age is the larger of two values: the age that came
- * with the event, and the age on the replicated clock (cluster time) when the lock's state was
- * read. Either may be too small, because that clock may stand still on a partitioned node. */
+/* Formats how long ago an event happened. There are two measures of the event's age. One came with
+ * the event. The other is the cluster time (the replicated clock) at which the lock's state was
+ * read, minus the event's timestamp. Either may be too small, because cluster time may stand still
+ * on a partitioned node. The larger one is therefore used. */
 static struct lq_format age(const struct lq_loss_reason_facts *facts,
                             const struct lq_locks_json_event *event)
 {
@@ -180,8 +181,8 @@ static void append_gap(struct lq_loss_reason *loss, const struct lq_locks_json_h
     }
 }
 
-/* Appends to the sentence that no event of the kind `what` was found, and how far back the
- * histories reach. */
+/* Extends the explanation with two facts: that no event of the kind `what` was found, and how far
+ * back the nodes' event histories reach. */
 static void append_limits(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts,
                           const char *what)
 {
@@ -244,8 +245,9 @@ static void append_expiry(struct lq_loss_reason *loss, const struct lq_loss_reas
             APPEND(loss, ", by %s", lq_format_client(renewal->by, "another client").text);
         }
     } else if (event->held_ms != LQ_LOCKS_JSON_NONE) {
-        /* At feature level 1, events have neither a hold time nor a renewal time. This event has a
-         * hold time, so it would also have a renewal time if the lease had been renewed. */
+        /* A missing renewal time alone proves nothing, because events at feature level 1 never have
+         * one. But those events have no hold time either, and this event has one. So no renewal
+         * took place. */
         APPEND(loss, ": it was never renewed");
     }
 }
@@ -321,7 +323,7 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
     append_aftermath(loss, facts);
 }
 
-/* ---- Unknown grants, and the entry point. */
+/* ---- Grants whose fate is unknown, and the function that selects the explanation. */
 
 static void append_unknown(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {

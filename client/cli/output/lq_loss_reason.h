@@ -10,10 +10,12 @@
 struct lq_loss_reason_facts {
     const char *key;
     uint64_t token; /* 0 if the user gave no token */
-    /* The lock's state. Fetch it before the histories, so that a grant that ends in between appears
-     * in both instead of neither. */
+    /* The lock's current state. Fetch this state first, and `histories` second. A grant that ends
+     * between the two queries then appears in both results. In the opposite order it would appear
+     * in neither. */
     const struct lq_locks_json_lock *lock;
-    /* Histories from any nodes, with any filters. The same event may appear in several. */
+    /* Event histories, which may come from different nodes and from queries with different filters.
+     * The same event may appear in several histories. */
     const struct lq_locks_json_history *histories;
     size_t n_histories;
     size_t n_unreached; /* number of nodes that did not respond */

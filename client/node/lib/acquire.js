@@ -24,7 +24,7 @@ class Acquisition {
   #deadline;
   #signals;
   #isLong;
-  /** Whether a renewal that can shorten the lease got no response. */
+  /** Whether an unanswered renewal may still be executed and shorten the lease. */
   #mayShorten = false;
 
   /** @param {import('./pool').Pool} pool @param {import('./arguments').AcquireParams} params */

@@ -42,8 +42,8 @@ function retryPolicy(pool) {
 }
 
 /**
- * Sends a request once, and gives the server a third of the remaining time to respond. If there is only one server,
- * keeps waiting as long as it responds to pings.
+ * Sends a request once. The response timeout is a third of the time left until the deadline. If the client has only one
+ * server, it keeps waiting past that timeout for as long as the server responds to pings.
  * @param {Pool} pool
  * @param {Request} request
  * @param {{signals: AbortSignal[], resend: boolean}} options if `resend` is false, waits until the deadline
@@ -100,13 +100,14 @@ async function sendIdempotent(pool, frame, {
 }
 
 /**
- * Renews a lease. Sends an extend-only renewal (an X frame) if the server supports it, because a delayed duplicate of
- * that frame cannot shorten the lease.
+ * Renews a lease. If the server supports it, sends an extend-only renewal (an X frame), which never shortens a lease. A
+ * delayed duplicate of that frame is therefore harmless.
  *
- * An extend-only renewal leaves a longer lease unchanged. If that happens and `shorten` is set, a plain renewal (a K or
- * L frame) follows, and is never retried.
+ * Set `shorten` if a longer current lease must be reduced to `lease`. If the extend-only renewal finds such a lease, a
+ * second renewal (a K or L frame) sets the length outright. The second renewal is never retried.
  *
- * `capped` affects only servers below feature level 3: they are asked to keep the current lease length, not `lease`.
+ * If `capped` is set, a server below feature level 3 is asked to reuse the current lease length instead of `lease`.
+ * Other servers are not affected.
  * @param {Pool} pool
  * @param {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} renewal
  * @param {{deadline?: number, signals?: AbortSignal[]}} options

@@ -130,7 +130,8 @@ class Lock {
 
   /** Ignores a failed release: the work was done under the lock, and the lease will expire. */
   async [asyncDispose]() {
-    // If the application already called release(), it may have ignored the result. So check that result here too.
+    // Release the lock if it is held. If the application already called release(), examine that call's result instead,
+    // because the application may have ignored it.
     if (this.held || (this.#release && !this.#loss)) {
       const { response, uncertain } = await this.#releaseOnce();
       if (response?.op === 'N' && !uncertain && !this.#unansweredRelease) this.#lose(NOT_HELD, { certain: true });

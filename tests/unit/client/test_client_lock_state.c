@@ -40,9 +40,9 @@ static void end(enum loquet_result result, uint32_t lease_s, uint64_t began_ms, 
     lq_lock_state_end_renewal(&state, core, lease_s * 1000, began_ms, &outcome);
 }
 
-/* Renews manually for 100 s, with an immediate response. Checks that the renewal reports success
- * only if the full 100 s are guaranteed. Returns the time until which the lock is certainly held.
- */
+/* Renews the lock manually with a 100 s lease, and answers the renewal immediately. Checks that the
+ * result is LOQUET_RENEWED if the client can rely on that lease, and LOQUET_INDETERMINATE
+ * otherwise. Returns the time until which the lock is certainly held. */
 static uint64_t end_after_a_long_one(struct lq_channel *channel, uint64_t now_ms)
 {
     begin(100, now_ms);
@@ -126,7 +126,8 @@ START_TEST(unanswered_renewal_limits_later_leases)
 }
 END_TEST
 
-/* The renewal is answered only on its second attempt, so its first copy may still be executed. */
+/* A renewal is sent twice, and only the second copy gets a response. The client must assume that
+ * the server may still execute the first copy. */
 START_TEST(first_copy_of_resent_renewal_may_still_execute)
 {
     struct lq_channel *channel;
@@ -315,8 +316,9 @@ START_TEST(unanswered_auto_renewal_limits_later_leases)
 }
 END_TEST
 
-/* After a long wait, the client confirms its grant with a renewal. That renewal gets no response,
- * so it may still be executed later. */
+/* A grant arrives after a long wait, so the client sends a renewal to confirm that it still holds
+ * the lock. The renewal gets no response, so the client must assume that the server may still
+ * execute it. */
 START_TEST(unanswered_grant_confirmation_may_still_execute)
 {
     struct lq_frame frame;

@@ -321,7 +321,8 @@ START_TEST(segments_covered_by_a_snapshot_are_deletable)
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0); /* no snapshot yet */
     rig_put_term(&rig, 9, 3);
     rig_put_mark(&rig, last[2], 1);
-    /* The snapshot's MARK record is not durable yet. */
+    /* No segment is deletable yet, because the journal record that announces the snapshot (MARK) is
+     * not durable. */
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0);
     rig_flush(&rig);
     /* The segment cannot be deleted, because the caller still needs its last entry to send to

@@ -211,8 +211,9 @@ START_TEST(a_removed_node_may_no_longer_submit_commands)
 }
 END_TEST
 
-/* When only two voters remain, the follower may be removed but the leader may not. If the follower
- * became the sole voter, it would be a second leader in the same term. */
+/* When only two voters remain, the follower may be removed but the leader may not. Removing the
+ * leader would leave the follower as the sole voter, and the follower would then become a second
+ * leader in the same term. */
 START_TEST(the_last_voters_are_not_removed)
 {
     nodes.nodes[3].may_stop = nodes.nodes[2].may_stop = true;

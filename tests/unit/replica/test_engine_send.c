@@ -160,8 +160,8 @@ START_TEST(a_frozen_peer_is_not_flooded)
         }
         since_frozen = bytes;
     }
-    /* The frozen peer may be sent 512 pipelined entries at first, and then about 25 probes of at
-     * most 512 entries each. */
+    /* Upper bound on the bytes sent to the frozen peer: first 512 pipelined entries, and then about
+     * 25 probes of at most 512 entries each. */
     ck_assert_uint_le(since_frozen, 512 * 200 + 26 * (512 * (size_t)(83 + 40) + 200));
     ck_assert_uint_gt(submitted, 300000);
     ck_assert_uint_eq(lq_engine_commit(one->engine), lq_raftlog_last(&one->log).index);

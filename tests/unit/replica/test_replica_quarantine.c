@@ -43,8 +43,9 @@ static struct lq_quarantine_status status(void)
     return lq_replica_quarantine(leader());
 }
 
-/* Forms a cluster that looks as if it was restored from a backup. Its quarantine has ended, so it
- * is serving requests. One member of the original cluster had the address that node 2 has now. */
+/* Forms a cluster that looks as if it was restored from a backup. The quarantine after the restore
+ * has ended, so the cluster is serving requests. Node 2 reuses the address of a member of the
+ * original (backed-up) cluster. */
 static void form_as_restored(void)
 {
     struct lq_members former = {0};
@@ -77,8 +78,8 @@ static void other_answers(uint64_t for_ms)
 
 /* ---- The quarantine of a newly created cluster. */
 
-/* The nodes restart without the quarantine option, as they would after `loquet cluster init`, so
- * the quarantine must come from the replicated state. */
+/* The nodes are restarted without the quarantine option, like nodes that were set up with `loquet
+ * cluster init`. They must learn of the ongoing quarantine from the replicated state. */
 START_TEST(quarantine_survives_restarts_and_leader_changes)
 {
     uint64_t left_ms;
@@ -113,7 +114,9 @@ START_TEST(an_operator_ends_the_quarantine)
     client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "S 9000 5000 1 7 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_RECEIVES(client, "F S 4 7 key"); /* this client has not announced support for level 3 */
+    /* The FAILED (F) response gives reason 4 (no leader) instead of 6 (quarantine), because this
+     * client has not announced support for feature level 3. */
+    LQ_RECEIVES(client, "F S 4 7 key");
     ck_assert_int_eq(
         lq_replica_end_quarantine(replica_of(lq_nodes_leader(&nodes) % 3 + 1), LQ_QUARANTINE_END),
         LQ_CHANGE_NOT_LEADER);
@@ -126,7 +129,7 @@ START_TEST(an_operator_ends_the_quarantine)
 }
 END_TEST
 
-/* ---- A restored cluster finds that the original cluster (another instance) is still running. */
+/* ---- A cluster restored from a backup finds that the original cluster is still running. */
 
 START_TEST(only_releases_succeed_while_another_cluster_responds)
 {

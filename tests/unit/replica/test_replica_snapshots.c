@@ -118,9 +118,11 @@ static void start_again(uint32_t id)
 
 /* ---- Local snapshots. */
 
-/* Leaves node 2 in the middle of taking a snapshot. First runs the cluster until node 2 has stored,
- * but not applied, the entry that triggers a snapshot. Then stalls node 2's disk, and runs until
- * the node is waiting for the disk to finish the snapshot file. */
+/* Brings node 2 to a halt in the middle of taking a snapshot:
+ * 1. Runs the cluster until node 2 has stored the entry that triggers a snapshot, but has not
+ *    applied that entry yet.
+ * 2. Stalls node 2's disk.
+ * 3. Runs until node 2 is waiting for the disk to finish the snapshot file. */
 static void hold_an_own_snapshot(void)
 {
     struct lq_replica_status status = {0};
@@ -221,8 +223,8 @@ START_TEST(the_two_newest_files_stay)
         take_locks(1);
     }
     ck_assert_uint_ge(before, 3 * SNAPSHOT_ENTRIES);
-    /* A restarted node tracks only its newest snapshot file. It therefore does not delete the older
-     * file until it restarts again. */
+    /* After this restart, the node knows only about its newest snapshot file. The older file
+     * therefore stays on disk until the next restart. */
     start_again(3);
     take_locks(3 * SNAPSHOT_ENTRIES);
     lq_nodes_advance(&nodes, 1000);
@@ -303,7 +305,8 @@ static void wait_for_node_3(void)
     ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
 }
 
-/* Checks that node 3 works from the snapshot that it received, also after a restart. */
+/* Checks that node 3 has stored the snapshot that it received, and that after a restart it has all
+ * locks and serves clients. */
 static void check_node_3(void)
 {
     struct lq_rig_client *third;
@@ -397,8 +400,8 @@ START_TEST(a_disk_that_stays_full_only_delays_the_transfer)
 }
 END_TEST
 
-/* Stalls node 3's disk just before it reads back the complete file, while no snapshot has its final
- * name yet. */
+/* Stalls node 3's disk after the whole incoming snapshot is in a temporary file, but before the
+ * node has read that file back to verify it. */
 static void hold_before_verification(void)
 {
     uint64_t newest, oldest;
@@ -483,10 +486,10 @@ START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
 }
 END_TEST
 
-/* The leader itself caught up from a snapshot, so it has no log entries up to that snapshot's
- * index. It sends that snapshot to a follower and takes a newer one meanwhile. libraft cannot
- * continue with log entries after the first snapshot, so the follower receives the newer snapshot
- * too. */
+/* The leader once caught up by installing a snapshot, so its log has no entries up to that
+ * snapshot's index. The leader now sends the same snapshot to a follower, and takes a newer
+ * snapshot during the transfer. In this situation libraft cannot send the entries that follow the
+ * first snapshot. It must send the newer snapshot as well. */
 START_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
 {
     lq_nodes_done(&nodes);

@@ -82,8 +82,8 @@ static const struct {
     unsigned starts, lone_starts;
 } copies[] = {{1, 0}, {2, 0}, {5, 0}, {1, 1}, {2, 12}, {1, 700}};
 
-/* Node 2's disk is rolled back to a copy. Node 1 has restarted, so only its Raft log tells it that
- * node 2 ran after the copy was made. */
+/* Node 2's disk is rolled back to an older copy. Node 1 must detect that node 2 ran after the copy
+ * was made. Node 1 has restarted since then, so the only evidence that it has is its Raft log. */
 START_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum)
 {
     struct copy copy;
@@ -215,8 +215,8 @@ START_TEST(a_rolled_back_node_that_reuses_a_boot_number_stops)
     struct lq_buffer bytes;
     stop(2);
     lq_nodes_start(&nodes, 2);
-    /* Node 2 connects to its peers, but has not yet recorded that this run takes part in the
-     * cluster. */
+    /* Let node 2 connect to its peers. It has not yet recorded on disk that its new process takes
+     * part in the cluster. */
     lq_nodes_advance(&nodes, 0);
     message.boot = lq_nodes_status(&nodes, 2).boot;
     lq_buffer_init(&bytes);
@@ -254,8 +254,8 @@ START_TEST(many_restarts_do_no_harm)
 }
 END_TEST
 
-/* A node can be downgraded to a level 1 release and upgraded again while the cluster is at level 1.
- */
+/* While the cluster is at feature level 1, a node can be downgraded to a release that supports only
+ * that level, and then upgraded again. */
 START_TEST(a_node_may_be_downgraded)
 {
     for (int i = 0; i < 6; i++) {
@@ -269,9 +269,9 @@ START_TEST(a_node_may_be_downgraded)
 }
 END_TEST
 
-/* Node 2 ran once without reaching any peer. Its HELLO reports that run, but a version 1 HELLO has
- * no field for it. If node 2 falls back to version 1, the difference must not look like a rollback.
- */
+/* Node 2 once ran without reaching any peer. Its normal HELLO handshake reports that earlier run,
+ * but version 1 of HELLO cannot. Node 1 receives both versions, and must not mistake the difference
+ * between them for a disk rollback. */
 START_TEST(a_fallback_to_hello_version_1_is_accepted)
 {
     struct lq_hello hello, first;
@@ -288,8 +288,8 @@ START_TEST(a_fallback_to_hello_version_1_is_accepted)
     ck_assert_uint_lt(hello.since, hello.boot);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
-    /* Even after a version 1 HELLO, node 1 still detects a different disk that has the same boot
-     * number. */
+    /* A version 1 HELLO must not make node 1 forget node 2's earlier boots (process runs). Node 1
+     * needs them to detect another disk that reports the same boot number. */
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
     hello.since = hello.boot;
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_ROLLED_BACK);

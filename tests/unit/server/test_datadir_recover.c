@@ -73,8 +73,8 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
     }
     write_segments(&rig.files);
     ck_assert(exists(segment_of(11)));
-    /* The entries are only filler that a real replica would not write, so check just the last index
-     * that recovery finds. */
+    /* These log entries hold filler data that a real replica would not write. So check only that
+     * recovery finds the right last index. */
     lq_datadir_close(&dir);
     ck_assert(lq_datadir_open_read_only(&dir, data_path));
     {
@@ -104,8 +104,8 @@ START_TEST(torn_tail_is_reported_and_dropped)
 }
 END_TEST
 
-/* A flipped bit is never silently dropped, whether it is in the middle of the log or in the last
- * batch. */
+/* Recovery must report a flipped bit as corruption, and not just discard the damaged records. This
+ * holds both in the middle of the log and in the last batch. */
 START_TEST(a_flipped_bit_is_refused)
 {
     struct lq_journal_write last;
@@ -310,8 +310,8 @@ START_TEST(every_failure_is_reported)
         ck_assert_ptr_null(recovery);
         assert_contains(dir.text, expected[_i]);
     }
-    /* Check that the loop injected enough errors. Syncs and reads must have failed for at least the
-     * directory and two files. */
+    /* Check that the loop tried enough failure points. When syncs or reads are made to fail, at
+     * least three calls must have been hit: for the directory and for two files. */
     ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3);
 }
 END_TEST

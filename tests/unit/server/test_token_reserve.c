@@ -144,7 +144,8 @@ START_TEST(tokens_increase_after_a_restart)
 }
 END_TEST
 
-/* While the server runs, the file holds a limit above every issued token, so a crash is safe. */
+/* While the server runs, the `tokens` file stores an upper bound on all issued fencing tokens. A
+ * server that restarts after a crash continues above that bound. */
 START_TEST(tokens_increase_after_a_crash)
 {
     struct lq_tokens tokens;

@@ -410,9 +410,9 @@ static void break_conn(int index)
 
 /* ---- Servers that lose and regain their leader. */
 
-/* Sends an INFO frame on each connection to the server at `address` that opted in to INFO during
- * the handshake. If the server is not ready, each of its waiting acquires randomly either gets
- * FAILED or stays queued. */
+/* Sends the status of the server at `address` in an INFO frame, on every connection to that server
+ * whose handshake enabled INFO. If the server is not ready, it also rejects a random subset of its
+ * waiting acquires with FAILED. The others stay queued. */
 static void broadcast_info(size_t address)
 {
     for (int i = 0; i < model.n_conns; i++) {

@@ -33,8 +33,8 @@
 
 extern const char *const model_keys[MODEL_KEYS];
 
-/* One request of the simulated caller. For an acquire, the later fields record what the servers did
- * with it. */
+/* One request that the simulated application makes to the client. For an acquire, this struct also
+ * holds the server-side state, such as the grant. */
 struct call {
     struct lq_request_params params;
     struct lq_operation *request; /* valid while the request is in progress */
@@ -46,19 +46,20 @@ struct call {
     uint64_t next_ms; /* after ACQUIRED, when the caller next acts on the lock */
     bool given_up, done, told;
     enum loquet_result result; /* valid once `done` is set */
-    bool begun;                /* the client began to write the request, and got no FAILED since */
+    bool begun;      /* the client has begun writing the request, and no FAILED has arrived since */
     bool may_resend; /* a FAILED or ERROR frame showed that the request was not executed */
     bool answered;   /* the last frame sent for this request was answered */
     bool is_checked; /* the client asked a server whether this lease length is allowed */
-    uint64_t owner;  /* the owner ID last sent, or the initial one if none was sent */
-    bool cancel;     /* the client began to write a CANCEL for this request */
-    int wire_conn;   /* the connection that it was written to */
+    /* owner ID in the last frame sent; until then, the ID that the client assigned */
+    uint64_t owner;
+    bool cancel;   /* the client began to write a CANCEL for this request */
+    int wire_conn; /* index of the connection that the request was written to */
     uint64_t wire_number;
     bool is_renewing;    /* a renewal of this grant is in progress */
     bool has_stray;      /* the network delayed a RENEW or EXTEND of this grant */
     bool met_old;        /* a renewal was sent to a server that had not sent INFO */
     uint32_t stray_ms;   /* shortest lease of any unanswered renewal of this grant */
-    uint64_t claimed_ms; /* the expiry that the caller may rely on */
+    uint64_t claimed_ms; /* the lease expiry time that the client has promised to its caller */
 
     size_t key;
     uint8_t op; /* LQ_OP_ACQUIRE or LQ_OP_SHARE */
@@ -71,7 +72,8 @@ struct call {
     bool released, release_seen;
     uint64_t delivered_ms; /* when the grant reached the client; 0 if it has not */
     size_t delivered_faults;
-    /* The connection's `in_total` once this call's grant or FAILED frame had fully arrived. */
+    /* The position in the connection's received byte stream (see `in_total`) at which this call's
+     * grant or FAILED frame ends. */
     uint64_t delivered_end;
 };
 
@@ -90,10 +92,10 @@ struct conn {
     uint64_t number;            /* unique ID, since slots are reused */
     struct lq_channel *channel; /* NULL if closed by the client or never used */
     size_t address;
-    bool open;           /* connected, no longer dialing */
+    bool open;           /* the connection is established */
     bool broken;         /* closed by the server; the client notices in its next iteration */
-    bool probed;         /* the server sends INFO and FAILED on this connection */
-    bool probed_3;       /* the server also sends INSTANCE, and reports feature level 3 */
+    bool probed;         /* the client's handshake enabled INFO and FAILED frames */
+    bool probed_3;       /* the handshake also enabled INSTANCE frames and feature level 3 */
     bool unready;        /* the last INFO that the client received said "not ready" */
     bool probe_answered; /* the handshake PING was answered */
     bool informed;       /* INFO arrived before the response to the handshake PING */
@@ -107,10 +109,12 @@ struct conn {
     uint64_t read_ms;
     struct model_answer answers[MODEL_ANSWERS];
     size_t n_answers;
-    uint64_t ordered_ms; /* keeps responses to releases and renewals in order */
-    uint64_t info_ms;    /* like `ordered_ms`, for INFO frames and handshake responses */
-    bool stopped;        /* the server has stopped reading, and ERROR follows its responses */
-    uint8_t in[8192];    /* bytes that have arrived at the client */
+    /* Arrival time of the last scheduled response to a release or renewal. The next such response
+     * must not arrive earlier. */
+    uint64_t ordered_ms;
+    uint64_t info_ms; /* like `ordered_ms`, for INFO frames and handshake responses */
+    bool stopped;     /* the server has stopped reading, and ERROR follows its responses */
+    uint8_t in[8192]; /* bytes that have arrived at the client */
     size_t in_len;
     uint64_t in_total; /* total number of bytes that have arrived */
 };
@@ -121,7 +125,7 @@ struct model {
     bool fault_free;       /* no faults are injected in this simulation run */
     bool is_secure;        /* connections simulate a TLS handshake */
     bool steady;           /* no server loses its leader in this simulation run */
-    bool is_renewing;      /* holders renew often before they release */
+    bool is_renewing;      /* in this simulation run, holders renew often before they release */
     bool is_named;         /* the client has a name */
     uint8_t level;         /* the cluster's feature level */
     size_t n_outages;      /* number of times that a server lost its leader */
@@ -192,7 +196,7 @@ bool delay_renewal(const struct lq_frame *frame);
 
 void execute_delayed(void);
 
-/* Record the start of a manual renewal, and check its outcome. */
+/* begin_renewal records the start of a manual renewal. check_renewal checks its outcome. */
 void begin_renewal(struct call *grant, uint32_t lease_ms);
 void check_renewal(const struct call *call, const struct lq_operation_outcome *outcome);
 

@@ -80,8 +80,10 @@ START_TEST(state_bytes_for_a_waiter)
 }
 END_TEST
 
-/* The key limit is checked first, and only for a new key. An acquire of a held key with a wait of 0
- * times out regardless of the limits. The queue limits are checked last. */
+/* An acquire is checked in this order:
+ * 1. If the key is new, the limit on the number of keys applies.
+ * 2. If the key is held and the acquire does not wait, it times out regardless of any limit.
+ * 3. The limits on the number of waiters apply. */
 START_TEST(the_order_of_the_limit_checks)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");

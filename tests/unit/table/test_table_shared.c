@@ -42,10 +42,11 @@ START_TEST(the_lowest_limit_bounds_the_holders)
     DO("S 1 0 5000 3 1 k; S 1 0 5000 9 2 k; S 2 0 5000 3 3 k",
        "1/1 granted 1; 1/2 granted 2; 2/1 granted 3");
     DO("S 1 0 5000 9 4 k; S 1 0 5000 3 5 k", "1/3 timeout; 1/4 timeout");
-    /* The new acquire's own holder limit counts too. Here it is 2, and two holders remain. */
+    /* An acquire must also respect the maximum number of holders that it specifies itself. This one
+     * specifies 2, and the lock still has two holders, so it fails. */
     DO("R 1 1 k; S 1 0 5000 2 6 k", "1/5 released; 1/6 timeout");
     DO("S 1 0 5000 9 7 k; R 2 3 k; S 1 0 5000 9 8 k; S 1 0 5000 9 9 k",
-       /* Once the holder with limit 3 has released the lock, a fourth holder may join. */
+       /* A fourth holder may join once the holder that allowed at most 3 has released. */
        "1/7 granted 4; 2/2 released; 1/8 granted 5; 1/9 granted 6");
     ck_assert_uint_eq(holder(0).limit, 9);
     ck_assert_uint_eq(holder(0).n_holders, 4);

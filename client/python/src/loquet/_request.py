@@ -32,10 +32,10 @@ class Failure(NamedTuple):
 
 
 class RetryPolicy(enum.Enum):
-    """When a request gives up looking for a usable server, even though its deadline has not passed."""
+    """Determines when a request stops looking for a usable server before its deadline."""
 
     ONE_ROUND = enum.auto()  # Stop after every server has failed once.
-    UNLESS_DENIED = enum.auto()  # Stop if TLS fails with every server.
+    UNLESS_DENIED = enum.auto()  # Stop early only if TLS fails with every server.
     ENDLESS = enum.auto()  # Never stop early, since a rejected certificate may be replaced before the deadline.
 
 
@@ -43,7 +43,7 @@ class Request:
     # Parameters. The creator sets those that apply to the opcode.
     lease_ms = 0
     limit = 1
-    # If set, and the server is at feature level 3, a renewal is sent as an EXTEND_ONLY frame with this lease.
+    # The lease to request in an EXTEND_ONLY frame. If set, a renewal uses that frame on servers at feature level 3.
     extend_ms: int | None = None
     waits = False
     policy = RetryPolicy.UNLESS_DENIED
