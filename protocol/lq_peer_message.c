@@ -33,8 +33,8 @@ enum tail {
     TAIL_BYTES, /* all remaining bytes */
 };
 
-/* Layouts identify a field by its offset in struct lq_message. Offset 0 belongs to `kind`, so it
- * can terminate a list. */
+/* A message layout lists its fields by their offsets in struct lq_message. Offset 0 belongs to
+ * `kind`, which is never listed, so 0 marks the end of a list. */
 #define AT(member) offsetof(struct lq_message, member)
 _Static_assert(AT(kind) == 0, "offset 0 must not be a number or a flag");
 

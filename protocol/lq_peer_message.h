@@ -78,7 +78,7 @@
  * disk. */
 struct lq_hello {
     bool is_blank; /* the sender has no Raft state: no cluster and term 0 */
-    bool is_fresh; /* the sender has only the state that cluster creation writes */
+    bool is_fresh; /* the sender's disk has only what was written when the cluster was created */
     bool is_probe; /* a probe: the sender wants only the peer's HELLO, not a link */
     /* The highest feature level that the sender supports. Level 1 implies a version 1 HELLO,
      * which lacks the fields after `boot`. */
@@ -86,11 +86,11 @@ struct lq_hello {
     uint64_t cluster;
     uint32_t from, to;
     uint64_t boot; /* number of the current boot */
-    /* The number of the sender's most recent active boot before the current one, or 0 if none. A
-     * boot is active if its number may have entered the Raft log (lq_boot_number.h).
-     *
-     * Senders of feature level 2 use another definition: for them, a boot counts if it wrote
-     * anything besides its boot number to the disk. */
+    /* The number of the sender's most recent active boot (process run) before the current one, or 0
+     * if there is none. What counts as active depends on the sender:
+     * - If `level` is 2, a boot is active if it wrote anything besides its boot number to the disk.
+     * - If `level` is higher, a boot is active if its number may have entered the Raft log
+     *   (lq_boot_number.h). */
     uint64_t before;
     uint64_t since; /* number of the sender's first boot after the boot numbered `before` */
     /* bitmap of recent boots: bit i is set if this disk had a boot numbered `boot` - 1 - i */
@@ -203,12 +203,12 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello);
 /* Returns `hello` reduced to the fields of a version 1 HELLO. */
 struct lq_hello lq_hello_to_v1(const struct lq_hello *hello);
 
-/* Returns whether to believe a peer that refused the version 1 form of `hello` with
- * LQ_REFUSAL_OLD_DISK. True means that the refusal proves a disk rollback. False means that it may
- * be a false alarm.
+/* Called after a peer has refused the version 1 form of `hello` with LQ_REFUSAL_OLD_DISK. Returns
+ * true if the refusal proves that this node's disk was rolled back, and false if it may be a false
+ * alarm.
  *
- * False alarms come from release 0.2.0. It refuses a healthy node that has sent it both HELLO
- * versions, if the two imply different values of `hello->since`. */
+ * False alarms come from release 0.2.0. They occur when a healthy node has sent that release both
+ * HELLO versions, and the two versions imply different values of `hello->since`. */
 static inline bool lq_hello_trusts_v1_refusal(const struct lq_hello *hello)
 {
     return hello->level <= 1 || hello->since == hello->boot;

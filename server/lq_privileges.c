@@ -1,3 +1,4 @@
+/* Drops root privileges at startup by switching to the configured user. */
 #include "lq_privileges.h"
 
 #include "lq_listen_socket.h"
@@ -158,8 +159,8 @@ static bool prepare(const struct lq_config *config, const struct lq_privileges *
 
 /* ---- Switching users. */
 
-/* Clears all capabilities. Changing the user ID leaves the inheritable set in place, and leaves
- * every set in place if the parent process enabled no_setuid_fixup. */
+/* Clears all capabilities. Changing the user ID is not enough, because it does not clear the
+ * inheritable set. If the parent process enabled no_setuid_fixup, it clears no set at all. */
 static bool drop_capabilities(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};

@@ -1,6 +1,8 @@
-/* A timer pings the systemd watchdog, which proves that the event loop is running. The ping is sent
- * only if every disk thread has been idle or has completed some work since the previous ping. The
- * ping does not depend on Raft commits: a node without a quorum or with a full disk is working
+/* A timer pings the systemd watchdog, which proves that the event loop is running. The timer skips
+ * the ping if a disk thread is stalled, meaning that it has been busy with the same job since the
+ * previous ping.
+ *
+ * The ping does not depend on Raft commits. A node without a quorum or with a full disk is working
  * correctly, and a restart would not help. */
 #include "lq_sd_notify.h"
 
@@ -76,7 +78,8 @@ static void describe(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY
 
 /* ---- Sending notifications. */
 
-/* Sends `assignments` (zero or more complete lines) and `status`, unless there is nothing new. */
+/* Sends `assignments` (zero or more complete lines) and `status` to systemd. Sends nothing if
+ * `assignments` is empty and the status has not changed. */
 static void send_status(struct lq_sd_notify *notify, const char *assignments, const char *status)
 {
     int code;

@@ -11,9 +11,9 @@
 
 #include <signal.h>
 
-/* The longest time that the event loop sleeps before it rereads the lease clock. Our deadlines use
- * that clock, but libuv timers do not. They stop during system suspend, and run up to 10% slow or
- * fast while NTP slews the system clock. */
+/* The longest time that the event loop sleeps before it rereads the lease clock. The server's
+ * deadlines use the lease clock, but libuv timers do not. The timers stop during system suspend,
+ * and run up to 10% slow or fast while NTP slews the system clock. */
 #define SLEEP_MAX_MS 1000
 
 /* Interval between liveness checks of a client connection (see lq_server_watch). */
@@ -121,9 +121,9 @@ void lq_server_flush_if_full(struct lq_server *server)
 /* Runs the server's work for one event loop iteration, after libuv has polled.
  *
  * If a deadline has passed, the process may have been paused while requests arrived. Those requests
- * must be handled before leases and waits expire. The previous poll may have missed them, because
- * it can return on a signal or a timeout without checking any socket. So in that case the sockets
- * are polled once more first. */
+ * must be handled before leases and waits expire. The last poll may have missed them, because a
+ * poll can return on a signal or a timeout without checking any socket. So if a deadline has
+ * passed, this function lets libuv poll once more before doing the work. */
 static void on_check(uv_check_t *check)
 {
     struct lq_server *server = LQ_CONTAINER(check, struct lq_server, check);
@@ -159,9 +159,9 @@ static bool needs_watch(const struct lq_client_conn *conn)
     return conn->is_blocked || conn->interest == 0 || conn->is_unacked;
 }
 
-/* Returns true for an active connection that was written to recently. Its liveness check is
- * postponed: the client will probably send more input, which proves it alive without extra system
- * calls. */
+/* Returns true if the connection is active and the server has recently written to it. The liveness
+ * check of such a connection is postponed. The client will probably send more input, and that input
+ * proves it alive without extra system calls. */
 static bool is_in_grace_period(const struct lq_client_conn *conn)
 {
     return !conn->is_blocked && conn->interest != 0 &&

@@ -23,7 +23,7 @@ struct lq_token_reserve {
     struct lq_tokens durable;
     struct lq_tokens next; /* the token file contents that are being written */
     bool is_writing;       /* the worker thread owns `dir` and `next` */
-    /* the current write was already in progress at the last lq_token_reserve_is_stalled call */
+    /* the current write was already in progress when lq_token_reserve_is_stalled was last called */
     bool is_write_seen;
     bool is_written;   /* the latest write succeeded */
     bool has_failed;   /* a write failure was logged; cleared by a successful write */

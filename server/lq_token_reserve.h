@@ -17,8 +17,8 @@ struct lq_token_reserve;
  * lq_token_reserve_free. */
 struct lq_token_reserve *lq_token_reserve_new(uv_loop_t *loop, const char *data_dir, uint64_t step);
 
-/* These functions return the first and the last token that may be issued until
- * lq_token_reserve_refill reserves more. */
+/* These functions return the first and the last fencing token of the reserved range. The server may
+ * issue only tokens in this range. lq_token_reserve_refill extends the range. */
 uint64_t lq_token_reserve_first(const struct lq_token_reserve *reserve);
 uint64_t lq_token_reserve_last(const struct lq_token_reserve *reserve);
 

@@ -1,3 +1,4 @@
+/* Creates, locks, reads and writes the state file of `loquet fence`. */
 #include "lq_fence_file.h"
 
 #include "lq_atomic_file.h"

@@ -1,3 +1,4 @@
+/* The table of the CLI's options, and the parsers for their values. */
 #include "lq_flags.h"
 
 #include "lq_check.h"

@@ -1,3 +1,4 @@
+/* Determines the client endpoints and admin addresses that the CLI connects to. */
 #include "lq_server_addresses.h"
 
 #include "lq_cli_tls.h"

@@ -21,10 +21,13 @@ bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *r
 bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret_endpoints,
                               struct lq_endpoints *ret_admins);
 
-/* Returns true if the endpoints take precedence over the admin addresses. This is the case if the
- * endpoints were given on the command line, or if their source ranks higher (environment over file
- * over default). The endpoints then identify the servers that the user means, and the admin
- * addresses may belong to other servers. */
+/* Returns true if the endpoints take precedence over the admin addresses. The endpoints then
+ * identify the servers that the user means, and the admin addresses may belong to other servers.
+ *
+ * The endpoints take precedence in two cases:
+ * - They were given on the command line.
+ * - Their source ranks above that of the admin addresses. From highest to lowest, the sources are
+ *   the environment, a configuration file and the default. */
 bool lq_server_addresses_endpoints_override(const struct lq_cli *cli);
 
 /* Reports that the endpoint list could not be set, with the library's reason `why`. Returns the

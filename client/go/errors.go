@@ -32,7 +32,7 @@ var (
 	ErrInvalid = errors.New("loquet: invalid")
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("loquet: the client is closed")
-	// ErrReleased is the cause of a lock's context after [Lock.Release].
+	// ErrReleased is what [context.Cause] returns for a lock's context after [Lock.Release].
 	ErrReleased = errors.New("loquet: the lock was released")
 )
 

@@ -1,3 +1,4 @@
+/* Rebuilds and maintains the history of this node's boots (process runs) from its journal. */
 #include "lq_boot_history.h"
 
 #include <string.h>
@@ -22,9 +23,9 @@ void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot)
     lq_boot_begin(&boots->latest, boot);
 }
 
-/* Starts the history from `tail`, the state stored in a segment header. The earlier segments were
- * deleted, so the boots that they recorded are unknown. Each of those boots is assumed to be
- * active, that is, it may appear in a Raft log. */
+/* Starts the history from `tail`, the state stored in a journal segment's header. The earlier
+ * segments were deleted, so the boots (process runs) that they recorded are unknown. The history
+ * therefore assumes that any of those boots may appear in a Raft log. */
 static void begin_at_header(struct lq_boot_history *boots, const struct lq_journal_tail *tail)
 {
     lq_boot_begin(&boots->latest, tail->boot);

@@ -25,13 +25,14 @@ struct lq_boot_history {
     /* Numbers of the earlier boots that may appear in a Raft log (active boots), oldest first. */
     uint64_t active[LQ_BOOT_HISTORY_KEPT];
     size_t n_active;
-    /* The history up to this boot number is unknown, so any of those boots may appear in a Raft
-     * log. */
+    /* Nothing is known about the boots up to this number, so any of them may appear in a Raft log.
+     */
     uint64_t unknown_to;
     uint64_t term, vote; /* the values in the latest TERM record that was read or written */
     /* The remaining fields are used only while the journal is being read. */
     struct lq_boot previous; /* the value of `latest` before the last BOOT record was read */
-    uint64_t boot_batch;     /* sequence number of the last BOOT record's batch, from 1 */
+    /* sequence number (counted from 1) of the journal batch with the last BOOT record */
+    uint64_t boot_batch;
 };
 
 /* Consumes the next record that `scan` reports. `boots` must start out zeroed. */
@@ -45,9 +46,10 @@ void lq_boot_history_end(struct lq_boot_history *boots, const struct lq_journal_
  * must not be written to the Raft log yet. */
 void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot);
 
-/* Returns false only if this disk's history rules out that `boot` appears in a Raft log. If a log
- * contains that boot number anyway, the disk was rolled back. Returns true if the history is
- * inconclusive, and for 0. */
+/* Returns whether the boot number `boot` may appear in a Raft log, according to this disk's
+ * history. Also returns true if the history is inconclusive, or if `boot` is 0.
+ *
+ * If the result is false but a log does contain `boot`, then this disk was rolled back. */
 bool lq_boot_history_has_active(const struct lq_boot_history *boots, uint64_t boot);
 
 #endif

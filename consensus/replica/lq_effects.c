@@ -1,3 +1,4 @@
+/* The queue of I/O requests (effects) that the replica hands to the I/O layer. */
 #include "lq_effects.h"
 
 #include "lq_mem.h"

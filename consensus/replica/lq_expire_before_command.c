@@ -1,3 +1,4 @@
+/* Finds the leases that the leader must expire before it proposes a client command. */
 #include "lq_expire_before_command.h"
 
 #include "lq_heap.h"
@@ -32,8 +33,8 @@ struct lq_expiry lq_expiry_at(const struct lq_replica *replica, uint64_t time_ms
                          !LQ_PLANTED(LQ_PLANT_EXPIRE_APPLIED_ONLY)};
 }
 
-/* Returns whether the command's outcome depends on who holds the key. Returns false for a renewal,
- * because the table checks for expiry when it applies one. */
+/* Returns whether the command's outcome depends on who holds the key. Renewals are excluded,
+ * because the lock table itself checks for expiry when it applies a renewal. */
 static bool depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||

@@ -1,20 +1,20 @@
-/* Decides which EXPIRE commands the leader puts before a client command. They ensure that the
- * client command never sees a lease that has ended by the timestamp of its log entry.
+/* Decides which EXPIRE commands the leader puts before a client command. The goal is that a client
+ * command never sees an expired lease. A lease counts as expired if it has ended by the timestamp
+ * of the command's log entry.
  *
- * The leader's lock table does not reflect the entries in flight (appended but not yet applied), so
- * it can be wrong in two ways:
+ * The leader's lock table does not reflect the entries in flight (appended but not yet applied).
+ * The table can therefore be wrong in two ways:
+ * 1. A lease looks expired, but an entry in flight has already renewed, released or expired it.
+ * 2. An entry in flight grants or shortens a lease, and that lease has already ended. This requires
+ *    the entry to have been in flight for at least LQ_LEASE_MIN_MS, the shortest lease.
  *
- * - A lease that looks expired may have been renewed, released or expired by an entry in flight.
- * - An entry in flight may grant or shorten a lease, and that lease may already have ended. This
- *   can happen only after the entry has been in flight for LQ_LEASE_MIN_MS, the shortest lease.
+ * From feature level 3 on, one EXPIRE ends all expired leases on its key, whichever token it names.
+ * That covers both cases.
  *
- * From feature level 3 on, one EXPIRE ends all expired leases on its key, regardless of the token
- * that it names. That covers both cases.
- *
- * Below level 3, an EXPIRE ends only the lease of the token that it names, and only if that lease
- * has expired. The leader therefore adds one EXPIRE for every token that looks expired. This is not
- * enough if there are too many such tokens, or in the second case above. The client command then
- * waits until all entries are applied and the table is up to date. */
+ * Below level 3, an EXPIRE affects only the lease of the token that it names, and has no effect if
+ * that lease has not expired. The leader therefore adds one EXPIRE for every token that looks
+ * expired. This method fails in case 2, and also if too many tokens look expired. The client
+ * command then waits until all entries are applied and the table is up to date. */
 #ifndef LQ_EXPIRE_BEFORE_COMMAND_H
 #define LQ_EXPIRE_BEFORE_COMMAND_H
 

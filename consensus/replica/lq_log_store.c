@@ -1,3 +1,4 @@
+/* Groups journal records into batches, requests their writes, and tracks which are durable. */
 #include "lq_log_store.h"
 
 #include "lq_check.h"
@@ -196,7 +197,8 @@ void lq_store_trim(struct lq_store *store, uint64_t first_index)
 {
     uint64_t number;
     if (store->is_deleting || store->state == LQ_STORE_BEGINNING) {
-        /* one deletion at a time, and none while the previous segment awaits its seal (trailer) */
+        /* Delete only one segment at a time. Delete none until the seal (trailer) of the previous
+         * segment has been written. */
         return;
     }
     number = lq_journal_deletable(&store->journal, first_index);

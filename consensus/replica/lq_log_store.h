@@ -81,7 +81,8 @@ void lq_store_segment_ready(struct lq_store *store);
  * count. */
 uint64_t lq_store_written(struct lq_store *store);
 
-/* Deletes the oldest segment if it is not needed for the log from `first_index` on. */
+/* Deletes the oldest journal segment, unless it is needed to recover the log entries from
+ * `first_index` on. */
 void lq_store_trim(struct lq_store *store, uint64_t first_index);
 void lq_store_deleted(struct lq_store *store);
 

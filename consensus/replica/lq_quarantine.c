@@ -1,12 +1,14 @@
+/* Starts, restarts and ends the quarantine, during which a new or restored cluster grants
+ * no locks. */
 #include "lq_quarantine.h"
 
 #include "lq_replica_impl.h"
 
 #include <stdio.h>
 
-/* The longest that a node waits for every former member's address to be probed once. The probes run
- * after a restore from a backup, to see whether the old cluster is still running. A connection
- * attempt takes at most 2 s, but a DNS lookup has no time limit. */
+/* After a restore from a backup, a node probes the former members' addresses to see whether the old
+ * cluster is still running. The node waits at most this long for the first probe of every address
+ * to finish. A connection attempt takes at most 2 s, but a DNS lookup has no time limit. */
 #define FIRST_ROUND_MS 3000
 
 /* Retry interval for a quarantine command that has not taken effect. */
@@ -93,9 +95,9 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
 
 /* Returns whether nodes may register with the leader (ORIGIN_OPEN). A node must register before it
  * submits client requests. Registration is delayed in two cases:
- * - A cluster that was created with `bootstrap` is in its initial quarantine. Requests then wait as
- *   if there were no leader, as they did in earlier releases. In such a cluster, the instance id
- *   differs from the cluster id.
+ * - The cluster was created with the `bootstrap` option and is in its initial quarantine. Requests
+ *   then wait as if there were no leader, which matches earlier releases. The code recognizes such
+ *   a cluster by an instance id that differs from the cluster id.
  * - This node has restarted, and a conflicting cluster may be serving clients. */
 bool lq_quarantine_may_open_origins(const struct lq_replica *replica)
 {
@@ -142,8 +144,8 @@ void lq_replica_to_probe(struct lq_replica *replica, struct lq_members *ret_memb
 }
 
 /* `cluster` is 0 if the responding node requires TLS, because such a node does not reveal its
- * cluster id. If `address` belongs to a current member, assume that this member has just enabled
- * TLS, and do not treat it as a conflicting cluster. */
+ * cluster id. If `cluster` is 0 and `address` belongs to a current member, that member has
+ * presumably just enabled TLS. The response then does not count as a conflicting cluster. */
 void lq_replica_probe_answered(struct lq_replica *replica, const char *address, uint64_t cluster)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;

@@ -36,7 +36,8 @@ struct lq_quarantine_status {
     bool is_active;
     bool is_drill;
     bool is_probing;
-    uint64_t left_ms;          /* by this node's estimate of cluster time */
+    /* remaining quarantine time, based on this node's estimate of the cluster time */
+    uint64_t left_ms;
     const char *other_address; /* where a conflicting cluster recently responded, or NULL */
     uint64_t other_cluster;    /* id of the conflicting cluster; 0 if it did not reveal it */
     size_t n_former;           /* number of addresses probed for a conflicting cluster */

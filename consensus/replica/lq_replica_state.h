@@ -31,8 +31,8 @@ struct lq_snapshot_sending {
     uint64_t moved_ms; /* when the peer last requested a new chunk */
 };
 
-/* Number of periods in `lq_rtt.lowest_ms`. Each period lasts about one round trip. The result of
- * lq_rtt_usual_ms rises only after this many consecutive periods were all slower. */
+/* Number of measurement periods in `lq_rtt.lowest_ms`. Each period lasts about one round trip. The
+ * usual round-trip time (lq_rtt_usual_ms) rises only after this many slower periods in a row. */
 #define LQ_RTT_ROUNDS 4
 
 /* A round-trip time estimate, and when it last increased (lq_peer_rtt.c). */
@@ -41,7 +41,7 @@ struct lq_rtt {
     /* The lowest round-trip time measured in each recent period, newest first. A period lasts about
      * one round trip. */
     uint64_t lowest_ms[LQ_RTT_ROUNDS];
-    uint64_t round_ms; /* when the period of `lowest_ms[0]` began */
+    uint64_t round_ms; /* start time of the newest period, `lowest_ms[0]` */
 };
 
 /* A follower's replication progress, tracked while this node is the leader. */
@@ -50,7 +50,8 @@ struct lq_follower_lag {
     bool is_keeping_up;
     uint64_t match;    /* Raft's matchIndex */
     uint64_t moved_ms; /* when `match` last grew or was at the end of the leader's log */
-    /* The leader's last log index at time `mark_ms`, used to measure the follower's lag. */
+    /* The leader's last log index at time `mark_ms`. The leader measures the follower's lag by how
+     * long the follower takes to reach this index. */
     uint64_t mark;
     uint64_t mark_ms;
 };
@@ -59,24 +60,24 @@ struct lq_peer {
     uint32_t node;
     bool is_linked;
     bool is_full;
-    bool is_refused;   /* a connection was refused, so the peer's process is dead */
-    bool is_new;       /* its disk was empty, or had only the cluster's first entry */
-    bool was_blank;    /* its HELLO reported an empty disk */
+    bool is_refused;   /* the peer refused a TCP connection, so its process is dead */
+    bool is_new;       /* the peer's disk was empty, or had only the cluster's first log entry */
+    bool was_blank;    /* the peer's HELLO reported an empty disk */
     bool has_received; /* a message has arrived on the current link */
     /* The peer must be checked for a disk rollback again, because one of its boot numbers has
      * entered the Raft log since the last check. */
     bool needs_boot_check;
-    bool was_member;          /* the peer was in a configuration that this node applied */
-    uint8_t level;            /* highest feature level, from its last HELLO; 0: unknown */
-    uint64_t boot;            /* boot number in its latest accepted HELLO */
-    struct lq_boot boot_info; /* boot history from that HELLO */
+    bool was_member; /* the peer was in a configuration that this node applied */
+    uint8_t level; /* the highest feature level that the peer's last HELLO announced; 0: unknown */
+    uint64_t boot; /* the boot number in the peer's latest accepted HELLO */
+    struct lq_boot boot_info; /* the boot history in the peer's latest accepted HELLO */
     /* The peer's latest boot number that was refused because of a disk rollback; 0: none. */
     uint64_t rolled_back_boot;
     /* Set if the peer connected with an empty disk while this node was waiting to create the
      * cluster. The value is the peer's boot number at that time; 0: not set. */
     uint64_t empty_boot;
-    /* While this node was waiting to create the cluster, the peer connected with a disk that was
-     * empty or had only the cluster's first entry. */
+    /* True if the peer connected as a new node while this node was waiting to create the cluster. A
+     * new node's disk is empty, or has only the cluster's first log entry. */
     bool was_linked_new;
     uint64_t ping_ms;         /* timestamp of the peer's latest ping, which this node echoes */
     uint64_t echoed_ms;       /* send time of our latest ping that the peer has echoed */
@@ -100,7 +101,7 @@ struct lq_peer {
 /* ---- Feature levels (lq_feature_levels.c). */
 
 struct lq_levels {
-    uint8_t logged;     /* feature level set by a log entry, applied or not; 0: none */
+    uint8_t logged;     /* the latest feature level in the log, even if not yet applied; 0: none */
     uint64_t logged_at; /* index of the latest log entry that sets the feature level */
     uint64_t wall_us;   /* the wall clock, as last reported by the I/O layer */
     /* When the leader began waiting for all members of a new cluster to support a higher feature
@@ -134,7 +135,8 @@ struct lq_quarantine {
     uint64_t other_cluster;
     uint64_t other_until_ms;
     char other_address[LQ_ADDRESS_MAX + 1];
-    bool is_restart_due; /* another cluster responded, so the quarantine must start over */
+    /* a conflicting cluster responded to a probe, so the quarantine must restart */
+    bool is_restart_due;
     bool has_probed_all;
     bool was_active; /* whether the quarantine was active when last logged */
 };
@@ -161,11 +163,12 @@ struct lq_rollback {
 
 struct lq_fast_election {
     bool is_active;
-    bool is_starting;     /* this node has not seen a leader since it started */
-    bool is_after_start;  /* the election is due to this node's startup, not a leader's death */
+    bool is_starting; /* this node has not seen a leader since it started */
+    /* this node's startup triggered the election, rather than a leader's death */
+    bool is_after_start;
     uint32_t dead_leader; /* the leader whose process died; 0: unknown */
-    uint32_t last_vote;   /* the node voted for, as read from disk at startup */
-    uint64_t at_ms;       /* when to try next to start an election */
+    uint32_t last_vote; /* the candidate that this node last voted for, read from disk at startup */
+    uint64_t at_ms;     /* time of the next attempt to start an election */
 };
 
 /* ---- The proposer (lq_proposer.c), which forwards this node's commands to the leader. */
@@ -193,14 +196,15 @@ struct lq_proposer {
     /* When this node last asked the leader for permission to submit commands (ORIGIN_OPEN), or to
      * end that permission (ORIGIN_CLOSE). */
     uint64_t requested_ms;
-    uint64_t last_seq;       /* the last sequence number assigned */
-    uint64_t through;        /* commands up to this sequence number were applied */
-    uint64_t activity_ms;    /* when `through` last grew or a submission was sent */
+    uint64_t last_seq; /* the last sequence number assigned */
+    uint64_t through;  /* this node's commands up to this sequence number have been applied */
+    /* time of the last activity: `through` increased, or a submission was sent */
+    uint64_t activity_ms;
     struct lq_rtt apply_rtt; /* time from sending a submission until it is applied */
-    uint64_t progress_ms;    /* when `through` last grew or the outbox became non-empty */
+    uint64_t progress_ms;    /* when `through` last increased, or `outbox` last became non-empty */
     uint64_t retry_ms;       /* resend submissions this long after `activity_ms` */
     uint64_t resent_ms;      /* when the leader last requested a resend */
-    /* First sequence number that the leader last asked this node to resend; 0: no request yet. */
+    /* The sequence number at which the leader's latest resend request starts; 0: no request yet. */
     uint64_t resent_seq;
     struct lq_list outbox; /* list of struct lq_submission */
     /* The last submission, while it is unsent and may still grow. */
@@ -209,19 +213,22 @@ struct lq_proposer {
     bool has_unsent_gaps; /* some unsent submissions precede sent ones */
     uint64_t outbox_bytes;
     struct lq_map by_seq; /* submitted requests that await their final response */
-    /* Pending renewals, by token. While the node is not ready, releases are included too. */
+    /* Pending renewal requests, indexed by fencing token. While this node is not ready to serve
+     * clients, the map also contains pending releases. */
     struct lq_map by_token;
-    struct lq_list held; /* requests that wait to be submitted, oldest first */
-    /* Requests moved out of `held` because they must not be rejected while the node is not ready.
-     * They are older than the requests still in `held`. */
+    struct lq_list held; /* client requests that have not been submitted yet, oldest first */
+    /* While this node is not ready to serve clients, it rejects some requests in `held`. Requests
+     * that must not be rejected move to this list. They are older than those still in `held`. */
     struct lq_list unrejectable;
     /* Submitted releases and renewals, in the order in which they must get their responses. */
     struct lq_list changes;
-    uint64_t n_held;       /* total length of `held` and `unrejectable` */
-    bool can_reach_leader; /* updated in every event loop iteration */
-    bool is_healthy;       /* result of the last readiness check */
-    uint64_t checked_ms;   /* time of that check */
-    uint64_t healthy_loop; /* lq_replica.loop_ms at the last successful check */
+    uint64_t n_held; /* total length of `held` and `unrejectable` */
+    /* whether this node can reach the leader; updated in every event loop iteration */
+    bool can_reach_leader;
+    bool is_healthy;     /* result of the last readiness check */
+    uint64_t checked_ms; /* time of the last readiness check */
+    /* time of the last successful readiness check, on the lq_replica.loop_ms clock */
+    uint64_t healthy_loop;
     /* Requests ordered by deadline, with one list per enum lq_proposer_timer. */
     struct lq_list timers[LQ_PROPOSER_TIMERS];
     struct lq_answer *answers;
@@ -234,7 +241,8 @@ struct lq_proposer {
 
 struct lq_cursor {
     struct lq_origin_id id;
-    /* sequence number of the last command from `id` that is queued or in an entry */
+    /* Sequence number of the last command from the sender `id` that the leader has queued or put
+     * into a log entry. */
     uint64_t last_seq;
     bool is_dropped; /* commands after `last_seq` were dropped; their sender must resend them */
 };
@@ -245,18 +253,21 @@ struct lq_lead {
     uint64_t first_index; /* index of this term's first entry; 0: not proposed yet */
     uint64_t proposed;    /* index of the latest entry that this leader proposed */
     uint64_t proposed_ms;
-    uint64_t pause_ms;      /* minimum pause between two proposed entries */
-    uint64_t expires_index; /* index of the latest entry that the lease expiry timer caused */
+    uint64_t pause_ms; /* minimum pause between two proposed entries */
+    /* index of the latest entry that was proposed because a lease expired */
+    uint64_t expires_index;
     /* index of the latest entry with ADMIT commands, which grant shared locks to waiters */
     uint64_t admits_index;
-    uint64_t
-        barrier_index; /* propose nothing until this entry is applied (lq_expire_before_command.h) */
+    /* The leader proposes nothing until the entry at this index is applied
+     * (lq_expire_before_command.h). */
+    uint64_t barrier_index;
     /* The next entry is reserved for the leader's own EXPIRE and ADMIT commands, because one of
      * them did not fit into the last entry. The reserved entry takes no client commands. */
     bool is_reserved;
-    uint64_t expire_at_ms; /* expire leases that ended by this cluster time; 0: none due */
-    /* Client commands that were queued before an expiry became due must go first. The expiry at
-     * `expire_at_ms` therefore waits until `n_dequeued` reaches this value. */
+    /* the leader must expire the leases that ended by this cluster time; 0: none */
+    uint64_t expire_at_ms;
+    /* When a lease expiry becomes due, the client commands that are already in `queue` must be
+     * proposed first. The expiry therefore waits until `n_dequeued` reaches this value. */
     uint64_t expire_after;
     struct lq_list queue; /* list of struct lq_queued_segment, in arrival order */
     uint64_t queue_bytes;
@@ -283,10 +294,10 @@ struct lq_snapshot_job {
     uint64_t offset;
     uint64_t total, check;
     bool is_finishing; /* fully written, but not yet durable */
-    bool is_dropped;   /* discard the snapshot once it is durable */
+    bool is_dropped;   /* the snapshot is no longer wanted; discard it once it is durable */
     uint64_t retry_ms; /* earliest retry after a full disk */
     uint64_t n_keys;   /* number of keys when the snapshot started */
-    uint64_t batch_ms; /* earliest time to serialize the next batch of locks */
+    uint64_t batch_ms; /* earliest time at which the next batch of locks may be serialized */
     struct lq_buffer state, file;
 };
 
@@ -297,7 +308,7 @@ struct lq_snapshot_receiving {
     uint64_t total, check;
     uint64_t have;
     bool is_loading;   /* fully written, and being read back for verification */
-    bool is_finishing; /* verified, and being made durable */
+    bool is_finishing; /* the received file is verified, and is being made durable */
 };
 
 /* Metadata of a snapshot that is durable on disk. */
@@ -315,16 +326,17 @@ struct lq_snapshotter {
     struct lq_snapshot_name before;    /* the previous snapshot, which is also kept */
     /* The third newest snapshot. It is deleted once the journal's record of `newest` is durable. */
     struct lq_snapshot_name retired;
-    struct lq_durable_snapshot incoming; /* received, verified and offered to Raft */
-    struct lq_table *restored;           /* the table loaded from `incoming` */
+    /* a verified snapshot from the leader that was offered to libraft */
+    struct lq_durable_snapshot incoming;
+    struct lq_table *restored;  /* the table loaded from `incoming` */
     struct lq_table *old_table; /* replaced table that is being freed incrementally, or NULL */
     bool is_marking;            /* the journal record that refers to `newest` is not durable yet */
     uint64_t mark_position;     /* journal position of the record that refers to `newest` */
     bool is_installing;         /* `newest` came from the leader and is being installed */
     uint64_t bytes_at;          /* `applied_bytes` when the last snapshot started */
-    uint64_t wanted;            /* index that a requested snapshot must cover; 0: no request */
-    bool is_compacting;         /* more log entries remain to be freed */
-    bool is_reading;            /* a chunk is being read for the peer `reading_for` */
+    uint64_t wanted;    /* a snapshot was requested and must cover this log index; 0: no request */
+    bool is_compacting; /* more log entries remain to be freed */
+    bool is_reading;    /* a chunk is being read for the peer `reading_for` */
     uint32_t reading_for;
 };
 
@@ -338,7 +350,8 @@ struct lq_node_digests {
 };
 
 struct lq_replica {
-    struct lq_backend backend; /* the sessions' backend; must come first */
+    /* the interface that client sessions call; must be the first field */
+    struct lq_backend backend;
     struct lq_replica_options options;
     uint64_t now_ms;
     /* A clock in ms that advances by a limited amount per event loop iteration, so it mostly
@@ -352,20 +365,21 @@ struct lq_replica {
     struct lq_store store;
     struct lq_cluster_clock clock;
     struct lq_table *table;
-    struct lq_replay replay; /* applies the log to the table; has the applied membership */
-    const char *stop;        /* why this node is stopping, or NULL; reported once */
+    /* applies log entries to the lock table, and tracks the applied membership */
+    struct lq_replay replay;
+    const char *stop; /* why this node is stopping, or NULL; reported once */
     bool is_stop_reported;
     char stop_text[384];
 
-    bool is_formed;               /* this node has a term, so Raft is running */
+    bool is_formed;               /* this node has a nonzero Raft term, so Raft is running */
     struct lq_boot_history boots; /* this node's current and earlier boots (process runs) */
     uint64_t boot;                /* the current boot number */
     uint64_t boot_position;       /* journal position of the current boot's BOOT record */
     uint64_t hold_position;       /* Raft messages wait until the journal is durable up to here */
 
     uint64_t applied;
-    /* A commit index reported by the leader, and when it arrived. Newer reports are ignored until
-     * this node has applied that index. */
+    /* A commit index that the leader reported, and the time at which the report arrived. This node
+     * ignores newer reports until it has applied `leader_commit`. */
     uint64_t leader_commit, leader_commit_ms;
     uint64_t applied_bytes; /* total size of all entries applied */
     uint64_t n_commands;    /* total number of commands applied */
@@ -374,7 +388,7 @@ struct lq_replica {
     uint64_t n_commands_limit, applied_limit;
     uint64_t removed_ms; /* when this node applied its own removal; 0: still a member */
 
-    enum lq_engine_role role; /* as of the last lq_replica_watch_role */
+    enum lq_engine_role role; /* this node's Raft role at the last call to lq_replica_watch_role */
     uint64_t term;
     uint32_t leader;
     struct lq_fast_election fast_election;
@@ -385,8 +399,8 @@ struct lq_replica {
 
     struct lq_peer peers[LQ_MEMBERS_MAX + LQ_NON_MEMBERS_MAX];
     size_t n_peers;
-    /* When the leader last checked for dead nodes, whose waiters it must remove. Measured on the
-     * `loop_ms` clock. */
+    /* When the leader last checked for dead nodes, on the `loop_ms` clock. The leader removes a
+     * dead node's waiting acquires from the lock queues. */
     uint64_t watched_loop;
     struct lq_proposer proposer;
     struct lq_lead lead;
@@ -397,7 +411,7 @@ struct lq_replica {
     uint32_t promoting;  /* the standby that is catching up to become a voter, or 0 */
     bool is_catching_up; /* libraft has been asked to track the progress of `promoting` */
     struct {
-        uint32_t old_node, new_node; /* `new_node` 0: no replacement in progress */
+        uint32_t old_node, new_node; /* `new_node` is 0 if no member is being replaced */
         char address[LQ_ADDRESS_MAX + 1];
         bool votes; /* the new node must become a voter */
         /* `old_node` and `new_node` of the last member replacement that this leader completed. */

@@ -1,3 +1,4 @@
+/* Verifies a snapshot file and builds a lock table from it. */
 #include "lq_snapshot_load.h"
 
 #include "lq_mem.h"

@@ -8,15 +8,16 @@
 /* A transfer is abandoned after this long without progress. libraft then requests another. */
 #define GIVE_UP_MS 30000
 
-/* The timeout once the follower has the whole file. It may have to load millions of locks and then
- * catch up on the log. */
+/* The transfer's timeout once the follower has the whole file. The follower may have to load
+ * millions of locks and then catch up on the log. */
 #define INSTALL_MS 120000
 
-/* A peer that refuses a snapshot, because its disk is full or corrupted the file, is not sent
- * another for this long. */
+/* After a peer refuses a snapshot, the leader waits this long before sending another. A peer
+ * refuses a snapshot if its disk is full or has corrupted the file. */
 #define REFUSED_MS 2000
 
-/* New snapshots are postponed during a transfer, unless the transfer has stalled for this long. */
+/* The leader takes no new snapshot during a transfer. This restriction ends if the transfer stalls
+ * for this long. */
 #define PIN_MS 10000
 
 /* Returns the size limit for a received snapshot, which is several times the configured state
@@ -37,9 +38,10 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
 {
     const struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     struct lq_peer *peer = lq_peer_find(replica, node);
-    /* A new transfer may start even if the follower has just installed a snapshot. That is needed
-     * if this leader itself received that snapshot from a peer. The leader then has no log entry at
-     * the snapshot's index, so libraft cannot continue from there with AppendEntries. */
+    /* A new transfer may start even if the follower has just installed a snapshot. This leader may
+     * itself have received that snapshot from a peer. In that case the leader has no log entry at
+     * the snapshot's index. libraft then cannot continue with AppendEntries, and needs another
+     * transfer. */
     if (peer == NULL || !peer->is_linked ||
         (peer->sending.is_active && !peer->sending.is_installed) ||
         replica->now_ms < peer->refused_until_ms || newest->name.index < point.index) {
@@ -106,12 +108,12 @@ static void send_chunk(struct lq_replica *replica, struct lq_peer *peer, const u
                  NULL, NULL, false);
 }
 
-/* Returns whether the follower has received the whole file. The follower then sends no response
- * until it has installed the snapshot.
+/* Returns whether the follower has received the whole file. From then on, the follower sends no
+ * response until it has installed the snapshot.
  *
- * The transfer stays active until the follower has caught up, because an active transfer prevents
- * compaction of the entries after the snapshot (lq_snapshotter.c). Without those entries, the
- * follower could need one snapshot after another. */
+ * A complete transfer stays active until the follower has caught up. While the transfer is active,
+ * the leader keeps the log entries that follow the snapshot (lq_snapshotter.c). If those entries
+ * were compacted, the follower could need one snapshot after another. */
 static bool is_complete(const struct lq_snapshot_sending *sending)
 {
     return sending->wanted == sending->total;

@@ -1,16 +1,19 @@
-/* The steps of one iteration, and why they are in this order:
+/* The steps of one event loop iteration, and why they are in this order:
  *
- * 1. Cancel the waits of ended sessions, so that no lock is granted to a disconnected client.
- * 2. Run the backend's due work. Expiry comes before requests, so that no request sees an expired
- *    holder.
- * 3. Submit the last requests of ended sessions, then cancel their waits again. These requests and
- *    the disconnect may have arrived before a release that happened to be read first.
- * 4. Submit the other requests in arrival order, and advance the ending sessions.
- * 5. Time out expired waits. This comes late, so that a grant at the same instant wins.
+ * 1. Cancel the waiting acquires of ended sessions, so that no lock is granted to a disconnected
+ *    client.
+ * 2. Run the backend's due work. Lease expiry comes before requests, so that no request sees an
+ *    expired holder.
+ * 3. Submit the last requests of ended sessions, then cancel their waiting acquires again. This
+ *    comes before step 4 because the order of reading may differ from the order of arrival. These
+ *    requests and the disconnect may have arrived before another client's release.
+ * 4. Submit the other requests in arrival order, and continue closing the sessions that are ending.
+ * 5. Time out the acquires whose wait has expired. This comes late, so that a grant wins over a
+ *    timeout at the same instant.
  * 6. Run background work.
  *
- * Every step is bounded. If work is left over, lq_hub_deadline requests another iteration
- * immediately. */
+ * Every step does a bounded amount of work. If work is left over, lq_hub_deadline requests another
+ * iteration immediately. */
 #include "lq_session_hub.h"
 
 #include "lq_check.h"
@@ -64,8 +67,8 @@ static void free_requests(struct lq_hub *hub, struct lq_list *requests)
     }
 }
 
-/* Frees the queued cancels, which are only in the `unsubmitted` list. All other requests are freed
- * through their session's lists. */
+/* Frees the queued cancel requests. They belong to no list except `hub->unsubmitted`. Every other
+ * request is freed through the lists of its session. */
 static void free_unsubmitted_cancels(struct lq_hub *hub)
 {
     struct lq_list *member;

@@ -20,8 +20,9 @@ struct lq_hub_options {
     /* Limit on the unsent response bytes of all connections together. At this limit, the server
      * stops reading from every connection that has unsent responses. */
     uint64_t unread_total_max;
-    uint64_t unread_timeout_ms; /* a connection is aborted once reading has been paused this long */
-    uint8_t secret[16];         /* hash key for the `by_owner` map */
+    /* the server aborts a connection after it has paused reading from it for this long */
+    uint64_t unread_timeout_ms;
+    uint8_t secret[16]; /* hash key for the `by_owner` map */
     /* The server's display name, or NULL. At most LQ_KEY_MAX bytes; owned by the caller. */
     const char *name;
     /* Optional callback for a session that is closed because of a malformed frame. `caller` may be
@@ -41,7 +42,7 @@ struct lq_hub_counters {
     uint64_t busy;       /* BUSY responses, plus FAILED responses to an acquire */
     uint64_t errors;     /* ERROR frames caused by a malformed frame */
     uint64_t taken_back; /* grants released because they could not be delivered */
-    uint64_t overdue;    /* requests whose outcome was still unknown at the timeout */
+    uint64_t overdue;    /* requests that timed out while their outcome was still unknown */
     /* requests whose outcome will never be known; excludes those already counted in `overdue` */
     uint64_t lost;
     struct lq_histogram until_granted, until_not_granted; /* acquire latency, by outcome */
@@ -66,8 +67,9 @@ void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms);
  * NULL if none is left. */
 struct lq_session *lq_hub_take_touched(struct lq_hub *hub);
 
-/* Returns the amount of input, measured in frames, received since the last lq_hub_iterate. When
- * this approaches LQ_ITERATION_WORK, the I/O layer stops reading and calls lq_hub_iterate. */
+/* Returns the estimated cost of the input received since the last lq_hub_iterate: 1 per frame, plus
+ * 1 per 16 bytes of client name. When the cost approaches LQ_ITERATION_WORK, the I/O layer stops
+ * reading and calls lq_hub_iterate. */
 uint64_t lq_hub_input_work(const struct lq_hub *hub);
 
 /* Returns the time in ms at which lq_hub_iterate must be called even if no event arrives. 0 means
@@ -78,9 +80,10 @@ uint64_t lq_hub_deadline(const struct lq_hub *hub);
  * Requests are still served. */
 void lq_hub_announce_shutdown(struct lq_hub *hub);
 
-/* Starts the shutdown: sessions accept no more input, and the next iterations cancel waiting
- * acquires. Each session ends with LQ_WIRE_SHUTTING_DOWN once all its requests have a response. If
- * some never get one, the I/O layer must close the connection. Idempotent. */
+/* Starts the shutdown. Sessions accept no more input, and the next event loop iterations cancel
+ * waiting acquires. Each session ends with LQ_WIRE_SHUTTING_DOWN once all its requests have a
+ * response. If a request never gets a response, the I/O layer must close its connection.
+ * Idempotent. */
 void lq_hub_stop(struct lq_hub *hub);
 
 /* Returns true once every session has queued its last response. */

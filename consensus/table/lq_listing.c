@@ -1,11 +1,13 @@
-/* A listing of all locks comes from a prefix search (lq_prefix_search.c) and shows the state at the
+/* There are two ways to build a listing.
+ *
+ * A listing of all locks comes from a prefix search (lq_prefix_search.c). It shows the state at the
  * end of that search.
  *
- * That method does not work for listings of contended locks, because queues appear, disappear and
- * change length anywhere in the lock order. Instead, a queue scan visits every queue that existed
- * when the scan started, and copies those that belong on the page. If a command is about to modify
- * a lock whose queue has not been visited yet, the scan visits that queue first. Such a listing
- * therefore shows the state at the start of the scan. */
+ * A listing of locks with waiters cannot use that search, because wait queues appear, disappear and
+ * change length anywhere in the sort order. Instead, a scan visits every queue that existed when
+ * the scan started, and copies those that belong on the page. Commands continue during the scan.
+ * Before a command modifies a lock whose queue has not been visited, the scan visits that queue.
+ * This listing therefore shows the state at the start of the scan. */
 #include "lq_listing.h"
 
 #include "lq_check.h"

@@ -51,7 +51,7 @@ struct lq_listing {
      * calls that built the page. */
     struct lq_moment as_of;
     struct lq_table_counts counts;
-    /* Number of rows. If another page follows, there is one row more than the query's limit. */
+    /* Number of rows. If another page follows, this is the query's `limit` plus 1. */
     size_t n;
     struct lq_row *rows[LQ_PAGE_MAX + 1];
 };

@@ -39,9 +39,9 @@ static struct lq_admin_conn *find_pending(struct lq_admin *admin, int fd)
     return NULL;
 }
 
-/* Finds our record of a connection that libmicrohttpd has started, and starts its timeout. If the
- * record was already dropped, the client is unknown, so this shuts down the socket and returns
- * NULL. */
+/* Called when libmicrohttpd reports a new connection. Finds our record of the connection and starts
+ * its timeout. If the record has already been dropped, shuts down the socket and returns NULL,
+ * because the client can no longer be identified. */
 static struct lq_admin_conn *start_conn(struct lq_admin *admin, struct MHD_Connection *connection)
 {
     int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
@@ -64,9 +64,10 @@ void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void *
     }
 }
 
-/* libmicrohttpd 0.9 reports a connection as started inside MHD_add_connection, but 1.0 does so in
- * the next MHD_run. Both versions have the same soname, so either may be loaded. Our record of the
- * connection is therefore created first, and stays in `pending` until libmicrohttpd reports it. */
+/* libmicrohttpd 0.9 reports a new connection from inside MHD_add_connection, whereas 1.0 reports it
+ * in the next MHD_run. Both versions have the same soname, so either may be loaded. This function
+ * therefore creates our record of the connection first. The record stays in `admin->pending` until
+ * libmicrohttpd reports the connection. */
 struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
 {
     const struct sockaddr_in unused = {.sin_family = AF_INET};
@@ -114,8 +115,8 @@ void lq_admin_conns_run(struct lq_admin *admin)
     admin->is_running = true;
     (void)MHD_run(admin->daemon);
     admin->is_running = false;
-    /* Free the connections that are still pending. libmicrohttpd could not start them, and has
-     * closed them without a notification. */
+    /* Free the records that are still in `admin->pending`. libmicrohttpd could not start these
+     * connections, and has closed them without notifying us. */
     while ((dropped = lq_list_take(&admin->pending)) != NULL) {
         free_conn(admin, LQ_CONTAINER(dropped, struct lq_admin_conn, in_conns));
     }

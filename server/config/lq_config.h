@@ -60,7 +60,7 @@ struct lq_config {
     /* `initial_cluster`, parsed and sorted by ID; all are voters. */
     struct lq_members initial_members;
 
-    /* Commands that run instead of the server. */
+    /* Arguments of the maintenance commands, which loquetd runs instead of starting the server. */
     char inspect[LQ_CONFIG_TEXT], recover[LQ_CONFIG_TEXT], restore[LQ_CONFIG_TEXT];
     char to[LQ_CONFIG_TEXT];
     bool drill;

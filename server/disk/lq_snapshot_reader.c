@@ -1,3 +1,4 @@
+/* Reads a finished snapshot file from the event loop of a running node. */
 #include "lq_snapshot_reader.h"
 
 #include "lq_file.h"

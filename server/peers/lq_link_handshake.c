@@ -65,8 +65,9 @@ static void send_refusal(struct lq_conn *conn, uint8_t reason)
     lq_conn_linger(conn);
 }
 
-/* Sends a REFUSAL and closes the connection. No REFUSAL is sent if the peer's release is too old to
- * know `reason`, because the peer would log the unknown reason as an error by this node. */
+/* Sends a REFUSAL and closes the connection. If the peer's release is too old to know `reason`,
+ * only closes the connection. Such a peer would log an unknown reason as an error made by this
+ * node. */
 static void refuse_or_close(struct lq_conn *conn, uint8_t reason)
 {
     if (reason > LQ_REFUSAL_DUPLICATE && conn->hello.level <= 1) {
@@ -221,8 +222,8 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
     struct lq_link_refusal_text text;
     char key[LQ_LIMITER_KEY], cluster[20];
     if (refusal->cluster != links->options.cluster && verdict != LQ_LINK_WRONG_CLUSTER) {
-        /* Ignore this refusal. A node of another cluster can validly refuse only with
-         * WRONG_CLUSTER. */
+        /* Ignore this refusal. It comes from a node of another cluster, and the only valid reason
+         * from such a node is WRONG_CLUSTER. */
         verdict = LQ_LINK_OK;
     }
     if (verdict != LQ_LINK_OK) {
@@ -240,8 +241,8 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
     lq_links_schedule(links);
 }
 
-/* Returns whether the peer may have refused only because this node sent a version 1 HELLO. If so,
- * the next attempt uses version 2, and the reply to that is authoritative. */
+/* Returns true if the refusal may be a false alarm caused by this node's use of a version 1 HELLO.
+ * The next attempt then uses version 2, and the peer's reply to that attempt is final. */
 static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal *refusal)
 {
     struct lq_hello mine = own_hello(conn->links, conn->peer->node);

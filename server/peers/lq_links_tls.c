@@ -2,12 +2,10 @@
  * host in its member address. Incoming connections have already completed their TLS handshake
  * (lq_peer_listener.c).
  *
- * A node that accepts plain connections also dials without TLS, because other nodes may not have a
- * certificate yet. All other nodes dial with TLS.
- *
- * An operator enables TLS in stages (docs/security.md, "Enable TLS without downtime"). Two nodes
- * can connect if they are at most one stage apart, because each dials the other and one direction
- * is enough. */
+ * An operator enables TLS in stages (docs/security.md, "Enable TLS without downtime"). While a node
+ * still accepts plain connections, it also dials without TLS, because other nodes may not have a
+ * certificate yet. Once it stops accepting them, it dials with TLS. Two nodes can connect if they
+ * are at most one stage apart: both nodes dial, and only one of the attempts needs to succeed. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 

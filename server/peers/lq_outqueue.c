@@ -1,3 +1,4 @@
+/* The send queue of a peer connection, implemented as a list of buffers. */
 #include "lq_outqueue.h"
 
 #include "lq_buffer.h"

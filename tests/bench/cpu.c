@@ -1,3 +1,4 @@
+/* Measures the CPU time of the benchmark, the server and the whole machine. */
 #include "cpu.h"
 
 #include <stdio.h>
@@ -39,8 +40,8 @@ static uint64_t all_ns(const struct lq_bench_pids *servers)
 }
 
 /* Returns the idle time of all CPUs. The first line of /proc/stat starts with user, nice, system,
- * idle and iowait. A tickless kernel measures idle time exactly but may only sample the other
- * fields, so busy time is derived from idle time. */
+ * idle and iowait. A tickless kernel measures idle time exactly, but the other fields may be
+ * estimates from sampling. This file therefore derives busy time from idle time. */
 static uint64_t idle_ns(void)
 {
     enum { IDLE = 3, IOWAIT = 4, FIELDS = 5 };

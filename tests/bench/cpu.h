@@ -15,7 +15,7 @@ struct lq_bench_cpu_sample {
 struct lq_bench_cpu_usage {
     double seconds; /* wall-clock time */
     double client_s;
-    double server_s;  /* negative if unknown */
+    double server_s;  /* CPU time of the server's processes; negative if unknown */
     double machine_s; /* non-idle time of all CPUs; negative if unknown */
     double others_s;  /* other processes and kernel threads; negative if unknown */
 };

@@ -1,3 +1,4 @@
+/* A single-threaded echo server, which benchmarks use as the baseline for network cost. */
 #include "echo_server.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Runs three replicas in one thread with in-memory I/O, for benchmarks. */
 #include "in_memory_cluster.h"
 
 #include "lq_mem.h"

@@ -17,7 +17,7 @@ enum { CLUSTER_NODES = 3 };
 enum cluster_part {
     CLUSTER_BEGIN,   /* lq_replica_iterate */
     CLUSTER_RECEIVE, /* lq_replica_receive: decoding, raft, applying */
-    /* sessions or direct requests, from submitting commands to reading responses */
+    /* the clients' work, from submitting commands to reading responses, with or without sessions */
     CLUSTER_CLIENTS,
     CLUSTER_FLUSH, /* building command batches, entries, messages and the journal batch */
     /* lq_replica_written: Raft's handling of a completed write, and applying entries */

@@ -79,8 +79,8 @@ static void expect_denied_on_loop(enum loquet_result old_result, const char *fra
     ck_assert_int_eq(uv_loop_close(&loop), 0);
 }
 
-/* Expects every call to be denied long before its wait expires. The 0.1.0 functions return
- * `old_result` instead of LOQUET_DENIED. */
+/* Expects every call to be denied long before its wait expires. API functions that already existed
+ * in release 0.1.0 must return `old_result` instead of LOQUET_DENIED. */
 static void expect_denied(enum loquet_result old_result, const char *fragment)
 {
     struct loquet_client *client = loquet_open_with(&options, &why);

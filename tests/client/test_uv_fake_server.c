@@ -120,7 +120,7 @@ START_TEST(reset_after_a_response)
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
     ck_assert_int_eq(n_results[LOQUET_ACQUIRED], 1);
     ck_assert_int_eq(n_results[LOQUET_INDETERMINATE], 1);
-    /* detected by the reset, not by the PING after 2 s */
+    /* the client must notice the reset itself, without waiting 2 s to send a PING */
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 1000);
 }
 END_TEST

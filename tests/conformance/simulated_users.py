@@ -24,7 +24,7 @@ def nanoseconds(seconds):
 
 
 class User:
-    """Makes one call at a time. `done` counts the outcomes."""
+    """A simulated user that makes one client call at a time. `self.done` counts the calls by outcome."""
 
     def __init__(self, client, events, done, random):
         self.client, self.events, self.done, self.random = client, events, done, random

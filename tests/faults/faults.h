@@ -99,14 +99,16 @@ struct lq_faults_record {
     uint64_t seq; /* strictly increasing, never reused */
     uint64_t ino;
     /* Bit mask of the parts of the change that are not yet durable. A DATA record has one bit per
-     * sector. For a directory change, the value 1 stands for the first path's directory and 2 for
-     * the second path's. If the mask is 0, the record is retired: there is nothing left to undo. */
+     * sector. A record of a directory change has one bit per path: mask 1 is the directory of the
+     * first path, and mask 2 is that of the second. Once `live` is 0, there is nothing left to
+     * undo, and the record counts as retired. */
     uint64_t live;
     /* The subset of `live` for which a sync has failed. These parts of the change reach the disk
      * only if they are written again. */
     uint64_t lost;
     uint64_t at;
-    /* for DATA, a mask of the sectors whose old contents were all zero and are not stored */
+    /* In a DATA record, a bit mask of the sectors that contained only zeros before the write. The
+     * record does not store the old contents of those sectors. */
     uint64_t zero;
     /* number of the hard link in the state directory that preserves a removed file */
     uint64_t backup;
@@ -137,7 +139,8 @@ struct lq_faults_scope {
 enum lq_faults_outcome {
     LQ_FAULTS_DURABLE, /* the sync succeeded, so the change can no longer be undone */
     LQ_FAULTS_LOST,    /* the sync failed and dropped the data; a later sync does not restore it */
-    LQ_FAULTS_DIRTY,   /* the range was rewritten, so the next sync also writes the lost data */
+    /* the range was written again after a failed sync, so the next sync can make it durable */
+    LQ_FAULTS_DIRTY,
 };
 void lq_faults_set_outcome(const struct lq_faults_scope *scope, enum lq_faults_outcome outcome);
 

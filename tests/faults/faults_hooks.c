@@ -117,7 +117,7 @@ ssize_t pwritev2(int fd, const struct iovec *parts, int count, off_t offset, int
 ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset)
 {
     if (offset < 0) {
-        errno = EINVAL; /* Only pwritev2() accepts -1 for the current file position. */
+        errno = EINVAL; /* Only pwritev2() accepts the offset -1, meaning the current position. */
         return -1;
     }
     return pwritev2(fd, parts, count, offset, 0);

@@ -113,7 +113,7 @@ unit() {
     case $* in
     *valgrind)
         ctest_limit=580
-        # client_package compiles programs, and TLS handshakes are too slow under valgrind
+        # Skip client_package, which compiles programs, and client_tls, whose handshakes are too slow under valgrind.
         leave_out=(-E 'client_package|client_tls')
         export LQ_LAUNCHER=$valgrind
         export CK_TIMEOUT_MULTIPLIER=20

@@ -1,7 +1,7 @@
-/* Checks lease durations in real time. The exact start of a lease is unknown, so the checks use two
- * bounds, which avoids false alarms:
- * - The lease starts after all the requests that precede its grant in the log were sent.
- * - It starts no later than when a node first applies the grant's log entry. */
+/* Checks lease durations in real time. The exact start of a lease is unknown. To avoid false
+ * alarms, the checks use a lower and an upper bound for the start:
+ * - Lower bound: the latest send time of any request that precedes the grant in the log.
+ * - Upper bound: the time at which the first node applies the grant's log entry. */
 #include "lq_entry.h"
 #include "lq_heap.h"
 #include "lq_journal.h"
@@ -16,8 +16,8 @@
 /* The shortest a lease can last in real time on a fast clock that is read in whole milliseconds. */
 #define SHORT_US(lease_ms) ((uint64_t)(lease_ms)*990 - 2000)
 
-/* How late a lease may expire when no fault occurred. This allows for detecting the expiry, one
- * commit on a slow disk, and one leader change that no fault caused. */
+/* How late a lease may expire if no fault was injected. This leaves time to detect the expiry, to
+ * commit one entry on a slow disk, and for one spontaneous leader change. */
 #define LATE_US (UINT64_C(1500) * SIM_MS)
 
 /* The cluster must recover within this time after the last disturbance. */
@@ -43,8 +43,8 @@ static void begin_lease(struct sim_checks *checks, const struct sim_fact *fact)
     grant->due_ms = 0;
 }
 
-/* Returns whether the last fault, node start, node stop or election, if any, was more than
- * SETTLE_US before the time `us`. */
+/* Returns whether the cluster has been undisturbed from SETTLE_US before the time `us` until now. A
+ * disturbance is a fault, a node start, a node stop or an election. */
 static bool was_quiet_since(const struct sim_checks *checks, uint64_t us)
 {
     return !checks->is_disturbed || checks->disturbed_us + SETTLE_US < us;

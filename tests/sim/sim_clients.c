@@ -1,3 +1,4 @@
+/* Creates the simulated clients and schedules their actions. */
 #include "sim_clients.h"
 
 #include "lq_mem.h"
@@ -56,7 +57,8 @@ static void tick(struct sim *sim, void *argument)
     if (is_calm && lq_list_is_empty(&client->links) && client->n_holds == 0) {
         return; /* the client has finished */
     }
-    /* A grant may arrive and add work before `next_us`, so tick again soon. */
+    /* The client may receive a grant before `next_us` and then have more to do. Limit the time
+     * until its next tick. */
     if (next_us > now_us + TICK_MAX_US) {
         next_us = now_us + TICK_MAX_US;
     }

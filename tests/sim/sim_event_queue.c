@@ -1,3 +1,4 @@
+/* The simulator's queue of scheduled events, implemented as a heap. */
 #include "sim_event_queue.h"
 
 #include "lq_check.h"

@@ -1,11 +1,12 @@
-/* Each connection has an id, which its two ends track independently. One end may have lost the
- * connection, or have a newer one, while the other still sends. Data for an unknown connection
+/* Each connection has an id, which its two ends track independently. One end may still be sending
+ * after the other end has lost the connection or opened a newer one. Data for an unknown connection
  * triggers a reset. A node keeps dialing while it has no connection.
  *
- * As with TCP retransmission, messages on a blocked path wait until the path reopens or each end
- * times out after about 12 s. Some simulation runs drop waiting messages, except for the HELLO
- * handshake. If a HELLO were dropped, its receiver would never consider the link up, and the sender
- * would never find out. */
+ * Messages on a blocked path wait, as they would with TCP retransmission. They are delivered if the
+ * path reopens. Otherwise each end times out after about 12 s.
+ *
+ * Some simulation runs drop the waiting messages instead. A HELLO is never dropped: its receiver
+ * would never consider the link up, and its sender would never find out. */
 #include "sim_network.h"
 
 #include "lq_mem.h"
@@ -398,7 +399,7 @@ void sim_network_close(struct sim *sim, uint32_t node, uint32_t peer)
     struct sim_path *path = path_of(sim, node, peer);
     send_reset(sim, node, peer, path->connection);
     path->connection = path->linked = 0;
-    /* this node closed the connection, so do not tell it "connection refused" */
+    /* Suppress the "connection refused" report, because this node itself closed the connection. */
     path->was_refused = true;
     path->broken_since_us = 0;
 }

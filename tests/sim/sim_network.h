@@ -7,13 +7,14 @@
 
 /* For paths[a][b]: node a's view of its connection to node b, and the path from a to b. */
 struct sim_path {
-    uint64_t connection; /* connection id as a's kernel sees it; 0 if none */
+    uint64_t connection; /* id of the connection that node a's kernel has to node b; 0 if none */
     uint64_t linked;     /* id of the connection whose handshake node a has accepted */
     /* node a was already told "connection refused" since the connection last broke */
     bool was_refused;
-    bool may_refuse; /* node a had a connection before, so it is told if a redial is refused */
-    bool is_blocked; /* nothing gets through from a to b */
-    bool is_full;    /* a's process was notified that the send buffer is full */
+    /* node a has been connected to b before, so a is notified if b refuses a new connection */
+    bool may_refuse;
+    bool is_blocked;          /* nothing gets through from a to b */
+    bool is_full;             /* a's process was notified that the send buffer is full */
     uint64_t broken_since_us; /* when the connection stopped working; 0 if it works */
     uint64_t last_us;         /* arrival time of the latest message, to keep delivery in order */
     uint64_t queued_bytes;

@@ -1,3 +1,4 @@
+/* Starts, stops and crashes simulated nodes, and schedules their event loop iterations. */
 #include "sim_checks.h"
 #include "sim_conn.h"
 #include "sim_world.h"
@@ -9,8 +10,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* A node is considered to be busy-looping after this many event loop iterations with no input and
- * no sleep. */
+/* After this many consecutive event loop iterations without input or sleep, a node counts as
+ * busy-looping. */
 #define IDLE_MAX 2000
 
 /* Time limits for a graceful stop as a whole, and for sending the final responses to clients. */
@@ -149,9 +150,11 @@ static struct lq_replica_options options_of(struct sim_node *node)
     sim_random_options_vary(node->sim, &options);
     options.node = node->id;
     options.level_max = node->level;
-    /* Omit the initial member list (`options.bootstrap`) where an operator would. One case is a
-     * node that was added later. The other is a cluster with a single initial member, once a disk
-     * has been lost: that member has no peer to ask whether the cluster already exists. */
+    /* Omit the initial member list (`options.bootstrap`) in the two cases in which an operator
+     * would:
+     * - The node was added after the cluster was created.
+     * - The cluster has a single initial member, and a disk has been lost. That member has no peer
+     *   to ask whether the cluster already exists. */
     if (node->is_added || (options.bootstrap.n == 1 && node->sim->faults.n_lost > 0)) {
         options.bootstrap.n = 0;
     }

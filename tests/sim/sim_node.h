@@ -19,8 +19,9 @@ enum sim_input_kind {
     SIM_INPUT_LINK_FULL, /* uses `peer`; `flag` means the send buffer is full */
     /* uses `peer`, `connection` and `bytes`; `flag` means that the message was corrupted */
     SIM_INPUT_MESSAGE,
-    /* A disk request completed. In struct sim_input, `disk` is the kind of request and `flag` means
-     * that the disk is full. For a read, `number` is the offset and `bytes` is the data. */
+    /* A disk request has completed. It uses these fields of struct sim_input: `disk` is the kind of
+     * request, and `flag` means that the disk is full. For a read, `number` is the offset and
+     * `bytes` is the data. */
     SIM_INPUT_DISK,
     SIM_INPUT_CHANGE, /* membership change of kind `number` for node `peer` */
 };
@@ -30,7 +31,8 @@ struct sim_input {
     enum sim_input_kind kind;
     enum lq_effect_kind disk;
     bool flag;
-    uint32_t peer, from, to; /* `from` and `to` are used while in flight */
+    /* node ids; `from` and `to` are used while the input crosses the network */
+    uint32_t peer, from, to;
     uint64_t connection, number;
     struct lq_hello hello;
     size_t len;
@@ -66,7 +68,7 @@ struct sim_node {
     uint64_t clock_offset_us;
     uint64_t start_event; /* event id of a scheduled start, or 0 */
     uint64_t iteration_event, iteration_us;
-    /* duration and time of its event loop's latest stall */
+    /* how long the node's event loop last stalled, and when */
     uint64_t lag_us, lagged_us;
     uint64_t now_ms; /* its clock reading in the latest event loop iteration */
     /* delay from an event's arrival to the event loop iteration that handles it */
@@ -75,12 +77,15 @@ struct sim_node {
     unsigned effects_until_crash;
     /* the node will crash in the middle of a disk operation, leaving it partly done */
     bool crashes_while_writing;
-    unsigned crashes_after_votes; /* number of upcoming votes that are each followed by a crash */
-    unsigned n_idle; /* consecutive event loop iterations with no input and an expired deadline */
+    /* the node will crash after each of its next `crashes_after_votes` Raft votes */
+    unsigned crashes_after_votes;
+    /* number of event loop iterations in a row that had no input and ended with the next deadline
+     * already due */
+    unsigned n_idle;
     enum sim_zone zone;
     bool falls_back;        /* prefers the old version 1 of the HELLO handshake with its peers */
     unsigned restarts_left; /* remaining restarts in its restart loop; 0 if not in one */
-    /* repeated restarts of the node end once its boot number exceeds this value */
+    /* The node is restarted repeatedly until its boot number exceeds this value. */
     uint64_t restart_boot_max;
     /* Indexed by peer: whether that peer can detect that this node's disk was rolled back.
      * Detection is possible if the peer's log mentions a run of this node's process (a boot) that
@@ -96,7 +101,8 @@ struct sim_node {
     struct lq_hub *hub;
     struct lq_list inputs;
     struct lq_list conns; /* server side of its client connections */
-    /* connections to read from, and to write to, in this event loop iteration */
+    /* Client connections in this event loop iteration: `ready` lists those to read from, and
+     * `served` lists those to write to. */
     struct lq_list ready, served;
     struct sim_disk disk;
 };

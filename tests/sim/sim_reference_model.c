@@ -1,3 +1,4 @@
+/* A simple model of the lock table, against which the simulator checks the real table. */
 #include "sim_reference_model_impl.h"
 
 #include "lq_heap.h"

@@ -1,3 +1,4 @@
+/* Lets a slow TLS handshake continue in the background while the client tries other servers. */
 #include "lq_tls_handshake.h"
 
 #include "lq_channel_pool.h"

@@ -1,28 +1,31 @@
-/* Handles slow TLS handshakes. It does no I/O.
+/* Handles slow TLS handshakes. This module does no I/O.
  *
- * A frozen server looks the same as a busy server with thousands of handshakes in its queue. The
- * client must leave a frozen server quickly. But if it restarts the handshake with a busy server,
- * it loses its place in the queue.
+ * To the client, a frozen server looks the same as a busy server with thousands of handshakes in
+ * its queue. The client must leave a frozen server quickly. But a client that reconnects to a busy
+ * server loses its place in the queue.
  *
- * So after LQ_PROBE_TIMEOUT_MS the channel (the connection to that server) is "parked". Its
- * handshake continues in the background until LQ_HANDSHAKE_MS, it no longer counts as dialing, and
- * the client tries the next address. The client returns to a parked channel if that server responds
- * first, or when it is that address's turn again. A parked channel is closed when another server
- * becomes usable. */
+ * So after LQ_PROBE_TIMEOUT_MS, the client "parks" the channel (the connection to that server) and
+ * tries the next address. A parked channel no longer counts as dialing. Its handshake continues in
+ * the background, with a timeout of LQ_HANDSHAKE_MS.
+ *
+ * The client returns to a parked channel if its server is the first to respond, or if its address
+ * is next to be tried again. The client closes a parked channel once another server is usable. */
 
 #ifndef LQ_TLS_HANDSHAKE_H
 #define LQ_TLS_HANDSHAKE_H
 
 #include "lq_channel.h"
 
-/* Parks a channel whose TLS handshake is slow: the handshake continues while the next address is
- * tried. Returns false if the channel must be closed instead, because it does not use TLS or its
- * handshake deadline has passed. */
+/* Parks a channel whose TLS handshake is slow. This means that the handshake continues in the
+ * background while the client tries the next address. Returns false if the caller must close the
+ * channel instead: either it does not use TLS, or its handshake deadline has passed. */
 bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Gives a TLS handshake more time, because its server has responded. The client may have moved on
- * to another address in the meantime. If that address has proved to work, `channel` is closed.
- * Otherwise the client returns to `channel`. */
+/* Called when the server has responded during the TLS handshake on `channel`. Gives the handshake
+ * more time.
+ *
+ * The client may have switched to another server in the meantime. If that other server is known to
+ * work, `channel` is closed. Otherwise the client switches back to `channel`. */
 void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* Closes the channels whose slow handshakes were left running in the background. Called once the

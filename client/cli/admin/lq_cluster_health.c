@@ -1,3 +1,4 @@
+/* Derives the cluster's leader, feature level and problems from the statuses of its nodes. */
 #include "lq_cluster_health.h"
 
 #include "lq_security_report.h"
@@ -194,9 +195,9 @@ static bool has_answered(const struct lq_health_node *nodes, size_t n, uint32_t 
     return false;
 }
 
-/* Reports each member for which there is no status. If any status query failed, such a member is
- * reported as a problem. If all queries succeeded, the member was not queried, perhaps on purpose,
- * so it gets only an informational note. */
+/* Reports each member whose status is missing. If any status query failed, the missing member is
+ * reported as a problem. If all queries succeeded, the member was simply not queried. That may be
+ * intentional, so the member is reported only in an informational note. */
 static void check_members(const struct lq_health *health, const struct lq_health_node *nodes,
                           size_t n)
 {

@@ -23,7 +23,8 @@ struct lq_health {
     const char *cluster_id;  /* NULL if the nodes disagree or none has an ID */
     const char *instance_id; /* NULL if the nodes disagree or none has an ID */
     unsigned level;          /* active feature level, or 0 if unknown */
-    /* highest feature level that any node supports; 0 if not above `level` */
+    /* the highest feature level that any node supports, or 0 if that does not exceed the active
+     * `level` */
     unsigned highest_level;
     bool has_older_leader; /* the leader does not support `highest_level` */
     /* An array of problem descriptions, starting with the nodes that returned no status. It is

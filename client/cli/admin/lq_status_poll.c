@@ -1,3 +1,4 @@
+/* Fetches the status of several nodes from their admin ports. */
 #include "lq_status_poll.h"
 
 #include "lq_safe_text.h"

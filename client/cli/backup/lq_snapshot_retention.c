@@ -1,3 +1,4 @@
+/* Verifies, names and prunes the snapshot files in a backup directory. */
 #include "lq_snapshot_retention.h"
 
 #include "lq_atomic_file.h"
@@ -21,7 +22,8 @@
 #define SAVED        "loquet-" TWO TWO TWO TWO "T" TWO TWO TWO "." TWO "[0-9]Z.snapshot"
 #define TEMP_PATTERN LQ_ATOMIC_FILE_PREFIX "??????"
 
-/* A temporary file is abandoned if it has not been modified for longer than the maximum --wait. */
+/* A temporary file counts as abandoned after this many seconds without a change. This is longer
+ * than the maximum value of --wait. */
 #define ABANDONED_S ((time_t)25 * 3600)
 
 int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem)

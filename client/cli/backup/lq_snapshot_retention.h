@@ -7,7 +7,8 @@
 
 #include <limits.h>
 
-/* Verifies an open regular file. `*ret_problem` receives the result of lq_backup_read. */
+/* Verifies the snapshot in the regular file `fd`. Sets `*ret_problem` to a description of what is
+ * wrong with the snapshot, or to NULL if it is valid (see lq_backup_read). */
 int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem);
 
 /* Creates `folder` if it is missing, and writes a timestamped path inside it to `ret_path`. */

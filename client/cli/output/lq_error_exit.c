@@ -1,3 +1,4 @@
+/* Turns a failed request into an error message and an exit code. */
 #include "lq_error_exit.h"
 
 #include "lq_blocking_request.h"
@@ -13,9 +14,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A server without a leader holds an acquire for a while before rejecting it. An acquire with a
- * wait time is held for that time, and one without is held for this many ms. An earlier rejection
- * must therefore come from a leader. */
+/* A server without a leader delays its rejection of an acquire. The delay is the acquire's wait
+ * time, or LEADERLESS_WAIT_MS if the acquire does not wait. A rejection that arrives sooner must
+ * therefore come from a leader. */
 #define LEADERLESS_WAIT_MS 1000
 
 /* A server that can commit log entries responds within this time, which is longer than an election.
@@ -185,8 +186,8 @@ static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_dri
         cli->arguments[0], why.text, lease);
 }
 
-/* Returns true if the protocol of every release can express this duration: it must be a whole
- * number of seconds that fits in one byte. */
+/* Returns true if even the oldest release's protocol can express the duration. That protocol
+ * requires a whole number of seconds that fits in one byte. */
 static bool fits_original_protocol(uint32_t time_ms)
 {
     return time_ms % 1000 == 0 && time_ms <= LOQUET_LEASE_MAX * 1000;

@@ -1,3 +1,4 @@
+/* Lends the controlling terminal to the command's process group, and takes it back. */
 #include "lq_tty.h"
 
 #include "lq_check.h"

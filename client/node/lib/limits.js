@@ -40,7 +40,8 @@ module.exports = {
    */
   IDLE_MS: 10_000,
   /**
-   * If nothing was received for this long, poll the sockets before sending, to detect any that the server has closed.
+   * After this long without input, the client polls its sockets before it sends a request. The poll detects connections
+   * that the server has closed.
    */
   STALE_MS: 50,
   /** Bounds of the exponential backoff that applies once every server has been tried and has failed. */

@@ -223,8 +223,8 @@ START_TEST(granted_and_released)
 }
 END_TEST
 
-/* An acquire must not be written to an idle connection that the server has closed, because it could
- * not be resent. */
+/* The server has closed an idle connection. The client must not write an acquire to that
+ * connection, because an acquire can never be resent. */
 START_TEST(acquire_avoids_a_closed_idle_connection)
 {
     ck_assert_ptr_nonnull(submit(LQ_GOAL_PING, ""));

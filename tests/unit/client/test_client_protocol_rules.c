@@ -275,7 +275,7 @@ START_TEST(cleanup_release_is_retried)
 }
 END_TEST
 
-/* ---- The rule that a "timeout" or "busy" response means the lock was definitely not acquired. */
+/* ---- A "timeout" or "busy" response means that the lock was definitely not acquired. */
 
 START_TEST(timeout_and_busy_are_definitive)
 {
@@ -291,7 +291,7 @@ START_TEST(timeout_and_busy_are_definitive)
 }
 END_TEST
 
-/* ---- The rule that an acquire that does not wait for the lock makes only one attempt. */
+/* ---- A non-waiting acquire makes only one attempt. */
 
 START_TEST(non_waiting_acquire_times_out_after_five_seconds)
 {

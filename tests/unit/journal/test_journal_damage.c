@@ -40,8 +40,8 @@ static uint8_t *newest(const struct rig *rig)
 
 /* ---- Torn batches. */
 
-/* Tries every subset of the `n` sectors of the last batch. The journal is clean if none or all of
- * them reached the disk, and torn otherwise. */
+/* Simulates a crash in which only some of the last batch's `n` sectors reach the disk, for every
+ * possible subset. The journal is clean if the subset is empty or complete, and torn otherwise. */
 static void tear_in_all_ways(size_t n, bool is_payload_zero)
 {
     static const uint8_t zeros[4096];
@@ -91,8 +91,8 @@ START_TEST(a_partly_written_last_batch_is_torn)
 }
 END_TEST
 
-/* The header of a torn batch still gives the batch's length. A sector beyond that length is
- * corruption, even if it is stamped as part of the batch. */
+/* The header of a torn batch still gives the batch's length. Data in a sector beyond that length is
+ * corruption, even if the sector is labeled as belonging to the batch. */
 START_TEST(data_after_a_torn_batch_is_corruption)
 {
     struct lq_writer writer;
@@ -136,8 +136,8 @@ END_TEST
 
 /* ---- Corruption. */
 
-/* Flips one random bit in every byte, including the unused space. If the environment variable
- * LQ_OPS is 100000 or more, flips every bit. */
+/* Flips one random bit of each byte of the journal in turn, including its unused space. If the
+ * environment variable LQ_OPS is 100000 or more, tries all eight bits of each byte. */
 START_TEST(every_flipped_bit_is_found)
 {
     uint64_t tries = lq_test_number("LQ_OPS", 1) < 100000 ? 1 : 8;

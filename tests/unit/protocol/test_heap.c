@@ -137,8 +137,8 @@ START_TEST(a_large_heap_yields_members_in_order)
 }
 END_TEST
 
-/* A segment holds 4096 members. Surplus segments are freed, and a count that oscillates around a
- * segment boundary allocates nothing. */
+/* The heap stores its members in segments of 4096, and frees segments that it no longer needs. If
+ * the member count oscillates around a segment boundary, the heap must not allocate repeatedly. */
 START_TEST(unused_segments_are_freed)
 {
     const size_t n = 20000, segment = 4096;

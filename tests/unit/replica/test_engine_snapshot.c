@@ -163,7 +163,8 @@ START_TEST(a_write_that_completes_during_an_installation_is_dropped)
     ck_assert_ptr_null(lq_engine_fault(three->engine));
     lq_engine_installed(three->engine);
     ck_assert_uint_eq(lq_engine_last_stored(three->engine), 35);
-    lq_engine_stored(three->engine, 20); /* a write that began before the snapshot completes late */
+    /* a write that started before the snapshot was installed finishes only now */
+    lq_engine_stored(three->engine, 20);
     ck_assert_uint_eq(lq_engine_last_stored(three->engine), 35);
     lq_engines_run_until_idle(&engines);
     ck_assert_uint_le(lq_engine_match(one->engine, 3), 35);

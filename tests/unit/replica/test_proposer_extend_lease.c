@@ -1,5 +1,5 @@
-/* Tests the extend-only renewal (X) through a follower, and how max_lease limits a renewal that
- * reuses the current lease length. */
+/* Tests extend-only renewals that are submitted through a follower. Also tests how max_lease limits
+ * a renewal that reuses the current lease length. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 

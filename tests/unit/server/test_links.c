@@ -193,8 +193,8 @@ static pid_t fork_peer(unsigned port)
     _exit(0);
 }
 
-/* Kills the peer once while it is idle, and once with much unread input, which makes its kernel
- * reset the connection. */
+/* Runs twice. The first run kills an idle peer. The second run kills a peer that has a lot of
+ * unread input, so the peer's kernel resets the connection. */
 START_TEST(killed_peer_is_reported_at_once)
 {
     struct node *a = &rig.nodes[1];

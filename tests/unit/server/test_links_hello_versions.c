@@ -46,8 +46,9 @@ static int take_hello(struct lq_hello *ret_hello)
 
 static const struct lq_hello old_hello = {.cluster = CLUSTER, .from = 2, .to = 1, .boot = 7};
 
-/* Connects node 1 to the old node: closes the connection on node 1's version 2 HELLO, then accepts
- * its retry with version 1. Returns the old node's socket. */
+/* Links node 1 with the old node, which this test plays. The old node closes the first connection
+ * when it receives a version 2 HELLO. It then accepts node 1's retry with version 1. Returns the
+ * old node's socket. */
 static int link_with_old(void)
 {
     struct lq_hello hello;

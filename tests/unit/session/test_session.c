@@ -273,8 +273,9 @@ START_TEST(cancel_of_duplicates_takes_the_oldest)
 }
 END_TEST
 
-/* Three duplicate acquires wait for 10, 20 and 30 s, and two are canceled. The survivor times out
- * after 30 s, which shows that the two oldest were canceled. */
+/* Three acquires with the same owner and key have waits of 10, 20 and 30 s, in that order. The
+ * client sends two cancels. The remaining acquire times out after 30 s, which shows that the two
+ * oldest were canceled. */
 START_TEST(second_cancel_takes_the_next_oldest)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; C 7 k; C 7 k");

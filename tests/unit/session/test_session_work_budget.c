@@ -50,8 +50,8 @@ START_TEST(eof_with_many_waiters)
 }
 END_TEST
 
-/* All sessions close at shutdown, even if there are more than one event loop iteration can close.
- */
+/* All sessions close at shutdown, even if there are too many to close in a single event loop
+ * iteration. */
 START_TEST(a_stop_with_many_clients)
 {
     enum { N_CLIENTS = 3 * LQ_ITERATION_CLOSE_WORK };

@@ -1,3 +1,4 @@
+/* A test fixture that connects several Raft engines in memory. */
 #include "replica_engines.h"
 
 #include "lq_check.h"

@@ -1,3 +1,4 @@
+/* Tracks a test client's pending requests and matches responses to them. */
 #include "session_request_tracker.h"
 
 #include "lq_check.h"
@@ -48,8 +49,9 @@ static void record_cancel(struct lq_pending *pending, const struct lq_frame *fra
     }
 }
 
-/* Flags `request`, and the pending acquires with the same owner and key, as duplicates. The flag
- * stays set until they complete. `request` is not in `pending` yet. */
+/* Looks for pending acquires with the same owner and key as `request`, which is not in `pending`
+ * yet. If there are any, flags them and `request` as duplicates. Each keeps the flag until it
+ * completes. */
 static void mark_duplicates(struct lq_pending *pending, struct lq_pending_request *request,
                             const uint8_t *key)
 {
@@ -163,7 +165,8 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
 /* Returns true if the FAILED frame `answer` matches `request`.
  *
  * If two acquires have the same owner and key, an earlier response may have been attributed to the
- * wrong one. Such an acquire therefore matches whether the FAILED frame names ACQUIRE or SHARE. */
+ * wrong acquire. For such duplicates, it does not matter whether the FAILED frame names the opcode
+ * ACQUIRE or SHARE. */
 static bool is_failed(const struct lq_pending_request *request, const struct lq_frame *answer)
 {
     bool is_acquire = answer->failed_op == LQ_OP_ACQUIRE || answer->failed_op == LQ_OP_SHARE;

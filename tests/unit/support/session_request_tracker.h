@@ -44,9 +44,9 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
 /* Finds the request that matches the response `answer`, received at `now_ms`. Removes the request
  * and stores it in `ret_request`. Returns false if no request matches.
  *
- * TIMEOUT matches an acquire only if its wait has expired or is allowed to end early. A release,
- * renewal or NOT_HELD response matches the oldest request with the same token and key, regardless
- * of that request's opcode. */
+ * A TIMEOUT response matches an acquire only if the acquire's wait has expired or is allowed to end
+ * early. A response to a release or renewal, including NOT_HELD, matches the oldest request with
+ * the same token and key. The opcode of that request does not matter. */
 bool lq_pending_take(struct lq_pending *pending, const struct lq_frame *answer, uint64_t now_ms,
                      struct lq_pending_request *ret_request);
 

@@ -195,8 +195,9 @@ static void assert_same_bytes(const struct lq_buffer *a, const struct lq_buffer 
     ck_assert_mem_eq(a->bytes, b->bytes, a->len);
 }
 
-/* Writes a snapshot in small steps with commands in between, and compares it with one written at
- * once. Sometimes abandons the snapshot halfway. */
+/* Writes a snapshot in small steps, and applies commands between the steps. Compares the result
+ * with a snapshot of the same state that was written in one step. Sometimes abandons the
+ * incremental snapshot halfway instead. */
 static void take_incrementally(struct bench *bench, bool is_raised)
 {
     struct lq_buffer whole = take(bench->tables[0]), incremental = {0};

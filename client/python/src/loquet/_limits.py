@@ -26,5 +26,5 @@ DAY = 86400  # maximum wait and lease
 # The longest wait or lease that the basic acquire (A) and renew (K) frames can encode. A longer lease is first acquired
 # for FIRST_LEASE_MS and then extended.
 BASIC_MAX_MS = 255_000
-FIRST_LEASE_MS = 60_000  # a lease above BASIC_MAX_MS is first acquired for this time
+FIRST_LEASE_MS = 60_000  # the initial lease of an acquire that wants more than BASIC_MAX_MS
 RENEW_MAX, RETRY_MAX = 60.0, 10.0  # maximum interval between renewals, and maximum delay after a failed renewal

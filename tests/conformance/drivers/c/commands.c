@@ -1,3 +1,4 @@
+/* Executes the conformance driver's commands with libloquet. */
 #include "commands.h"
 
 #include <inttypes.h>

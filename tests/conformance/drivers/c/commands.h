@@ -7,11 +7,13 @@
 
 #include <stdatomic.h>
 
-/* A command and the objects it created. It is never freed if later commands can refer to it. */
+/* A command and the objects that it created. A command is never freed if later commands may refer
+ * to it. */
 struct lq_command {
     char *text;
     struct lq_line line;
-    /* The command that created the client or lock to use, or the command to cancel. */
+    /* The earlier command that this command refers to: the one that created its client or lock, or
+     * the one that it cancels. */
     struct lq_command *subject;
     struct loquet_client *_Atomic client;
     struct loquet_ticket *_Atomic ticket;
