@@ -70,8 +70,8 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 
 #define LQ_MEMBERS_FORMAT 1
 
-/* Maximum number of cluster members, including non-voting standbys. A cluster with more than 7
- * voters is only slower. */
+/* Maximum number of cluster members, including non-voting standbys. Having more than 7 voters only
+ * makes a cluster slower. */
 #define LQ_MEMBERS_MAX 15
 
 /* Maximum length of a "HOST:PORT" address, without the NUL. */
@@ -83,7 +83,7 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 #define LQ_SNAPSHOT_RESERVED_LEN 6U
 #define LQ_SNAPSHOT_HEADER_LEN   36 /* size in bytes */
 /* From this feature level on, the header is followed by a record that identifies the cluster
- * instance. */
+ * instance. Creating or restoring a cluster starts a new instance. */
 #define LQ_SNAPSHOT_INSTANCE_LEVEL 3
 
 struct lq_snapshot_header {

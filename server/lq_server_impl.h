@@ -26,7 +26,9 @@ struct lq_listener {
     uv_timer_t retry;                 /* resumes accepting after file descriptors ran out */
     uint64_t next_warn_ms;            /* earliest time for the next rate-limited warning */
     int fd;                           /* -1 when not listening */
-    bool is_paused;                   /* not accepting, at the connection or descriptor limit */
+    /* the listener has stopped accepting, because the server has too many connections or no free
+     * descriptors */
+    bool is_paused;
 };
 
 /* Maximum number of system calls for writing responses in one event loop iteration. Remaining
@@ -87,7 +89,8 @@ struct lq_client_conn {
     uv_poll_t poll;
     struct lq_session *session; /* NULL while lingering or closing */
     int interest;               /* the events that `poll` waits for */
-    bool is_half_closed;        /* the client has half-closed, but we have not read the EOF yet */
+    /* the client has shut down its sending side, but we have not read the EOF yet */
+    bool is_half_closed;
     uint64_t linger_until_ms;
     struct lq_list in_conns;
     struct lq_list in_lingering;
@@ -160,18 +163,19 @@ struct lq_table *lq_server_table(const struct lq_server *server);
 /* Makes the event loop run another iteration without waiting for I/O. */
 void lq_server_wake(struct lq_server *server);
 
-bool lq_server_init_loop(struct lq_server *server); /* logs and returns false on failure */
+bool lq_server_init_loop(struct lq_server *server); /* logs an error and returns false on failure */
 
 /* Closes all handles except client connections. The loop exits once all handles are closed. */
 void lq_server_close(struct lq_server *server);
 
 void lq_server_log_counters(const struct lq_server *server, const char *msg);
 
-/* If enough input has accumulated, processes it and writes the responses now. This may close any
- * connection. Call it from a libuv callback before reading or accepting.
+/* If enough client input has accumulated, processes it and writes the responses now. This may close
+ * any connection. Call it from a libuv callback, before reading or accepting.
  *
- * After one poll, libuv may dispatch tens of thousands of ready sockets. Skipping some of them
- * would not help, because libuv would report them again immediately. */
+ * The reason is that libuv may dispatch tens of thousands of ready sockets after one poll. Leaving
+ * some of those sockets unread would not help, because libuv would report them again immediately.
+ */
 void lq_server_flush_if_full(struct lq_server *server);
 
 /* Starts checking once a second whether the client of `conn` is still alive. The checks continue as

@@ -149,7 +149,8 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
         lq_renewal_plan_safe_ms(lq_renewal_plan_shorter(lease_ms, state->known.stray_ms));
 }
 
-/* Records a renewal that may have taken effect, or may still do so. */
+/* Records a renewal with an unknown outcome. It may have taken effect already, or may take effect
+ * later. */
 static void renewal_unknown(struct lq_lock_state *state, uint32_t lease_ms, uint64_t began_ms)
 {
     record_stray(state, lease_ms);
@@ -174,8 +175,8 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
     if (outcome->result == LOQUET_CLOSED || outcome->result == LOQUET_INVALID) {
         return; /* the renewal changed nothing */
     }
-    /* If an automatic renewal is still unanswered, this call also records that a server may yet
-     * execute it. */
+    /* An automatic renewal may still be awaiting its response. If so, the call below records that a
+     * server may yet execute that renewal. */
     lq_lock_state_stop_auto_renew(state, core);
     if (outcome->result == LOQUET_RENEWED) {
         renewed(state, lease_ms, outcome);

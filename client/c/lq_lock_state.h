@@ -1,8 +1,9 @@
-/* What the client knows about one lock that it holds, releases or renews. This is the state behind
- * a ticket in both the blocking and the libuv client. It does no I/O.
+/* What the client knows about one lock that it holds, releases or renews. Both the blocking and the
+ * libuv client keep this state in a ticket (the caller's handle for a lock). This module does no
+ * I/O.
  *
- * A stray renewal is one that was sent but not answered. A server may still execute it at any time,
- * and so shorten a later, longer lease. */
+ * A "stray" renewal is one that was sent but got no response. A server may still execute it at any
+ * time. If a later renewal has set a longer lease, the stray renewal then shortens that lease. */
 #ifndef LQ_LOCK_STATE_H
 #define LQ_LOCK_STATE_H
 
@@ -16,8 +17,10 @@ struct lq_lock_state {
     struct lq_lease_info known;
     uint32_t lease_ms;
     /* The shortest lease requested by any renewal that got no response, or UINT32_MAX if there is
-     * none. `known.stray_ms` is the same minimum over a larger set. That set also includes answered
-     * renewals that overlapped in time, because a server may have executed them in either order. */
+     * none.
+     *
+     * `known.stray_ms` is a similar minimum, but it also covers renewals that did get a response
+     * and overlapped in time. A server may have executed such renewals in either order. */
     uint32_t unanswered_ms;
     bool kept;
     bool lost, released;
@@ -25,8 +28,8 @@ struct lq_lock_state {
     unsigned n_releasing; /* number of releases in progress */
     unsigned n_renewing;  /* number of manual renewals in progress */
     uint32_t renewing_ms; /* the shortest lease that a manual renewal in progress requests */
-    /* A manual renewal in progress may shorten the lease. This is the earliest expiry that could
-     * result, or LQ_NEVER. */
+    /* A manual renewal that is in progress may shorten the lease. `cap_ms` is the earliest expiry
+     * that such a renewal could cause, or LQ_NEVER. */
     uint64_t cap_ms;
     struct lq_lease lease;
     size_t key_len;
@@ -64,12 +67,13 @@ void lq_lock_state_lose(struct lq_lock_state *state, enum loquet_loss loss);
 void lq_lock_state_begin_renewal(struct lq_lock_state *state, struct lq_core *core,
                                  uint32_t lease_ms, uint64_t now_ms);
 
-/* Records the outcome of the manual renewal that started at `began_ms`. Changes RENEWED to
- * INDETERMINATE in two cases:
- * - An unanswered renewal for a shorter lease may still override this renewal.
- * - This is the first renewal of a ticket from loquet_ticket_make, and it had to be resent because
- *   an attempt got no response. A server may still execute the unanswered attempt, and other
- *   processes that use the token cannot know that. */
+/* Records the outcome of the manual renewal that started at `began_ms`. Changes the result from
+ * RENEWED to INDETERMINATE in two cases:
+ * - Another renewal asked for a shorter lease and got no response. A server may still execute it,
+ *   which would override this renewal.
+ * - This is the first renewal of a ticket from loquet_ticket_make, and one of its attempts got no
+ *   response. A server may still execute that attempt. Other processes that use the same token
+ *   cannot know about this risk. */
 void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core, uint32_t lease_ms,
                                uint64_t began_ms, struct lq_operation_outcome *outcome);
 

@@ -74,9 +74,9 @@ struct acquisition {
     struct lq_holder holder; /* the current holder, if the lock was not granted */
 };
 
-/* Cancels the acquire on the first signal. Later signals are ignored, because the lock may have
- * been granted just before the cancel, and must then be released before the program exits. That
- * release times out quickly if no server responds. */
+/* Cancels the acquire on the first signal, and ignores later signals. The lock may have been
+ * granted just before the cancel. In that case it must be released before the program exits, so a
+ * later signal must not end the program. That release times out quickly if no server responds. */
 static void handle_signals(struct acquisition *acquisition, struct lq_operation *request)
 {
     int number;
@@ -228,10 +228,12 @@ static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
 
 /* Retries the acquire until it has a definite outcome or the wait times out.
  *
- * Only `loquet run` retries. It has not started its command yet, so after an unknown outcome it can
- * safely try again with a new owner ID and the remaining wait. If the earlier attempt did get the
- * lock, the new attempt waits for that lease to expire. If no later attempt succeeds, the overall
- * outcome stays unknown, whatever the last response was. */
+ * Only `loquet run` retries. It can safely do so after an unknown outcome, because it has not
+ * started its command yet. It tries again with a new owner ID and the remaining wait time. If the
+ * earlier attempt did get the lock, the new attempt waits for that lease to expire.
+ *
+ * If one attempt had an unknown outcome and no later attempt succeeds, the overall outcome is
+ * unknown, whatever the last response was. */
 static struct lq_operation_outcome acquire_with_retries(struct acquisition *acquisition,
                                                         struct lq_request_params *params)
 {

@@ -21,19 +21,20 @@ type request struct {
 	requestFrame
 	deadline time.Time // the request is not sent after this time, and an acquire stops waiting at this time
 	once     bool      // try each server only once, instead of retrying until the deadline
-	// An extend-only renewal may leave a longer lease than requested. If mustShorten is set, a plain renewal then
-	// follows to shorten the lease.
+	// An extend-only renewal may leave a longer lease than requested. If that happens and mustShorten is set, the
+	// client sends a second renewal, of the kind that can shorten a lease.
 	mustShorten bool
-	// Do not resend the request if it may have been executed. Set on a renewal that is sent to shorten a lease.
+	// If noResend is set, the request is not sent again once a server may have executed it. It is set on a renewal
+	// whose purpose is to shorten a lease.
 	noResend bool
 	tries    int // number of earlier attempts in the same call
 
 	done      chan struct{}
-	since     uint64 // value of pool.failures when the request was submitted
+	since     uint64 // pool.failures (the count of server failures) when the request was submitted
 	conn      *conn
 	abandoned bool
 	sent      bool          // a server may have executed the request, or may execute it later
-	sentAt    time.Duration // a leaseClock reading
+	sentAt    time.Duration // when the request was sent, read from leaseClock
 
 	response response
 	err      *Error // set if there was no response, or the response was FAILED
@@ -162,7 +163,7 @@ func (p *pool) abandon(r *request) {
 
 // checkProgress checks a pending idempotent request, and returns the delay until the next check. If there has been no
 // response within timeout, it abandons the request so that another server can be tried. If there is no other server, it
-// pings to find out whether the connection is dead.
+// keeps the request and sends a ping to find out whether the connection is dead.
 func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.unlock()

@@ -18,25 +18,25 @@ struct lq_queued_segment {
     uint8_t bytes[];
 };
 
-/* Sends `peer` the queued outcomes of the commands that it forwarded, and the sequence number of
- * its last applied command. */
+/* Sends `peer` the queued outcomes of the commands that `peer` forwarded. Also tells `peer` the
+ * sequence number of the last of those commands that was applied. */
 void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer);
 
-/* Asks nodes to resend the command batches (segments) that the leader had to drop, once its queue
- * has space again. */
+/* When its queue is full, the leader has to drop command batches (segments). Once the queue has
+ * space again, this function asks the nodes to resend them. */
 void lq_lead_request_resends(struct lq_replica *replica);
 
 /* Returns when the next entry may be proposed, or LQ_NEVER if earlier entries must be applied
  * first. */
 uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica);
 
-/* Proposes one log entry. It holds as many commands as fit, both queued ones and those that the
- * leader generates, such as expirations. The entry may be empty. */
+/* Proposes one log entry with as many commands as fit. These are queued client commands, and
+ * commands that the leader generates itself, such as EXPIRE. The entry may be empty. */
 void lq_lead_propose(struct lq_replica *replica);
 
-/* Returns whether the leader needs to log an ADMIT command, which grants a lock to waiters. One
- * command can make only a limited number of grants. If more waiters could have received the lock,
- * an ADMIT continues with them. */
+/* Returns whether the leader needs to log an ADMIT command. Each command may grant a lock to only a
+ * limited number of waiters. If more waiters could have received the lock, an ADMIT grants it to
+ * them. */
 bool lq_lead_is_admitting(const struct lq_replica *replica);
 
 /* Returns whether an idle leader should now log an empty entry, just to record the current cluster

@@ -101,8 +101,9 @@ uint64_t lq_replica_last_stamp(const struct lq_replica *replica)
 }
 
 /* Updates a follower's estimate of cluster time from the timestamps of the entries that it
- * received. A leader skips this: its own entries add no information, and libraft appends the first
- * entry of a term before the cluster clock knows about that term. */
+ * received. A leader skips this for two reasons. Its own entries tell it nothing new about the
+ * time. Also, libraft appends the first entry of a term before the cluster clock knows about that
+ * term. */
 static void observe_stamps(struct lq_replica *replica)
 {
     if (lq_engine_role(replica->engine) == LQ_ENGINE_FOLLOWER) {
@@ -230,7 +231,8 @@ static bool tracks_active_boots(const struct lq_replica *replica)
     return replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL;
 }
 
-/* Chooses the number of this boot. When emulating release 0.1.0, the number increases by one. */
+/* Chooses the boot number, which identifies this run of the process. When the node emulates release
+ * 0.1.0, it uses the previous boot number plus one. */
 static void begin_boot(struct lq_replica *replica, const struct lq_boot_history *boots)
 {
     const struct lq_boot *last = &boots->latest;
@@ -247,9 +249,9 @@ static void begin_boot(struct lq_replica *replica, const struct lq_boot_history 
     lq_rollback_check_own(replica);
 }
 
-/* Queues the first journal batch of this boot (this run of the process). The batch has any records
- * that the snapshot requires, then the BOOT record with the boot number. BOOT comes last, so any
- * later record in the journal shows that this boot did more than start up. */
+/* Queues the first journal batch of this boot (this run of the process). The batch starts with any
+ * records that the snapshot requires, and ends with the BOOT record, which holds the boot number.
+ * Because BOOT comes last, any record after it shows that this boot did more than start up. */
 static void put_first_records(struct lq_replica *replica, bool needs_restart)
 {
     const struct lq_journal_tail tail = replica->store.journal.state.tail;
@@ -266,8 +268,9 @@ static void put_first_records(struct lq_replica *replica, bool needs_restart)
     } else if (name->index > tail.mark.index) {
         lq_replica_put_held(replica, &mark);
     }
-    /* An extra BOOT record means that this boot will record in the journal when it starts to use
-     * its boot number. Older releases do not record that (lq_boot_history.h). */
+    /* Write an extra BOOT record. Two BOOT records in one batch mean that this boot's number is not
+     * in use yet, and that a later record will show when it is. Older releases write one BOOT
+     * record and do not track this (lq_boot_history.h). */
     if (tracks_active_boots(replica)) {
         lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT,
                                                                  .boot = replica->boot - 1});
@@ -293,9 +296,9 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_summ
         return;
     }
     if (tail.term > 0 && is_sole_voter(replica, &summary->members)) {
-        /* This node is the only voter, so libraft would let it lead again in its old term. But a
-         * standby may have an entry of that term that is missing from this node's disk. Start a new
-         * term instead. */
+        /* This node is the only voter, so libraft would let it lead again in its old term. That is
+         * unsafe, because a standby (non-voter) may hold an entry of that term that this node's
+         * disk lacks. Start a new term instead. */
         tail.term++;
         tail.vote = replica->options.node;
         lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_TERM,
@@ -305,8 +308,9 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_summ
     lq_replica_start_engine(replica, tail.term, tail.vote);
 }
 
-/* Keeps entries small compared to a journal segment, so that segments pack well and the leader
- * rarely has to split a submission. The hard limit on entry size is in lq_entry_builder.c. */
+/* Keeps log entries small compared to a journal segment file. Segments then waste little space, and
+ * the leader rarely has to split a node's batch of commands across entries. The hard limit on entry
+ * size is in lq_entry_builder.c. */
 static void limit_entries(struct lq_replica_options *options)
 {
     size_t max_bytes = lq_journal_entry_max(options->segment_bytes) / 8;
@@ -331,8 +335,8 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     lq_raftlog_init(&replica->log, (struct lq_raftlog_point){0, 0});
     adopt_snapshot(replica, recovery);
     adopt_journal(replica, recovery);
-    replica->backend.level =
-        lq_table_level(replica->table); /* clients may query it before the event loop first runs */
+    /* Clients may ask for the feature level before the event loop first runs. */
+    replica->backend.level = lq_table_level(replica->table);
     replica->backend.instance = lq_levels_instance(replica);
     lq_cluster_clock_init(&replica->clock, lq_raftlog_last(&replica->log).term,
                           lq_replica_last_stamp(replica), now_ms);

@@ -38,14 +38,15 @@ struct lq_session {
     bool is_held_back;
     struct lq_list in_hub;
     struct lq_list in_touched;
-    /* Links the session into `hub->progress` while it has deferred work, or its state is ENDING or
-     * GONE. */
+    /* Links the session into `hub->progress`. The session is in that list while it has deferred
+     * work, and while its state is ENDING or GONE. */
     struct lq_list in_progress;
     struct lq_list requests;   /* pending requests, in arrival order */
     struct lq_list cancelling; /* pending requests that are being canceled or are not cancelable */
     uint64_t n_pending;        /* length of `requests` plus `cancelling`; excludes CANCEL frames */
     uint64_t n_changes;        /* how many of `n_pending` are releases and renewals */
-    /* After an ACL reload: at most this many pending requests still need a permission check. */
+    /* Upper bound on the number of pending requests that have yet to be checked against a reloaded
+     * ACL. */
     uint64_t n_unchecked;
     uint64_t n_unsubmitted; /* requests not yet submitted to the backend */
     /* links the session into `hub->stalled` when its client stops reading responses */
@@ -70,10 +71,10 @@ struct lq_hub {
     bool is_ready;         /* readiness last reported to clients */
     uint8_t level;         /* feature level last reported to clients */
     bool is_shutting_down; /* set by lq_hub_announce_shutdown */
-    uint64_t instance;     /* instance ID last reported to clients */
+    uint64_t instance;     /* ID of the cluster instance, as last reported to clients */
     uint64_t unread_total;
-    /* True if the total size of the responses that clients have not read (`unread_total`) was at or
-     * above its limit in the latest event loop iteration. */
+    /* True if, in the latest event loop iteration, `unread_total` had reached its limit.
+     * `unread_total` is the total size of the responses that clients have not read. */
     bool is_over_total;
     struct lq_hub_counters counters;
     struct lq_list sessions; /* all sessions, including those whose connection is closed */
@@ -84,7 +85,8 @@ struct lq_hub {
      * grant could not be delivered. */
     struct lq_list orphans;
     uint64_t n_unsubmitted;
-    /* amount of input since the last event loop iteration, measured in frames */
+    /* Estimated cost of the input since the last event loop iteration: 1 per frame, plus 1 per 16
+     * bytes of client name. */
     uint64_t input_work;
     struct lq_map by_owner;
     struct lq_deadlines waits;
@@ -147,8 +149,8 @@ void lq_requests_time_out(struct lq_hub *hub);
  * the remaining budget. */
 uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
-/* Releases the lock that `grant` would have given to the client, because that frame was never sent.
- * The client gets no response for this release. */
+/* Releases a lock whose grant never reached the client. `grant` is the frame that was not sent. The
+ * client gets no response for this release. */
 void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant);
 
 /* ---- lq_force_release.c */
@@ -173,7 +175,8 @@ static inline bool lq_session_ended_by_client(const struct lq_session *session)
            (session->state != LQ_SESSION_OPEN && session->error == 0);
 }
 
-/* Returns true if the client ended the session and all its requests have been submitted. */
+/* Returns true if both hold: the client has ended the session, and all of the session's requests
+ * have been submitted to the backend. */
 static inline bool lq_session_is_drained(const struct lq_session *session)
 {
     return lq_session_ended_by_client(session) && session->n_unsubmitted == 0;
@@ -185,7 +188,8 @@ void lq_session_put(struct lq_session *session, const struct lq_frame *answer);
 /* Responds to the acquire in `frame` with BUSY. */
 void lq_session_put_busy(struct lq_session *session, const struct lq_frame *frame);
 
-/* Updates the session after one of its requests has received its final answer. */
+/* Updates the session after the backend has returned the final result of one of the session's
+ * requests. */
 void lq_session_request_done(struct lq_session *session);
 
 /* Does up to `budget` units of the session's deferred work, such as canceling its waits when it
@@ -212,8 +216,9 @@ void lq_session_free(struct lq_session *session);
 
 bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);
 
-/* Rejects a frame that the ACL denies, which may end the session. Returns false if the rejection
- * must wait until earlier releases and renewals have their responses. */
+/* Rejects a frame that the ACL denies. The rejection may end the session. Returns false if the
+ * frame cannot be rejected yet, because earlier releases and renewals must get their responses
+ * first. */
 bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame);
 
 /* Cancels waiting acquires that a new ACL denies. Checks at most `budget` requests and returns the
@@ -227,8 +232,8 @@ uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
  * reports its readiness at once, and again on every change. */
 void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_frame *frame);
 
-/* Reports that `request` was not executed and never will be, using a frame that the client
- * understands. */
+/* Tells the client that `request` was not executed and never will be. Chooses a frame type that
+ * this client understands. If there is none, ends the session instead. */
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
                        enum lq_wire_reason reason);
 
@@ -236,8 +241,8 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
 void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *frame,
                              enum lq_wire_reason reason);
 
-/* Notifies subscribed clients if the server's readiness, the feature level or the instance ID has
- * changed. */
+/* Notifies subscribed clients if any of these has changed: the server's readiness, the feature
+ * level, or the cluster instance ID (which changes on a restore). */
 void lq_hub_notify_status(struct lq_hub *hub);
 
 #endif

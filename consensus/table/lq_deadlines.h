@@ -4,10 +4,11 @@
  * removing a deadline touches only its list neighbors, however many deadlines exist.
  *
  * This design requires a small number of distinct durations, called length classes. Each whole
- * number of seconds from 1 to 255 is a class. Any other lease is rounded up to 7 significant bits,
- * which adds less than 1/64 and gives about 1,050 classes from one second to one day. A wait must
- * time out on schedule, so a wait of any other duration is not rounded but gets its own heap node
- * (lq_deadlines_begin_exact). */
+ * number of seconds from 1 to 255 is a class. Any other lease is rounded up to 7 significant bits.
+ * That adds less than 1/64, and gives about 1,050 classes from one second to one day.
+ *
+ * Waits are never rounded, because they must time out on schedule. A wait that is not 1 to 255
+ * whole seconds gets its own heap node instead (lq_deadlines_begin_exact). */
 #ifndef LQ_DEADLINES_H
 #define LQ_DEADLINES_H
 
@@ -31,10 +32,11 @@
 struct lq_deadline {
     union {
         struct lq_list in_length;
-        /* Used if the duration is not rounded. Such a deadline is in the heap, not in a list. */
+        /* Used for a deadline with an exact, unrounded duration. Such a deadline is directly in the
+         * queue's heap, not in a per-duration list. */
         struct {
-            /* Always NULL. This field overlaps a pointer in `in_length`, so a NULL here means that
-             * the union holds `exact`. */
+            /* Always NULL. It shares its memory with a pointer of `in_length`, the union's other
+             * member. Reading NULL here therefore shows that `exact` is the member in use. */
             struct lq_list *no_list;
             struct lq_heap_node by_end;
         } exact;
@@ -86,16 +88,17 @@ static inline uint64_t lq_deadline_start(uint64_t end_ms, uint16_t length)
     return end_ms - lq_deadline_end(0, length);
 }
 
-/* Returns the time left until `end_ms`, without the extra millisecond that lq_deadline_end adds to
- * allow for clock rounding. The result is at least 1 until the deadline expires. */
+/* Returns the time left until `end_ms`. lq_deadline_end adds one millisecond to allow for clock
+ * rounding, and the result leaves that millisecond out. The result is at least 1 until the deadline
+ * expires. */
 static inline uint32_t lq_deadline_left_ms(uint64_t end_ms, uint64_t now_ms)
 {
     uint64_t left = end_ms > now_ms ? end_ms - now_ms : 0;
     return (uint32_t)(left > 1 ? left - 1 : left);
 }
 
-/* Returns the time of a lease's last renewal, or LQ_NEVER if it was never renewed or its grant time
- * is unknown. */
+/* Returns the time of a lease's last renewal. Returns LQ_NEVER if the lease was never renewed, or
+ * if its grant time is unknown. */
 static inline uint64_t lq_deadline_renewed_ms(uint64_t granted_ms, uint64_t end_ms,
                                               uint32_t lease_ms)
 {

@@ -57,8 +57,8 @@ static void write_length(struct lq_writer *writer, uint16_t length)
     lq_write_u8(writer, length <= LQ_SECONDS_MAX ? (uint8_t)length : 0);
 }
 
-/* Combines the holder and waiter fields that feature level 2 added into one integer. This keeps the
- * hash input within 64 bytes, where XXH3 is faster. */
+/* Takes the holder and waiter fields that were added in feature level 2, and combines them into one
+ * integer. This keeps the hash input within 64 bytes, and XXH3 is faster on such short input. */
 static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, uint32_t name,
                                uint16_t length, uint16_t limit)
 {
@@ -151,8 +151,9 @@ static uint64_t hash_instance(const struct lq_instance *instance)
     return end(&hasher);
 }
 
-/* Returns the final digest: a hash of `sum` (the lock and waiter hashes), the table's global values
- * and the state of each origin (node that submits commands). */
+/* Returns the final digest. It is a hash of three inputs: `sum` (the sum of the lock and waiter
+ * hashes), the table's global values, and the state of each origin (a node that submits commands).
+ */
 static uint64_t finish(const struct lq_table *table, uint64_t sum)
 {
     struct hasher hasher;

@@ -2,9 +2,9 @@
  * has scanned part of the list, the only possible change to that part is the removal of a lock. The
  * search is notified of removals, which keeps its results correct.
  *
- * Searches are cached. If a client repeats a query every second, only the locks added in between
- * are scanned. A lock is flagged if a search points to it, so removing an unflagged lock needs no
- * notification. */
+ * Searches are cached. If a client repeats a query every second, each repetition scans only the
+ * locks added since the previous one. Every lock that a search points to has a flag set. When a
+ * lock without the flag is removed, no search has to be notified. */
 #include "lq_prefix_search.h"
 
 #include "lq_mem.h"
@@ -65,8 +65,9 @@ void lq_searches_forget(struct lq_table *table, struct lq_lock *lock)
     lock->is_searched = false;
 }
 
-/* Returns the last lock with a token of at most `token` in the results of any cached search, or
- * NULL. This lets a page start where the previous page ended, without walking the list. */
+/* Looks through the results of all cached searches for the lock with the highest token that is at
+ * most `token`. Returns that lock, or NULL. This lets a page of results start where the previous
+ * page ended, without walking the list of all locks. */
 static struct lq_lock *nearest(const struct lq_searches *searches, uint64_t token)
 {
     struct lq_lock *best = NULL;

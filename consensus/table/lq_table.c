@@ -208,8 +208,8 @@ static uint32_t rounded_ms(uint64_t lease_ms)
  * command is such a renewal and that duration exceeds max_lease. Always false below feature level
  * 3.
  *
- * Leases are rounded up when they are granted, so a valid lease may have become slightly longer
- * than max_lease. Such a lease is accepted. */
+ * Leases are rounded up when they are granted. A lease that exceeds max_lease only because of that
+ * rounding does not count as too long. */
 static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
 {
     uint64_t max_ms = apply->stamp->limits.lease_ms;
@@ -304,15 +304,15 @@ static void expire(struct lq_apply *apply)
     emit(apply, LQ_OUTCOME_EXPIRED);
     if (lock->is_shared && !apply->table->is_standalone &&
         grant->lease.end_ms <= apply->stamp->time_ms) {
-        /* End all expired grants, so that a single EXPIRE before an acquire is enough. */
+        /* End all expired grants of the key, so that an acquire needs only one EXPIRE before it. */
         lq_lock_expire_sharers(apply, lock);
     } else {
         lq_lock_end_grant(apply, lock, grant);
     }
 }
 
-/* Applies an ADMIT command. One command grants only a limited number of waiters, and ADMIT grants
- * those that an earlier command left over. */
+/* Applies an ADMIT command, which grants a lock to more of its waiters. It is needed because each
+ * command may grant only a limited number of waiters. */
 static void admit(struct lq_apply *apply)
 {
     struct lq_lock *lock = find_lock(apply);
@@ -455,9 +455,9 @@ void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *e
 {
     LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
     if (table->level < 3 && entry->level >= 3) {
-        /* `entry` can request a quarantine (a period without grants), but does so only in a new
-         * cluster. A quarantined table must have no waiters, so the request is ignored if there are
-         * any. */
+        /* `entry` may request a quarantine (a period without grants). Only a new cluster makes that
+         * request. A quarantined table must have no waiters, so the request is ignored if the table
+         * has any. */
         table->instance = (struct lq_instance){.id = entry->instance,
                                                .max_lease_ms = entry->max_lease_ms,
                                                .quarantine_ms = entry->quarantine_ms,

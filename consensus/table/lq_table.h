@@ -37,9 +37,10 @@ static inline uint64_t lq_waiter_bytes(size_t key_len)
     return LQ_WAITER_BYTES + 2 * (uint64_t)key_len;
 }
 
-/* ---- Maximum number of waiters granted per command, which keeps an event loop iteration short
- * even if 10,000 readers wait for one writer. LQ_ADMIT_INLINE applies to the command that frees the
- * lock, and LQ_ADMIT_MAX to each ADMIT that follows. These values are part of the state machine. */
+/* ---- Maximum number of waiters that one command grants. The limit keeps an event loop iteration
+ * short, even if 10,000 readers wait for one writer. The command that frees a lock grants up to
+ * LQ_ADMIT_INLINE waiters. ADMIT commands then grant the others, up to LQ_ADMIT_MAX each. These
+ * values are part of the state machine. */
 #define LQ_ADMIT_INLINE 8
 #define LQ_ADMIT_MAX    256
 
@@ -49,17 +50,19 @@ enum lq_outcome_kind {
      * origin (the node incarnation that submitted it) is closed. */
     LQ_OUTCOME_QUEUED = 2,
     LQ_OUTCOME_TIMEOUT = 3,    /* ACQUIRE with a wait of 0: the key is already held */
-    LQ_OUTCOME_BUSY = 4,       /* ACQUIRE: a limit of the table was reached */
+    LQ_OUTCOME_BUSY = 4,       /* ACQUIRE: refused, the table is at a capacity limit */
     LQ_OUTCOME_RELEASED = 5,   /* RELEASE, FORCE_RELEASE: the grant has ended */
     LQ_OUTCOME_NOT_HELD = 6,   /* RELEASE, RENEW, FORCE_RELEASE: no such grant exists */
     LQ_OUTCOME_RENEWED = 7,    /* RENEW, EXTEND_ONLY: the lease was restarted */
     LQ_OUTCOME_CANCELLED = 8,  /* ACQUIRE: a later CANCEL removed it from the queue */
     LQ_OUTCOME_NOT_QUEUED = 9, /* CANCEL: the acquire is no longer queued */
-    LQ_OUTCOME_SKIPPED = 10,   /* no effect: `seq` is out of order, or the node may not submit */
-    LQ_OUTCOME_OPENED = 11,    /* ORIGIN_OPEN: the node incarnation may now submit commands */
-    LQ_OUTCOME_REFUSED = 12,   /* ORIGIN_OPEN: the incarnation is closed or superseded */
-    /* ORIGIN_CLOSE: the node incarnation may no longer submit commands. This is also the outcome if
-     * it already could not. */
+    /* The command had no effect. Either its sequence number is out of order, or its node may not
+     * submit commands. */
+    LQ_OUTCOME_SKIPPED = 10,
+    LQ_OUTCOME_OPENED = 11,  /* ORIGIN_OPEN: the node incarnation may now submit commands */
+    LQ_OUTCOME_REFUSED = 12, /* ORIGIN_OPEN: the incarnation is closed or superseded */
+    /* ORIGIN_CLOSE: the node incarnation may no longer submit commands. Closing an incarnation that
+     * is already closed has this outcome too. */
     LQ_OUTCOME_CLOSED = 13,
     LQ_OUTCOME_EXPIRED = 14, /* EXPIRE: all expired grants of the key were ended */
     /* EXPIRE: no effect. Below feature level 3, the command's token names no expired lease. From
@@ -68,8 +71,10 @@ enum lq_outcome_kind {
     /* LOOK (a holder query): read the result with lq_table_holder before the next command. */
     LQ_OUTCOME_WHO = 16,
     LQ_OUTCOME_TOO_LONG = 17, /* ACQUIRE, RENEW: no effect, the lease exceeds max_lease */
-    LQ_OUTCOME_ADMITTED = 18, /* ADMIT: a GRANTED follows for each admitted waiter */
-    /* EXTEND_ONLY: the lease already ends later. The fields are set as for RENEWED. */
+    /* ADMIT: the lock was granted to more of its waiters. A GRANTED outcome follows for each. */
+    LQ_OUTCOME_ADMITTED = 18,
+    /* EXTEND_ONLY: no effect, because the current lease ends later than the requested one would.
+     * The outcome's fields are set as for RENEWED. */
     LQ_OUTCOME_UNCHANGED = 19,
     /* The command was refused because the table is quarantined. This applies to ACQUIRE (even if
      * already queued), RENEW, EXTEND_ONLY and LOOK (a holder query). */
@@ -163,12 +168,13 @@ uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_lease_filt
 bool lq_table_due(const struct lq_table *table, enum lq_lease_filter which, uint64_t time_ms,
                   struct lq_command *ret_expire);
 
-/* Like lq_table_due, but for one key. The EXPIRE ends all expired grants of the key, except in a
- * standalone table, where the caller must repeat the call. */
+/* Like lq_table_due, but for one key. The EXPIRE command ends all expired grants of the key. In a
+ * standalone table it ends only one grant, so the caller must repeat the call there. */
 bool lq_table_key_due(const struct lq_table *table, const uint8_t *key, size_t key_len,
                       uint64_t time_ms, struct lq_command *ret_expire);
 
-/* The tokens of a key's holders whose lease has expired. The earliest comes first. */
+/* Maximum number of tokens in struct lq_expired. That struct lists a key's holders whose lease has
+ * expired, earliest expiry first. */
 #define LQ_EXPIRED_LISTED 16
 
 struct lq_expired {
@@ -177,15 +183,15 @@ struct lq_expired {
     bool has_more; /* more leases have expired than `tokens` can hold */
 };
 
-/* Lists the holders of `key` whose lease has expired at `time_ms`. The cost does not depend on
- * their number. */
+/* Lists the holders of `key` whose lease has expired at `time_ms`. The cost does not depend on how
+ * many leases have expired. */
 void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size_t key_len,
                           uint64_t time_ms, struct lq_expired *ret_expired);
 
 /* Calls `visit` with an EXPIRE command for each lease that has expired at `time_ms`, up to `max`
  * times. Returns the number of calls, and does not change the table. All replicas visit the leases
- * in the same order. Leases are grouped by duration and the groups take turns, so that `max`
- * starves no group.
+ * in the same order. The leases are grouped by duration, and the groups are visited round-robin.
+ * Every group thus makes progress even if more than `max` leases have expired.
  *
  * The commands' keys are valid until the next command is applied. `visit` must not apply a command.
  */
@@ -251,9 +257,9 @@ uint64_t lq_key_hash(const struct lq_table *table, const uint8_t *key, size_t ke
  * command's key is valid until the next command is applied. */
 bool lq_table_admit(const struct lq_table *table, struct lq_command *ret_admit);
 
-/* Calls `visit` with an ADMIT command for each key whose waiters could be granted now. Stops once
- * the visited keys have at least LQ_ADMIT_MAX waiters in total. Returns the number of calls, and
- * does not change the table. */
+/* Calls `visit` for each key whose waiters could get the lock now, passing an ADMIT command that
+ * would grant them. Stops once the visited keys have at least LQ_ADMIT_MAX waiters in total.
+ * Returns the number of calls, and does not change the table. */
 size_t lq_table_admit_all(const struct lq_table *table,
                           void (*visit)(void *context, const struct lq_command *admit),
                           void *context);
@@ -313,25 +319,28 @@ enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
 
 uint8_t lq_table_level(const struct lq_table *table);
 
-/* Raises the feature level to that of `entry`, which must not be lower than the current level. Also
- * raises the last fencing token to the token in `entry`, if that is higher. When the table first
- * reaches level 3, this initializes its struct lq_instance. */
+/* Raises the table's feature level to the level in `entry`, which must not be lower than the
+ * current level. Also raises the last fencing token to the token in `entry`, if that token is
+ * higher. When the table first reaches level 3, the call initializes the table's struct
+ * lq_instance. */
 void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *entry);
 
 /* ---- The cluster instance. Creating a cluster starts an instance, and each restore or forced
  * recovery starts a new one. Feature level 3 added this state, and all fields are 0 at lower
  * levels. */
 
-/* A restored cluster periodically probes whether the cluster that it replaces, or another copy of
- * that cluster, is still running. If so, the other cluster may keep granting locks until the next
- * probe. The restored cluster therefore restarts its quarantine (a period without grants), counting
- * from this many ms later. All replicas must agree on this value. */
+/* A restored cluster periodically checks whether the cluster that it replaces, or another copy of
+ * that cluster, is still running. If it finds one, it restarts its quarantine (a period without
+ * grants). The other cluster may keep granting locks until the next check, so the new quarantine is
+ * counted from this many ms in the future. All replicas must agree on this value. */
 #define LQ_QUARANTINE_RESTART_MS 5000
 
 struct lq_instance {
     uint64_t id;
-    uint64_t max_lease_ms; /* from the latest log entry; 0 if no limit is known */
-    /* length of the quarantine; stays set afterward, in case the quarantine restarts */
+    /* the leader's limit on lease duration, from the latest log entry; 0 if no limit is known */
+    uint64_t max_lease_ms;
+    /* Length of the quarantine (a period without grants). It stays set after the quarantine ends,
+     * because the quarantine may be restarted. */
     uint64_t quarantine_ms;
     uint64_t quarantine_since_ms; /* cluster time at which the quarantine starts */
     bool is_quarantined;          /* only releases succeed, and all wait queues are empty */
@@ -347,7 +356,8 @@ struct lq_instance {
 
 enum { LQ_INSTANCE_QUARANTINED = 1, LQ_INSTANCE_RESTORED = 2, LQ_INSTANCE_DRILL = 4 };
 
-/* Returns the instance's booleans as the LQ_INSTANCE_* flags used in snapshots and digests. */
+/* Packs the bool fields of `instance` into the LQ_INSTANCE_* flags that snapshots and digests use.
+ */
 uint8_t lq_instance_flags(const struct lq_instance *instance);
 
 static inline bool lq_instance_is_probing(const struct lq_instance *instance)
@@ -365,8 +375,8 @@ void lq_table_set_instance(struct lq_table *table, const struct lq_instance *ins
 /* Stores the leader's max_lease option, which comes from the header of a log entry. Does nothing
  * below feature level 3.
  *
- * A value of 0 is ignored. It comes from an entry that was created at level 1, which has no
- * max_lease, but committed after the level was raised. */
+ * A value of 0 is ignored. Entries created at level 1 have no max_lease and yield 0, and such an
+ * entry may commit after the level was raised. */
 void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms);
 
 /* Returns the longest lease of any holder or waiter, or 0 if there is none. Visits every waiter. */
@@ -387,10 +397,11 @@ void lq_table_disaster_recovery(struct lq_table *table, uint64_t token_raise, ui
 /* Makes all node ids reusable in a new cluster. Call it after lq_table_disaster_recovery.
  *
  * Deletes the origins, which are the per-node records of submitted commands. A table without
- * origins would count as never used, so one origin, `first`, is left. It cannot submit commands.
+ * origins would look as if it had never been used. The table therefore gets one origin, `first`,
+ * which may not submit commands.
  *
- * Locks stay held, but they forget the ids of the commands that acquired them. A new node with a
- * reused node id would issue the same command ids again. */
+ * Locks stay held, but the ids of the commands that acquired them are erased. Otherwise these ids
+ * could collide with those of a new node that reuses a node id. */
 void lq_table_forget_origins(struct lq_table *table, struct lq_origin_id first);
 
 /* ---- Comparing replicas. */

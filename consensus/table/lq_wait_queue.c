@@ -1,6 +1,6 @@
-/* Wait queues. A waiter exists from the time it is queued until it is granted or canceled, or until
- * the log closes its origin (the node incarnation that submitted it). A queue exists only while it
- * has waiters. */
+/* Wait queues. A waiter leaves its queue when it is granted or canceled. It is also dropped when a
+ * log entry bars its origin (the node incarnation that submitted it) from submitting commands. A
+ * queue exists only while it has waiters. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
@@ -97,8 +97,9 @@ void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock)
     }
 }
 
-/* Returns the waiter after `waiter` in the queue, or NULL. In the table's state digest, the hash of
- * each waiter depends on its predecessor, so removing `waiter` changes the successor's hash. */
+/* Returns the waiter after `waiter` in the queue, or NULL. Callers need it to update the table's
+ * state digest: each waiter's hash depends on its predecessor, so removing `waiter` changes the
+ * hash of the next waiter. */
 static struct lq_waiter *successor(const struct lq_waiter *waiter)
 {
     const struct lq_list *next = waiter->in_queue.next;

@@ -4,9 +4,10 @@
 
 #include <stdlib.h>
 
-/* lq_mem_consolidate acts once lq_free has been called CONSOLIDATE_FREES times. It then allocates
- * CONSOLIDATE_BYTES, which makes the allocator sort its free chunks. That size is too large for the
- * allocator's exact-size bins, but too small to be served directly by the kernel. */
+/* lq_mem_consolidate does nothing until lq_free has been called CONSOLIDATE_FREES times. It then
+ * allocates CONSOLIDATE_BYTES, which makes the allocator sort its free chunks. The size is chosen
+ * to force that sort: it is too large for the allocator's exact-size bins, and too small to be
+ * requested directly from the kernel. */
 #define CONSOLIDATE_FREES 128
 #define CONSOLIDATE_BYTES ((size_t)256 << 10)
 
@@ -16,8 +17,8 @@
 #define COUNT(counter) ((void)0)
 #else
 #define COUNT(counter) ((counter)++)
-/* The counters are per thread, so that the event loop consolidates only after its own frees and a
- * test sees only its own allocations. */
+/* The counters are per thread. Frees on other threads thus do not trigger lq_mem_consolidate on the
+ * event loop, and a test counts only its own allocations. */
 static _Thread_local uint64_t allocations, frees;
 #endif
 

@@ -13,7 +13,7 @@
 /* Maximum connections accepted per event loop iteration. */
 #define ACCEPTS 16
 
-/* Pause after running out of descriptors. */
+/* How long to stop accepting after the process runs out of file descriptors. */
 #define RETRY_MS 100
 
 /* ---- Accepting. */

@@ -54,7 +54,7 @@ struct lq_datadir_file {
 struct lq_datadir_files {
     struct lq_datadir_file *items;
     size_t n, cap;
-    /* numbers of segments and snapshots, which come first in `items` */
+    /* how many segments and snapshots there are; they come first in `items` */
     size_t n_segments, n_snapshots;
 };
 
@@ -68,10 +68,10 @@ const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_file
                                                     enum lq_datadir_kind kind);
 
 enum lq_datadir_read_mode {
-    LQ_DATADIR_READ_ONLY, /* changes nothing */
-    LQ_DATADIR_SYNC,      /* syncs the file first */
-    /* like LQ_DATADIR_SYNC, and bypasses the page cache, which may hold data that never reached the
-     * disk */
+    LQ_DATADIR_READ_ONLY, /* only reads the file */
+    LQ_DATADIR_SYNC,      /* syncs the file to disk, then reads it */
+    /* Like LQ_DATADIR_SYNC, but the read bypasses the page cache. The cache may hold data that
+     * never reached the disk. */
     LQ_DATADIR_UNCACHED
 };
 
@@ -95,9 +95,9 @@ bool lq_datadir_read_identity(struct lq_datadir *dir);
 /* Opens and locks the directory of a standalone server, as lq_datadir_open does for a node. */
 bool lq_datadir_open_standalone(struct lq_datadir *dir, const char *path);
 
-/* Takes a shared lock on a directory that was opened read-only, without changing anything. The lock
- * is held until `ret_fd` is closed; `ret_fd` is -1 if there is no lock file. Returns false if a
- * node is running on the directory. */
+/* Takes a shared lock on a directory that was opened read-only, without changing anything.
+ * `*ret_fd` receives the descriptor that holds the lock until it is closed, or -1 if there is no
+ * lock file. Returns false if a running node is using the directory. */
 bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd);
 
 #endif

@@ -1,9 +1,10 @@
-/* The persistent token state of a standalone server, which keeps a later run from issuing the same
- * fencing token again. A standalone server has no log, and the wall clock, from which its tokens
- * start, can be set back.
+/* The persistent token state of a standalone server. It prevents a later run from issuing the same
+ * fencing token again. A standalone server has no log, so it derives its first token from the wall
+ * clock. That alone is not enough, because the clock can be set back.
  *
- * The server reserves tokens in steps by writing an upper bound ahead of time. It issues a token
- * only once a bound at or above that token is durable. This module does no I/O; see lq_standalone_datadir.h.
+ * The server therefore reserves tokens in blocks, by writing an upper bound ahead of time. It
+ * issues a token only after a bound at or above that token is durable. This module does no I/O; see
+ * lq_standalone_datadir.h.
  *
  *   loquet-tokens 1
  *   last 1766571513000000     the bound: no higher token has been issued
@@ -24,8 +25,8 @@
  * half of them are used. Even at the highest grant rate, the other half lasts ten seconds, which is
  * enough for a slow disk.
  *
- * Tokens start from the wall clock in microseconds, so this many tokens equal about one second.
- * After a crash, tokens can be that far ahead of the clock. */
+ * A server's first token is the wall clock time in microseconds, so this many tokens correspond to
+ * about one second. After a crash, tokens can be about one second ahead of the clock. */
 #define LQ_TOKENS_STEP (UINT64_C(1) << 20)
 
 struct lq_tokens {
@@ -35,21 +36,23 @@ struct lq_tokens {
 
 void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TEXT_SIZE]);
 
-/* Returns false if the text is damaged or from a later version. */
+/* Parses the text of the token file. Returns false if the text is damaged or from a later version.
+ */
 bool lq_tokens_parse(const char *text, struct lq_tokens *ret_tokens);
 
 /* Computes the token state at server startup. `before` is the previous run's state (zeros for the
  * first run), and `now_us` is the wall clock. `ret_first` receives the first token. `ret_tokens`
  * receives the state that must be durable before that token is issued.
  *
- * Returns 0 if the clock is above all earlier tokens. Otherwise the tokens continue from
- * `before->last`, and the result is how many microseconds the clock has gone back. */
+ * Normally `now_us` is higher than all earlier tokens, and the function returns 0. Otherwise the
+ * tokens continue from `before->last`, and the function returns how many microseconds the clock has
+ * gone back. */
 uint64_t lq_tokens_begin(const struct lq_tokens *before, uint64_t now_us, uint64_t step,
                          uint64_t *ret_first, struct lq_tokens *ret_tokens);
 
 /* Returns the upper bound on tokens that should be stored on disk. `last` is the current bound, and
- * `promised` is the highest token that has been or will be issued. The result stays `last` while
- * more than `step` / 2 tokens remain. After that it is `promised` + `step`. */
+ * `promised` is the highest token that has been or will be issued. Returns `last` if more than
+ * `step` / 2 tokens remain below that bound, and `promised` + `step` otherwise. */
 uint64_t lq_tokens_next_bound(uint64_t last, uint64_t promised, uint64_t step);
 
 #endif

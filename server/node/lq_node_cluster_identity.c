@@ -91,9 +91,9 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
                                  : node->creation.quarantine_ms;
 }
 
-/* Refuses to start if the initial members or the cluster name changed after `loquet cluster init`
- * but before the cluster formed. Otherwise the members could write different first log entries and
- * never detect it. */
+/* Refuses to start if the initial members or the cluster name have changed since `loquet cluster
+ * init`. The check applies only until the cluster has formed. Without it, the members could write
+ * different first log entries and never detect the difference. */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery)
 {
     return node->creation.record != LQ_CREATION_WAS_INITIALIZED ||

@@ -38,10 +38,10 @@ struct lq_node {
     /* After a restore, these connections check whether the old cluster is still running
      * (lq_quarantine.h). */
     struct lq_links *probes;
-    uint64_t probes_ms; /* when to refresh the list of addresses to probe */
-    /* After a restore, the new cluster probes the members of the old one. `probed_by` is the ID of
-     * a restored cluster that recently probed this node. The node's status shows that ID until
-     * `probed_until_ms`. */
+    uint64_t probes_ms; /* when to refresh the list of old-cluster addresses to probe */
+    /* A cluster that was restored from a backup contacts (probes) the members of the original
+     * cluster. `probed_by` is the ID of a restored cluster that recently probed this node. The
+     * node's status shows that ID until `probed_until_ms`. */
     uint64_t probed_by, probed_until_ms;
     struct lq_limiter other_cluster_limiter; /* rate-limits log lines about other clusters */
     uint64_t now_ms;                         /* time of the current event loop iteration */
@@ -55,7 +55,8 @@ struct lq_node {
     bool has_failed;
     bool is_transferring, is_leaving;
     uint64_t transfer_until_ms;
-    /* The latest handshake rejection by a peer, used to explain why this node is not ready. */
+    /* The reason why a peer most recently rejected this node's handshake. It is used to explain why
+     * this node is not ready. */
     enum lq_link_verdict refused;
     uint32_t refused_by;
     struct lq_node_stats record;
@@ -75,9 +76,9 @@ bool lq_node_identify(struct lq_node *node, const struct lq_config *config);
 void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
                               struct lq_replica_options *options);
 
-/* Checks that the configured initial members are still the same as when `loquet cluster init` ran.
- * The check applies until the first Raft log entry is written. If the members have changed, logs an
- * error and returns false. */
+/* Checks that the configuration lists the same initial members as it did when `loquet cluster init`
+ * ran. If they have changed, logs an error and returns false. The check is skipped once the first
+ * Raft log entry has been written. */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery);
 
 /* Handles a peer's HELLO; see lq_links_user.hello_received. */
@@ -96,8 +97,8 @@ void lq_node_creation_iterate(struct lq_node *node);
 void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
 void lq_node_probes_iterate(struct lq_node *node);
 
-/* Records and logs that the restored cluster `cluster` has probed this node, which still holds the
- * state of a different cluster. */
+/* Records and logs that this node was probed by `cluster`, a cluster restored from a backup. This
+ * node still holds the state of a different cluster. */
 void lq_node_record_probe(struct lq_node *node, uint64_t cluster);
 
 /* ---- lq_node_effects.c */

@@ -1,13 +1,14 @@
-/* The set of peer links: which nodes to connect to, event delivery to the node, and the single
- * timer.
+/* Manages the set of peer links. This file decides which nodes to connect to, delivers events to
+ * the node's callbacks, and runs the module's one timer.
  *
- * Each event is first recorded in the struct of its peer. lq_links_run_pending delivers it at the
- * end of the libuv callback in which it occurred. An event that occurs while the node is calling
- * this module is delivered later, by the timer.
+ * Each event is first recorded in the struct of its peer. lq_links_run_pending delivers the event
+ * at the end of the libuv callback in which it occurred. If an event occurs during a call from the
+ * node into this module, the timer delivers it later.
  *
- * lq_links_run_pending works in this order: broken links, incoming connections, new connection
- * attempts, and the outcomes of attempts. A peer is therefore never dialed if its new connection
- * has already arrived, and a broken link is reported before a refused attempt to reconnect. */
+ * lq_links_run_pending handles, in this order: broken links, incoming connections, new connection
+ * attempts, and the outcomes of attempts. This order has two effects. A peer is never dialed if its
+ * new connection has already arrived. A broken link is reported before the refusal of an attempt to
+ * reconnect. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"

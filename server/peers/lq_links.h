@@ -41,8 +41,8 @@ struct lq_links;
 struct lq_links_user {
     void *context;
     void (*wake)(void *context);
-    /* `hello` returns the HELLO to send to node `to`. It is called only after `can_send_hello` has
-     * returned true. */
+    /* `can_send_hello` returns whether this node is ready to send a HELLO. Only after it has
+     * returned true is `hello` called, which returns the HELLO for node `to`. */
     bool (*can_send_hello)(void *context);
     struct lq_hello (*hello)(void *context, uint32_t to);
     /* Returns the lowest feature level that a peer must support. */
@@ -51,24 +51,26 @@ struct lq_links_user {
      * existing link. Any verdict but LQ_LINK_OK refuses the connection and keeps the existing link.
      */
     enum lq_link_verdict (*up)(void *context, const struct lq_hello *hello);
-    /* Called when a link breaks. Called again, with `is_refused` set, each time that a later TCP
-     * connect to the peer is refused, which means that the peer's process has exited. Never called
-     * for a link that was replaced by a new connection or closed by lq_links_unlink. */
+    /* Called when a link breaks. After that, it is called with `is_refused` set whenever a TCP
+     * connect to the peer is refused. Such a refusal means that the peer's process has exited. The
+     * callback is not called for a link that was replaced by a new connection or closed by
+     * lq_links_unlink. */
     void (*down)(void *context, uint32_t node, bool is_refused);
     /* Called when the send queue to `node` becomes full or has room again. */
     void (*full)(void *context, uint32_t node, bool is_full);
     /* Delivers a message. Returns false if the message is malformed. */
     bool (*message)(void *context, uint32_t node, const uint8_t *body, size_t len);
-    /* Called when `node` refuses this node, regardless of which one dialed. */
+    /* Called when the peer `node` refuses a link with this node, whichever of the two opened the
+     * connection. */
     void (*refused)(void *context, uint32_t node, enum lq_link_verdict reason);
     /* Called when a HELLO arrives on an incoming connection, before any decision about it. Returns
      * false to make the sender retry later. May be NULL. */
     bool (*hello_received)(void *context, const struct lq_hello *hello);
-    /* Setting this callback selects probe mode: the members are only asked which cluster they
-     * belong to (lq_cluster_id_probe.c). No links are established, and the callbacks from `up` to
-     * `hello_received` are unused.
+    /* Setting this callback selects probe mode, in which each member is only asked for its cluster
+     * id (lq_cluster_id_probe.c). In probe mode no links are established, and the callbacks from
+     * `up` to `hello_received` are unused.
      *
-     * It is called when the node at `address` turns out to have a non-empty data directory.
+     * `probed` is called when the node at `address` turns out to have a non-empty data directory.
      * `cluster` is that node's cluster id, or 0 if it sent none. */
     void (*probed)(void *context, const char *address, uint64_t cluster);
 };

@@ -60,8 +60,8 @@ static void add_name(char names[LQ_CERTIFICATE_NAMES_SIZE], const uint8_t *name,
     }
 }
 
-/* Adds the URI and DNS subject alternative names. Returns true only if the certificate definitely
- * has none. */
+/* Appends the certificate's URI and DNS subject alternative names to `names`. Returns true only if
+ * it is certain that the certificate has no such names. */
 static bool add_other_names(gnutls_x509_crt_t cert, char names[LQ_CERTIFICATE_NAMES_SIZE])
 {
     bool has_none = true;

@@ -30,7 +30,8 @@ struct lq_security {
     int64_t first_expiry_s; /* no certificate of an open connection expires before this time */
     uint64_t warn_at_ms;
     bool is_reading, is_reload_queued;
-    /* `read` and `read_error` belong to the reload thread while it runs. */
+    /* The result of a reload: the new trust store, or the error. Only the reload thread may use
+     * these two fields while it runs. */
     struct lq_trust_store *read;
     struct lq_config_error read_error;
 };
@@ -45,7 +46,7 @@ void lq_security_done(struct lq_security *security);
 /* Reloads the files on another thread. If any file is invalid, nothing changes. */
 void lq_security_reload(struct lq_security *security);
 
-/* Returns whether connections without TLS are accepted. Accepts NULL. */
+/* Returns whether connections without TLS are accepted. `security` may be NULL. */
 static inline bool lq_security_allows_plain(const struct lq_security *security)
 {
     return security == NULL || security->config->plain;

@@ -1,8 +1,7 @@
-/* A connection of a baseline node (see durable_baseline.h): a socket with a buffer for each
- * direction.
- *
- * When the socket fails, it is closed at once. The peer is freed later, when none of its operations
- * awaits a response and it is no longer on the flush list. */
+/* A connection of a baseline node (see durable_baseline.h), called a peer: a socket with a buffer
+ * for each direction. A failed socket is closed at once, but the peer is freed later. It is freed
+ * when none of its operations awaits a response and it has left the node's list of peers to flush.
+ */
 #ifndef LQ_BENCH_DURABLE_BASELINE_CONN_H
 #define LQ_BENCH_DURABLE_BASELINE_CONN_H
 
@@ -18,11 +17,13 @@ enum lq_bench_baseline_kind {
     LQ_BENCH_BASELINE_LISTENER,
     /* The peer sends operations. It is a client, or a follower that relays for its clients. */
     LQ_BENCH_BASELINE_CLIENT,
-    /* On a follower: the leader's responses to forwarded operations arrive here. */
+    /* On a follower: the connection on which the leader responds to forwarded operations. */
     LQ_BENCH_BASELINE_UPSTREAM,
-    /* On the leader: a follower reports its count of durable operations here. */
+    /* On the leader: the connection on which a follower reports how many operations it has synced.
+     */
     LQ_BENCH_BASELINE_FOLLOWER,
-    LQ_BENCH_BASELINE_LEADER, /* On a follower: the operations to append to the log arrive here. */
+    /* On a follower: the connection on which the leader sends operations to append to the log. */
+    LQ_BENCH_BASELINE_LEADER,
 };
 
 struct lq_bench_baseline_bytes {

@@ -5,7 +5,8 @@
 #include <unistd.h>
 
 enum {
-    /* The file size: enough for all that 1024 connections can send in one event loop iteration. */
+    /* The file size. It can hold everything that 1024 connections send in one event loop iteration.
+     */
     FILE_BYTES = 16 << 20,
     FILL_BYTES = 1 << 16,
 };

@@ -119,7 +119,7 @@ def run(folder: str, measure: Measure, locks: int) -> Iterator[tuple[str, dict]]
         yield "snapshots", during(cluster, measure, snapshots)
         still_held(cluster, locks // 10)
     with clusters.Loquet(os.path.join(folder, "held")) as cluster:
-        # Acquiring the locks triggers a snapshot, so the case that must see no snapshots runs last.
+        # Acquiring the locks triggers a snapshot. The "held" case must not overlap any snapshot, so it runs last.
         hold(cluster, locks)
         yield "held-snapshots", during(cluster, measure, ordered_snapshots, overlaps)
         yield "held", {**measure(cluster), "events": still_held(cluster, locks)}

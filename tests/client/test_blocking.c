@@ -219,9 +219,11 @@ START_TEST(request_succeeds_after_a_server_restart)
 }
 END_TEST
 
-/* Acquires from a frozen server. If the client already has a connection for the request, the
- * request is sent, so its outcome is unknown. If it needs a new connection, the handshake never
- * completes, so the request is definitely not sent. */
+/* Tries to acquire a lock from a frozen server. There are two cases:
+ * - The client already has a connection for the request. The request is sent, so its outcome is
+ *   unknown.
+ * - The client needs a new connection. The handshake never completes, so the request is definitely
+ *   not sent. */
 START_TEST(frozen_server)
 {
     static const uint64_t least_ms[] = {2250, 1000};

@@ -18,7 +18,7 @@ static struct {
     struct loquet_why why;
     uint64_t number, at_ms;
 } seen;
-static bool inside; /* set during an API call, when no callback may run */
+static bool inside; /* true during an API call; no callback may run then */
 
 static void setup(void)
 {
@@ -261,7 +261,7 @@ START_TEST(auto_renewed_then_lost_by_response)
     /* still held after the first lease would have expired */
     ck_assert(loquet_uv_ticket_is_held(ticket));
     loquet_uv_release(thief, NULL, NULL);
-    run(1); /* runs until the lock is lost; only its renewal keeps the loop alive */
+    run(1); /* the automatic renewal keeps the loop running until the lock is lost */
     ck_assert_int_eq(loss, LOQUET_LOSS_CERTAIN);
     loquet_uv_ticket_free(thief);
 }

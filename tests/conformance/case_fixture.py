@@ -22,7 +22,8 @@ from scripted_server import Connection, Server
 SLACK = 0.6  # timing tolerance in seconds; it does not apply to the end of a lease
 CANCEL_MARGIN = 1.25  # seconds that a client waits for the response to a cancel (the "cancel at the deadline" rule)
 REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
-MAX_CLAIMED_FRACTION = 0.98  # the largest fraction of a lease that a client may claim, even with the best clock
+# Even with the best clock, a client may consider a lock held for at most this fraction of the lease.
+MAX_CLAIMED_FRACTION = 0.98
 POLL = 0.03
 
 CASES = {}
@@ -64,7 +65,10 @@ async def until(what, holds, seconds=TIMEOUT):
 
 
 async def together(coroutines):
-    """Runs coroutines concurrently and returns their results. If one fails, the others are cancelled and awaited first."""
+    """Runs coroutines concurrently and returns their results.
+
+    If one fails, the others are canceled and awaited before its exception is raised.
+    """
     tasks = [asyncio.ensure_future(each) for each in coroutines]
     try:
         return await asyncio.gather(*tasks)
@@ -75,7 +79,10 @@ async def together(coroutines):
 
 
 def between(what, seconds, least, most):
-    """Checks that a duration is within bounds. Clients may fire timers 10% early to allow for a slow clock."""
+    """Checks that a duration is within bounds.
+
+    It may be 10% below `least`, because a client may fire its timers early in case its clock runs slow.
+    """
     need(0.9 * least <= seconds <= most + SLACK, f"{what} after {seconds:.2f} s; expected {least:g} to {most:g} s")
 
 
@@ -136,7 +143,7 @@ class Scene:
 
     def take(self, request):
         server = request.conn.server
-        # A client asks why the server is not ready by sending a renewal (K) of token 0.
+        # To find out why the server is not ready, a client sends a renewal (K) of token 0.
         if request.kind == "K" and request.number == 0 and server.level >= 3 and not server.ready:
             self.fail(request, server.reason)
         # A client also sends a renewal (K) of token 0 to check whether a long lease is allowed.
@@ -187,7 +194,10 @@ class Scene:
     # Steps shared by many cases
 
     async def hold(self, client, **fields):
-        """Acquires a lock and grants it immediately. Returns the Call, whose `request` attribute is the acquire frame."""
+        """Makes `client` acquire a lock, and makes the scripted server grant it immediately.
+
+        Returns the Call, whose `request` attribute is the acquire frame.
+        """
         lock = client.acquire(**fields)
         lock.request = await self.next("A")
         self.grant(lock.request)

@@ -35,10 +35,10 @@ enum event {
     EVENT_BYTES,    /* a length byte, then that many arbitrary bytes from the server */
     EVENT_RESPONSE, /* a well-formed response; two bytes select the opcode and the request */
     EVENT_CORRUPT,  /* like EVENT_RESPONSE, with one more byte that corrupts the frame */
-    EVENT_SLOW,     /* toggles whether output is sent only on EVENT_WRITE */
+    EVENT_SLOW,     /* toggles slow mode, in which a connection sends output only on EVENT_WRITE */
     EVENT_WRITE,    /* argument n: sends n bytes of the client's output */
     EVENT_TIME,     /* argument n: advances the clock by 4n ms */
-    EVENT_LONG,     /* argument n: advances the clock by 256n ms without running timers meanwhile */
+    EVENT_LONG,     /* argument n: the clock jumps by 256n ms, and no timer runs during the jump */
     EVENT_DUE,      /* advances the clock to the core's next deadline */
     EVENT_ADDRESSES,
     EVENT_SHUT,
@@ -101,7 +101,8 @@ static void write_some(struct wire *wire, size_t at_most)
     }
 }
 
-/* Writes all pending output. Output for a slow connection waits until it becomes writable. */
+/* Writes all pending output. A connection in slow mode (EVENT_SLOW) keeps its output until it
+ * becomes writable. */
 static void write_all(void)
 {
     struct lq_channel *channel;
@@ -178,8 +179,8 @@ static void receive(struct wire *wire, const uint8_t *bytes, size_t len)
     }
 }
 
-/* The client could parse arbitrary bytes as a response to any call. So count each of these bytes as
- * the opcode of a possible response, for every call. */
+/* The client could parse arbitrary bytes as a response to any call. To allow for that, this
+ * function treats each byte as a response opcode, and counts one such response for every call. */
 static void count_possible_responses(const uint8_t *bytes, size_t len)
 {
     for (size_t i = 0; i < n_calls; i++) {
@@ -210,9 +211,9 @@ static void fill_failed_frame(struct input *input, const struct call *call, stru
     }
 }
 
-/* Returns the token to put in a response to `call`. The token can be 0 for a pending acquire,
- * because the client first renews token 0 to find out whether the server allows the requested lease
- * duration. */
+/* Returns the token to put in a response to `call`. The result can be 0 if `call` is a pending
+ * acquire. Before it acquires, the client may send a renewal of token 0, which tests whether the
+ * server allows the requested lease duration. */
 static uint64_t token_of(const struct call *call, uint8_t op)
 {
     if (op == LQ_OP_ACQUIRE) {
@@ -258,9 +259,9 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
         count_possible_responses(bytes, len);
     } else if (call->responses[op] < UINT8_MAX) {
         call->responses[op]++;
-        /* The client matches the responses to releases and renewals by key and token. It may
-         * therefore match this response to a different call. Count the response for every such call
-         * too. */
+        /* The client finds the call for a release or renewal response by key and token. Several
+         * calls may share that key and token, so the client may pick a call other than `call`.
+         * Count the response for each of those calls too. */
         for (size_t i = 0; i < n_calls; i++) {
             if (calls[i].responses[op] < UINT8_MAX && op != LQ_OP_ACQUIRE && op != LQ_OP_TIMEOUT &&
                 op != LQ_OP_BUSY &&

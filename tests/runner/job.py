@@ -45,7 +45,7 @@ class Job:
             os.setpgid(0, 0)
 
     def marked_pids(self) -> list[int]:
-        """Returns the PIDs of the part's processes, including any that moved to another process group or session."""
+        """Returns the PIDs of this test part's processes, even those that moved to another process group or session."""
         pids = []
         for name in filter(str.isdigit, os.listdir("/proc")):
             with contextlib.suppress(OSError):

@@ -73,7 +73,7 @@ class Reload(SecureCase):
     def test_revocation_applies_to_a_pending_handshake(self):
         server = self.single()
         c = self.to(server, None)
-        self.probed(server, self.ops)  # ensures that the server has accepted the first connection
+        self.probed(server, self.ops)  # once this later connection works, the server has also accepted `c`
         self.write(revoked=text_of(self.worker.cert))
         self.assertTrue(self.reload(server))
         c.sock.start(self.worker.context(), "127.0.0.1")

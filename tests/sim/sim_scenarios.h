@@ -9,8 +9,8 @@ enum sim_rollback_step {
     SIM_ROLLBACK_COPYING, /* wait for any restart loop to end, then copy the disk */
     /* wait until the peers' logs show that the node has restarted since its disk was copied */
     SIM_ROLLBACK_RUNNING,
-    /* restart the node repeatedly from the old copy, isolated from the peers that could detect the
-     * rollback */
+    /* Restart the node repeatedly from the old copy of its disk. Meanwhile, isolate it from the
+     * peers that could detect the rollback. */
     SIM_ROLLBACK_RESTARTING,
     SIM_ROLLBACK_REJOINING, /* the rolled-back node can reach all peers */
 };
@@ -19,17 +19,18 @@ struct sim_rollback {
     enum sim_rollback_step step;
     uint32_t node;
     uint64_t end_us; /* when the scenario ends, even if it has not reached its last step */
-    /* The boot number of a run of the node that began after its disk was copied. The rollback
-     * erases this number from the disk. It is 0 until that run serves clients. */
+    /* The boot number (the id of one run of the node) that the rollback will erase from the disk.
+     * It belongs to a run that began after the disk was copied. The field is 0 until that run
+     * serves clients. */
     uint64_t later_boot;
-    uint64_t open_index; /* log index by which `later_boot` has been recorded in the Raft log */
+    uint64_t open_index; /* a Raft log that reaches this index has a record of `later_boot` */
 };
 
 struct sim_scenarios {
     bool is_running; /* while set, no other scenario, disk loss or membership change starts */
     struct sim_rollback rollback;
-    /* when the nodes that were started on empty directories get their real disks back
-     * (sim_scenario_lost_disks.c) */
+    /* When the real disks are returned to the nodes that were started on empty directories
+     * (sim_scenario_lost_disks.c). */
     uint64_t mount_us;
 };
 
@@ -56,8 +57,8 @@ void sim_restarts_inject_fallback(struct sim *sim);
 
 void sim_rollback_inject(struct sim *sim);
 
-/* Fails the run if a node with a rolled-back disk responds to a Raft request from a peer that can
- * detect the rollback. */
+/* Checks a message from a node with a rolled-back disk. Fails the run if the message responds to a
+ * Raft request and the recipient is able to detect the rollback. */
 void sim_rollback_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,
                                 size_t len);
 
@@ -69,7 +70,7 @@ void sim_rollback_check_refusal(struct sim *sim, uint32_t refuser, const struct 
 
 void sim_lost_disks_inject(struct sim *sim);
 
-/* Returns whether the empty-disk scenario currently allows these two nodes to connect. */
+/* Returns whether the lost-disks scenario currently allows these two nodes to connect. */
 bool sim_lost_disks_may_link(const struct sim_node *a, const struct sim_node *b);
 
 #endif

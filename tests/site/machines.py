@@ -25,8 +25,10 @@ class Machines:
         self.wait(1, 2, 3)
 
     def start(self, node, machine, join_config=None):
-        """Starts a node with the documented configuration. The settings in `join_config`, if given, replace those of an
-        initial member."""
+        """Starts a node with the documented configuration.
+
+        If `join_config` is given, its settings replace the documented node_id, peer and initial_cluster.
+        """
         folder = pathlib.Path(f"node{node}").resolve()
         folder.mkdir(exist_ok=True)
         text = doc_blocks.block(PAGE, "node_id").text.replace("node_id = 1", f"node_id = {node}")

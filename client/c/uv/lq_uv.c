@@ -132,8 +132,8 @@ static void deliver_refused(struct loquet_uv *client)
     struct lq_list refused, *member;
 
     lq_list_init(&refused);
-    /* Detach the list first, so that requests that the callbacks add wait for the
-     * next iteration. */
+    /* The callbacks may add requests to the list. Detach it first, so that those requests wait for
+     * the next event loop iteration. */
     lq_list_splice(&refused, &client->refused);
     while ((member = lq_list_take(&refused)) != NULL) {
         struct lq_operation_outcome outcome = {.result = LOQUET_INVALID};
@@ -143,9 +143,9 @@ static void deliver_refused(struct loquet_uv *client)
 
 /* Runs all callbacks that are due. A callback may call any API function.
  *
- * While the client is closing, a new request fails immediately. Its callback is still deferred to
- * the next event loop iteration. Otherwise callbacks that always submit another request would keep
- * this function from returning. */
+ * While the client is closing, a new request fails immediately, but its callback runs only in the
+ * next event loop iteration. Without that delay, a callback that always submits another request
+ * would keep this function from returning. */
 static void deliver(struct loquet_uv *client)
 {
     struct lq_core *core = client->driver.cluster.core;
@@ -196,7 +196,7 @@ static void detach_tickets(struct loquet_uv *client)
 }
 
 /* Frees the client after its last handle has closed. Other callbacks on the loop may have submitted
- * requests since the last iteration, and those are completed first. */
+ * requests since the client last ran. Those requests are completed first. */
 static void end(struct loquet_uv *client)
 {
     loquet_uv_closed_fn *on_closed = client->on_closed;

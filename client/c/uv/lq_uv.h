@@ -1,15 +1,15 @@
 /* The libuv client: a driver whose sockets are watched by uv_poll handles.
  *
- * API calls, socket events, the alarm and DNS results only schedule work. The work is done once per
- * loop iteration, in a uv_check handler after the poll phase. All user callbacks run from there,
- * and so never from inside an API call.
+ * API calls, socket events, the client's timer (the alarm) and DNS results only schedule work. The
+ * work is done once per loop iteration, in a uv_check handler after the poll phase. All user
+ * callbacks run from there, and so never from inside an API call.
  *
- * After loquet_uv_close, the client is closing until no work remains or LQ_CLOSE_MS has passed. It
- * then closes its handles, and is freed when the last one has closed. A socket is closed only after
- * its handle, because libuv tracks the descriptor until then.
+ * After loquet_uv_close, the client keeps running until no work remains or LQ_CLOSE_MS has passed.
+ * It then closes its libuv handles, and is freed when the last one has closed. A socket is closed
+ * only after its handle, because libuv tracks the descriptor until then.
  *
- * Only the alarm's handle keeps the loop alive, and only while a request is in progress or a lock
- * is being renewed automatically. */
+ * Only the alarm's handle keeps the loop alive. It does so only while a request is in progress or a
+ * lock is being renewed automatically. */
 #ifndef LQ_UV_H
 #define LQ_UV_H
 
@@ -62,11 +62,14 @@ struct loquet_uv_wait {
     uint32_t lease_ms;
     uint64_t began_ms, began_us;
     bool is_legacy; /* started by a 0.1.0 API function, so it must not return LOQUET_DENIED */
-    /* for a ping: the first PING has connected, and a second is measuring the RTT */
+    /* A ping request sends two PING frames: the first establishes the connection, and the second
+     * measures the RTT. True during the second. */
     bool measuring;
     struct loquet_why why;
-    struct lq_holder *holder; /* receives the holder from the core; NULL if not wanted */
-    /* If an acquire fails, the lock's holder is reported to the caller here. */
+    /* where the core stores the lock's holder; NULL if the caller did not ask for the holder */
+    struct lq_holder *holder;
+    /* The caller's output struct. If an acquire fails, the lock's current holder is written to it.
+     */
     struct loquet_holder *ret_holder;
     loquet_uv_acquired_fn *on_acquired;
     loquet_uv_done_fn *on_done;

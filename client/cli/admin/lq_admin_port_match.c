@@ -54,7 +54,8 @@ static bool start_tls(struct lq_admin_port_match_link *link, const char *host)
     if (link->ssl == NULL) {
         return false;
     }
-    /* Disable Nagle's algorithm: the ping directly follows the last handshake write. */
+    /* The ping is written right after the last TLS handshake message. Disable Nagle's algorithm,
+     * which would delay the ping. */
     (void)setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     SSL_set_connect_state(link->ssl);
     return SSL_set_fd(link->ssl, link->fd) == 1 &&
@@ -102,9 +103,10 @@ static ssize_t as_socket(struct lq_admin_port_match_link *link, int result)
 }
 
 /* Sends the ping, which always fits in the send buffer of a new connection. If connecting failed,
- * this send reports the error. A send error after a completed TLS handshake is ignored for now: the
- * server may have sent a reason before it closed the connection, and the next read fetches that
- * reason. */
+ * this send reports the error.
+ *
+ * A send error after a completed TLS handshake is ignored here. The server may have sent a reason
+ * before it closed the connection, and the next read will fetch that reason. */
 static void send_ping(struct lq_admin_port_match *probe, struct lq_admin_port_match_link *link)
 {
     ssize_t len = link->ssl == NULL

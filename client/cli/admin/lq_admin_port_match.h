@@ -34,8 +34,9 @@ struct lq_admin_port_match {
 void lq_admin_port_match_init(struct lq_admin_port_match *probe,
                               const struct lq_endpoints *endpoints);
 
-/* Waits until one more server has echoed the nonce. Returns false if no connection is pending,
- * `until_ms` is reached, or `interrupt` (may be NULL) aborts the wait. */
+/* Waits until one more server has responded to the ping, and so has seen the nonce. Returns false
+ * if no connection is pending, if `until_ms` is reached, or if `interrupt` aborts the wait.
+ * `interrupt` may be NULL. */
 bool lq_admin_port_match_next(struct lq_admin_port_match *probe, uint64_t until_ms,
                               const struct lq_interrupt *interrupt);
 

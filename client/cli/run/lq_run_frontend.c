@@ -1,12 +1,14 @@
-/* The frontend of a run forwards signals, lends the terminal to the command, and waits for the
- * supervisor's report.
+/* The frontend is the `loquet run` process that the shell starts. It forwards signals, lends the
+ * terminal to the command, and waits for the report of the supervisor, its child that runs the
+ * command.
  *
  * The shell knows only our process group, not the command's, so we mirror job control. When the
  * command is stopped (Ctrl-Z), we take the terminal back and stop ourselves with the same signal.
  * When the shell continues us, we lend the terminal again if we have it, and continue the command.
  *
- * If the command uses the terminal without having it, the kernel stops it with TTIN or TTOU. We
- * then lend it the terminal and continue it or, if we are in the background, stop as well.
+ * If the command uses the terminal without having it, the kernel stops the command with TTIN or
+ * TTOU. If we are in the foreground, we then lend it the terminal and continue it. If we are in the
+ * background, we stop as well.
  *
  * If the supervisor dies without a report, we kill the command's group and release the lock
  * ourselves. */

@@ -31,8 +31,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* Processes may be left over when the command exits. They get LEFTOVER_WAIT_MS before TERM, because
- * they may still be finishing, like the last process of a pipeline. KILL follows after
+/* Some of the command's processes may outlive its main process. They may still be finishing, like
+ * the last process of a pipeline. They get TERM after LEFTOVER_WAIT_MS, and KILL after a further
  * LEFTOVER_GRACE_MS. */
 #define LEFTOVER_WAIT_MS  1000
 #define LEFTOVER_GRACE_MS 5000
@@ -53,15 +53,16 @@ void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kin
         flags |= MSG_DONTWAIT; /* a stopped frontend must not delay renewals */
     }
     (void)send(supervisor->link_fd, &message, sizeof message,
-               flags); /* fails if the frontend died */
+               flags); /* an error is ignored: the frontend may have died */
 }
 
 static void on_frontend_gone(struct lq_supervisor *supervisor)
 {
     supervisor->frontend_gone = true;
-    /* This `loquet run` may be nested in an outer one that has lost its lock. The outer one sends
-     * TERM, waits for its grace period, and then kills our frontend. No time is left for a second
-     * grace period. So if TERM was already forwarded, send KILL at once. */
+    /* This `loquet run` may itself be the command of an outer `loquet run` that has lost its lock.
+     * The outer run sends TERM, waits for its grace period, and then kills our frontend. By then,
+     * no time is left for a second grace period. So if we have already forwarded TERM to our
+     * command, send KILL at once. */
     lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), 0,
                         supervisor->term_passed_on ? 0 : LQ_SUPERVISOR_URGENT_MS);
 }
@@ -139,7 +140,8 @@ static void handle_leader_exit(struct lq_supervisor *supervisor)
         WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
 }
 
-/* Reaps children and handles a failed exec, a stop, or the exit of the group leader. */
+/* Reaps child processes. Handles three events: the exec failed, the command was stopped by a
+ * signal, or its main process (the process group leader) exited. */
 static void check_children(struct lq_supervisor *supervisor)
 {
     struct lq_process_group *group = &supervisor->group;

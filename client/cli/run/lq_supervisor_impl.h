@@ -9,8 +9,8 @@
 #include "lq_renewal_plan.h"
 #include "lq_supervisor.h"
 
-/* Delay between TERM and KILL when another client may already hold the lock, or the frontend has
- * died. */
+/* Delay between TERM and KILL in the two urgent cases: another client may already hold the lock, or
+ * the frontend (the parent `loquet run` process) has died. */
 #define LQ_SUPERVISOR_URGENT_MS 500
 
 enum lq_supervisor_state {
@@ -42,7 +42,7 @@ void lq_supervisor_renew(struct lq_supervisor *supervisor);
 /* Advances the client driver and processes completed requests. */
 void lq_supervisor_step(struct lq_supervisor *supervisor);
 
-/* Returns the reason why no renewal has been confirmed. */
+/* Returns a message that explains why no renewal has succeeded. */
 const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor);
 
 /* Marks the lock as lost. Only the first reason is recorded. */

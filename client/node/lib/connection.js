@@ -153,7 +153,7 @@ class Connection {
   }
 
   /**
-   * Stops waiting for a request. A late response still settles it.
+   * Stops waiting for a request. If a response arrives later, it is still recorded as the request's outcome.
    * @param {Request} request
    */
   abandon(request) {
@@ -315,8 +315,8 @@ class Connection {
     }
     const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);
     request.settle({ failure });
-    // Fail over if the server has no leader. The failure of an acquire without a wait is not reason enough, because
-    // even a brief election makes such an acquire fail.
+    // Fail over if the server has no leader. Do not fail over because of a non-waiting acquire (kind 'once'): even a
+    // brief election makes such an acquire fail.
     if (failure.leaderless && request.kind !== 'once' && this.usable) {
       this.ready = false;
       this.#pool.onFailure(this, failure);

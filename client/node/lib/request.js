@@ -1,4 +1,5 @@
-// One attempt to send a frame and get its response. It is queued in the pool, sent on a connection, then settled.
+// One attempt to send a frame and get its response. The request is queued in the pool, is sent on a connection, and is
+// then settled with a response or a failure.
 'use strict';
 
 const { Alarm, onAbort } = require('./time');

@@ -102,7 +102,8 @@ test('a loss that the work finds by its own release is not swallowed', async (t)
 test('the release of a lost lock is false, whatever the server says', async (t) => {
   const { client } = await serve(t);
   const lock = await client.acquire('k', { lease: 2000, renew: false });
-  await client.adopt('k', lock.token, { renew: false }); // Extends the lease on the server, but not in `lock`.
+  // Extends the lease on the server; `lock` does not learn of it.
+  await client.adopt('k', lock.token, { renew: false });
   await until(() => !lock.held);
   assert.deepEqual([await lock.release(), (await client.who('k')).holders], [false, 0]);
 });

@@ -42,7 +42,8 @@ START_TEST(missing_segment_is_detected)
 }
 END_TEST
 
-/* After a crash before the directory was synced, the new and still empty segment may be missing. */
+/* A crash can happen after a new segment is created but before the directory is synced. That
+ * segment, which is still empty, may then be missing. */
 START_TEST(an_unreferenced_newest_segment_may_be_missing)
 {
     struct rig rig;
@@ -106,7 +107,8 @@ START_TEST(older_copy_of_a_sealed_segment_is_detected)
 }
 END_TEST
 
-/* Two journals diverge in segment 2. From there on, no segment of one is accepted in the other. */
+/* Two journals start out equal and diverge in segment 2. From segment 2 on, replacing a segment
+ * with the other journal's segment must be reported as corruption. */
 START_TEST(segments_of_a_diverged_journal_are_rejected)
 {
     struct rig rig;
@@ -224,8 +226,8 @@ END_TEST
 
 /* ---- A torn batch followed by a later segment. */
 
-/* Builds a journal that was resumed after a torn batch. Returns the write as it would have been
- * without the tear. */
+/* Builds a journal in which one batch was only partly written (torn), and which then continued in a
+ * second segment. Returns the complete write that was intended for the torn batch. */
 static struct lq_journal_write build_torn(struct rig *rig, uint8_t ret_whole[4 * LQ_SECTOR])
 {
     struct lq_journal_write write;

@@ -127,8 +127,9 @@ START_TEST(advances_during_suspend)
 }
 END_TEST
 
-/* Tries a pause or a suspend before each of the call's clock reads. The returned time must be no
- * earlier than the start of the call, and the next call must be exact again. */
+/* Each case pauses the process, or suspends the machine, before a different system clock read
+ * within one call. The returned time must be no earlier than the start of that call, and the next
+ * call must be exact again. */
 START_TEST(recovers_from_a_pause_between_reads)
 {
     for (int slew_ppm = -100000; slew_ppm <= 100000; slew_ppm += 100000) {
@@ -150,8 +151,8 @@ START_TEST(recovers_from_a_pause_between_reads)
 END_TEST
 
 /* The lease clock measures how long the machine has been suspended. If the process is paused in the
- * middle of a measurement, the clock must discard that measurement. Here that happens many times in
- * a row. */
+ * middle of a measurement, the clock must discard that measurement. This test interrupts many
+ * measurements in a row. */
 START_TEST(an_interrupted_sample_is_retaken)
 {
     struct machine machine = machine_new(100000);
@@ -188,7 +189,8 @@ START_TEST(never_goes_back)
 }
 END_TEST
 
-/* When called frequently, the lease clock mostly reads a single system clock. */
+/* When the lease clock is called frequently, most calls read only one system clock. It measures the
+ * suspended time only once per millisecond. */
 START_TEST(samples_once_per_millisecond)
 {
     struct machine machine = machine_new(0);

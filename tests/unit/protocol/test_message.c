@@ -14,10 +14,10 @@
 
 /* Offsets within a message body. */
 #define NUMBERS_AT  28
-#define COUNT_AT    (NUMBERS_AT + 32) /* entry count of an APPEND */
+#define COUNT_AT    (NUMBERS_AT + 32) /* offset of the entry count in an APPEND message */
 #define ENTRY_AT    (COUNT_AT + 4)
 #define LEN_AT      (ENTRY_AT + 17)
-#define OUTCOMES_AT (NUMBERS_AT + 24) /* outcome count of an OUTCOMES */
+#define OUTCOMES_AT (NUMBERS_AT + 24) /* offset of the outcome count in an OUTCOMES message */
 
 static uint64_t seed;
 

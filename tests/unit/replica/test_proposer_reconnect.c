@@ -107,8 +107,8 @@ START_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
 END_TEST
 
 /* Pauses node 2 for a second, so that the outcome in flight reaches it late. Node 2 should then
- * send a renewal to confirm that the lock is still held. Runs until that renewal commits, and
- * returns false if there is none. */
+ * send a renewal to confirm that the lock is still held. Runs until that renewal commits. Returns
+ * false if node 2 sends no renewal. */
 static bool misses_a_renewal(void)
 {
     uint64_t before = n_renewed;
@@ -121,7 +121,9 @@ static bool misses_a_renewal(void)
     return n_renewed > before;
 }
 
-/* Several leaders in a row may fail while a grant is being confirmed. */
+/* A grant reaches the node late, so the node confirms it with a renewal. The outcome of that
+ * renewal can be late too, for example if several leaders fail in a row. The node must then renew
+ * again. */
 START_TEST(a_late_confirming_renewal_is_repeated)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -209,9 +211,10 @@ START_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
 }
 END_TEST
 
-/* A node normally confirms a late renewal by repeating it. Here it cannot, because the client has
- * since sent a release. The repeated renewal would run after the release, and the client would get
- * "not held" before the release's response. The node closes the session instead. */
+/* The outcome of a renewal reaches the node late. Normally the node then repeats the renewal, to
+ * confirm that the lock is still held. Here the client has already sent a release. A repeated
+ * renewal would run after that release, so the client would get "not held" before the response to
+ * its release. The node closes the session instead. */
 START_TEST(a_stale_renewal_followed_by_a_release_closes_the_session)
 {
     struct lq_rig_client *client = renews_late("R 1 key");
@@ -223,7 +226,8 @@ START_TEST(a_stale_renewal_followed_by_a_release_closes_the_session)
 }
 END_TEST
 
-/* The session's requests for other tokens proceed in the meantime. */
+/* While the node repeats a renewal whose outcome came late, the session's requests for other tokens
+ * still proceed. */
 START_TEST(a_stale_renewal_holds_up_no_other_token)
 {
     struct lq_rig_client *client = renews_late("A 0 60 8 other");
@@ -373,7 +377,7 @@ START_TEST(an_installed_snapshot_resolves_pending_requests)
     ck_assert_int_eq(ended->end, LQ_RIG_ABORTED);
     ck_assert_int_eq(refused->end, LQ_RIG_ABORTED);
     ck_assert_int_eq(release->end, LQ_RIG_ABORTED);
-    LQ_RECEIVES(querier, "F W 4 0 first"); /* a query changes nothing, so it fails definitely */
+    LQ_RECEIVES(querier, "F W 4 0 first"); /* a query has no effects, so its failure is definite */
     ck_assert_int_eq(querier->end, LQ_RIG_CONNECTED);
     ck_assert_int_eq(idle->end, LQ_RIG_CONNECTED);
     lq_rig_send_text(holder, "R 1 first");

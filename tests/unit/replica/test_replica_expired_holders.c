@@ -42,7 +42,8 @@ static void resume_commits(void)
 
 enum request { ACQUIRE, WHO, RELEASE, FORCE_RELEASE, N_REQUESTS };
 
-/* The loop index selects a feature level and the request that hits the expired holder. */
+/* A loop test's index selects a feature level, and the kind of request to send after the holder's
+ * lease has expired. */
 #define LEVEL_OF(i)   (2 + (i) / N_REQUESTS)
 #define REQUEST_OF(i) ((enum request)((i) % N_REQUESTS))
 #define N_VARIANTS    ((LQ_LEVEL_MAX - 1) * N_REQUESTS)
@@ -117,9 +118,9 @@ START_TEST(the_first_holder_is_being_expired)
 }
 END_TEST
 
-/* All holders but the last have a renewal that is not committed yet, so their leases only appear to
- * have ended. They are too many for the leader to list one by one in a log entry. Only the last
- * holder's lease has really ended. */
+/* Every holder but the last has a renewal that is not committed yet. The leases of those holders
+ * therefore only appear to have ended. There are too many of them for the leader to list one by one
+ * in a log entry. Only the last holder's lease has really ended. */
 START_TEST(all_but_one_of_many_holders_are_being_renewed)
 {
     enum { N = 100 };

@@ -168,8 +168,8 @@ static void read_answers(void)
     }
 }
 
-/* Returns whether a node closed a connection. That is allowed under overload, and leaves the
- * connection's outcomes unknown. */
+/* Returns whether a node closed a client connection. A node may do so under overload. The outcomes
+ * of the requests on that connection are then unknown. */
 static bool was_any_closed(void)
 {
     for (size_t i = 0; i < N_CLIENTS; i++) {
@@ -217,7 +217,8 @@ static void force_release(const struct grant *grant)
     lq_force_release_drop(lq_force_release_begin(nodes.nodes[PICK(1, 2, 3)].hub, &order));
 }
 
-/* Sends one request for each grant, starting with the latest. */
+/* Makes one request for each recorded grant, newest first: a release, a forced release, a holder
+ * query, a renewal or a shared acquire. */
 static void use_grants(void)
 {
     for (size_t i = 0; n_grants > 0; i++) {

@@ -110,8 +110,8 @@ START_TEST(quarantine_enforces_the_waiter_limit)
 }
 END_TEST
 
-/* More acquires wait for the end of the quarantine than one event loop iteration can apply. They
- * are still applied in order, and a new acquire cannot overtake them. */
+/* Many acquires are waiting for the quarantine to end, more than one event loop iteration can
+ * apply. They must still be applied in order, and a new acquire must not overtake them. */
 START_TEST(many_quarantined_acquires_are_applied_in_order)
 {
     unsigned n = LQ_ITERATION_EXPIRES + 100;

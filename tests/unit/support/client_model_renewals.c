@@ -1,5 +1,6 @@
-/* Models how servers execute renewals, including duplicates that arrive seconds late. Checks that
- * the lease end reported to the caller holds in spite of such duplicates. */
+/* Models how servers execute renewals, including duplicates that arrive seconds late. Checks that,
+ * in spite of such duplicates, the lease lasts until the end time that the client reported to its
+ * caller. */
 #include "client_fake_servers.h"
 
 uint8_t execute_renewal(const struct lq_frame *frame)

@@ -81,7 +81,7 @@ static void user_down(void *context, uint32_t peer, bool is_refused)
     struct node *node = announced(context);
     struct events *events = events_of(node, peer);
     if (is_refused) {
-        /* A refused connection must never be reported while the link is up. */
+        /* `down` must not report a refused TCP connect while the link to that peer is up. */
         LQ_FAST_ASSERT(!events->is_linked);
         events->refused_downs++;
         events->refused_down_ms = lq_clock_ms();

@@ -236,8 +236,8 @@ START_TEST(expire_hands_over_in_order)
 }
 END_TEST
 
-/* Expired leases are reported earliest first and never early. LQ_LEASES_ALL includes contended
- * locks. */
+/* Expired leases are reported in order of expiry, and never before they expire. LQ_LEASES_ALL also
+ * selects the locks that have waiters. */
 START_TEST(expired_locks_are_reported_on_time)
 {
     DO("A 1 0 3 1 a; A 1 0 2 2 b; A 1 0 1 3 c; A 1 9 1 4 b",

@@ -141,7 +141,8 @@ START_TEST(other_events_do_not_evict_a_loss)
 }
 END_TEST
 
-/* Adds event number `n`, with strings of random length that are filled with that number. */
+/* Adds event number `n`. Its name and reason have random lengths, and each of their bytes is the
+ * low byte of `n`. */
 static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_len, uint64_t n)
 {
     uint8_t text[LQ_NAME_MAX];
@@ -155,8 +156,8 @@ static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_
 }
 
 /* The history's ring buffers wrap around during a search. Every event that the search returns must
- * be intact. The history also reports how far back it is complete, and no event of that period may
- * be missing. */
+ * be intact. The history also reports the time since which it is complete. No event after that time
+ * may be missing. */
 START_TEST(a_search_survives_ring_wraparound)
 {
     static const uint8_t key[LQ_KEY_MAX];
@@ -197,7 +198,8 @@ START_TEST(hot_keys_are_exact_at_low_rates_and_age_out)
 }
 END_TEST
 
-/* Two hot keys recur with a fixed period, among keys that occur only once. */
+/* One key gets every second acquire, and another gets every eighth. All other keys occur only once.
+ * Sampling must find the two frequent (hot) keys. */
 START_TEST(hot_keys_are_sampled_at_high_rates)
 {
     struct lq_hottest hottest;

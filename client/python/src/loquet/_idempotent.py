@@ -23,7 +23,8 @@ class IdempotentRequest:
     # late.
     may_shorten = False
     extend_ms: int | None = None  # see Request.extend_ms
-    # If an extend-only renewal (X) leaves a longer lease than requested, send one plain renewal (L), without retries.
+    # An extend-only renewal (X) may leave a longer lease than requested. If that happens and this flag is set, one
+    # renewal that can shorten the lease (L) follows. That renewal is not retried.
     must_shorten = False
 
     def __init__(self, op: str, number: int, key: bytes, lease_ms: int = 0, policy: RetryPolicy = RetryPolicy.UNLESS_DENIED) -> None:
@@ -60,7 +61,10 @@ class IdempotentRequest:
 
     @staticmethod
     async def _wait(pool: Pool, request: Request, attempt_timeout: float) -> None:
-        """Waits until the request completes, its deadline passes, or `attempt_timeout` expires and there is another server to try."""
+        """Waits until the request completes or its deadline passes.
+
+        If there is another server to try, also stops waiting after `attempt_timeout`.
+        """
         until = min(request.sent_at, request.queued_at) + attempt_timeout
         while True:
             await request.wait(pool.loop, min(until, request.deadline))
