@@ -19,7 +19,7 @@ struct lq_driver_link; /* the socket of one channel */
 
 /* Hooks through which an external event loop watches the sockets. A caller that uses these hooks
  * does not need lq_driver_pollfds. */
-struct lq_session_checker {
+struct lq_loop_hooks {
     void *context;
     /* Called for each new socket. Returns an opaque watcher for it. */
     void *(*begin)(void *context, struct lq_driver_link *link, int fd);
@@ -35,9 +35,8 @@ struct lq_driver {
     struct lq_server_set cluster;
     struct lq_driver_link **links;
     size_t n_links, cap_links;
-    const struct lq_session_checker
-        *watch;             /* NULL unless an external event loop watches the sockets */
-    struct pollfd *pollfds; /* the array last returned by lq_driver_pollfds */
+    const struct lq_loop_hooks *watch; /* NULL unless an external event loop watches the sockets */
+    struct pollfd *pollfds;            /* the array last returned by lq_driver_pollfds */
     size_t cap_pollfds;
     uint64_t iteration; /* number of the current event loop iteration */
     uint64_t changes;   /* incremented whenever the descriptors or events to poll change */

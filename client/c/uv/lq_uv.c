@@ -292,7 +292,7 @@ static struct loquet_uv *make(uv_loop_t *loop)
     client->loop = loop;
     client->process = lq_fork_generation();
     client->alarm_ms = client->close_by_ms = LQ_NEVER;
-    client->watch = (struct lq_session_checker){
+    client->watch = (struct lq_loop_hooks){
         .context = client, .begin = begin_watch, .want = want_events, .end = end_watch};
     lq_list_init(&client->refused);
     lq_list_init(&client->tickets);

@@ -26,7 +26,7 @@ struct loquet_uv {
     uv_loop_t *loop;
     unsigned process; /* fork generation of the process that opened the client (lq_fork.h) */
     struct lq_driver driver;
-    struct lq_session_checker watch;
+    struct lq_loop_hooks watch;
     struct lq_uv_lookup *lookup; /* NULL if no lookup is in progress */
     struct lq_list refused;      /* rejected requests whose callbacks have yet to run */
     struct lq_list tickets;

@@ -63,8 +63,8 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
     if (existing != NULL) {
         return set_verdict(plan, LQ_INIT_REFUSE,
                            "a running node of cluster %s is contacting node %" PRIu32
-                           ", so that cluster still "
-                           "has state. Recover it with loquetd --recover, or stop all its nodes",
+                           ". That cluster still has state: recover it with loquetd --recover, or "
+                           "stop all its nodes",
                            existing, status->node);
     }
     if (!is_initialized(node) &&
