@@ -68,7 +68,7 @@ struct lq_command {
     uint8_t action;     /* QUARANTINE: enum lq_quarantine_action */
     uint16_t key_len;   /* 1 to LQ_KEY_MAX; CANCEL, QUARANTINE and ORIGIN_* have no key */
     uint16_t limit;     /* ACQUIRE: maximum number of holders, including this one; 1 to 65535 */
-    uint16_t index;     /* LOOK: index of the holder; 0 is the oldest */
+    uint16_t index;     /* WHO: index of the holder; 0 is the oldest */
     /* ACQUIRE: how long to wait; 0 means do not queue. The submitting node enforces this timeout,
      * not the table. */
     uint32_t wait_ms;

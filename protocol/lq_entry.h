@@ -13,7 +13,7 @@
  *               CANCEL                      target u64
  *               FORCE_RELEASE               key
  *               ORIGIN_OPEN, ORIGIN_CLOSE   node u32, incarnation u64
- *               LOOK                        index u16, key
+ *               WHO                         index u16, key
  *               ADMIT                       key
  *               EXTEND_ONLY                 lease_ms u32, token u64, name, key
  *               QUARANTINE                  action u8
@@ -30,7 +30,7 @@
  * An origin is the node incarnation that submits a command.
  *
  * `wait` and `lease` are in seconds. The origin enforces the wait timeout; the table stores it only
- * for display. The long forms, LOOK, ADMIT and version 2 require feature level 2
+ * for display. The long forms, WHO, ADMIT and version 2 require feature level 2
  * (lq_feature_level.h) and are written only once that level is active. A command uses its long form
  * only if the short form cannot represent it. EXTEND_ONLY and QUARANTINE require feature level 3.
  *

@@ -22,8 +22,10 @@ enum lq_op {
     /* request: sets the client's name; response: reports whether the server is ready */
     LQ_OP_INFO = 'I',
     LQ_OP_FAILED = 'F', /* response: the request definitely had no effect */
-    LQ_OP_SHARE = 'S',  /* request: like ACQUIRE, with a holder limit and times in ms */
-    LQ_OP_EXTEND = 'L', /* request: like RENEW, with the lease in ms */
+    /* Request: like ACQUIRE, with a holder limit and times in ms. The responses are those of
+     * ACQUIRE. */
+    LQ_OP_SHARE = 'S',
+    LQ_OP_EXTEND = 'L', /* request: like RENEW, with the lease in ms; same responses as RENEW */
     LQ_OP_WHO = 'W',    /* request and response: queries the holders of a key */
     /* Request: like EXTEND, but never shortens the lease. Response: the lease already ends later,
      * so nothing changed. */

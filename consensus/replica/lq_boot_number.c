@@ -13,7 +13,8 @@
  * per second, the numbers take a month to come close to END.
  *
  * A node that starts from an old copy of its disk may pick the same next number as it did on the
- * real disk. The chance of that is at most 1 in 8192. */
+ * real disk. For a step of this kind from a number up to FIRST_MAX, the chance of that is at most
+ * about 1 in 8192. */
 #define STEP_PART (UINT64_C(1) << 17)
 
 /* The largest increase of the boot number if the previous number is certain not to be in any Raft

@@ -9,8 +9,8 @@
 /* Minimum interval between REMOVED messages to a removed node. */
 #define REMOVED_RETRY_MS 50
 
-/* Returns whether the current leader sent the message in the current term. Returns false for
- * message types that carry no term, because such a message may be from an earlier term. */
+/* Returns whether the message is an APPEND or OUTCOMES message that the current leader sent in the
+ * current term. No other type counts; a message without a term may be from an earlier term. */
 static bool is_from_leader(const struct lq_replica *replica, const struct lq_peer *peer,
                            const struct lq_message *message)
 {

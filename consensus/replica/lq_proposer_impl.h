@@ -1,4 +1,4 @@
-/* Internal interface shared by the lq_proposer*.c files. */
+/* Internal interface shared by the lq_proposer*.c files and lq_cluster_backend.c. */
 #ifndef LQ_PROPOSER_IMPL_H
 #define LQ_PROPOSER_IMPL_H
 

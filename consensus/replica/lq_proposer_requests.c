@@ -249,7 +249,7 @@ static void renewed(struct lq_replica *replica, struct lq_request *request,
 }
 
 /* Responds to a holder query, using this node's lock table. The table has just applied the query's
- * log command (LOOK). */
+ * log command (WHO). */
 static void answer_query(struct lq_replica *replica, struct lq_request *request)
 {
     if (request->has_invalid_lease) {

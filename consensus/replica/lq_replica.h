@@ -12,10 +12,10 @@
  * One event loop iteration:
  *   1. lq_replica_wake(now)      sets the time; each message also carries its arrival time
  *   2. events                    links, messages, completed writes, requests
- *   3. lq_replica_iterate           runs timers, after the input that arrived during any pause
- *   4. lq_hub_iterate(now)          runs the sessions, whose backend is lq_replica_backend
+ *   3. lq_replica_iterate        runs timers, after the input that arrived during any pause
+ *   4. lq_hub_iterate(now)       runs the sessions, whose backend is lq_replica_backend
  *   5. lq_replica_flush          emits the iteration's output as one batch
- *   6. lq_replica_next_effect           returns the effects; call it until it returns false
+ *   6. lq_replica_next_effect    returns the effects; call it until it returns false
  *
  * The next iteration is due at the next event, or at lq_hub_deadline at the latest. That deadline
  * includes lq_replica_deadline.
@@ -52,8 +52,9 @@ struct lq_replica_options {
      * list is used only at the first start, and is ignored once the disk has any state. It is empty
      * for a node that is added later. */
     struct lq_members bootstrap;
-    /* The initial members listed in the node's configuration. After a restore from a backup, the
-     * new cluster probes their addresses to detect whether the old cluster is still running. */
+    /* The initial members listed in the node's configuration. After a restore from a backup, this
+     * node probes their addresses to detect a conflicting cluster, such as a second restore of the
+     * same backup. */
     struct lq_members configured;
     enum lq_creation_record creation_record;
     /* How long to listen for an existing cluster before creating one (lq_cluster_creation.h). */
@@ -233,8 +234,8 @@ enum lq_effect_kind {
     /* Write a log line for the event in the effect's `note` field. The fields `a` and `b` are the
      * event's arguments (see enum lq_note). */
     LQ_EFFECT_NOTE,
-    /* Stop the process. `text` gives the reason. The replica makes no further I/O requests. If the
-     * reason is a disk rollback, the I/O layer must first durably mark the disk, so that no node
+    /* Stop the process. `text` gives the reason. The replica makes no further I/O requests. If
+     * `is_rolled_back` is set, the I/O layer must first durably mark the disk, so that no node
      * starts on it again. */
     LQ_EFFECT_STOP,
 };

@@ -47,7 +47,7 @@ void lq_replica_deleted(struct lq_replica *replica)
 }
 
 /* Once the boot number is durable, assigns the id under which this node submits commands (its
- * origin id). The node may serve clients from then on. */
+ * origin id). The node needs this id to ask the leader for permission to submit commands. */
 static void assign_origin_id(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;

@@ -58,9 +58,9 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
  * then. */
 void lq_peers_release_held(struct lq_replica *replica);
 
-/* Runs in every event loop iteration. Sends pings and rechecks the linked peers. If a node is dead,
- * also revokes that node's right to submit commands, which removes its waiters from the lock table.
- */
+/* Runs in every event loop iteration. Sends pings and rechecks the linked peers. The leader also
+ * revokes a dead node's right to submit commands, which removes that node's waiters from the lock
+ * table. */
 void lq_peers_iterate(struct lq_replica *replica);
 uint64_t lq_peers_deadline(const struct lq_replica *replica);
 

@@ -62,7 +62,7 @@ struct lq_peer {
     bool is_full;
     bool is_refused;   /* the peer refused a TCP connection, so its process is dead */
     bool is_new;       /* the peer's disk was empty, or had only the cluster's first log entry */
-    bool was_blank;    /* the peer's HELLO reported an empty disk */
+    bool was_blank;    /* the peer reported an empty disk, other than at cluster creation */
     bool has_received; /* a message has arrived on the current link */
     /* The peer must be checked for a disk rollback again, because one of its boot numbers has
      * entered the Raft log since the last check. */
@@ -130,8 +130,9 @@ struct lq_quarantine {
     uint64_t started_ms; /* when this node started */
     /* Earliest time at which the leader may repeat its proposal to end the quarantine. */
     uint64_t repeat_ms;
-    /* During a quarantine, this node probes the addresses of former and initial members. This is
-     * the id of the other cluster that most recently responded to a probe. */
+    /* A node of a restored cluster probes the addresses of former and initial members, even after
+     * the quarantine has ended. This is the id of the other cluster that most recently responded.
+     */
     uint64_t other_cluster;
     uint64_t other_until_ms;
     char other_address[LQ_ADDRESS_MAX + 1];

@@ -17,7 +17,7 @@
 #define REFUSED_MS 2000
 
 /* The leader takes no new snapshot during a transfer. This restriction ends if the transfer stalls
- * for this long. */
+ * for this long, or if the log grows to four times the snapshot threshold. */
 #define PIN_MS 10000
 
 /* Returns the size limit for a received snapshot, which is several times the configured state

@@ -22,7 +22,7 @@ enum lq_planted_fault {
     LQ_PLANT_STALE_WRITE = 13,
     LQ_PLANT_STALE_GRANT = 14,   /* delivers a grant regardless of its age */
     LQ_PLANT_EARLY_MESSAGE = 15, /* sends messages before term and vote are durable */
-    LQ_PLANT_OLD_CLOCK = 16,     /* the leader sends a cached, outdated clock reading */
+    LQ_PLANT_OLD_CLOCK = 16,     /* dates a received message from the start of the iteration */
     /* expires leases before it applies the cancels that have already arrived */
     LQ_PLANT_EXPIRES_FIRST = 17,
     LQ_PLANT_SLEWED_CLOCK = 18,    /* measures leases with an NTP-adjusted clock */
