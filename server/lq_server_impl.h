@@ -146,7 +146,7 @@ size_t lq_server_handshakes_max(void);
 /* Logs a request that the ACL denied. This is the `on_denied` callback of lq_hub. */
 void lq_server_denied(void *connection, const struct lq_need *need);
 
-/* ---- lq_server_admin.c */
+/* ---- lq_server_admin_adapter.c */
 
 /* Starts the admin API. Logs an error and returns false if an explicitly configured address is
  * unusable. */

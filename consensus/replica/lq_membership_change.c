@@ -3,10 +3,10 @@
 #include "lq_replica_impl.h"
 
 /* A leadership transfer is abandoned after this many election timeouts. */
-#define TRANSFER_ELECTIONS 4
+#define TRANSFER_ELECTION_TIMEOUTS 4
 
 /* A leader transfers leadership when its disk has stalled for this many election timeouts. */
-#define DISK_ELECTIONS 2
+#define DISK_ELECTION_TIMEOUTS 2
 
 /* A removed node stays up this long, so that a removed leader can still tell the others that the
  * change is committed. */
@@ -163,7 +163,7 @@ static enum lq_change_result transfer(struct lq_replica *replica, uint32_t node)
     }
     replica->transfer_to = node;
     replica->transfer_until_ms =
-        replica->now_ms + TRANSFER_ELECTIONS * (uint64_t)replica->options.election_ms;
+        replica->now_ms + TRANSFER_ELECTION_TIMEOUTS * (uint64_t)replica->options.election_ms;
     return LQ_CHANGE_STARTED;
 }
 
@@ -346,7 +346,7 @@ static void continue_transfer(struct lq_replica *replica)
 static bool is_disk_bad(const struct lq_replica *replica)
 {
     uint64_t since_ms = lq_store_waiting_since(&replica->store);
-    uint64_t long_ms = DISK_ELECTIONS * (uint64_t)replica->options.election_ms;
+    uint64_t long_ms = DISK_ELECTION_TIMEOUTS * (uint64_t)replica->options.election_ms;
     return lq_store_is_full(&replica->store) ||
            (since_ms != LQ_NEVER && replica->now_ms >= since_ms + long_ms);
 }

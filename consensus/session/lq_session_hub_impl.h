@@ -225,7 +225,7 @@ bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame);
  * remaining budget. */
 uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
 
-/* ---- lq_session_notifications.c: status notifications and rejections. */
+/* ---- lq_session_readiness.c: status notifications and rejections. */
 
 /* Responds to a PING, or stores the client name from an INFO frame. A client can subscribe to this
  * server's readiness by sending a PING with a special nonce (LQ_PROBE_NONCE). The server then

@@ -13,8 +13,8 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 try:
-    import site_api
-    import site_options
+    import c_api_reference
+    import option_reference
     import site_pages
 except ImportError as missing:
     sys.exit(f"site: {missing}: run deploy/install-deps.sh site")
@@ -29,9 +29,9 @@ def collect(work: Path) -> site_pages.Site:
     site = site_pages.Site(ROOT)
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")), HERE / "README.md"):
         site.include(path)
-    site.add("configuration.md", site_options.page(site_options.read(ROOT, work)), ROOT / "docs/configuration.md")
+    site.add("configuration.md", option_reference.page(option_reference.read(ROOT, work)), ROOT / "docs/configuration.md")
     for header in sorted(ROOT.glob("client/c/include/*.h")):
-        site.include(header, site_api.page(header.name, header.read_text(encoding="utf-8")))
+        site.include(header, c_api_reference.page(header.name, header.read_text(encoding="utf-8")))
     return site
 
 

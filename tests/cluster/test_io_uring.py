@@ -9,7 +9,7 @@ import threading
 
 from layers import LayeredCase
 from lqcluster import Cluster
-from journal_write_modes import RING, THREAD, has_ring
+from io_uring_detection import RING, THREAD, has_ring
 
 import lqcase
 import lqwire

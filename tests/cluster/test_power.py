@@ -11,7 +11,7 @@ import unittest
 from layers import LayeredCase
 from ledger import Ledger
 from load import Load, verdict
-from journal_write_modes import RING, THREAD, has_ring, paths_used
+from io_uring_detection import RING, THREAD, has_ring, paths_used
 
 import lqserver
 

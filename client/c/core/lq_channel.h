@@ -64,7 +64,7 @@ struct lq_channel {
     bool is_draining;  /* accepts no new requests, and closes when the current ones finish */
     bool is_suspended; /* the server is not ready */
     /* The TLS handshake is slow. It continues while other addresses are
-     * tried (lq_tls_handshake.h). */
+     * tried (lq_slow_handshake.h). */
     bool is_parked;
     bool is_probed; /* the server has answered the handshake PING */
     /* the server sends INFO and FAILED, so it also supports SHARE, EXTEND and WHO */

@@ -3,7 +3,7 @@
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
-#include "lq_tls_handshake.h"
+#include "lq_slow_handshake.h"
 
 /* Returns whether an idle connection turned out to be dead when it was reused. It may have died
  * long ago, so this says nothing about the server's current health. */
@@ -220,7 +220,7 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
     if (lq_channel_is_dialing(channel)) {
         bool reached = channel->phase == LQ_CHANNEL_PROBING || lq_channel_is_secure(channel);
         struct lq_fault fault = {.why = reached ? LQ_WHY_PING_TIMEOUT : LQ_WHY_DIAL};
-        if (!lq_tls_handshake_park(core, channel, now_ms)) {
+        if (!lq_slow_handshake_park(core, channel, now_ms)) {
             lq_channel_pool_lose(core, channel, fault, now_ms);
         }
     } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {

@@ -3,8 +3,8 @@
 #include "lq_channel_pool.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
+#include "lq_slow_handshake.h"
 #include "lq_split_brain_guard.h"
-#include "lq_tls_handshake.h"
 
 /* Opens the channel for requests. */
 static void open_channel(struct lq_core *core, struct lq_channel *channel)
@@ -25,7 +25,7 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
     lq_channel_send_probes(channel);
     if (lq_channel_is_secure(channel)) {
         channel->phase = LQ_CHANNEL_PROBING;
-        lq_tls_handshake_progress(core, channel, now_ms);
+        lq_slow_handshake_progress(core, channel, now_ms);
     } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
         channel->phase = LQ_CHANNEL_PROBING;
         channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_REQUEST_TIMEOUT_MS);
@@ -48,7 +48,7 @@ static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64
         /* the server is alive, but may not be ready to execute requests */
         open_channel(core, channel);
         if (core->dial.is_proven) {
-            lq_tls_handshake_close_parked(core);
+            lq_slow_handshake_close_parked(core);
         }
     }
 }
@@ -259,7 +259,7 @@ void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t l
 
     lq_channel_received(channel, len, now_ms);
     if (channel->is_parked) {
-        lq_tls_handshake_progress(core, channel, now_ms);
+        lq_slow_handshake_progress(core, channel, now_ms);
     }
     while (lq_channel_is_connected(channel) &&
            (decoded = lq_channel_next(channel, &frame)) == LQ_DECODED_FRAME) {

@@ -8,8 +8,8 @@
 #include "lq_core_impl.h"
 #include "lq_lease.h"
 #include "lq_mem.h"
+#include "lq_slow_handshake.h"
 #include "lq_split_brain_guard.h"
-#include "lq_tls_handshake.h"
 
 #include <string.h>
 
@@ -197,7 +197,7 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
         if (now_ms < lq_channel_pool_dial_ms(core)) {
             return NULL;
         }
-    } while (lq_tls_handshake_skip_dial(core, now_ms));
+    } while (lq_slow_handshake_skip_dial(core, now_ms));
     channel = lq_channel_pool_dial(core, now_ms);
     *ret_address = channel->address;
     return channel;

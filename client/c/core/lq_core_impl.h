@@ -9,7 +9,7 @@
  *   Policy
  *     lq_operation_deadline.c  deadlines, cancellation and failover of slow requests
  *     lq_channel_failure.c     lost, silent, unready and outdated servers
- *     lq_tls_handshake.c       setting slow TLS handshakes aside to try other servers
+ *     lq_slow_handshake.c      setting slow TLS handshakes aside to try other servers
  *     lq_retry.c               whether an unanswered or failed request is retried
  *     lq_operation_response.c  what each response means, and completion of requests
  *     lq_lease.c               automatic renewal

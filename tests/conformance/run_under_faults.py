@@ -3,7 +3,7 @@
 stopped and disconnected. The history checker (tests/judge) must find no violation in the results that the clients
 reported.
 
-    tests/conformance/fault_injection.py [DRIVER...] [--seed N]
+    tests/conformance/run_under_faults.py [DRIVER...] [--seed N]
 
 Bursts of faults alternate with quiet periods for LQ_HURT_SECONDS (default 30, or 600 with LQ_LONG=1).
 """

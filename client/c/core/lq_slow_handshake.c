@@ -1,5 +1,5 @@
 /* Lets a slow TLS handshake continue in the background while the client tries other servers. */
-#include "lq_tls_handshake.h"
+#include "lq_slow_handshake.h"
 
 #include "lq_channel_pool.h"
 #include "lq_check.h"
@@ -64,7 +64,7 @@ static void switch_address(struct lq_core *core, size_t address, uint64_t now_ms
     }
 }
 
-bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+bool lq_slow_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     const struct lq_fault silence = {.why = LQ_WHY_PING_TIMEOUT, .address = channel->address};
 
@@ -82,7 +82,7 @@ bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uin
     return true;
 }
 
-void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_slow_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (!channel->is_parked) {
         extend_deadline(core, channel, now_ms);
@@ -98,7 +98,7 @@ void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel,
     }
 }
 
-void lq_tls_handshake_close_parked(struct lq_core *core)
+void lq_slow_handshake_close_parked(struct lq_core *core)
 {
     struct lq_list *at = core->open.next;
 
@@ -111,7 +111,7 @@ void lq_tls_handshake_close_parked(struct lq_core *core)
     }
 }
 
-bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms)
+bool lq_slow_handshake_skip_dial(struct lq_core *core, uint64_t now_ms)
 {
     const struct lq_tls_backoff_address *address = &core->addresses[core->dial.at];
 
