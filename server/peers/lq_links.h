@@ -67,8 +67,8 @@ struct lq_links_user {
      * false to make the sender retry later. May be NULL. */
     bool (*hello_received)(void *context, const struct lq_hello *hello);
     /* Setting this callback selects probe mode, in which each member is only asked for its cluster
-     * id (lq_cluster_id_probe.c). In probe mode no links are established, and the callbacks from
-     * `up` to `hello_received` are unused.
+     * id (lq_cluster_id_probe.c). Probe mode establishes no links, so `up`, `down`, `full`,
+     * `message`, `refused` and `hello_received` are never called.
      *
      * `probed` is called when the node at `address` turns out to have a non-empty data directory.
      * `cluster` is that node's cluster id, or 0 if it sent none. */

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-/* The maximum error of a computed lease expiry. */
+/* The maximum error of a computed lease expiry or wait deadline. */
 #define INEXACT_MS 5
 
 /* If an acquire returns less than this long after its deadline, assume that a grant arrived but was

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests the tarball in bare Debian roots (run.sh bootstrap), without a network and without installing any package."""
+"""Tests the tarball in minimal Debian root file systems, which `run.sh bootstrap` creates. Uses no network and installs no packages."""
 
 import os
 import pathlib

@@ -4,8 +4,8 @@
 #include "lq_mem.h"
 #include "sim_client_impl.h"
 
-/* Mean number of requests per 100 actions, including the renewals and releases that follow grants.
- */
+/* Mean number of requests sent per 100 scheduled client actions. One action can cause several
+ * requests: an acquire, its renewals and its release. */
 #define REQUESTS_PER_100_ACTIONS 200
 
 /* Maximum interval between client ticks, and the fixed interval in the fault-free phase. */

@@ -168,9 +168,9 @@ struct lq_operation_outcome {
     uint64_t ends_ms; /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
     bool maybe_sent; /* a server may have received part of the request; always false for WHO */
-    /* The number of times that this renewal was sent without getting a response. A server may still
-     * execute such a frame, which restarts the lease. Only frames that could shorten the lease are
-     * counted: RENEW, and EXTEND with a nonzero lease. */
+    /* The number of unanswered copies of this renewal that could shorten the lease (RENEW, or
+     * EXTEND with a nonzero lease). A server may execute one of them late, and so replace the
+     * remaining time with a shorter lease. */
     unsigned n_stray;
     enum lq_why why; /* LQ_WHY_NOTHING if and only if the request succeeded */
     /* For LQ_WHY_HELD and LQ_WHY_FULL: true if the real cause may be that the cluster has no

@@ -153,7 +153,7 @@ void client_await(struct rig *rig, struct client *client, size_t n)
     do {
         rig_iterate(rig);
         client_read(client);
-        ck_assert_msg(lq_clock_ms() < until_ms, "waited in vain for an answer: %s", client->bytes);
+        ck_assert_msg(lq_clock_ms() < until_ms, "no response: %s", client->bytes);
     } while (count_of(client->bytes, "HTTP/1.1 ") < n);
 }
 
@@ -163,7 +163,7 @@ void client_await_end(struct rig *rig, struct client *client)
     while (!client->is_ended) {
         rig_iterate(rig);
         client_read(client);
-        ck_assert_msg(lq_clock_ms() < until_ms, "waited in vain for the end: %s", client->bytes);
+        ck_assert_msg(lq_clock_ms() < until_ms, "still open: %s", client->bytes);
     }
 }
 

@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMES_MAX 1000000 /* size of the name table; enough for hours of fault injection */
+/* Maximum number of client, lock and call names in one run. Enough for hours of fault injection. */
+#define NAMES_MAX 1000000
 
 static char *full_name(const char *kind, const char *name)
 {
