@@ -1,6 +1,6 @@
-/* A reference-counted client name (lq_holder_name.h), shared by a session and by the requests that arrived
- * after the name was set. It can outlive the session, because a grant for a disconnected client is
- * released under that client's name. */
+/* A reference-counted client name (lq_holder_name.h), shared by a session and by the requests that
+ * arrived after the name was set. It can outlive the session, because a grant for a disconnected
+ * client is released under that client's name. */
 #ifndef LQ_CALLER_NAME_H
 #define LQ_CALLER_NAME_H
 

@@ -1,7 +1,7 @@
 /* A session is the state of one client connection, without the socket. The I/O layer reports events
  * (input, EOF, bytes written, closed) and asks what to do next. All decisions are made here, so the
- * simulator runs the production code. Sessions belong to a hub (lq_session_hub.h), which processes all of
- * them once per event loop iteration.
+ * simulator runs the production code. Sessions belong to a hub (lq_session_hub.h), which
+ * processes all of them once per event loop iteration.
  *
  *    OPEN ---- EOF -----------------> ENDING -- all responses queued ---> FINISHED
  *      |------ bad frame, shutdown -> ENDING (ends with an ERROR frame)      |

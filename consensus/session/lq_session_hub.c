@@ -68,7 +68,7 @@ static void free_requests(struct lq_hub *hub, struct lq_list *requests)
 }
 
 /* Frees the queued cancel requests. They belong to no list except `hub->unsubmitted`. Every other
- * request is freed through the lists of its session. */
+ * request is freed through the lists of its session, or through `hub->orphans`. */
 static void free_unsubmitted_cancels(struct lq_hub *hub)
 {
     struct lq_list *member;

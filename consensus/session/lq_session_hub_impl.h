@@ -38,8 +38,8 @@ struct lq_session {
     bool is_held_back;
     struct lq_list in_hub;
     struct lq_list in_touched;
-    /* Links the session into `hub->progress`. The session is in that list while it has deferred
-     * work, and while its state is ENDING or GONE. */
+    /* Links the session into `hub->progress` while it has deferred work: closing (ENDING or GONE),
+     * resuming input that was held back, or checking its requests against a reloaded ACL. */
     struct lq_list in_progress;
     struct lq_list requests;   /* pending requests, in arrival order */
     struct lq_list cancelling; /* pending requests that are being canceled or are not cancelable */

@@ -58,7 +58,8 @@ static void write_length(struct lq_writer *writer, uint16_t length)
 }
 
 /* Takes the holder and waiter fields that were added in feature level 2, and combines them into one
- * integer. This keeps the hash input within 64 bytes, and XXH3 is faster on such short input. */
+ * integer. This keeps a grant's hash input within 64 bytes, and XXH3 is faster on such short input.
+ */
 static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, uint32_t name,
                                uint16_t length, uint16_t limit)
 {

@@ -14,7 +14,7 @@ enum lq_event_kind {
     LQ_EVENT_GRANTED_AFTER_WAIT, /* granted after waiting */
     LQ_EVENT_RELEASED,
     LQ_EVENT_RENEWED,   /* renewed by a client other than the holder */
-    LQ_EVENT_CANCELLED, /* a waiter canceled its acquire */
+    LQ_EVENT_CANCELLED, /* a waiting acquire was canceled or timed out */
     /* A waiter was dropped because its node lost the right to submit commands, for example by
      * dying. */
     LQ_EVENT_DROPPED,

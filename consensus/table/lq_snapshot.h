@@ -47,9 +47,9 @@ struct lq_snapshot;
  * lq_snapshot_end before freeing the table. */
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out);
 
-/* Appends up to `budget` more locks to `out`. Every 8 waiters count as one more lock against the
- * budget. The trailer follows the last lock. The caller may drain `out` between calls. Returns true
- * once the snapshot is complete. */
+/* Appends up to `budget` more locks to `out`. Every 8 waiters or shared holders count as one more
+ * lock against the budget. The trailer follows the last lock. The caller may drain `out` between
+ * calls. Returns true once the snapshot is complete. */
 bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_buffer *out);
 
 /* Frees `snapshot`, which may be incomplete or NULL. */

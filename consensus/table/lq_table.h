@@ -46,13 +46,15 @@ static inline uint64_t lq_waiter_bytes(size_t key_len)
 
 enum lq_outcome_kind {
     LQ_OUTCOME_GRANTED = 1, /* ACQUIRE: granted with `token`, at once or after waiting */
-    /* ACQUIRE: waiting. GRANTED or CANCELLED follows, unless the waiter is dropped because its
-     * origin (the node incarnation that submitted it) is closed. */
+    /* ACQUIRE: waiting. GRANTED, CANCELLED or QUARANTINED follows, unless the waiter is dropped
+     * because its origin (the node incarnation that submitted it) is closed. */
     LQ_OUTCOME_QUEUED = 2,
-    LQ_OUTCOME_TIMEOUT = 3,    /* ACQUIRE with a wait of 0: the key is already held */
-    LQ_OUTCOME_BUSY = 4,       /* ACQUIRE: refused, the table is at a capacity limit */
-    LQ_OUTCOME_RELEASED = 5,   /* RELEASE, FORCE_RELEASE: the grant has ended */
-    LQ_OUTCOME_NOT_HELD = 6,   /* RELEASE, RENEW, FORCE_RELEASE: no such grant exists */
+    LQ_OUTCOME_TIMEOUT = 3,  /* ACQUIRE with a wait of 0: the key is already held */
+    LQ_OUTCOME_BUSY = 4,     /* ACQUIRE: refused, the table is at a capacity limit */
+    LQ_OUTCOME_RELEASED = 5, /* RELEASE, FORCE_RELEASE: the grant has ended */
+    /* RELEASE, FORCE_RELEASE, RENEW, EXTEND_ONLY: no such grant exists. A renewal also has this
+     * outcome if the grant's lease has expired. */
+    LQ_OUTCOME_NOT_HELD = 6,
     LQ_OUTCOME_RENEWED = 7,    /* RENEW, EXTEND_ONLY: the lease was restarted */
     LQ_OUTCOME_CANCELLED = 8,  /* ACQUIRE: a later CANCEL removed it from the queue */
     LQ_OUTCOME_NOT_QUEUED = 9, /* CANCEL: the acquire is no longer queued */
@@ -68,7 +70,7 @@ enum lq_outcome_kind {
     /* EXPIRE: no effect. Below feature level 3, the command's token names no expired lease. From
      * level 3 on, the key has no expired lease at all. */
     LQ_OUTCOME_STALE = 15,
-    /* LOOK (a holder query): read the result with lq_table_holder before the next command. */
+    /* WHO (a holder query): read the result with lq_table_holder before the next command. */
     LQ_OUTCOME_WHO = 16,
     LQ_OUTCOME_TOO_LONG = 17, /* ACQUIRE, RENEW: no effect, the lease exceeds max_lease */
     /* ADMIT: the lock was granted to more of its waiters. A GRANTED outcome follows for each. */
@@ -77,7 +79,7 @@ enum lq_outcome_kind {
      * The outcome's fields are set as for RENEWED. */
     LQ_OUTCOME_UNCHANGED = 19,
     /* The command was refused because the table is quarantined. This applies to ACQUIRE (even if
-     * already queued), RENEW, EXTEND_ONLY and LOOK (a holder query). */
+     * already queued), RENEW, EXTEND_ONLY and WHO (a holder query). */
     LQ_OUTCOME_QUARANTINED = 20,
 };
 
@@ -199,7 +201,7 @@ size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t m
                         void (*visit)(void *context, const struct lq_command *expire),
                         void *context);
 
-/* Describes one holder of a key. To respond to a holder query (the LOOK command), fetch this struct
+/* Describes one holder of a key. To respond to a holder query (the WHO command), fetch this struct
  * immediately after applying the command. */
 struct lq_holder {
     uint16_t n_holders; /* if 0, the key is free and only `n_waiters` is meaningful */

@@ -52,7 +52,7 @@ struct lq_lock {
     uint16_t key_len;
     bool is_shared;
     bool is_preserved : 1; /* the snapshot in progress has saved a copy of this lock */
-    bool is_searched : 1;  /* a prefix search in progress may hold a pointer to this lock */
+    bool is_searched : 1;  /* a cached prefix search may hold a pointer to this lock */
     uint8_t key[];
 };
 
@@ -129,8 +129,9 @@ struct lq_names {
 };
 
 /* An origin is one incarnation of a node, which submits commands for its clients. The table accepts
- * the origin's commands only while `is_open` is true. The table never deletes this record, so that
- * it can recognize and refuse an incarnation that was already used. */
+ * the origin's commands only while `is_open` is true. The table keeps this record, so that it can
+ * recognize and refuse an incarnation that was already used. Only lq_table_forget_origins deletes
+ * it. */
 struct lq_origin {
     struct lq_list in_table;
     struct lq_origin_id id; /* the node's id and its latest incarnation */

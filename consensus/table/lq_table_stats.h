@@ -24,10 +24,11 @@ struct lq_monitor_counts {
 };
 
 enum lq_gap_kind {
-    /* The process started. The history has no events for entries that were already in the log. */
+    /* The process started. The entries up to `index` were already in the log. The history has their
+     * events only if they are applied again, and not if a snapshot has replaced them. */
     LQ_GAP_START,
-    /* A snapshot was installed. The history has no events for the entries that the snapshot
-     * replaced. */
+    /* A snapshot was installed. The history has no events for the entries up to `index` that this
+     * node skipped. */
     LQ_GAP_SNAPSHOT,
 };
 

@@ -105,7 +105,7 @@
 /* How many bytes of a key are shown in a message. This is enough to recognize the key. */
 #define LQ_KEY_SHOWN_MAX 60
 
-/* ---- TLS (lq_tls_backoff.h). */
+/* ---- TLS (lq_tls_handshake.h, lq_tls_backoff.h). */
 
 /* Timeout for the TLS handshake and the protocol handshake together. Servers allow the same time.
  */

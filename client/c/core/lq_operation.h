@@ -228,8 +228,8 @@ void lq_operation_refused(struct lq_core *core, struct lq_operation *request, ui
 void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        const struct lq_fault *fault);
 
-/* Reports to all queued requests that connecting to an address failed. A request fails if it has no
- * address left to try. */
+/* Reports to all queued requests that connecting to an address failed. A request may fail as a
+ * result, once every address has been tried. */
 void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault,
                                 uint64_t now_ms);
 

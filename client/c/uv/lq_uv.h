@@ -8,8 +8,8 @@
  * It then closes its libuv handles, and is freed when the last one has closed. A socket is closed
  * only after its handle, because libuv tracks the descriptor until then.
  *
- * Only the alarm's handle keeps the loop alive. It does so only while a request is in progress or a
- * lock is being renewed automatically. */
+ * Only the alarm's handle keeps the loop alive. It does so only while a request is in progress, a
+ * lock is being renewed automatically, or the client is closing. */
 #ifndef LQ_UV_H
 #define LQ_UV_H
 
