@@ -25,8 +25,8 @@ struct lq_clock_rates {
 };
 struct lq_clock_rates lq_clock_rates(void);
 
-/* Returns the wall clock in microseconds since 1970. It is used for initial tokens and for display,
- * never for leases. */
+/* Returns the wall clock in microseconds since 1970. It is used for initial tokens, certificate
+ * validity and display, never for leases. */
 uint64_t lq_clock_wall_us(void);
 
 /* Returns the CPU time of the calling thread in microseconds. */

@@ -26,8 +26,8 @@
  * itself fail at that moment, so the timeout is longer than an election. */
 #define RESPOND_MS 2000
 
-/* Time for clients to read their last responses. The value is small because the documentation
- * promises that shutdown takes at most a second. */
+/* Time for clients to read their last responses. The value is small, so that a standalone server
+ * stops within a second. */
 #define FLUSH_MS 300
 
 /* Timeout for releasing undelivered grants. Their leases would expire anyway. */

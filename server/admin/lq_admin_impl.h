@@ -70,8 +70,8 @@
 
 /* One HTTP connection. */
 struct lq_admin_conn {
-    /* entry in lq_admin.conns, which is sorted by deadline; removed when the connection times out
-     */
+    /* Entry in lq_admin.pending, and then in lq_admin.conns, which is sorted by deadline. A
+     * connection that is suspended or has timed out is in neither list. */
     struct lq_list in_conns;
     uint64_t since_ms; /* time of the accept or of the latest completed response */
     int fd;            /* owned by libmicrohttpd */

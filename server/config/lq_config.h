@@ -39,7 +39,7 @@ struct lq_config {
     char user[LQ_CONFIG_TEXT];     /* NAME[:GROUP] to run as; empty keeps the current user */
     char data_dir[LQ_CONFIG_TEXT]; /* may be empty in standalone mode */
 
-    /* TLS and ACL files; empty if unset. Without `cert`, all of them are unused. */
+    /* TLS and ACL files; empty if unset. The others cannot be set without `cert`. */
     char cert[LQ_CONFIG_TEXT], key[LQ_CONFIG_TEXT], ca[LQ_CONFIG_TEXT], peer_ca[LQ_CONFIG_TEXT];
     char revoked[LQ_CONFIG_TEXT], rights[LQ_CONFIG_TEXT];
     char tls_min[LQ_CONFIG_TEXT]; /* "1.2" or "1.3" */

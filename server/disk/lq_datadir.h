@@ -79,9 +79,9 @@ void lq_datadir_close(struct lq_datadir *dir);
 /* Recovers the node's state. Tries the snapshots, newest first, until one is valid. Then reads the
  * journal segments, oldest first. `secret` is the key for the lock table's hashes.
  *
- * If the directory is writable, each file is synced before it is read. Obsolete files are then
- * removed at the end: all temporary files, and all snapshots that are older than the valid
- * snapshot's immediate predecessor.
+ * If the directory is writable, each file is synced before it is read. Unless recovery refuses the
+ * directory, obsolete files are then removed: all temporary files, and all snapshots that are older
+ * than the valid snapshot's immediate predecessor.
  *
  * Returns the finished recovery, which the caller frees with lq_recovery_free. If a file cannot be
  * read, sets dir->text and returns NULL. */

@@ -31,8 +31,9 @@
 
 struct lq_disk_op {
     struct lq_list in_queue; /* in a worker's queue, the finished list or the free list */
-    struct lq_effect effect; /* what to do; its data is in `bytes` below, not in `effect.bytes` */
-    uint8_t *bytes;          /* owned: the data to write, or the buffer to read into */
+    /* what to do; snapshot data is in `bytes` below, not in `effect.bytes` */
+    struct lq_effect effect;
+    uint8_t *bytes; /* owned: the data to write, or the buffer to read into */
     size_t capacity;
     /* The remaining fields hold the outcome of the operation. */
     /* if false, the operation goes back to the free list without reporting a result */
@@ -132,7 +133,7 @@ void lq_disk_worker_poke(struct lq_disk_worker *worker);
 
 /* Decides whether the worker should repeat a call that returned `error`. Returns false on success
  * (0) and on any error other than a full disk. If the disk is full, notifies the event loop and
- * sleeps. It then returns true, unless the workers are being stopped.
+ * sleeps. It then returns true, unless the workers are being stopped or one has failed.
  *
  * Use this only for calls that redo all of their work. Never use it to repeat just a sync
  * (docs/decisions/0016). */

@@ -23,8 +23,8 @@
 int lq_offline_inspect(const char *path, bool as_json, FILE *out);
 
 struct lq_offline_options {
-    /* recover: the surviving node's data directory, which is not modified; restore: a snapshot file
-     */
+    /* recover: the data directory of a stopped surviving node, which is not modified; restore: a
+     * snapshot file */
     const char *from;
     const char *to;      /* the new data directory, which must be absent or empty */
     uint32_t node;       /* recover: the surviving node's id; restore: any id */

@@ -34,7 +34,7 @@ struct lq_node {
     struct lq_disk *disk;
     struct lq_links *links;
     struct lq_datadir_creation creation; /* contents of the `creation` file in the data directory */
-    uint64_t members_hash;               /* hash of the configured initial members */
+    uint64_t members_hash; /* hash of the configured initial members and cluster name */
     /* After a restore, these connections check whether the old cluster is still running
      * (lq_quarantine.h). */
     struct lq_links *probes;
@@ -76,9 +76,9 @@ bool lq_node_identify(struct lq_node *node, const struct lq_config *config);
 void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
                               struct lq_replica_options *options);
 
-/* Checks that the configuration lists the same initial members as it did when `loquet cluster init`
- * ran. If they have changed, logs an error and returns false. The check is skipped once the first
- * Raft log entry has been written. */
+/* Checks that the configuration has the same initial members and cluster name as it did when
+ * `loquet cluster init` ran. If they have changed, logs an error and returns false. The check is
+ * skipped once the first Raft log entry has been written. */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery);
 
 /* Handles a peer's HELLO; see lq_links_user.hello_received. */

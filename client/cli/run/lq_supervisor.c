@@ -166,7 +166,7 @@ static void check_children(struct lq_supervisor *supervisor)
     }
 }
 
-/* Sends TERM or KILL to the command's process group when they are due (lq_renewal_plan.h). */
+/* Sends TERM or KILL to all of the command's processes when due (lq_renewal_plan.h). */
 static void enforce_deadlines(struct lq_supervisor *supervisor)
 {
     uint64_t now_ms = lq_time_now_ms();
