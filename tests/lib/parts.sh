@@ -446,7 +446,7 @@ tls_matrix() {
 tls_library() {
     ctest_limit=170
     default_to LQ_LIBRARY_SECONDS 12 600
-    run_ctest release -R '^unit\.client_(blocking|fork|holders|names|threads|uv|uv_fork|uv_holders)$'
+    run_ctest release -R '^unit\.client_(blocking|fork|shared_locks_api|dns|threads|uv|uv_fork|uv_holders)$'
     library test_reconnect_storm
 }
 
