@@ -53,7 +53,7 @@ class Run:
             term = leader.status()["term"]
             time.sleep(self.random.random() * 0.3)  # the random moment
             before, after = self._strike(load, leader)
-            self._let_go_on(load, leader, term)
+            self._let_go_on(load, leader, term, before)
             load.end()
         finally:
             load.kill()
@@ -73,13 +73,16 @@ class Run:
         load.healed(fault)  # what the clients of others may notice has its bound from here on
         return before, time.monotonic_ns()
 
-    def _let_go_on(self, load, leader, term):
+    def _let_go_on(self, load, leader, term, lost_at):
         if self.way == "freeze":
             time.sleep(self.freeze_s)
             leader.thaw()  # an old leader comes back under load
         time.sleep(GO_ON_SECONDS)
         if self.split_vote_ms and self.cluster.wait_for_leader().status()["term"] > term + 1:
             self.extra_ms = self.split_vote_ms
+            # The election may have outlasted a lease. If a grant was in flight, its connection is then closed.
+            load.event("fault", t=lost_at, id=-1, what="split vote", nodes=[leader.id], slow=True)
+            load.healed(-1)
         load.event("calm", within_s=CALM_SECONDS)
         time.sleep(CALM_SECONDS)
 
