@@ -434,7 +434,8 @@ bool lq_replica_peer(struct lq_replica *replica, uint32_t node, struct lq_replic
  */
 uint8_t lq_replica_peer_level(const struct lq_replica *replica);
 
-/* Returns the current configuration: the latest one in the log, whether committed or not. */
+/* Returns the current configuration: the latest one in the log, whether committed or not. Returns
+ * the initial members if the log has no configuration yet. */
 const struct lq_members *lq_replica_members(const struct lq_replica *replica);
 
 /* Returns the HELLO to send on a new connection to node `to`. Call this only after the boot counter

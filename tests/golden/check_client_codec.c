@@ -1,7 +1,7 @@
 /* Checks the client protocol codec in protocol/ against the golden vectors (see README.md in this
  * directory).
  *
- *   usage: golden_frames FILE...
+ *   usage: check_client_codec FILE...
  *
  * Prints each failure, then "N passed, N failed". */
 #include "golden_helpers.h"

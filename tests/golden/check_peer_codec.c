@@ -1,7 +1,7 @@
 /* Checks the peer protocol codec in protocol/ against the golden vectors (see README.md in this
  * directory).
  *
- *   usage: golden_messages FILE...
+ *   usage: check_peer_codec FILE...
  *
  * Prints each failure, then "N passed, N failed". */
 #include "golden_helpers.h"

@@ -18,7 +18,7 @@ static const char *command_name(uint8_t type)
 {
     static const char *const names[] = {
         "?",      "ACQUIRE",     "RELEASE",      "RENEW",         "CANCEL",
-        "EXPIRE", "ORIGIN_OPEN", "ORIGIN_CLOSE", "FORCE_RELEASE", "LOOK",
+        "EXPIRE", "ORIGIN_OPEN", "ORIGIN_CLOSE", "FORCE_RELEASE", "WHO",
         "ADMIT",  "EXTEND_ONLY", "QUARANTINE"};
     return type < sizeof names / sizeof *names ? names[type] : names[0];
 }

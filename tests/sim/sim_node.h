@@ -70,7 +70,7 @@ struct sim_node {
     uint64_t iteration_event, iteration_us;
     /* how long the node's event loop last stalled, and when */
     uint64_t lag_us, lagged_us;
-    uint64_t now_ms; /* its clock reading in the latest event loop iteration */
+    uint64_t now_ms; /* the node's clock in the latest event loop iteration */
     /* delay from an event's arrival to the event loop iteration that handles it */
     uint64_t loop_us;
     /* crash after executing this many more I/O requests (effects); 0 for no crash */

@@ -139,7 +139,7 @@ static uint64_t draw_target(struct table_gen *gen, const struct lq_command *comm
     return below(gen, gen->model.nodes[command->origin.node].last_seq + 3);
 }
 
-/* Picks a random command type among those that the model's feature level supports. LOOK and ADMIT
+/* Picks a random command type among those that the model's feature level supports. WHO and ADMIT
  * need level 2, and EXTEND_ONLY needs level 3. */
 static enum lq_command_type draw_type(struct table_gen *gen)
 {

@@ -126,9 +126,9 @@ static void check_quarantine(json_t *notes, const struct lq_health_node *nodes, 
         sees_other = sees_other || json_is_object(json_object_get(quarantine, "other_instance"));
     }
     if (sees_other) {
-        add(notes,
-            "another cluster responds at the address of a former member: stop it. Restore a backup "
-            "on one machine only; empty the others and add them with loquet member add");
+        add(notes, "another cluster responds at the address of a former member: stop that cluster. "
+                   "Restore a backup on one machine only; on the others, empty the data directory "
+                   "and add them with loquet member add");
     } else if (is_active) {
         add(notes, "if no client can still hold a lock from the earlier cluster, end the "
                    "quarantine now: loquet cluster end-quarantine");

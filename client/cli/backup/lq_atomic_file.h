@@ -30,7 +30,8 @@ int lq_atomic_file_create(const struct lq_atomic_file *temp);
 /* Closes the file, and removes it unless it was moved to its final path. */
 void lq_atomic_file_done(struct lq_atomic_file *temp);
 
-/* Syncs the directory that contains `path`, making its directory entry durable. */
+/* Syncs the directory that contains `path`, making its directory entry durable. Succeeds
+ * without effect if the file system cannot sync directories. */
 int lq_atomic_file_sync_name(const char *path);
 
 #endif

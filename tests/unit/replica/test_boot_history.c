@@ -84,7 +84,7 @@ struct disk {
      * boot as "active" when it sees any record other than BOOT. "Active" means that the boot's
      * number may appear in a Raft log. */
     struct lq_boot released;
-    struct lq_journal_scan scan; /* counts the journal's write batches */
+    struct lq_journal_scan scan; /* `scan.seq` counts the write batches */
     uint64_t term;
     uint8_t level; /* feature level of the running release */
 };

@@ -58,7 +58,7 @@ class Status:
 
 
 def parse_status(response: Response) -> Status:
-    """Converts the response to a holder query (W) into a Status."""
+    """Builds a Status from a holder-query (W) response."""
     index, holders, limit, waiters, held_ms, left_ms, _ = response.numbers
     identity, _, name = response.name.partition(" ")
     holder = Holder(name, identity, None if held_ms == 2**64 - 1 else held_ms / 1000, left_ms / 1000, holders, limit, waiters)
