@@ -62,7 +62,6 @@ void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq
     observed->replica = replica;
     observed->started_us = sim_now(checks->sim);
     observed->serving_us = 0;
-    observed->level_us = 0;
     observed->index = 0;
     observed->at = 0;
     observed->is_entry_done = true;
@@ -81,6 +80,7 @@ void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_c
      * its durable index. */
     observed->durable_index = lq_replica_status(observed->replica).durable_index;
     observed->replica = NULL;
+    observed->level_us = 0;
     disturb(checks);
 }
 
