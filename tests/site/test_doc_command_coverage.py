@@ -53,6 +53,8 @@ def source_of(word):
     """Returns the source file of the test program or script that `word` names, or None if it names neither."""
     if word.endswith("loquet_sim"):
         return ROOT / "tests/sim/CMakeLists.txt"
+    if unit := re.fullmatch(r"build/\w+/tests/unit/(\w+)", word):  # its source is in a subfolder of tests/unit
+        return next(ROOT.glob(f"tests/unit/*/{unit[1]}.c"), ROOT / word)
     if built := re.fullmatch(r"build/\w+/(tests/\S+)", word):
         return ROOT / (built[1] + ".c")
     return ROOT / word if re.fullmatch(r"(\./)?(tests|deploy|client)/\S+", word) else None
