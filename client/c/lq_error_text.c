@@ -53,10 +53,11 @@ static const char *tls_text(enum lq_why why)
                                         : "and this client do not accept each other's certificates";
 }
 
-/* Returns the message for an error that needs no formatting, or NULL for any other error. */
+/* Returns the message for an error that needs no formatting, or NULL for any other error. The
+ * switch lists every error, so that the compiler reports a new one that has no message yet. */
 static const char *fixed_text(const struct lq_operation_outcome *outcome)
 {
-    switch ((int)outcome->why) {
+    switch (outcome->why) {
     case LQ_WHY_LATE_GRANT:
         return "the grant came too late and was released";
     case LQ_WHY_LEASE_OVER:
@@ -81,9 +82,32 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
     case LQ_WHY_FEATURE_LEVEL:
         return "the request needs a higher feature level: upgrade all servers, then run 'loquet "
                "cluster raise'";
-    default:
-        return NULL;
+    case LQ_WHY_NOTHING:
+    case LQ_WHY_DIAL:
+    case LQ_WHY_EOF:
+    case LQ_WHY_BROKEN:
+    case LQ_WHY_GARBAGE:
+    case LQ_WHY_UNSOLICITED:
+    case LQ_WHY_ERROR_FRAME:
+    case LQ_WHY_PING_TIMEOUT:
+    case LQ_WHY_RESPONSE_TIMEOUT:
+    case LQ_WHY_NOT_SENT:
+    case LQ_WHY_FULL:
+    case LQ_WHY_NO_LEADER:
+    case LQ_WHY_STOPPING:
+    case LQ_WHY_REFUSED:
+    case LQ_WHY_SERVER_TOO_OLD:
+    case LQ_WHY_NO_PERMISSION:
+    case LQ_WHY_UNTRUSTED:
+    case LQ_WHY_TLS_ALERT:
+    case LQ_WHY_NO_TLS:
+    case LQ_WHY_NEEDS_TLS:
+    case LQ_WHY_CERT_WITHDRAWN:
+    case LQ_WHY_QUARANTINE:
+    case LQ_WHY_TWO_INSTANCES:
+        break;
     }
+    return NULL;
 }
 
 /* Writes the message for a connection that failed. Returns false for any other error. */
