@@ -114,7 +114,8 @@ void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
     queue(hub, request);
 }
 
-static struct lq_request *release_grant(struct lq_session *session, const struct lq_frame *grant)
+struct lq_request *lq_requests_release_unsent(struct lq_session *session,
+                                              const struct lq_frame *grant)
 {
     struct lq_hub *hub = session->hub;
     struct lq_request *request = lq_request_new(hub, grant, caller_of(session));
@@ -122,11 +123,6 @@ static struct lq_request *release_grant(struct lq_session *session, const struct
     hub->counters.taken_back++;
     lq_requests_add_orphan(hub, request);
     return request;
-}
-
-void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant)
-{
-    (void)release_grant(session, grant);
 }
 
 /* ---- Responding. */
@@ -138,14 +134,21 @@ static void end_wait(struct lq_hub *hub, struct lq_request *request)
     }
 }
 
+/* Stops a request's wait timer, and makes the request unreachable for a cancel. */
+static void close_request(struct lq_hub *hub, struct lq_request *request)
+{
+    end_wait(hub, request);
+    if (request->is_open) {
+        unlist_by_owner(hub, request);
+        request->is_open = false;
+    }
+}
+
 /* Removes a request from its session and from all lists after its final answer. */
 static void detach(struct lq_hub *hub, struct lq_request *request)
 {
     struct lq_session *session = request->session;
-    end_wait(hub, request);
-    if (request->is_open) {
-        unlist_by_owner(hub, request);
-    }
+    close_request(hub, request);
     lq_list_remove(&request->in_session);
     if (session != NULL) {
         request->session = NULL;
@@ -309,12 +312,8 @@ static void begin_undo(struct lq_hub *hub, struct lq_request *acquire, uint64_t 
 {
     struct lq_frame grant = {
         .op = LQ_OP_RELEASE, .token = token, .key = acquire->key, .key_len = acquire->key_len};
-    end_wait(hub, acquire);
-    if (acquire->is_open) {
-        unlist_by_owner(hub, acquire);
-        acquire->is_open = false;
-    }
-    release_grant(acquire->session, &grant)->undoes = acquire;
+    close_request(hub, acquire);
+    lq_requests_release_unsent(acquire->session, &grant)->undoes = acquire;
 }
 
 static void finish_undo(struct lq_hub *hub, const struct lq_answer *release)

@@ -401,7 +401,7 @@ static uint64_t release_unsent_grants(struct lq_session *session, uint64_t budge
     size_t before = session->out.unread;
     struct lq_frame answer;
     while (lq_outbuf_take_grant(&session->out, &hub->chunks, &budget, &answer)) {
-        lq_requests_release_unsent(session, &answer);
+        (void)lq_requests_release_unsent(session, &answer);
     }
     hub->unread_total -= before - session->out.unread;
     return budget;

@@ -150,8 +150,9 @@ void lq_requests_time_out(struct lq_hub *hub);
 uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
 /* Releases a lock whose grant never reached the client. `grant` is the frame that was not sent. The
- * client gets no response for this release. */
-void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant);
+ * client gets no response for this release. Returns the release request, which the hub owns. */
+struct lq_request *lq_requests_release_unsent(struct lq_session *session,
+                                              const struct lq_frame *grant);
 
 /* ---- lq_force_release.c */
 
