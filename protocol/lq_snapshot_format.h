@@ -70,13 +70,6 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 
 #define LQ_MEMBERS_FORMAT 1
 
-/* Maximum number of cluster members, including non-voting standbys. Having more than 7 voters only
- * makes a cluster slower. */
-#define LQ_MEMBERS_MAX 15
-
-/* Maximum length of a "HOST:PORT" address, without the NUL. */
-#define LQ_ADDRESS_MAX 262
-
 /* ---- Header of the table state. */
 
 #define LQ_SNAPSHOT_VERSION_MAX  2

@@ -2,6 +2,7 @@
 #include "lq_members.h"
 
 #include "lq_check.h"
+#include "lq_snapshot_format.h"
 
 #include <endian.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 #define LQ_MEMBERS_H
 
 #include "lq_buffer.h"
-#include "lq_snapshot_format.h"
+#include "lq_limits.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -32,6 +32,15 @@
 /* Highest holder index that a WHO request can query. Index 0 is the oldest holder. */
 #define LQ_HOLDER_INDEX_MAX 999
 
+/* ---- Cluster membership. */
+
+/* Maximum number of cluster members, including non-voting standbys. Having more than 7 voters only
+ * makes a cluster slower. */
+#define LQ_MEMBERS_MAX 15
+
+/* Maximum length of a "HOST:PORT" address, without the NUL. */
+#define LQ_ADDRESS_MAX 262
+
 /* ---- Limits of the lock table (see docs/protocol.md). */
 
 /* Maximum number of keys held at the same time. */

@@ -4,6 +4,7 @@
 #include "lq_check.h"
 #include "lq_cursor.h"
 #include "lq_mem.h"
+#include "lq_snapshot_format.h"
 
 #include <inttypes.h>
 #include <lz4frame.h>

@@ -4,7 +4,7 @@
 #ifndef LQ_BACKUP_VERIFY_H
 #define LQ_BACKUP_VERIFY_H
 
-#include "lq_snapshot_format.h"
+#include "lq_limits.h"
 
 #include <stdbool.h>
 #include <stddef.h>
