@@ -226,7 +226,7 @@ struct lq_operation *lq_channel_sole_request(struct lq_channel *channel)
             return LQ_CONTAINER(channel->sent[i].next, struct lq_operation, link);
         }
     }
-    LQ_BUG("what was sent is in a list");
+    LQ_BUG("a sent request must be in a list");
 }
 
 bool lq_channel_is_busy(const struct lq_channel *channel)

@@ -28,9 +28,9 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     case LQ_OP_EXTEND_ONLY:
     case LQ_OP_INSTANCE:
     case LQ_OP_SHARE:
-        LQ_BUG("is no step");
+        LQ_BUG("this opcode is not a request step");
     }
-    LQ_BUG("a request has a step");
+    LQ_BUG("invalid request step");
 }
 
 bool lq_operation_needs_extensions(const struct lq_operation *request)

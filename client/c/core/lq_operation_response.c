@@ -339,6 +339,6 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
-        LQ_BUG("is matched with no request");
+        LQ_BUG("this frame does not respond to a request");
     }
 }

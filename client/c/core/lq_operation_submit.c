@@ -25,7 +25,7 @@ static enum lq_op first_step(const struct lq_request_params *params)
     case LQ_GOAL_WHO:
         return LQ_OP_WHO;
     }
-    LQ_BUG("an order has a goal");
+    LQ_BUG("invalid request goal");
 }
 
 /* Returns whether ACQUIRE and RENEW frames can express the request. They support only exclusive
