@@ -1,6 +1,7 @@
 #include "lq_session.h"
 
 #include "lq_check.h"
+#include "lq_holder_name.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_session_hub_impl.h"
@@ -10,6 +11,22 @@
 /* Processing this many bytes of a client name, which may need Unicode composition, costs about as
  * much as one request. */
 #define NAME_BYTES 16
+
+/* Makes the session one of the connections of the identity that its client's name starts with. */
+static void join_identity(struct lq_session *session)
+{
+    const struct lq_caller *caller = session->caller;
+    const uint8_t *name = caller == NULL ? (const uint8_t *)"" : caller->name;
+    size_t len = caller == NULL ? 0 : lq_name_known_len(name, caller->len);
+    session->identity = lq_client_identity_hold(&session->hub->identities, name, len);
+    session->identity->n_connections++;
+}
+
+static void leave_identity(struct lq_session *session)
+{
+    session->identity->n_connections -= session->state != LQ_SESSION_GONE;
+    lq_client_identity_drop(&session->hub->identities, session->identity);
+}
 
 struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
 {
@@ -24,15 +41,24 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
     lq_list_init(&session->requests);
     lq_list_init(&session->cancelling);
     lq_list_append(&hub->sessions, &session->in_hub);
+    join_identity(session);
     hub->n_sessions++;
     hub->n_responsive++;
     return session;
 }
 
+void lq_session_identify(struct lq_session *session, const char *known, size_t len)
+{
+    LQ_CHECK(session->n_unsubmitted == 0);
+    leave_identity(session);
+    lq_caller_drop(session->caller);
+    session->caller = lq_caller_new((const uint8_t *)known, len, NULL, 0);
+    join_identity(session);
+}
+
 void lq_session_set_client(struct lq_session *session, const char *known)
 {
-    lq_caller_drop(session->caller);
-    session->caller = lq_caller_new((const uint8_t *)known, strlen(known), NULL, 0);
+    lq_session_identify(session, known, strlen(known));
 }
 
 void *lq_session_link(const struct lq_session *session)
@@ -378,6 +404,7 @@ void lq_session_closed(struct lq_session *session)
     stop_responding(session, LQ_SESSION_GONE);
     session->link = NULL;
     session->hub->n_sessions--;
+    session->identity->n_connections--;
     lq_list_remove(&session->in_touched);
     lq_session_update_stall_timer(session);
     drop_partial_frame(session);
@@ -460,6 +487,7 @@ void lq_session_free(struct lq_session *session)
     stop_stall_timer(session);
     lq_outbuf_done(&session->out, &session->hub->chunks);
     free_carry(session);
+    leave_identity(session);
     lq_caller_drop(session->caller);
     lq_free(session);
 }

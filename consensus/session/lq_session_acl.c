@@ -10,8 +10,7 @@ void lq_session_set_names(struct lq_session *session, const char *names)
         len++;
     }
     session->names = names;
-    lq_caller_drop(session->caller);
-    session->caller = lq_caller_new((const uint8_t *)names, len, NULL, 0);
+    lq_session_identify(session, names, len);
 }
 
 static struct lq_need need_of(uint8_t op, const uint8_t *key, size_t key_len)

@@ -42,6 +42,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     hub->level = backend->level;
     hub->instance = backend->instance;
     lq_list_init(&hub->sessions);
+    lq_client_identities_init(&hub->identities, hub->options.secret);
     lq_list_init(&hub->touched);
     lq_list_init(&hub->progress);
     lq_list_init(&hub->unsubmitted);
@@ -98,6 +99,7 @@ void lq_hub_free(struct lq_hub *hub)
     free_unsubmitted_cancels(hub);
     free_requests(hub, &hub->orphans);
     free_sessions(hub);
+    lq_client_identities_done(&hub->identities);
     lq_map_done(&hub->by_owner);
     lq_deadlines_done(&hub->waits);
     lq_heap_done(&hub->stalls);

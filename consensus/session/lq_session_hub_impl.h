@@ -4,6 +4,7 @@
 #define LQ_SESSION_HUB_IMPL_H
 
 #include "lq_caller_name.h"
+#include "lq_client_identity.h"
 #include "lq_limits.h"
 #include "lq_session_hub.h"
 
@@ -56,6 +57,7 @@ struct lq_session {
     size_t carry_len;
     struct lq_caller *caller; /* the client's name, or NULL if unknown */
     const char *names;        /* names in the client's certificate, or NULL without one */
+    struct lq_client_identity *identity; /* never NULL */
     struct lq_outbuf out;
     uint64_t last_nonce; /* nonce of the latest PING; 0 before the first */
 };
@@ -78,6 +80,7 @@ struct lq_hub {
     bool is_over_total;
     struct lq_hub_counters counters;
     struct lq_list sessions; /* all sessions, including those whose connection is closed */
+    struct lq_client_identities identities;
     struct lq_list touched;
     struct lq_list progress;
     struct lq_list unsubmitted; /* requests for the next event loop iteration, in arrival order */
@@ -182,6 +185,10 @@ static inline bool lq_session_is_drained(const struct lq_session *session)
 {
     return lq_session_ended_by_client(session) && session->n_unsubmitted == 0;
 }
+
+/* Sets the part of the client's name that the server vouches for, and with it the client's
+ * identity. Call only before any input. */
+void lq_session_identify(struct lq_session *session, const char *known, size_t len);
 
 /* Queues a response. Does nothing if the session can no longer respond. */
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer);
