@@ -19,12 +19,17 @@ void lq_names_init(struct lq_table *table)
 {
     table->names = (struct lq_names){.n_items = 1}; /* id 0 is reserved for "no name" */
     lq_map_init(&table->names.by_text, hash_name, table);
+    lq_usages_init(table);
 }
 
 uint64_t lq_names_free_part(struct lq_names *names, uint64_t budget)
 {
     for (; budget > 0 && names->n_items > 1; budget--) {
-        lq_free(names->items[--names->n_items].name);
+        struct lq_name *name = names->items[--names->n_items].name;
+        if (name != NULL) {
+            lq_usage_discard(name->usage);
+            lq_free(name);
+        }
     }
     return budget;
 }
@@ -33,6 +38,7 @@ void lq_names_done(struct lq_names *names)
 {
     (void)lq_names_free_part(names, UINT64_MAX);
     lq_map_done(&names->by_text);
+    lq_map_done(&names->usages.by_text);
     lq_free(names->items);
 }
 
@@ -59,7 +65,8 @@ static struct lq_name *add_name(struct lq_table *table, const uint8_t *text, uin
                                 uint16_t place, uint64_t hash)
 {
     struct lq_name *name = lq_malloc(sizeof *name + len);
-    *name = (struct lq_name){.digest = XXH3_64bits(text, len),
+    *name = (struct lq_name){.usage = lq_usage_attach(table, text, len),
+                             .digest = XXH3_64bits(text, len),
                              .number = new_number(&table->names),
                              .place = place,
                              .len = len};
@@ -74,6 +81,7 @@ static void forget(struct lq_names *names, struct lq_name *name)
     lq_map_remove(&names->by_text, &name->by_text);
     names->items[name->number] = (struct lq_name_item){.next_free = names->first_free};
     names->first_free = name->number;
+    lq_usage_detach(&names->usages, name->usage);
     lq_free(name);
 }
 
@@ -141,6 +149,7 @@ void lq_name_ref(struct lq_table *table, uint32_t number)
     struct lq_name *name = table->names.items[number].name;
     table->state_bytes += name->count == 0 ? bytes_of(name) : 0;
     name->count++;
+    lq_usage_add(&table->names.usages, name->usage);
 }
 
 void lq_name_unref(struct lq_table *table, uint32_t number)
@@ -148,6 +157,7 @@ void lq_name_unref(struct lq_table *table, uint32_t number)
     struct lq_name *name = table->names.items[number].name;
     LQ_CHECK(name->count > 0);
     name->count--;
+    lq_usage_remove(&table->names.usages, name->usage);
     if (name->count > 0) {
         return;
     }

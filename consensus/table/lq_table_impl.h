@@ -5,6 +5,7 @@
 #include "lq_deadlines.h"
 #include "lq_event_history.h"
 #include "lq_heap.h"
+#include "lq_identity_usage_impl.h"
 #include "lq_list.h"
 #include "lq_map.h"
 #include "lq_table.h"
@@ -102,10 +103,11 @@ struct lq_waiter {
 /* An interned, reference-counted client name. */
 struct lq_name {
     struct lq_map_node by_text;
-    uint64_t count;  /* references from locks, shared holders and waiters */
-    uint64_t digest; /* hash of the text, for the state digest */
-    uint32_t number; /* the id by which locks, holders and waiters refer to the name */
-    uint16_t place;  /* index in lq_names.recent, the cache of recently used names */
+    struct lq_usage *usage; /* the record of the identity, which is the first word of `text` */
+    uint64_t count;         /* references from locks, shared holders and waiters */
+    uint64_t digest;        /* hash of the text, for the state digest */
+    uint32_t number;        /* the id by which locks, holders and waiters refer to the name */
+    uint16_t place;         /* index in lq_names.recent, the cache of recently used names */
     uint8_t len;
     uint8_t text[];
 };
@@ -126,6 +128,7 @@ struct lq_names {
     uint32_t n_items, cap_items;
     uint32_t first_free; /* head of the list of free ids; 0 if empty */
     struct lq_name *recent[LQ_NAMES_RECENT];
+    struct lq_usages usages;
 };
 
 /* An origin is one incarnation of a node, which submits commands for its clients. The table accepts
