@@ -1,6 +1,6 @@
 # Tests of the client library against a real loquetd, and of its installed form. Tests of the core are in tests/unit.
 loquet_build_quickly()
-add_library(lq_client_rig STATIC server_process.c)
+add_library(lq_client_rig STATIC idle_threads.c server_process.c)
 target_include_directories(lq_client_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_client_rig PUBLIC lq_test)
 

@@ -1,5 +1,6 @@
 /* Tests the blocking client against a real server: all results, cancellation, automatic renewal and
  * lost locks. */
+#include "idle_threads.h"
 #include "loquet.h"
 #include "lq_test.h"
 #include "open_client.h"
@@ -403,8 +404,10 @@ START_TEST(fork_and_exec)
 {
     struct loquet_ticket *ticket = take("k", 30);
     int status;
-    pid_t child = fork();
+    pid_t child;
 
+    await_idle_threads();
+    child = fork();
     if (child == 0) {
         struct loquet_client *own = open_client(server.endpoint, NULL);
         struct loquet_request request = {.key = "child", .lease_s = 5};

@@ -1,5 +1,6 @@
 /* Tests a client that is inherited through fork. Calls in the child fail with an error message,
  * whatever other threads were doing at the fork, and the parent is not affected. */
+#include "idle_threads.h"
 #include "loquet.h"
 #include "lq_test.h"
 #include "open_client.h"
@@ -7,7 +8,6 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <glob.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -50,8 +50,9 @@ static void teardown(void)
         }                                                                                          \
     } while (0)
 
-/* Runs `job` in a child process, and fails the test if the child fails. */
-static void in_child(void (*job)(void *context), void *context)
+/* Runs `job` in a child process, and fails the test if the child fails. Forks whatever the other
+ * threads are doing, so `job` must not allocate memory (see idle_threads.h). */
+static void in_child_at_once(void (*job)(void *context), void *context)
 {
     int status;
     pid_t pid = fork();
@@ -64,6 +65,13 @@ static void in_child(void (*job)(void *context), void *context)
     ck_assert_int_gt(pid, 0);
     ck_assert_int_eq(waitpid(pid, &status, 0), pid);
     ck_assert_int_eq(status, 0);
+}
+
+/* Like in_child_at_once, but first waits for the other threads, so that `job` may allocate. */
+static void in_child(void (*job)(void *context), void *context)
+{
+    await_idle_threads();
+    in_child_at_once(job, context);
 }
 
 static enum loquet_result acquire(struct loquet_client *from, const char *key, uint32_t wait_ms,
@@ -154,27 +162,6 @@ static void use_both(void *context)
     loquet_close(client);
 }
 
-/* Waits until all other threads are asleep, so that it is safe to fork. ASan's allocator, unlike
- * the C library's, stays locked in the child if another thread was allocating during the fork. A
- * thread that has just started is often allocating. */
-static void await_idle_threads(void)
-{
-    for (int n_awake = 2; n_awake > 1; pause_ms(1)) {
-        glob_t threads;
-        MUST(glob("/proc/self/task/*/stat", 0, NULL, &threads) == 0);
-        n_awake = 0;
-        for (size_t i = 0; i < threads.gl_pathc; i++) {
-            FILE *file = fopen(threads.gl_pathv[i], "re");
-            char line[100];
-            if (file != NULL) {
-                n_awake += fgets(line, sizeof line, file) != NULL && strstr(line, ") S ") == NULL;
-                (void)fclose(file);
-            }
-        }
-        globfree(&threads);
-    }
-}
-
 static void open_another(void *unused)
 {
     struct loquet_client *own = open_client(server.endpoint, NULL);
@@ -192,7 +179,6 @@ static void open_another(void *unused)
 
 START_TEST(a_child_can_open_its_own_client)
 {
-    await_idle_threads();
     in_child(open_another, NULL);
 }
 END_TEST
@@ -241,7 +227,7 @@ START_TEST(fork_while_other_threads_are_in_calls)
         ck_assert_int_eq(pthread_create(&threads[i], NULL, work, &numbers[i]), 0);
     }
     for (int i = 0; i < FORKS; i++) {
-        in_child(use_and_close, ticket);
+        in_child_at_once(use_and_close, ticket);
     }
     atomic_store(&is_over, true);
     for (int i = 0; i < THREADS; i++) {
@@ -274,7 +260,6 @@ START_TEST(calls_fail_after_daemonizing)
     char text[300] = "";
 
     ck_assert_int_eq(pipe(fds), 0);
-    await_idle_threads();
     in_child(become_daemon, fds);
     (void)close(fds[1]);
     ck_assert_int_gt(read(fds[0], text, sizeof text - 1), 0);
