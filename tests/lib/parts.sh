@@ -78,31 +78,10 @@ build() {
 
 # ---- Tests in C, run by ctest.
 
-# Prints the last 40 lines of each failed test in a ctest log. The "| " prefix keeps the runner from counting them
-# twice.
-what_failed() {
-    awk '
-        / Testing: / { n = 0 }
-        { lines[n++] = $0 }
-        /^Test (Failed|Timeout)/ || /^Test killed/ { failed = 1 }
-        /^"[^"]*" end time: / {
-            if (failed) {
-                for (i = n > 40 ? n - 40 : 0; i < n - 2; i++) { print "| " lines[i] }
-            }
-            failed = 0
-        }' "$1"
-}
-
-# run_ctest PRESET SELECTION: runs ctest verbosely so that the runner can read the test counts, then repeats the
-# failures.
+# run_ctest PRESET SELECTION: runs ctest verbosely so that the runner can read the test counts and the failures.
 run_ctest() {
-    local log=$out/$1/Testing/Temporary/LastTest.log
-    if ! ctest --test-dir "$out/$1" "${@:2}" --verbose --no-tests=error --parallel "$jobs" \
-        --timeout "$ctest_limit"; then
-        printf '\nWhat failed, from %s:\n' "$log"
-        what_failed "$log"
-        return 1
-    fi
+    ctest --test-dir "$out/$1" "${@:2}" --verbose --no-tests=error --parallel "$jobs" \
+        --timeout "$ctest_limit" || return 1
 }
 
 # unit PRESET [valgrind | emulated]: runs the unit tests. Valgrind and emulation are much slower, so the tests then use

@@ -9,6 +9,7 @@ import sys
 import time
 from typing import NoReturn
 
+import failures
 import plan
 import results
 from job import Job
@@ -17,7 +18,6 @@ from results import Result
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LONG_FACTOR = 20  # multiplies the time limits under --long
-TAIL_LINES = 60
 
 
 def report(job: Job, result: Result) -> None:
@@ -28,7 +28,7 @@ def report(job: Job, result: Result) -> None:
     lines = [f"{word:6} {part.name:18} {count:13} {time.monotonic() - job.started:5.0f} s {job.cpu_s:5.0f} s CPU"
              + "".join(f", {number} {name}" for name, number in others.items() if number)]
     if result.problem:
-        lines += [*job.log.read_text(errors="replace").splitlines()[-TAIL_LINES:], f"{result.problem}; the whole log is {job.log}"]
+        lines += [*failures.excerpt(job.log.read_text(errors="replace")), f"{result.problem}; the whole log is {job.log}"]
     print("\n    | ".join(lines), flush=True)
 
 

@@ -5,12 +5,17 @@ import collections
 import dataclasses
 import re
 
+import failures
 from plan import Part
 
 # A part that cannot run on this machine prints a "needs ..." line and exits with 77. The status alone is ambiguous,
 # because `loquet status` also exits with 77 for a degraded cluster.
 SKIP_STATUS = 77
 SKIP_LINE = re.compile(r"^(?:[\w-]+: )?(needs .*)\n*\Z", re.M)
+
+# Only the end of a CI log may be kept, so the summary of each failed part must stay short.
+MAX_NAMES = 5
+MAX_NAME_LENGTH = 300
 
 CTEST_PREFIX = re.compile(r"^\d+: ", re.M)
 PLAIN = re.compile(r"^(\d+) passed, (\d+) failed", re.M)
@@ -26,6 +31,7 @@ class Result:
     retried: list[str] = dataclasses.field(default_factory=list)
     problem: str = ""  # why the part failed
     did_run: bool = True
+    failed_tests: list[str] = dataclasses.field(default_factory=list)  # as far as the log names them
 
 
 def read_log(log: str) -> Result:
@@ -34,9 +40,9 @@ def read_log(log: str) -> Result:
     for passed, failed in PLAIN.findall(log):
         result.passed += int(passed)
         result.failed += int(failed)
-    for total, failures, errors in CHECK.findall(log):
-        result.passed += int(total) - int(failures) - int(errors)
-        result.failed += int(failures) + int(errors)
+    for total, failed, errors in CHECK.findall(log):
+        result.passed += int(total) - int(failed) - int(errors)
+        result.failed += int(failed) + int(errors)
     for total, details in UNITTEST.findall(log):
         others = {name: int(number) for name, number in re.findall(r"(\w[\w ]*)=(\d+)", details)}
         result.passed += max(0, int(total) - sum(others.values()))
@@ -65,6 +71,7 @@ def evaluate(part: Part, log: str, status: int, problem: str = "") -> Result:
         result.problem = "" if result.skipped else "ran no test"
     if result.problem:
         result.failed = max(result.failed, 1)
+        result.failed_tests = failures.failed_tests(log)
     return result
 
 
@@ -73,6 +80,15 @@ def require(results: dict[Part, Result], names: set[str]) -> None:
     for part, result in results.items():
         if part.name in names and not result.did_run and not result.problem:
             result.failed, result.problem = 1, "it was skipped, but this run requires it"
+
+
+def failure_lines(part: Part, result: Result) -> list[str]:
+    """Returns the summary lines of a failed part. Each line names one failed test, if the log names any."""
+    names = [name[:MAX_NAME_LENGTH] for name in result.failed_tests[:MAX_NAMES]]
+    if len(result.failed_tests) > MAX_NAMES:
+        names.append(f"and {len(result.failed_tests) - MAX_NAMES} more")
+    heading = f"FAILED {part.name}: {result.problem}"
+    return [f"{heading}: {name}" for name in names] or [heading]
 
 
 def summary(results: dict[Part, Result]) -> list[str]:
@@ -85,7 +101,7 @@ def summary(results: dict[Part, Result]) -> list[str]:
     return [
         *skipped,
         *retried,
-        *(f"FAILED {part.name}: {result.problem}" for part, result in results.items() if result.problem),
+        *(line for part, result in results.items() if result.problem for line in failure_lines(part, result)),
         f"Not counted as passed: {len(skipped)} skipped, {len(retried)} retried, {passed['reruns']} reruns in other configurations, "
         f"{passed['seeds']} simulator seeds, {passed['files']} static file checks",
         f"{passed['tests']} passed, {sum(result.failed for result in results.values())} failed",

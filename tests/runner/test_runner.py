@@ -9,11 +9,14 @@ import sys
 import tempfile
 import unittest
 
+import failures
 import main
 import plan
 import results
 
 ONE = "1 passed, 0 failed"
+CHECK_ERROR = "/src/test_a.c:54:E:client tls:forks:0: (after this point) Test timeout expired"
+CHECK_NAME = "forks[0] at test_a.c:54: (after this point) Test timeout expired"
 
 
 def part(name, script="", kind="timed", counts="tests", needs=(), limit_s=60):
@@ -73,6 +76,50 @@ class Counting(unittest.TestCase):
             "skipped flaky: a: b", "retried flaky: c: d",
             "Not counted as passed: 1 skipped, 1 retried, 10 reruns in other configurations, 100 simulator seeds, 1000 static file checks",
             "2 passed, 0 failed"])
+
+
+class Failures(unittest.TestCase):
+    def summary(self, log, status=1, problem=""):
+        return results.summary({part("p"): results.evaluate(part("p"), log, status, problem)})[:-2]
+
+    def test_ctest_failures_are_named_and_shown(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "report").write_text(f"{CHECK_ERROR}\n")
+        scripts = {"hangs": "echo waiting; exec sleep 60", "crashes": "seq 100; echo last words; kill -KILL $$",
+                   "check": "cat report; exit 1", **{f"good{i}": "echo fine" for i in range(70)}}
+        (folder / "CTestTestfile.cmake").write_text(
+            "".join(f'add_test(unit.{name} /bin/sh -c "{script}")\n' for name, script in scripts.items())
+            + "set_tests_properties(unit.hangs PROPERTIES TIMEOUT 2)\n")
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            done = main.run([part("p", f"ctest --test-dir {folder} --verbose --parallel 2")], pathlib.Path("/bin/sh"), folder)
+        check, crashes, hangs = sorted(results.summary(done)[:-2])
+        self.assertEqual(check, f"FAILED p: exit status 8: unit.check: {CHECK_NAME}")
+        self.assertRegex(crashes, r"^FAILED p: exit status 8: unit.crashes: \w")
+        self.assertEqual(hangs, "FAILED p: exit status 8: unit.hangs: Timeout")
+        for text in ("| waiting", "| last words", f"| {CHECK_ERROR}"):
+            self.assertIn(text, output.getvalue())
+        self.assertNotRegex(output.getvalue(), "good|fine")
+
+    def test_a_ctest_run_that_was_killed_names_the_unfinished_tests(self):
+        log = "    Start 1: unit.a\n    Start 2: unit.b\n1/3 Test #1: unit.a ....   Passed    0.01 sec\n"
+        self.assertEqual(self.summary(log, -15, "ran longer"), ["FAILED p: ran longer: unit.b: did not finish"])
+
+    def test_the_list_of_passed_tests_is_never_shown(self):
+        self.assertEqual(failures.excerpt("a\nThe following tests passed:\n\tunit.a\n\tunit.b\nb\n"), ["a", "b"])
+
+    def test_other_test_programs(self):
+        for log, name in ((CHECK_ERROR, CHECK_NAME), ("FAILED test_a (m.C.test_a)\nTraceback", "test_a (m.C.test_a)"),
+                          ("FAILED: two holders\n\nWhat failed:\nFAILED: two holders", "two holders"),
+                          ("=" * 70 + "\nERROR: test_a (m.C.test_a)\n\nFAILED (errors=1)", "test_a (m.C.test_a)"),
+                          ("--- FAIL: TestA (0.01s)", "TestA (0.01s)"), ("ok 1 - a\nnot ok 2 - b", "b")):
+            self.assertEqual(self.summary(log), [f"FAILED p: exit status 1: {name}"])
+        self.assertEqual(self.summary("no name"), ["FAILED p: exit status 1"])
+        self.assertEqual(self.summary(f"{CHECK_ERROR}\n{ONE}", 0), [])
+
+    def test_the_summary_stays_short(self):
+        lines = self.summary("".join(f"FAILED {i}{'x' * 1000}\n" for i in range(100)))
+        self.assertEqual(lines[5:], ["FAILED p: exit status 1: and 95 more"])
+        self.assertLess(max(map(len, lines)), 400)
 
 
 class Running(unittest.TestCase):
