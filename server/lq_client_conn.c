@@ -13,6 +13,7 @@
 
 static void on_event(uv_poll_t *poll, int status, int events);
 static void read_up_to(struct lq_client_conn *conn, int n_reads);
+static void close_broken(struct lq_client_conn *conn);
 
 /* Maximum number of reads immediately after accepting a connection. */
 #define FIRST_READS 4
@@ -162,8 +163,12 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
     /* Every session action costs at least one system call, so count it toward the work limit of
      * this event loop iteration. */
     conn->server->n_calls++;
-    if (action == LQ_SESSION_ACTION_ABORT || write_once(conn, &has_more) == LQ_STREAM_BROKEN) {
+    if (action == LQ_SESSION_ACTION_ABORT) {
         lq_client_conn_close(conn);
+        return;
+    }
+    if (write_once(conn, &has_more) == LQ_STREAM_BROKEN) {
+        close_broken(conn);
         return;
     }
     /* If output is left unsent, the connection needs liveness checks (lq_server_watch). write_once
@@ -223,6 +228,19 @@ static void read_up_to(struct lq_client_conn *conn, int n_reads)
     }
 }
 
+/* Closes a broken connection, after reading the requests that arrived before it broke. */
+static void close_broken(struct lq_client_conn *conn)
+{
+    bool has_more = conn->session != NULL;
+    if (has_more) {
+        lq_session_broken(conn->session);
+    }
+    for (int i = 0; i < LAST_READS && has_more && lq_session_wants_input(conn->session); i++) {
+        has_more = read_once(conn);
+    }
+    lq_client_conn_close(conn);
+}
+
 /* Processes all the input that one read from the socket delivers. The TLS layer may return that
  * input in several pieces. */
 static void read_available(struct lq_client_conn *conn)
@@ -253,7 +271,7 @@ static void drain(struct lq_client_conn *conn)
 static void on_disconnect(struct lq_client_conn *conn)
 {
     if (lq_stream_is_dead(&conn->stream)) {
-        lq_client_conn_close(conn);
+        close_broken(conn);
         return;
     }
     conn->is_half_closed = true;
@@ -285,8 +303,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
         return; /* lq_server_flush_if_full has closed this connection */
     }
     if (status < 0) { /* usually a connection reset */
-        read_up_to(conn, LAST_READS);
-        lq_client_conn_close(conn);
+        close_broken(conn);
     } else if (conn->session == NULL) {
         drain(conn);
     } else {

@@ -80,6 +80,7 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
     struct lq_local_options options = {.limits = lq_config_limits(config),
                                        .monitor = &server->monitor,
                                        .sweep_ms = config->sweep_ms,
+                                       .grants_per_ms = LQ_GRANTS_PER_MS,
                                        .quarantine_s = config->quarantine_s};
     if (!init_token_range(server, config, &options)) {
         return NULL;

@@ -210,6 +210,7 @@ static void apply_entry(struct lq_replica *replica)
     }
     if (entry->type == LQ_ENTRY_LEVEL) {
         lq_levels_applied(replica);
+        lq_lead_restart_pace(replica);
     }
     if (replica->replay.members_index == index) {
         lq_engine_configured(replica->engine, index, &replica->replay.members);

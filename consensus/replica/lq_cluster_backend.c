@@ -8,15 +8,40 @@
 /* Limit on the requests that are submitted, rejected or timed out per event loop iteration. */
 #define ITERATION_REQUESTS 2048
 
+/* While this node is not ready, it holds back up to this many requests before it starts to reject
+ * the acquires of all clients. */
+#define HELD_MAX 65536
+
 static struct lq_replica *replica_of(struct lq_backend *backend)
 {
     return LQ_CONTAINER(backend, struct lq_replica, backend);
 }
 
+static int64_t window_room(const struct lq_proposer *proposer)
+{
+    return lq_commit_window_room(&proposer->window, proposer->last_seq - proposer->through);
+}
+
+/* Returns whether requests can be submitted. If commits have stalled with a full window, further
+ * requests are held back, so that they can still fail definitely. */
 static bool can_number(const struct lq_replica *replica)
 {
-    return lq_proposer_is_serving(replica) && replica->proposer.can_reach_leader &&
-           replica->proposer.outbox_bytes < replica->options.outbox_bytes;
+    const struct lq_proposer *proposer = &replica->proposer;
+    return lq_proposer_is_serving(replica) && proposer->can_reach_leader &&
+           proposer->outbox_bytes < replica->options.outbox_bytes &&
+           (replica->backend.is_ready || window_room(proposer) > 0 ||
+            !lq_proposer_is_stalled(replica));
+}
+
+/* During an election, requests beyond the window stay in admission. In a longer outage, they all
+ * come here to be rejected or to time out. */
+static int64_t backend_room(const struct lq_backend *backend)
+{
+    const struct lq_replica *replica = LQ_CONTAINER(backend, const struct lq_replica, backend);
+    if (!backend->is_ready && !can_number(replica)) {
+        return ITERATION_REQUESTS;
+    }
+    return window_room(&replica->proposer) - (int64_t)replica->proposer.n_held;
 }
 
 static void hold(struct lq_replica *replica, struct lq_request *request)
@@ -99,7 +124,7 @@ static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
 /* Rejects the requests that are waiting to be submitted (`proposer->held`), so that their clients
  * can try another server. Called while this node is not ready. A request keeps waiting instead in
  * two cases:
- * - Its client does not understand a FAILED response.
+ * - Its client does not understand a FAILED response. BUSY is the last resort for an acquire.
  * - A leader may have seen an earlier request for the same token. The responses for one token must
  *   stay in order. */
 static void reject_held(struct lq_replica *replica)
@@ -108,7 +133,8 @@ static void reject_held(struct lq_replica *replica)
     for (int i = 0; i < ITERATION_REQUESTS && !lq_list_is_empty(&proposer->held); i++) {
         struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         bool is_change = lq_request_is_change(request);
-        if (lq_request_supports_failed(request) &&
+        bool is_excess = request->op == LQ_OP_ACQUIRE && proposer->n_held > HELD_MAX;
+        if ((lq_request_supports_failed(request) || is_excess) &&
             (!is_change || !lq_proposer_has_predecessor(proposer, request))) {
             unhold(replica, request);
             lq_proposer_answer(replica, request, refusal_of(replica, request), 0);
@@ -183,6 +209,7 @@ static uint64_t backend_deadline(const struct lq_backend *backend)
 
 const struct lq_backend_ops lq_proposer_ops = {
     .begin = backend_begin,
+    .room = backend_room,
     .submit = backend_submit,
     .cancel = backend_cancel,
     .end = backend_end,

@@ -1,6 +1,6 @@
 /* Builds the leader's log entries. An entry holds, in this order:
  * 1. control commands, such as the one that allows a node to submit commands;
- * 2. the queued batches of client commands (segments), in arrival order;
+ * 2. the queued batches of client commands (segments);
  * 3. lease expiries (EXPIRE commands).
  *
  * Because expiries come last, a client that canceled or disconnected leaves the wait queue before
@@ -147,6 +147,7 @@ static void record_expired(struct lq_replica *replica)
         lq_table_next_deadline(replica->table, LQ_LEASES_ALL) <= cluster_ms) {
         lead->expire_at_ms = cluster_ms;
         lead->expire_after = lead->n_queued;
+        lead->n_before_expiry = lead->n_queued - lead->n_dequeued;
     }
 }
 
@@ -157,7 +158,7 @@ static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
     struct leader_segment segment = leader_segment_of(draft);
-    bool is_next = lead->n_dequeued >= lead->expire_after || LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST);
+    bool is_next = lead->n_before_expiry == 0 || LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST);
     if (lead->expire_at_ms == 0 || !is_next) {
         return;
     }
@@ -264,6 +265,7 @@ static void drop_segment(struct lq_lead *lead)
     lq_list_remove(&queued->in_queue);
     lead->queue_bytes -= queued->len;
     lead->n_dequeued++;
+    lead->n_before_expiry -= queued->number <= lead->expire_after;
     lq_free(queued);
 }
 
@@ -368,13 +370,14 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
     const struct lq_lead *lead = &replica->lead;
     uint64_t n_in_flight =
         lead->proposed > replica->applied ? lead->proposed - replica->applied : 0;
+    uint64_t pause_ms = lead->pause_ms;
     if (n_in_flight >= LQ_INFLIGHT_SLOW_MAX || replica->applied < lead->barrier_index) {
         return LQ_NEVER;
     }
-    if (n_in_flight >= LQ_INFLIGHT_MAX && lead->pause_ms < LQ_INFLIGHT_PAUSE_MS) {
-        return lead->proposed_ms + LQ_INFLIGHT_PAUSE_MS;
+    if (n_in_flight >= LQ_INFLIGHT_MAX) {
+        pause_ms = lq_later(pause_ms, LQ_INFLIGHT_PAUSE_MS);
     }
-    return lead->proposed_ms + lead->pause_ms;
+    return lq_later(lead->proposed_ms + pause_ms, lq_token_pace_due_ms(&lead->pace));
 }
 
 static bool has_work(const struct lq_replica *replica)
@@ -392,6 +395,7 @@ void lq_lead_flush(struct lq_replica *replica)
         return;
     }
     lq_peer_rtt_iterate(replica);
+    lq_token_pace_update(&lead->pace, lq_table_counts(replica->table).last_token, replica->now_ms);
     do {
         before = lead->proposed;
         if (lead->is_ready && lq_lead_next_proposal_ms(replica) <= replica->now_ms &&

@@ -41,6 +41,12 @@ void lq_lead_done(struct lq_replica *replica)
 
 /* ---- The start and end of leadership. */
 
+void lq_lead_restart_pace(struct lq_replica *replica)
+{
+    lq_token_pace_init(&replica->lead.pace, replica->options.grants_per_ms,
+                       lq_table_counts(replica->table).last_token, replica->now_ms);
+}
+
 void lq_lead_begin(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
@@ -50,7 +56,8 @@ void lq_lead_begin(struct lq_replica *replica)
     lead->first_index = lead->proposed = lead->expire_at_ms = 0;
     lead->expires_index = lead->admits_index = lead->barrier_index = 0;
     lead->is_reserved = false;
-    lead->n_queued = lead->n_dequeued = 0;
+    lead->n_queued = lead->n_dequeued = lead->expire_after = lead->n_before_expiry = 0;
+    lq_lead_restart_pace(replica);
     lead->n_cursors = lead->n_controls = 0;
     lq_peer_rtt_begin(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
@@ -166,20 +173,50 @@ void lq_lead_applied(struct lq_replica *replica)
     if (lead->is_leading && !lead->is_ready && lead->first_index != 0 &&
         replica->applied >= lead->first_index) {
         lead->is_ready = true;
+        lq_lead_restart_pace(replica);
         request_resend_from_all(replica);
     }
 }
 
-static void enqueue(struct lq_lead *lead, const uint8_t *bytes, size_t len)
+static uint32_t node_of(const struct lq_list *member)
 {
+    return LQ_CONTAINER(member, const struct lq_queued_segment, in_queue)->rest.segment.origin.node;
+}
+
+/* Returns the place in a backlogged queue for the next segment of `node`. It follows the node's
+ * previous segment by at most one turn of each other node, so the nodes are served round-robin. */
+static struct lq_list *fair_place(struct lq_list *queue, uint32_t node)
+{
+    uint32_t passed[LQ_MEMBERS_MAX];
+    struct lq_list *at = queue->prev;
+    while (at != queue && node_of(at) != node) {
+        at = at->prev;
+    }
+    at = at->next;
+    for (size_t n = 0; n < LQ_MEMBERS_MAX && at != queue; n++, at = at->next) {
+        passed[n] = node_of(at);
+        for (size_t i = 0; i < n; i++) {
+            if (passed[i] == passed[n]) {
+                return at;
+            }
+        }
+    }
+    return at;
+}
+
+/* Queues a segment. The order is that of arrival as long as the queue fits into the next entry. */
+static void enqueue(struct lq_replica *replica, uint32_t node, const uint8_t *bytes, size_t len)
+{
+    struct lq_lead *lead = &replica->lead;
     struct lq_queued_segment *queued = lq_malloc(sizeof *queued + len);
+    bool is_backlogged = lead->queue_bytes > replica->options.entry_bytes;
+    queued->number = ++lead->n_queued;
     queued->len = len;
     memcpy(queued->bytes, bytes, len);
     LQ_CHECK(lq_segment_open(&queued->rest, queued->bytes, len));
-    lq_list_init(&queued->in_queue);
-    lq_list_append(&lead->queue, &queued->in_queue);
+    lq_list_append(is_backlogged ? fair_place(&lead->queue, node) : &lead->queue,
+                   &queued->in_queue);
     lead->queue_bytes += len;
-    lead->n_queued++;
 }
 
 /* Tells `node` again how far its commands have been applied. The node has resent old commands, so
@@ -227,7 +264,7 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
         cursor->is_dropped = true;
     } else {
         cursor->last_seq = last_seq;
-        enqueue(lead, bytes, len);
+        enqueue(replica, node, bytes, len);
     }
     return true;
 }

@@ -14,6 +14,7 @@
 struct lq_queued_segment {
     struct lq_list in_queue;
     struct lq_commands rest; /* the commands that are not in an entry yet */
+    uint64_t number;         /* position in the order of arrival, from 1 */
     size_t len;
     uint8_t bytes[];
 };

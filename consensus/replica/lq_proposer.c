@@ -69,6 +69,7 @@ static uint64_t hash_token(const struct lq_map_node *node, const void *context)
 void lq_proposer_init(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
+    lq_commit_window_init(&proposer->window);
     lq_list_init(&proposer->outbox);
     lq_list_init(&proposer->held);
     lq_list_init(&proposer->unrejectable);
@@ -249,19 +250,32 @@ void lq_proposer_flush(struct lq_replica *replica)
     proposer->has_unsent_gaps = proposer->has_unsent_gaps && proposer->has_more;
 }
 
+/* Measures the latency of the oldest submission, which has been applied along with all commands up
+ * to `seq`. */
+static void measure_commit(struct lq_replica *replica, const struct lq_submission *oldest,
+                           uint64_t seq)
+{
+    struct lq_proposer *proposer = &replica->proposer;
+    struct lq_commit_sample sample = {.now_ms = replica->now_ms,
+                                      .cluster_ms = lq_replica_cluster_ms(replica),
+                                      .n_applied = seq - proposer->through,
+                                      .n_in_flight = proposer->last_seq - seq,
+                                      .latency_ms = replica->loop_ms - oldest->sent_loop};
+    lq_rtt_record(&proposer->apply_rtt, sample.latency_ms, replica->now_ms);
+    lq_commit_window_update(&proposer->window, &sample);
+}
+
 void lq_proposer_applied(struct lq_replica *replica, uint64_t seq)
 {
     struct lq_proposer *proposer = &replica->proposer;
     if (seq <= proposer->through || seq > proposer->last_seq) {
         return;
     }
+    if (!lq_list_is_empty(&proposer->outbox) && submission_of(proposer->outbox.next)->is_sent) {
+        measure_commit(replica, submission_of(proposer->outbox.next), seq);
+    }
     proposer->through = seq;
     proposer->activity_ms = proposer->progress_ms = replica->now_ms;
-    if (!lq_list_is_empty(&proposer->outbox) && submission_of(proposer->outbox.next)->is_sent) {
-        lq_rtt_record(&proposer->apply_rtt,
-                      replica->loop_ms - submission_of(proposer->outbox.next)->sent_loop,
-                      replica->now_ms);
-    }
     while (!lq_list_is_empty(&proposer->outbox) &&
            submission_of(proposer->outbox.next)->last_seq <= seq) {
         drop_submission(proposer, submission_of(proposer->outbox.next));

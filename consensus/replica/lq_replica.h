@@ -77,6 +77,7 @@ struct lq_replica_options {
     /* Limit on the total size of the commands that were submitted but are not applied yet. Above
      * it, new client requests wait on this node. */
     uint64_t outbox_bytes;
+    uint32_t grants_per_ms; /* the leader's limit (lq_token_pace.h); 0 for no limit */
     /* The length of the quarantine, a period in which a cluster grants no locks. If this node
      * creates the cluster, the cluster starts with a quarantine of this length. While this node is
      * the leader, any other quarantine also lasts at least this long. */

@@ -256,6 +256,10 @@ void lq_proposer_init(struct lq_replica *replica);
 void lq_proposer_done(struct lq_replica *replica);
 extern const struct lq_backend_ops lq_proposer_ops;
 
+/* Returns whether this node's oldest pending command has waited longer than an election takes. That
+ * can happen with healthy links, if the disks of a quorum are full or stalled. */
+bool lq_proposer_is_stalled(const struct lq_replica *replica);
+
 /* Handles the outcome of a command that this node submitted. The outcome comes from the local lock
  * table or from the leader. */
 void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
@@ -314,6 +318,10 @@ void lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id);
 /* Queues a quarantine command. Returns false if it is already queued or cannot be queued now. */
 bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
 void lq_lead_applied(struct lq_replica *replica);
+
+/* Starts to pace grants from the table's last token. Call this if that token has advanced other
+ * than through this leader's grants. */
+void lq_lead_restart_pace(struct lq_replica *replica);
 void lq_lead_iterate(struct lq_replica *replica);
 void lq_lead_flush(struct lq_replica *replica);
 uint64_t lq_lead_deadline(const struct lq_replica *replica);

@@ -327,6 +327,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     LQ_CHECK(!lq_recovery_is_refused(recovery->verdict));
     LQ_CHECK(lq_replica_options_error(options) == NULL);
     replica->backend.ops = &lq_proposer_ops;
+    replica->backend.batch_max = LQ_ITERATION_COMMANDS;
     replica->options = *options;
     limit_entries(&replica->options);
     replica->now_ms = replica->quarantine.started_ms = now_ms;

@@ -5,6 +5,7 @@
 #include "lq_apply_entry.h"
 #include "lq_boot_history.h"
 #include "lq_cluster_clock.h"
+#include "lq_commit_window.h"
 #include "lq_effects.h"
 #include "lq_engine.h"
 #include "lq_heap.h"
@@ -16,6 +17,7 @@
 #include "lq_replica.h"
 #include "lq_replica_limits.h"
 #include "lq_snapshot.h"
+#include "lq_token_pace.h"
 
 /* ---- Peers (lq_peers.c). */
 
@@ -202,9 +204,10 @@ struct lq_proposer {
     /* time of the last activity: `through` increased, or a submission was sent */
     uint64_t activity_ms;
     struct lq_rtt apply_rtt; /* time from sending a submission until it is applied */
-    uint64_t progress_ms;    /* when `through` last increased, or `outbox` last became non-empty */
-    uint64_t retry_ms;       /* resend submissions this long after `activity_ms` */
-    uint64_t resent_ms;      /* when the leader last requested a resend */
+    struct lq_commit_window window;
+    uint64_t progress_ms; /* when `through` last increased, or `outbox` last became non-empty */
+    uint64_t retry_ms;    /* resend submissions this long after `activity_ms` */
+    uint64_t resent_ms;   /* when the leader last requested a resend */
     /* The sequence number at which the leader's latest resend request starts; 0: no request yet. */
     uint64_t resent_seq;
     struct lq_list outbox; /* list of struct lq_submission */
@@ -267,13 +270,14 @@ struct lq_lead {
     bool is_reserved;
     /* the leader must expire the leases that ended by this cluster time; 0: none */
     uint64_t expire_at_ms;
-    /* When a lease expiry becomes due, the client commands that are already in `queue` must be
-     * proposed first. The expiry therefore waits until `n_dequeued` reaches this value. */
-    uint64_t expire_after;
-    struct lq_list queue; /* list of struct lq_queued_segment, in arrival order */
+    /* When a lease expiry becomes due, the segments that are already in `queue` must be proposed
+     * first. They have numbers up to `expire_after`, and `n_before_expiry` of them remain. */
+    uint64_t expire_after, n_before_expiry;
+    struct lq_list queue; /* list of struct lq_queued_segment, in the order of proposal */
     uint64_t queue_bytes;
     /* number of items added to and removed from `queue` in this term */
     uint64_t n_queued, n_dequeued;
+    struct lq_token_pace pace;
     struct lq_cursor cursors[LQ_MEMBERS_MAX];
     size_t n_cursors;
     /* Control commands that wait to be proposed: ORIGIN_OPEN and ORIGIN_CLOSE, which allow or

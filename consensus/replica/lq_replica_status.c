@@ -64,9 +64,7 @@ static bool has_quorum(struct lq_replica *replica)
     return n_responsive > lq_members_n_voters(members) / 2;
 }
 
-/* Returns whether this node's oldest pending command has waited longer than an election takes. That
- * can happen with healthy links, if the disks of a quorum are full or stalled. */
-static bool is_stalled(const struct lq_replica *replica)
+bool lq_proposer_is_stalled(const struct lq_replica *replica)
 {
     const struct lq_proposer *proposer = &replica->proposer;
     return !lq_list_is_empty(&proposer->outbox) &&
@@ -121,7 +119,7 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
     if (!lq_proposer_is_serving(replica)) {
         return "it has not registered with the leader yet";
     }
-    if (is_stalled(replica)) {
+    if (lq_proposer_is_stalled(replica)) {
         return "its clients' requests are not being committed";
     }
     if (lags(replica)) {

@@ -51,6 +51,11 @@ struct lq_backend_ops {
      * before any request is submitted. */
     void (*begin)(struct lq_backend *backend, uint64_t now_ms);
 
+    /* Returns how many more requests the backend can take without building up a queue. A negative
+     * result says by how many it is over that limit. The limit is soft (lq_admission.h). If the
+     * result grows without any input, `deadline` must say when. */
+    int64_t (*room)(const struct lq_backend *backend);
+
     /* Submits any request other than a cancel. The backend owns the request until its final answer
      * has been taken. */
     void (*submit)(struct lq_backend *backend, struct lq_request *request);
@@ -80,8 +85,9 @@ struct lq_backend {
     /* The active feature level (lq_feature_level.h), which determines the supported requests. A
      * call to `begin` may increase this value. */
     uint8_t level;
-    bool is_ready;     /* whether requests can be committed; `begin` may change this */
-    uint64_t instance; /* cluster instance ID, or 0 if none or unknown; `begin` may set it */
+    uint32_t batch_max; /* the most requests that the hub submits in one event loop iteration */
+    bool is_ready;      /* whether requests can be committed; `begin` may change this */
+    uint64_t instance;  /* cluster instance ID, or 0 if none or unknown; `begin` may set it */
 };
 
 #endif

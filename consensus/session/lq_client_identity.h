@@ -4,6 +4,7 @@
 #ifndef LQ_CLIENT_IDENTITY_H
 #define LQ_CLIENT_IDENTITY_H
 
+#include "lq_admission.h"
 #include "lq_list.h"
 #include "lq_map.h"
 
@@ -13,6 +14,7 @@
 struct lq_client_identity {
     struct lq_map_node by_name;
     struct lq_list in_all;
+    struct lq_admission_group admission;
     uint64_t hash;
     uint32_t n_users;       /* sessions, including those whose connection is closed */
     uint32_t n_connections; /* sessions whose connection is open */

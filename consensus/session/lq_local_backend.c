@@ -14,6 +14,11 @@
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_token_pace.h"
+
+/* Requests per event loop iteration. This is less than an iteration may read, so that an overload
+ * queues up in admission, which is fair, rather than in the kernel's list of readable sockets. */
+#define BATCH_MAX (LQ_ITERATION_WORK / 2)
 
 /* In standalone mode, this process is the only origin (source of commands). */
 static const struct lq_origin_id self = {.node = 1, .incarnation = 1};
@@ -30,7 +35,8 @@ struct lq_local {
     struct lq_stamp stamp;
     struct lq_outcomes outcomes; /* outcomes of the command being applied */
     uint64_t last_seq;
-    uint64_t last_token;  /* the token limit: no higher fencing token may be issued */
+    uint64_t last_token; /* the token limit: no higher fencing token may be issued */
+    struct lq_token_pace pace;
     struct lq_map by_seq; /* queued acquires, by sequence number */
 
     struct lq_answer *answers; /* FIFO queue; the first `n_taken` have been consumed */
@@ -331,6 +337,12 @@ static void sweep(struct lq_local *local)
 
 /* ---- Backend operations. */
 
+static void update_pace(struct lq_local *local)
+{
+    lq_token_pace_update(&local->pace, lq_table_counts(local->table).last_token,
+                         local->backend.now_ms);
+}
+
 static void local_begin(struct lq_backend *backend, uint64_t now_ms)
 {
     struct lq_local *local = local_of(backend);
@@ -340,6 +352,12 @@ static void local_begin(struct lq_backend *backend, uint64_t now_ms)
     (void)expire_due(local, LQ_LEASES_CONTENDED);
     admit(local);
     end_quarantine(local);
+    update_pace(local);
+}
+
+static int64_t local_room(const struct lq_backend *backend)
+{
+    return lq_token_pace_credit(&LQ_CONTAINER(backend, const struct lq_local, backend)->pace);
 }
 
 static void local_submit(struct lq_backend *backend, struct lq_request *request)
@@ -372,6 +390,7 @@ static void local_cancel(struct lq_backend *backend, struct lq_request *request)
 static void local_end(struct lq_backend *backend)
 {
     sweep(local_of(backend));
+    update_pace(local_of(backend));
 }
 
 static bool local_take(struct lq_backend *backend, struct lq_answer *ret_answer)
@@ -399,11 +418,15 @@ static uint64_t local_deadline(const struct lq_backend *backend)
     if (!lq_list_is_empty(&local->held)) {
         deadline = lq_earlier(deadline, local->quarantine_end_ms);
     }
+    if (local_room(backend) <= 0) {
+        deadline = lq_earlier(deadline, backend->now_ms + 1);
+    }
     return deadline;
 }
 
 static const struct lq_backend_ops local_ops = {
     .begin = local_begin,
+    .room = local_room,
     .submit = local_submit,
     .cancel = local_cancel,
     .end = local_end,
@@ -415,12 +438,13 @@ struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t
 {
     struct lq_local *local = lq_calloc(1, sizeof *local);
     LQ_CHECK(options->sweep_ms >= 1);
-    local->backend =
-        (struct lq_backend){.ops = &local_ops, .level = LQ_LEVEL_MAX, .is_ready = true};
+    local->backend = (struct lq_backend){
+        .ops = &local_ops, .level = LQ_LEVEL_MAX, .batch_max = BATCH_MAX, .is_ready = true};
     local->table = lq_table_new_standalone(options->secret, options->first_token);
     local->backend.now_ms = now_ms;
     local->stamp = (struct lq_stamp){.limits = options->limits};
     local->last_token = options->last_token == 0 ? UINT64_MAX : options->last_token;
+    lq_token_pace_init(&local->pace, options->grants_per_ms, options->first_token - 1, now_ms);
     lq_outcomes_init(&local->outcomes);
     lq_map_init(&local->by_seq, hash_request, NULL);
     lq_list_init(&local->held);

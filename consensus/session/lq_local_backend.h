@@ -12,11 +12,12 @@
 
 struct lq_local_options {
     struct lq_table_limits limits;
-    uint64_t sweep_ms;     /* interval between expiry sweeps; at least 1 */
-    uint64_t quarantine_s; /* no lock is granted for this long after startup; 0 disables it */
-    uint64_t first_token;  /* at least 1, and greater than every token of an earlier run */
-    uint64_t last_token;   /* highest token allowed (lq_local_set_token_limit); 0 for no limit */
-    uint8_t secret[16];    /* hash key for the lock table */
+    uint64_t sweep_ms;      /* interval between expiry sweeps; at least 1 */
+    uint64_t quarantine_s;  /* no lock is granted for this long after startup; 0 disables it */
+    uint64_t first_token;   /* at least 1, and greater than every token of an earlier run */
+    uint64_t last_token;    /* highest token allowed (lq_local_set_token_limit); 0 for no limit */
+    uint32_t grants_per_ms; /* see lq_token_pace.h; 0 for no limit */
+    uint8_t secret[16];     /* hash key for the lock table */
     struct lq_monitor *monitor; /* owned by the caller; may be NULL */
 };
 

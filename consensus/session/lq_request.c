@@ -74,7 +74,6 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
                                    .caller = lq_caller_hold(caller)};
     lq_deadline_init(&request->wait);
     lq_list_init(&request->in_session);
-    lq_list_init(&request->in_unsubmitted);
     lq_list_init(&request->same_owner);
     lq_list_init(&request->in_held);
     memcpy(request->key, frame->key, frame->key_len);

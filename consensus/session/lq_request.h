@@ -4,6 +4,7 @@
 #ifndef LQ_REQUEST_H
 #define LQ_REQUEST_H
 
+#include "lq_admission.h"
 #include "lq_caller_name.h"
 #include "lq_command.h"
 #include "lq_deadlines.h"
@@ -61,8 +62,7 @@ struct lq_request {
     /* Node in session->requests or session->cancelling, or in hub->orphans if the request has no
      * session. */
     struct lq_list in_session;
-    /* list node for requests that are decoded but not yet submitted to the backend */
-    struct lq_list in_unsubmitted;
+    struct lq_admission_item queued; /* used until the request is submitted to the backend */
     union {
         /* Entry in the map hub->by_owner, which a CANCEL frame uses to find a waiting acquire. If
          * several acquires have the same owner ID and key, only the oldest is in the map. */

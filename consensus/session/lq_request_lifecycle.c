@@ -1,5 +1,5 @@
-/* The life cycle of a request. A request is created from a frame, queued for the next event loop
- * iteration, submitted to the backend, answered once, and freed.
+/* The life cycle of a request. A request is created from a frame, queued for admission
+ * (lq_request_queue.c), submitted to the backend, answered once, and freed.
  *
  * Between submission and answer, an acquire may wait for its lock. Such an acquire is called
  * "open". The wait ends with a grant, a timeout or a cancel. If these race, the backend picks one
@@ -80,49 +80,10 @@ static void unlist_by_owner(struct lq_hub *hub, struct lq_request *request)
     }
 }
 
-/* ---- Queueing requests. */
-
-static void queue(struct lq_hub *hub, struct lq_request *request)
+struct lq_request *lq_requests_find_waiting(const struct lq_hub *hub,
+                                            const struct lq_request *cancel)
 {
-    lq_list_append(&hub->unsubmitted, &request->in_unsubmitted);
-    hub->n_unsubmitted++;
-}
-
-/* Returns the client name to put in commands, or NULL at feature level 1, whose commands have no
- * name field. */
-static struct lq_caller *caller_of(const struct lq_session *session)
-{
-    return session->hub->backend->level > 1 ? session->caller : NULL;
-}
-
-void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame)
-{
-    struct lq_request *request = lq_request_new(hub, frame, caller_of(session));
-    request->session = session;
-    session->n_unsubmitted++;
-    if (frame->op != LQ_OP_CANCEL) {
-        lq_list_append(&session->requests, &request->in_session);
-        session->n_pending++;
-        session->n_changes += lq_op_is_change(frame->op);
-    }
-    queue(hub, request);
-}
-
-void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
-{
-    lq_list_append(&hub->orphans, &request->in_session);
-    queue(hub, request);
-}
-
-struct lq_request *lq_requests_release_unsent(struct lq_session *session,
-                                              const struct lq_frame *grant)
-{
-    struct lq_hub *hub = session->hub;
-    struct lq_request *request = lq_request_new(hub, grant, caller_of(session));
-    request->op = LQ_OP_RELEASE;
-    hub->counters.taken_back++;
-    lq_requests_add_orphan(hub, request);
-    return request;
+    return find_open(hub, cancel, owner_hash(hub, cancel));
 }
 
 /* ---- Responding. */
@@ -351,6 +312,7 @@ static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
     if (is_lost && !LQ_PLANTED(LQ_PLANT_KEEP_FOR_NOBODY)) {
         request->op = LQ_OP_RELEASE;
         request->token = answer->token;
+        request->cancel_reason = LQ_REASON_NONE;
         hub->counters.taken_back++;
         lq_requests_add_orphan(hub, request);
         return;
@@ -436,57 +398,26 @@ void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
  * canceled must then have been answered already. */
 static void execute_cancel(struct lq_hub *hub, struct lq_request *request)
 {
-    struct lq_request *named = find_open(hub, request, owner_hash(hub, request));
+    struct lq_request *named = lq_requests_find_waiting(hub, request);
     if (named != NULL) {
         lq_requests_cancel(hub, named);
     }
     lq_request_free(hub, request);
 }
 
-/* Submits a list of queued requests to the backend. */
-static void submit(struct lq_hub *hub, struct lq_list *batch)
+void lq_requests_execute(struct lq_hub *hub, struct lq_request *request)
 {
-    struct lq_list *member;
-    while ((member = lq_list_take(batch)) != NULL) {
-        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_unsubmitted);
-        struct lq_session *session = request->session;
-        if (request->op == LQ_OP_CANCEL) {
-            execute_cancel(hub, request);
-        } else {
-            request->submitted_ms = hub->now_ms;
-            hub->backend->ops->submit(hub->backend, request);
-            lq_requests_take_answers(hub);
-        }
-        if (session != NULL) {
-            session->n_unsubmitted--;
-        }
+    if (request->op == LQ_OP_CANCEL) {
+        execute_cancel(hub, request);
+        return;
     }
-}
-
-void lq_requests_submit_ended(struct lq_hub *hub)
-{
-    struct lq_list last, *next;
-    lq_list_init(&last);
-    for (struct lq_list *at = hub->unsubmitted.next; at != &hub->unsubmitted; at = next) {
-        const struct lq_session *session =
-            LQ_CONTAINER(at, const struct lq_request, in_unsubmitted)->session;
-        next = at->next;
-        if (session != NULL && lq_session_ended_by_client(session)) {
-            lq_list_remove(at);
-            lq_list_append(&last, at);
-            hub->n_unsubmitted--;
-        }
+    request->submitted_ms = hub->now_ms;
+    if (request->cancel_reason != LQ_REASON_NONE) { /* a new ACL denied it while it was queued */
+        on_final_answer(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
+        return;
     }
-    submit(hub, &last);
-}
-
-void lq_requests_submit(struct lq_hub *hub)
-{
-    struct lq_list batch;
-    lq_list_init(&batch);
-    lq_list_splice(&batch, &hub->unsubmitted);
-    hub->n_unsubmitted = 0;
-    submit(hub, &batch);
+    hub->backend->ops->submit(hub->backend, request);
+    lq_requests_take_answers(hub);
 }
 
 void lq_requests_time_out(struct lq_hub *hub)

@@ -20,6 +20,7 @@ static void join_identity(struct lq_session *session)
     size_t len = caller == NULL ? 0 : lq_name_known_len(name, caller->len);
     session->identity = lq_client_identity_hold(&session->hub->identities, name, len);
     session->identity->n_connections++;
+    lq_admission_queue_init(&session->queue, &session->identity->admission);
 }
 
 static void leave_identity(struct lq_session *session)
@@ -242,10 +243,20 @@ static void end_on_bad_frame(struct lq_session *session, uint8_t error)
     lq_session_end(session, error);
 }
 
+/* Returns the number of queued requests at which the session stops decoding. */
+static uint64_t read_ahead_of(const struct lq_session *session)
+{
+    const struct lq_admission *admission = &session->hub->admission;
+    uint64_t share = lq_admission_read_ahead(admission, &session->queue);
+    bool has_spare = session->is_broken && admission->n < LQ_READ_AHEAD_BROKEN;
+    return has_spare ? share + session->queue.n + (LQ_READ_AHEAD_BROKEN - admission->n) : share;
+}
+
 /* Decodes and processes complete frames, and returns the number of bytes consumed. Input after a
  * frame that ends the session is discarded. */
 static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
+    uint64_t read_ahead = read_ahead_of(session);
     size_t at = 0, used = 0;
     struct lq_frame frame;
     while (at < len) {
@@ -256,7 +267,7 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
             end_on_bad_frame(session, frame.code);
             return len;
         case LQ_DECODED_FRAME:
-            if (!take_frame(session, &frame)) {
+            if (session->queue.n >= read_ahead || !take_frame(session, &frame)) {
                 session->is_held_back = true;
                 return at;
             }
@@ -268,7 +279,7 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
 }
 
 /* Saves unconsumed input. This is usually a partial frame, which fits a pooled buffer. The input is
- * longer only in the rare case that complete frames had to be postponed. */
+ * longer if complete frames had to be postponed. */
 static void save_carry(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
     LQ_CHECK(session->carry == NULL);
@@ -325,12 +336,13 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
     save_carry(session, bytes + used, len - used);
 }
 
-/* Resumes decoding the saved input once the session is below its request limit again. EOF may have
- * arrived in the meantime. */
+/* Resumes decoding the saved input once the session is below its request limit again, and has used
+ * up half of its read-ahead. */
 static void resume(struct lq_session *session)
 {
     size_t len, used;
-    if (!session->is_held_back || session->n_pending >= session->hub->options.requests_max) {
+    if (!session->is_held_back || session->n_pending >= session->hub->options.requests_max ||
+        (!session->is_broken && session->queue.n > read_ahead_of(session) / 2)) {
         return;
     }
     session->is_held_back = false;
@@ -338,6 +350,14 @@ static void resume(struct lq_session *session)
     used = take_frames(session, session->hub->scratch, len);
     save_carry(session, session->hub->scratch + used, len - used);
     lq_session_touch(session);
+}
+
+void lq_session_broken(struct lq_session *session)
+{
+    session->is_broken = true;
+    if (session->state == LQ_SESSION_OPEN) {
+        resume(session);
+    }
 }
 
 void lq_session_eof(struct lq_session *session)
@@ -448,7 +468,7 @@ static void advance_ending(struct lq_session *session)
 
 static void advance_gone(struct lq_session *session)
 {
-    if (session->n_pending == 0 && session->out.unread == 0) {
+    if (session->n_pending == 0 && session->n_unsubmitted == 0 && session->out.unread == 0) {
         lq_session_free(session);
     } else if (!lq_list_is_empty(&session->requests) || session->out.unread > 0) {
         lq_session_schedule_progress(session);

@@ -56,14 +56,18 @@ void lq_session_set_names(struct lq_session *session, const char *names);
 
 void *lq_session_link(const struct lq_session *session);
 
-/* Consumes up to LQ_READ_BYTES of input. Complete requests are executed in the next event loop
- * iteration, and any remaining bytes are buffered. Input is ignored if the session is ending. Call
+/* Consumes up to LQ_READ_BYTES of input. Complete requests are queued for admission
+ * (lq_admission.h), and any remaining bytes are buffered. Input is ignored if the session is ending. Call
  * this only while lq_session_wants_input is true. */
 void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t len);
 
 /* Returns true if the I/O layer should read from the connection. Returns false while earlier input
  * is waiting to be decoded, while too many responses are unsent, and once the session is ending. */
 bool lq_session_wants_input(const struct lq_session *session);
+
+/* Reports that the connection is broken and about to be closed. The session then wants more input
+ * than its read-ahead allows, so that the frames that are left in the socket get executed. */
+void lq_session_broken(struct lq_session *session);
 
 /* Reports that the client has closed the connection or its sending side. Call only while
  * lq_session_wants_input is true, because EOF must follow any input that is still unread. */

@@ -73,6 +73,13 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
     }
 }
 
+/* Returns true for an acquire that waits for its lock or for admission. */
+static bool may_wait(const struct lq_request *request)
+{
+    return request->op == LQ_OP_ACQUIRE &&
+           (request->is_open || !lq_list_is_empty(&request->queued.in_arrived));
+}
+
 /* Each checked request is moved to the end of the list, so the next call can continue at the front
  * without a saved cursor. */
 uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget)
@@ -87,10 +94,12 @@ uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget)
         lq_list_append(&session->requests, member);
         request = LQ_CONTAINER(member, struct lq_request, in_session);
         need = need_of(request->op, request->key, request->key_len);
-        if (request->op == LQ_OP_ACQUIRE && request->is_open && !is_allowed(session, &need)) {
+        if (may_wait(request) && !is_allowed(session, &need)) {
             report_denial(session, &need);
             request->cancel_reason = LQ_REASON_NO_RIGHT;
-            lq_requests_cancel(session->hub, request);
+            if (request->is_open) { /* otherwise lq_requests_execute rejects it */
+                lq_requests_cancel(session->hub, request);
+            }
         }
     }
     if (session->n_unchecked > 0) {

@@ -7,13 +7,13 @@
  * 3. Submit the last requests of ended sessions, then cancel their waiting acquires again. This
  *    comes before step 4 because the order of reading may differ from the order of arrival. These
  *    requests and the disconnect may have arrived before another client's release.
- * 4. Submit the other requests in arrival order, and continue closing the sessions that are ending.
+ * 4. Submit the other requests (lq_admission.h), and continue closing the sessions that are ending.
  * 5. Time out the acquires whose wait has expired. This comes late, so that a grant wins over a
  *    timeout at the same instant.
  * 6. Run background work.
  *
  * Every step does a bounded amount of work. If work is left over, lq_hub_deadline requests another
- * iteration immediately. */
+ * iteration as soon as the backend has room for it. */
 #include "lq_session_hub.h"
 
 #include "lq_check.h"
@@ -35,7 +35,7 @@ static const size_t request_key_len[REQUEST_SIZES] = {64, 128, 256, 512, LQ_KEY_
 struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend)
 {
     struct lq_hub *hub = lq_calloc(1, sizeof *hub);
-    LQ_CHECK(options->requests_max >= 1);
+    LQ_CHECK(options->requests_max >= 1 && backend->batch_max >= 1);
     hub->options = *options;
     hub->backend = backend;
     hub->is_ready = backend->is_ready;
@@ -45,8 +45,10 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     lq_client_identities_init(&hub->identities, hub->options.secret);
     lq_list_init(&hub->touched);
     lq_list_init(&hub->progress);
-    lq_list_init(&hub->unsubmitted);
+    lq_admission_init(&hub->admission);
     lq_list_init(&hub->orphans);
+    lq_admission_group_init(&hub->orphan_group);
+    lq_admission_queue_init(&hub->orphan_queue, &hub->orphan_group);
     lq_list_init(&hub->stalled);
     lq_map_init(&hub->by_owner, lq_request_owner_hash, hub);
     lq_deadlines_init(&hub->waits);
@@ -68,13 +70,13 @@ static void free_requests(struct lq_hub *hub, struct lq_list *requests)
     }
 }
 
-/* Frees the queued cancel requests. They belong to no list except `hub->unsubmitted`. Every other
+/* Frees the queued cancel requests. They belong to no list except those of admission. Every other
  * request is freed through the lists of its session, or through `hub->orphans`. */
 static void free_unsubmitted_cancels(struct lq_hub *hub)
 {
     struct lq_list *member;
-    while ((member = lq_list_take(&hub->unsubmitted)) != NULL) {
-        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_unsubmitted);
+    while ((member = lq_list_take(&hub->admission.arrived)) != NULL) {
+        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, queued.in_arrived);
         if (lq_list_is_empty(&request->in_session)) {
             lq_request_free(hub, request);
         }
@@ -128,8 +130,9 @@ static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 
 static void progress_sessions(struct lq_hub *hub, uint64_t budget)
 {
+    uint64_t n_queued_max = hub->admission.n + LQ_ITERATION_WORK;
     struct lq_list *member;
-    while (budget > 0 && hub->n_unsubmitted < LQ_ITERATION_CLOSE_WORK &&
+    while (budget > 0 && hub->admission.n < n_queued_max &&
            (member = lq_list_take(&hub->progress)) != NULL) {
         budget = lq_session_progress(LQ_CONTAINER(member, struct lq_session, in_progress), budget);
     }
@@ -170,13 +173,23 @@ static void abort_stalled(struct lq_hub *hub)
     }
 }
 
+/* Timeouts and closing sessions cancel acquires without passing admission, and a client can cause a
+ * million cancellations at once. So they pause while the backend is far over its limit, which
+ * leaves half of the headroom to other clients. If those clients keep the backend that busy,
+ * cancellations take turns with them. */
+static bool has_room_for_cancels(const struct lq_hub *hub)
+{
+    return hub->backend->ops->room(hub->backend) > -LQ_ADMISSION_HEADROOM / 2 ||
+           hub->n_since_cancels >= LQ_ADMISSION_TURN;
+}
+
 void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
 {
+    bool may_cancel = has_room_for_cancels(hub);
     uint64_t budget;
     LQ_CHECK(now_ms >= hub->now_ms);
     hub->now_ms = hub->backend->now_ms = now_ms;
-    hub->input_work = 0;
-    budget = cancel_ended_waits(hub, LQ_ITERATION_CLOSE_WORK);
+    budget = cancel_ended_waits(hub, may_cancel ? LQ_ITERATION_CLOSE_WORK : 0);
     hub->backend->ops->begin(hub->backend, now_ms);
     lq_hub_notify_status(hub);
     lq_requests_take_answers(hub);
@@ -186,7 +199,11 @@ void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
     }
     lq_requests_submit(hub);
     progress_sessions(hub, budget);
-    lq_requests_time_out(hub);
+    if (may_cancel) {
+        lq_requests_time_out(hub);
+        hub->n_since_cancels = 0;
+    }
+    hub->input_work = 0;
     hub->backend->ops->end(hub->backend);
     lq_requests_take_answers(hub);
     check_unread_total(hub);
@@ -208,11 +225,15 @@ uint64_t lq_hub_input_work(const struct lq_hub *hub)
 uint64_t lq_hub_deadline(const struct lq_hub *hub)
 {
     uint64_t deadline = hub->backend->ops->deadline(hub->backend);
-    if (hub->n_unsubmitted > 0 || !lq_list_is_empty(&hub->progress) ||
-        !lq_list_is_empty(&hub->stalled) || !lq_list_is_empty(&hub->touched)) {
+    bool may_cancel = has_room_for_cancels(hub);
+    if (lq_admission_is_ready(&hub->admission, hub->backend->ops->room(hub->backend)) ||
+        (may_cancel && !lq_list_is_empty(&hub->progress)) || !lq_list_is_empty(&hub->stalled) ||
+        !lq_list_is_empty(&hub->touched)) {
         return 0;
     }
-    deadline = lq_earlier(deadline, lq_deadlines_first_ms(&hub->waits));
+    if (may_cancel) {
+        deadline = lq_earlier(deadline, lq_deadlines_first_ms(&hub->waits));
+    }
     return lq_earlier(deadline, lq_heap_first_ms(&hub->stalls));
 }
 
@@ -232,12 +253,17 @@ bool lq_hub_has_stopped(const struct lq_hub *hub)
 bool lq_hub_is_empty(const struct lq_hub *hub)
 {
     return lq_list_is_empty(&hub->sessions) && lq_list_is_empty(&hub->orphans) &&
-           hub->n_unsubmitted == 0;
+           hub->admission.n == 0;
 }
 
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub)
 {
     return hub->n_sessions;
+}
+
+uint64_t lq_hub_n_queued(const struct lq_hub *hub)
+{
+    return hub->admission.n;
 }
 
 bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce)

@@ -1,7 +1,7 @@
 /* The hub manages all client sessions of a server and passes their requests to the backend (the
  * local lock table, or the Raft replica). Connection events are queued as they arrive and processed
- * once per event loop iteration: first scheduled work such as lease expiry, then the requests in
- * arrival order, then closing sessions and timeouts. */
+ * once per event loop iteration: first scheduled work such as lease expiry, then the requests
+ * (lq_admission.h), then closing sessions and timeouts. */
 #ifndef LQ_SESSION_HUB_H
 #define LQ_SESSION_HUB_H
 
@@ -94,6 +94,9 @@ bool lq_hub_is_empty(const struct lq_hub *hub);
 
 /* Returns the number of sessions whose connection is still open. */
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub);
+
+/* Returns the number of requests that await admission. */
+uint64_t lq_hub_n_queued(const struct lq_hub *hub);
 
 /* Returns true if the latest PING on some open session carried `nonce`. Only the newest
  * LQ_ITERATION_SEARCHED sessions are searched. */

@@ -35,8 +35,9 @@ struct lq_session {
      * of feature level 2. */
     bool supports_failed;
     /* Decoding is paused. The next frame stays in the input buffer (`carry`) until the session is
-     * below its request limit, or until earlier requests complete. */
+     * below its request limit and its read-ahead, or until earlier requests complete. */
     bool is_held_back;
+    bool is_broken; /* see lq_session_broken */
     struct lq_list in_hub;
     struct lq_list in_touched;
     /* Links the session into `hub->progress` while it has deferred work: closing (ENDING or GONE),
@@ -49,7 +50,9 @@ struct lq_session {
     /* Upper bound on the number of pending requests that have yet to be checked against a reloaded
      * ACL. */
     uint64_t n_unchecked;
-    uint64_t n_unsubmitted; /* requests not yet submitted to the backend */
+    struct lq_admission_queue queue; /* requests that await admission */
+    /* `queue.n`, plus one while a request is being submitted */
+    uint64_t n_unsubmitted;
     /* links the session into `hub->stalled` when its client stops reading responses */
     struct lq_list in_stalled;
     struct lq_heap_node by_stall; /* deadline by which a stalled client must read its responses */
@@ -83,11 +86,14 @@ struct lq_hub {
     struct lq_client_identities identities;
     struct lq_list touched;
     struct lq_list progress;
-    struct lq_list unsubmitted; /* requests for the next event loop iteration, in arrival order */
+    struct lq_admission admission;
+    /* Requests submitted since the last event loop iteration that had room for cancellations. */
+    uint64_t n_since_cancels;
     /* Release requests that belong to no session: forced releases, and releases of locks whose
      * grant could not be delivered. */
     struct lq_list orphans;
-    uint64_t n_unsubmitted;
+    struct lq_admission_group orphan_group; /* orphans are admitted like one more client */
+    struct lq_admission_queue orphan_queue;
     /* Estimated cost of the input since the last event loop iteration: 1 per frame, plus 1 per 16
      * bytes of client name. */
     uint64_t input_work;
@@ -127,17 +133,12 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request);
  * chose. */
 uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
 
-/* Creates a request from a decoded frame and queues it for the next event loop iteration. */
-void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame);
+/* Returns the waiting acquire that the CANCEL request `cancel` names, or NULL. */
+struct lq_request *lq_requests_find_waiting(const struct lq_hub *hub,
+                                            const struct lq_request *cancel);
 
-/* Queues a release that belongs to no session. */
-void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
-
-/* Like lq_requests_submit, but only for the sessions whose client has disconnected or sent EOF. */
-void lq_requests_submit_ended(struct lq_hub *hub);
-
-/* Submits all queued requests to the backend in order, collecting answers after each one. */
-void lq_requests_submit(struct lq_hub *hub);
+/* Passes an admitted request to the backend, and collects the answers. May free `request`. */
+void lq_requests_execute(struct lq_hub *hub, struct lq_request *request);
 
 /* Processes all answers that the backend has ready. */
 void lq_requests_take_answers(struct lq_hub *hub);
@@ -152,10 +153,25 @@ void lq_requests_time_out(struct lq_hub *hub);
  * the remaining budget. */
 uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
+/* ---- lq_request_queue.c: requests that await admission. */
+
+/* Creates a request from a decoded frame and queues it. */
+void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame);
+
+/* Queues a release that belongs to no session. */
+void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
+
 /* Releases a lock whose grant never reached the client. `grant` is the frame that was not sent. The
  * client gets no response for this release. Returns the release request, which the hub owns. */
 struct lq_request *lq_requests_release_unsent(struct lq_session *session,
                                               const struct lq_frame *grant);
+
+/* Submits the queued requests of the sessions whose client has disconnected or sent EOF. Does
+ * nothing under overload, when these sessions take turns with the others. */
+void lq_requests_submit_ended(struct lq_hub *hub);
+
+/* Submits as many queued requests as admission allows. */
+void lq_requests_submit(struct lq_hub *hub);
 
 /* ---- lq_force_release.c */
 

@@ -83,6 +83,44 @@
  * this many seconds, the server closes the connection. */
 #define LQ_UNREAD_TIMEOUT_S_DEFAULT 30
 
+/* ---- Admission under overload (consensus/session/lq_admission.h). */
+
+/* A connection counts as light while it has at most this many requests queued. This is also the
+ * length of its turn. */
+#define LQ_ADMISSION_LIGHT 8
+
+/* Requests per turn of a pipelining connection. Each turn costs a write to the connection, so
+ * shorter turns would cost throughput. */
+#define LQ_ADMISSION_TURN 128
+
+/* Urgent and light requests may exceed the backend's room by this many, so that they need not wait
+ * for a commit before their own. */
+#define LQ_ADMISSION_HEADROOM 2048
+
+/* The server reads ahead of admission, so that it sees pings, cancels and renewals behind other
+ * requests. Connections with queued requests share the total, within the limits per connection. */
+#define LQ_READ_AHEAD_TOTAL 16384
+#define LQ_READ_AHEAD_MIN   32
+#define LQ_READ_AHEAD_MAX   4096
+
+/* The input of a broken connection cannot wait in its socket. The server queues it beyond the
+ * read-ahead, until this many requests are queued in total. */
+#define LQ_READ_AHEAD_BROKEN 65536
+
+/* Limits of a node's commit window, in commands (consensus/replica/lq_commit_window.h). The minimum
+ * is about half a millisecond of work. The maximum allows a million commands per second at a commit
+ * latency of 130 ms. */
+#define LQ_WINDOW_MIN 512
+#define LQ_WINDOW_MAX 131072
+
+/* Interval at which busy nodes measure the unloaded commit latency. That idles their pipeline for
+ * about two round trips. */
+#define LQ_WINDOW_PROBE_MS 4000
+
+/* Maximum sustained rate of grants. It stays below one per microsecond even if the wall clock is
+ * slewed by 10 % (consensus/session/lq_token_pace.h). */
+#define LQ_GRANTS_PER_MS 900
+
 /* ---- Limits on the work in one event loop iteration. An iteration must use less than 10 ms of CPU
  * time. Work is estimated in units of about one microsecond. */
 

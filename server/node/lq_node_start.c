@@ -41,6 +41,7 @@ static struct lq_replica_options replica_options(const struct lq_node *node,
     options.snapshot_bytes = config->snapshot_bytes;
     options.trailing_entries = config->trailing_entries;
     options.outbox_bytes = config->outbox_bytes;
+    options.grants_per_ms = LQ_GRANTS_PER_MS;
     fill_random(options.secret, sizeof options.secret);
     fill_random(&options.seed, sizeof options.seed);
     return options;

@@ -11,6 +11,12 @@ static void script_begin(struct lq_backend *backend, uint64_t now_ms)
     (void)now_ms;
 }
 
+static int64_t script_room(const struct lq_backend *backend)
+{
+    (void)backend;
+    return lq_script.limit - (int64_t)(lq_script.n_submitted + lq_script.n_cancelled);
+}
+
 static void script_submit(struct lq_backend *backend, struct lq_request *request)
 {
     (void)backend;
@@ -48,6 +54,7 @@ static uint64_t script_deadline(const struct lq_backend *backend)
 
 static const struct lq_backend_ops script_ops = {
     .begin = script_begin,
+    .room = script_room,
     .submit = script_submit,
     .cancel = script_cancel,
     .end = script_end,
@@ -59,8 +66,11 @@ void lq_script_setup_with_limit(uint64_t requests_max)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.requests_max = requests_max;
-    lq_script = (struct lq_script){
-        .backend = {.ops = &script_ops, .level = LQ_LEVEL_MAX, .is_ready = true}};
+    lq_script = (struct lq_script){.backend = {.ops = &script_ops,
+                                               .level = LQ_LEVEL_MAX,
+                                               .batch_max = LQ_ITERATION_WORK,
+                                               .is_ready = true},
+                                   .limit = INT32_MAX};
     rig = lq_rig_new(&options);
     lq_hub_free(rig->hub);
     rig->hub = lq_hub_new(&options.hub, &lq_script.backend);

@@ -16,6 +16,7 @@ struct lq_script {
     struct lq_request *cancelled[LQ_SCRIPT_MAX];
     struct lq_answer answers[LQ_SCRIPT_MAX]; /* answers queued for the hub */
     size_t n_submitted, n_cancelled, n_answers, n_taken;
+    int64_t limit; /* the backend's room, before any request or cancel */
 };
 
 extern struct lq_script lq_script;

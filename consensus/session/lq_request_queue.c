@@ -1,0 +1,132 @@
+/* Requests between decoding and the backend. They wait in the queues of lq_admission.h, normally
+ * only until the next event loop iteration. */
+#include "lq_limits.h"
+#include "lq_request.h"
+#include "lq_session_hub_impl.h"
+
+/* ---- Queueing. */
+
+/* Returns the client name to put in commands, or NULL at feature level 1, whose commands have no
+ * name field. */
+static struct lq_caller *caller_of(const struct lq_session *session)
+{
+    return session->hub->backend->level > 1 ? session->caller : NULL;
+}
+
+static enum lq_admission_kind kind_of(const struct lq_hub *hub, const struct lq_request *request)
+{
+    switch (request->op) {
+    case LQ_OP_RELEASE:
+        return LQ_ADMIT_RELEASE;
+    case LQ_OP_RENEW:
+        return LQ_ADMIT_URGENT;
+    case LQ_OP_CANCEL: /* it must not pass the acquire that it names */
+        return lq_requests_find_waiting(hub, request) != NULL ? LQ_ADMIT_URGENT : LQ_ADMIT_NORMAL;
+    default:
+        return LQ_ADMIT_NORMAL;
+    }
+}
+
+void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame)
+{
+    struct lq_request *request = lq_request_new(hub, frame, caller_of(session));
+    request->session = session;
+    session->n_unsubmitted++;
+    if (frame->op != LQ_OP_CANCEL) {
+        lq_list_append(&session->requests, &request->in_session);
+        session->n_pending++;
+        session->n_changes += lq_op_is_change(frame->op);
+    }
+    lq_admission_add(&hub->admission, &session->queue, &request->queued, kind_of(hub, request));
+}
+
+void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
+{
+    lq_list_append(&hub->orphans, &request->in_session);
+    lq_admission_add(&hub->admission, &hub->orphan_queue, &request->queued, LQ_ADMIT_RELEASE);
+}
+
+struct lq_request *lq_requests_release_unsent(struct lq_session *session,
+                                              const struct lq_frame *grant)
+{
+    struct lq_hub *hub = session->hub;
+    struct lq_request *request = lq_request_new(hub, grant, caller_of(session));
+    request->op = LQ_OP_RELEASE;
+    hub->counters.taken_back++;
+    lq_requests_add_orphan(hub, request);
+    return request;
+}
+
+/* ---- Submitting. */
+
+/* Submits a request that has left its queue. */
+static void submit(struct lq_hub *hub, struct lq_request *request)
+{
+    struct lq_session *session = request->session;
+    hub->n_since_cancels++;
+    lq_requests_execute(hub, request);
+    if (session == NULL) {
+        return;
+    }
+    session->n_unsubmitted--;
+    if (session->is_held_back || session->state == LQ_SESSION_GONE) {
+        lq_session_schedule_progress(session);
+    }
+}
+
+static struct lq_request *request_at(struct lq_list *in_arrived)
+{
+    return LQ_CONTAINER(in_arrived, struct lq_request, queued.in_arrived);
+}
+
+static void dequeue_and_submit(struct lq_hub *hub, struct lq_request *request)
+{
+    struct lq_session *session = request->session;
+    lq_admission_remove(&hub->admission, session == NULL ? &hub->orphan_queue : &session->queue,
+                        &request->queued);
+    submit(hub, request);
+}
+
+static bool is_overloaded(const struct lq_hub *hub)
+{
+    return hub->admission.n > hub->backend->batch_max ||
+           (int64_t)hub->admission.n > hub->backend->ops->room(hub->backend);
+}
+
+/* Submitting a request can queue a release, which belongs to the next event loop iteration. The
+ * loops below therefore count the requests that were queued at their start. */
+
+void lq_requests_submit_ended(struct lq_hub *hub)
+{
+    struct lq_list *next = hub->admission.arrived.next;
+    for (uint64_t n = is_overloaded(hub) ? 0 : hub->admission.n; n > 0; n--) {
+        struct lq_request *request = request_at(next);
+        next = next->next;
+        if (request->session != NULL && lq_session_ended_by_client(request->session)) {
+            dequeue_and_submit(hub, request);
+        }
+    }
+}
+
+static void submit_in_turns(struct lq_hub *hub)
+{
+    int64_t room = hub->backend->ops->room(hub->backend);
+    for (uint32_t n = 0; n < hub->backend->batch_max; n++) {
+        struct lq_admission_item *item = lq_admission_take(&hub->admission, room - n);
+        if (item == NULL) {
+            return;
+        }
+        submit(hub, LQ_CONTAINER(item, struct lq_request, queued));
+    }
+}
+
+void lq_requests_submit(struct lq_hub *hub)
+{
+    if (is_overloaded(hub)) {
+        submit_in_turns(hub);
+        return;
+    }
+    for (uint64_t n = hub->admission.n; n > 0; n--) {
+        dequeue_and_submit(hub, request_at(hub->admission.arrived.next));
+    }
+}

@@ -1,0 +1,158 @@
+/* Tests the commit window against a model of a cluster: a FIFO queue that commits at a fixed rate,
+ * followed by a fixed latency. Every node floods it as far as its window allows. */
+#include "lq_commit_window.h"
+#include "lq_heap.h"
+#include "lq_limits.h"
+#include "lq_test.h"
+#include "support/fast_assert.h"
+
+#include <string.h>
+
+#define N_NODES   3
+#define N_BATCHES 65536
+#define BATCH     128
+
+struct batch {
+    unsigned node;
+    uint64_t sent_ms, done_ms;
+};
+
+static struct model {
+    uint64_t per_ms, latency_ms;
+    uint64_t now_ms;
+    uint64_t work; /* the queue is busy until `work / per_ms` */
+    struct batch batches[N_BATCHES];
+    uint64_t n_sent, n_done;
+    struct node {
+        struct lq_commit_window window;
+        uint64_t n_in_flight, n_applied;
+    } nodes[N_NODES];
+    uint64_t longest_ms;
+} model;
+
+static void begin(uint64_t per_ms, uint64_t latency_ms)
+{
+    memset(&model, 0, sizeof model);
+    model.per_ms = per_ms;
+    model.latency_ms = latency_ms;
+    for (unsigned i = 0; i < N_NODES; i++) {
+        lq_commit_window_init(&model.nodes[i].window);
+    }
+}
+
+static void submit(unsigned node)
+{
+    LQ_FAST_ASSERT(model.n_sent - model.n_done < N_BATCHES);
+    model.work = lq_later(model.work, model.now_ms * model.per_ms) + BATCH;
+    model.batches[model.n_sent++ % N_BATCHES] =
+        (struct batch){node, model.now_ms, model.work / model.per_ms + model.latency_ms};
+    model.nodes[node].n_in_flight += BATCH;
+}
+
+static void apply(const struct batch *batch)
+{
+    struct node *node = &model.nodes[batch->node];
+    node->n_in_flight -= BATCH;
+    node->n_applied += BATCH;
+    model.longest_ms = lq_later(model.longest_ms, model.now_ms - batch->sent_ms);
+    lq_commit_window_update(
+        &node->window, &(struct lq_commit_sample){.now_ms = model.now_ms,
+                                                  .cluster_ms = model.now_ms,
+                                                  .n_applied = BATCH,
+                                                  .n_in_flight = node->n_in_flight,
+                                                  .latency_ms = model.now_ms - batch->sent_ms});
+}
+
+/* Lets the first `n_nodes` flood for `ms`. Returns the share of the capacity used, in percent. */
+static uint64_t run(unsigned n_nodes, uint64_t ms)
+{
+    uint64_t n_done = model.n_done;
+    model.longest_ms = 0;
+    for (unsigned i = 0; i < N_NODES; i++) {
+        model.nodes[i].n_applied = 0;
+    }
+    for (uint64_t end_ms = model.now_ms + ms; model.now_ms < end_ms; model.now_ms++) {
+        while (model.n_done < model.n_sent &&
+               model.batches[model.n_done % N_BATCHES].done_ms <= model.now_ms) {
+            apply(&model.batches[model.n_done++ % N_BATCHES]);
+        }
+        for (unsigned i = 0; i < n_nodes; i++) {
+            while (lq_commit_window_room(&model.nodes[i].window, model.nodes[i].n_in_flight) > 0) {
+                submit(i);
+            }
+        }
+    }
+    return 100 * (model.n_done - n_done) * BATCH / (ms * model.per_ms);
+}
+
+static const struct {
+    uint64_t per_ms, latency_ms;
+} clusters[] = {{1000, 1}, {100, 1}, {1000, 10}, {300, 30}, {1000, 80}};
+
+/* The latency peaks after a probe, when the nodes submit their whole windows at once. The minimum
+ * windows count toward the unloaded latency. */
+static uint64_t latency_max_ms(uint64_t n_nodes)
+{
+    return 4 * (model.latency_ms + n_nodes * (LQ_WINDOW_MIN + BATCH) / model.per_ms + 1);
+}
+
+START_TEST(a_flood_uses_the_capacity_without_building_a_queue)
+{
+    unsigned n_nodes = _i % 2 == 0 ? 1 : N_NODES;
+    begin(clusters[_i / 2].per_ms, clusters[_i / 2].latency_ms);
+    (void)run(n_nodes, 10000);
+    ck_assert_uint_ge(run(n_nodes, 60000), 90);
+    ck_assert_uint_le(model.longest_ms, latency_max_ms(n_nodes));
+}
+END_TEST
+
+START_TEST(a_node_that_starts_late_gets_a_similar_share)
+{
+    begin(clusters[_i].per_ms, clusters[_i].latency_ms);
+    (void)run(1, 10000);
+    (void)run(2, 20000);
+    (void)run(2, 20000);
+    ck_assert_uint_ge(model.nodes[1].n_applied, model.nodes[0].n_applied / 2);
+    ck_assert_uint_ge(model.nodes[0].n_applied, model.nodes[1].n_applied / 2);
+}
+END_TEST
+
+START_TEST(the_window_follows_a_change_of_latency)
+{
+    begin(1000, 1);
+    (void)run(1, 5000);
+    model.latency_ms = 50;
+    (void)run(1, 2 * LQ_WINDOW_PROBE_MS);
+    ck_assert_uint_ge(run(1, 20000), 90);
+    model.latency_ms = 1;
+    (void)run(1, 2 * LQ_WINDOW_PROBE_MS);
+    (void)run(1, 20000);
+    ck_assert_uint_le(model.longest_ms, latency_max_ms(1));
+}
+END_TEST
+
+START_TEST(a_stall_does_not_open_the_window)
+{
+    begin(1000, 1);
+    (void)run(1, 5000);
+    model.now_ms += 3000;
+    (void)run(1, 1);
+    (void)run(1, 1000);
+    ck_assert_uint_le(model.longest_ms, latency_max_ms(1));
+}
+END_TEST
+
+int main(void)
+{
+    enum { N_CLUSTERS = sizeof clusters / sizeof *clusters };
+    Suite *suite = suite_create("commit_window");
+    TCase *tcase = tcase_create("model");
+    tcase_set_timeout(tcase, 60);
+    tcase_add_loop_test(tcase, a_flood_uses_the_capacity_without_building_a_queue, 0,
+                        2 * N_CLUSTERS);
+    tcase_add_loop_test(tcase, a_node_that_starts_late_gets_a_similar_share, 0, N_CLUSTERS);
+    tcase_add_test(tcase, the_window_follows_a_change_of_latency);
+    tcase_add_test(tcase, a_stall_does_not_open_the_window);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

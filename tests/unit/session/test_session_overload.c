@@ -1,0 +1,176 @@
+/* Tests sessions whose requests wait for admission. The standalone backend's limit on grants per
+ * millisecond causes the overload, so that a test controls it with the clock. */
+#include "lq_limits.h"
+#include "lq_test.h"
+#include "support/session_three_clients.h"
+
+#include <string.h>
+
+#define GRANTS_PER_MS 100
+
+static void set_up(void)
+{
+    struct lq_rig_options options = lq_rig_defaults();
+    options.local.grants_per_ms = GRANTS_PER_MS;
+    lq_three_clients_begin(&options);
+    lq_three_clients_hold();
+}
+
+static void flood(struct lq_rig_client *client, unsigned n)
+{
+    static unsigned next_key;
+    for (unsigned i = 0; i < n; i++) {
+        lq_rig_send_text(client, "A 0 200 %u f%u", i, next_key++);
+    }
+    lq_rig_run_until_idle(rig);
+}
+
+static uint64_t last_token(void)
+{
+    return lq_rig_counts(rig).last_token;
+}
+
+START_TEST(grants_never_outrun_the_clock)
+{
+    flood(b, 20000);
+    for (uint64_t ms = 1; ms < 200; ms++) {
+        ck_assert_uint_eq(last_token(), ms * GRANTS_PER_MS);
+        lq_rig_advance(rig, 1);
+    }
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), 20000);
+}
+END_TEST
+
+START_TEST(unused_credit_allows_a_burst_of_one_second)
+{
+    lq_rig_advance(rig, 60000);
+    flood(b, 1100 * GRANTS_PER_MS);
+    ck_assert_uint_eq(last_token(), 1 + 1000 * GRANTS_PER_MS);
+}
+END_TEST
+
+START_TEST(a_flood_waits_in_its_socket_while_others_are_served)
+{
+    flood(b, 50000);
+    ck_assert(!lq_session_wants_input(b->session));
+    ck_assert_uint_le(lq_hub_counters(rig->hub).requests, GRANTS_PER_MS + LQ_READ_AHEAD_MAX);
+    ck_assert_uint_ge(lq_hub_n_queued(rig->hub), LQ_READ_AHEAD_MAX / 2);
+    lq_rig_send_text(a, "K 9 1 k");
+    lq_rig_send_text(c, "A 0 5 7 quiet");
+    lq_rig_run_until_idle(rig);
+    LQ_RECEIVES(a, "K 1 k");
+    LQ_RECEIVES(c, "A 101 7 quiet");
+}
+END_TEST
+
+START_TEST(pings_cancels_and_renewals_pass_the_backlog_of_their_connection)
+{
+    lq_rig_send_text(a, "A 60 5 77 k");
+    flood(a, 2000);
+    ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_ACQUIRE), GRANTS_PER_MS - 1);
+    lq_rig_send_text(a, "C 77 k; K 9 1 k; P 5");
+    lq_rig_run_until_idle(rig);
+    LQ_RECEIVES(a, "P 5; T 77 k; K 1 k");
+}
+END_TEST
+
+START_TEST(a_cancel_stays_behind_its_acquire)
+{
+    flood(b, 500);
+    lq_rig_send_text(b, "A 60 5 77 k; C 77 k");
+    lq_rig_advance(rig, 10);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), 1);
+    ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
+}
+END_TEST
+
+START_TEST(a_half_closed_connection_gets_every_response)
+{
+    flood(b, 10000);
+    lq_rig_send_eof(b);
+    lq_rig_advance(rig, 200);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), 10000);
+    ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
+}
+END_TEST
+
+/* The backlog ends with a cancel, which does not count as a pending request. */
+START_TEST(the_backlog_of_a_closed_connection_leaves_no_lock_behind)
+{
+    lq_rig_send_text(b, "A 60 5 77 k");
+    flood(b, 1000);
+    lq_rig_send_text(b, "C 1 f0");
+    lq_rig_run_until_idle(rig);
+    lq_rig_break(b);
+    lq_rig_run_until_idle(rig);
+    ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
+    lq_rig_advance(rig, 50);
+    ck_assert_uint_eq(lq_rig_counts(rig).keys, GRANTS_PER_MS); /* the delivered grants */
+    lq_three_clients_check_idle(2);
+}
+END_TEST
+
+START_TEST(a_broken_connection_is_read_beyond_its_read_ahead)
+{
+    flood(a, 2 * LQ_READ_AHEAD_MAX);
+    lq_rig_send_text(a, "R 1 k");
+    lq_session_broken(a->session);
+    lq_rig_run_until_idle(rig);
+    lq_rig_break(a);
+    lq_rig_advance(rig, 200);
+    ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 0);
+}
+END_TEST
+
+START_TEST(a_shutdown_responds_to_every_request_that_was_read)
+{
+    uint64_t n_read;
+    flood(b, 10000);
+    n_read = lq_hub_counters(rig->hub).requests - 1;
+    lq_rig_stop(rig);
+    lq_rig_advance(rig, 200);
+    ck_assert(lq_hub_has_stopped(rig->hub));
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), n_read);
+    ck_assert_uint_eq(last_token(), 1 + n_read);
+}
+END_TEST
+
+START_TEST(a_new_acl_applies_to_queued_acquires)
+{
+    static const char rules[] = "lock other *\n";
+    struct lq_acl_fault fault;
+    struct lq_acl *acl = lq_acl_new((const uint8_t *)rules, strlen(rules), &fault);
+    ck_assert_ptr_nonnull(acl);
+    lq_session_set_names(b->session, "revoked");
+    flood(b, 1000);
+    lq_rig_send_text(b, "A 60 5 77 k");
+    lq_rig_run_until_idle(rig);
+    lq_hub_set_acl(rig->hub, acl);
+    lq_rig_run_until_idle(rig);
+    lq_rig_advance(rig, 20);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_BUSY), 1002 - GRANTS_PER_MS);
+    ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
+    lq_hub_set_acl(rig->hub, NULL);
+    lq_acl_free(acl);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("session_overload");
+    TCase *tcase = tcase_create("overload");
+    tcase_add_checked_fixture(tcase, set_up, lq_three_clients_teardown);
+    tcase_set_timeout(tcase, 60);
+    tcase_add_test(tcase, grants_never_outrun_the_clock);
+    tcase_add_test(tcase, unused_credit_allows_a_burst_of_one_second);
+    tcase_add_test(tcase, a_flood_waits_in_its_socket_while_others_are_served);
+    tcase_add_test(tcase, pings_cancels_and_renewals_pass_the_backlog_of_their_connection);
+    tcase_add_test(tcase, a_cancel_stays_behind_its_acquire);
+    tcase_add_test(tcase, a_half_closed_connection_gets_every_response);
+    tcase_add_test(tcase, the_backlog_of_a_closed_connection_leaves_no_lock_behind);
+    tcase_add_test(tcase, a_broken_connection_is_read_beyond_its_read_ahead);
+    tcase_add_test(tcase, a_shutdown_responds_to_every_request_that_was_read);
+    tcase_add_test(tcase, a_new_acl_applies_to_queued_acquires);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}
