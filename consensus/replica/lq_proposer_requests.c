@@ -185,10 +185,16 @@ static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcom
 }
 
 /* Returns whether a renewal's outcome is recent enough to report. The renewed lease must still be
- * running when the client receives the response. */
-static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
+ * running when the client receives the response.
+ *
+ * Cluster time gives no age until a new leader has sent its time. The age of the request is another
+ * upper bound, which saves a connection whose renewal cannot be repeated. */
+static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_request *request,
+                             const struct lq_outcome *outcome)
 {
-    return is_recent_enough(replica, outcome, outcome->lease_ms / 2);
+    uint64_t limit_ms = outcome->lease_ms / 2;
+    return is_recent_enough(replica, outcome, limit_ms) ||
+           (request->is_followed && replica->now_ms - request->submitted_ms < limit_ms);
 }
 
 /* Submits a renewal to confirm that the lock is still held. This is needed when the request's
@@ -234,7 +240,7 @@ static void granted(struct lq_replica *replica, struct lq_request *request,
 static void renewed(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
-    if (!lq_request_can_respond(request) || is_renewal_fresh(replica, outcome)) {
+    if (!lq_request_can_respond(request) || is_renewal_fresh(replica, request, outcome)) {
         finish(replica, request,
                outcome->kind == LQ_OUTCOME_UNCHANGED ? LQ_ANSWER_UNCHANGED : LQ_ANSWER_RENEWED, 0);
     } else if (request->is_followed) {

@@ -226,6 +226,28 @@ START_TEST(a_stale_renewal_followed_by_a_release_closes_the_session)
 }
 END_TEST
 
+/* A node cannot tell the age of an outcome from cluster time until the leader has echoed one of its
+ * messages. Here the new leader has restarted, and hears nothing from node 2. The outcome is still
+ * no older than its request. */
+START_TEST(a_renewal_is_fresh_before_the_new_leader_has_sent_its_time)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    lq_rig_send_text(client, "A 20 60 7 key");
+    lq_nodes_advance(&nodes, 50);
+    nodes.is_cut[2][3] = true;
+    lq_nodes_kill(&nodes, 3);
+    lq_nodes_advance(&nodes, 10);
+    lq_nodes_start(&nodes, 3);
+    nodes.latency_ms = 1;
+    lq_nodes_advance(&nodes, 200);
+    lq_rig_send_text(client, "K 60 1 key; R 1 key");
+    lq_nodes_advance(&nodes, 2); /* node 2 has the entry, but does not learn that it commits */
+    nodes.is_cut[1][2] = true;
+    lq_nodes_lead(&nodes, 3);
+    LQ_RECEIVES(client, "A 1 7 key; K 1 key; R 1 key");
+}
+END_TEST
+
 /* While the node repeats a renewal whose outcome came late, the session's requests for other tokens
  * still proceed. */
 START_TEST(a_stale_renewal_holds_up_no_other_token)
@@ -450,6 +472,7 @@ static Suite *proposer_suite(void)
     tcase_add_test(tcase, a_stale_renewal_is_reported_once_another_confirms_it);
     tcase_add_test(tcase, a_stale_renewal_of_a_lost_lock_reports_not_held);
     tcase_add_test(tcase, a_stale_renewal_followed_by_a_release_closes_the_session);
+    tcase_add_test(tcase, a_renewal_is_fresh_before_the_new_leader_has_sent_its_time);
     tcase_add_test(tcase, a_stale_renewal_holds_up_no_other_token);
     tcase_add_test(tcase, a_timed_out_node_loses_only_requests_already_submitted);
     tcase_add_test(tcase, the_waiters_of_a_process_that_died_leave_the_queue_soon);
