@@ -4,7 +4,7 @@ add_library(lq_cli_core STATIC
     lq_latency_histogram.c lq_number.c admin/lq_cluster_health.c admin/lq_init_preflight.c admin/lq_locks_parser.c
     admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c backup/lq_backup_verify.c
     output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_lock_tables.c output/lq_loss_reason.c
-    output/lq_safe_text.c output/lq_top_view.c run/lq_min_hold.c)
+    output/lq_release_preview.c output/lq_safe_text.c output/lq_top_view.c run/lq_min_hold.c)
 target_include_directories(lq_cli_core PUBLIC . admin backup output run)
 target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSON PRIVATE lq_unistring PkgConfig::LZ4 PkgConfig::XXHASH)
 
@@ -19,7 +19,7 @@ add_executable(loquet
     commands/cmd_status.c commands/cmd_top.c commands/cmd_version.c commands/cmd_who.c commands/cmd_why.c
     output/lq_error_exit.c output/lq_output.c output/lq_lock_query_output.c output/lq_screen.c run/lq_descendants.c
     run/lq_run_frontend.c run/lq_process_group.c run/lq_run.c run/lq_supervisor.c run/lq_supervisor_lock.c
-    run/lq_tty.c)
+    run/lq_tty.c lq_prompt.c commands/cmd_force_release_bulk.c)
 target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)
 install(TARGETS loquet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 

@@ -157,6 +157,19 @@ static bool choose_command(struct lq_cli *cli, const char *name)
            reject(cli, "command", name, "does not support an option given before it");
 }
 
+/* Validates the options that select grants for `force-release`. */
+static bool check_bulk(struct lq_cli *cli)
+{
+    if (!lq_cli_is_bulk(cli)) {
+        return usage_error(cli, "--up-to needs --prefix, --holder or --all-keys");
+    }
+    if (cli->n_arguments > 0) {
+        return usage_error(cli, "a key cannot be combined with --prefix, --holder or --all-keys");
+    }
+    return !cli->is_all_keys || (cli->prefix == NULL && cli->holder == NULL) ||
+           usage_error(cli, "--all-keys cannot be combined with --prefix or --holder");
+}
+
 /* Validates the positional arguments. */
 static bool check_arguments(struct lq_cli *cli)
 {
@@ -164,6 +177,9 @@ static bool check_arguments(struct lq_cli *cli)
     bool is_too_many = n > wanted + cli->command->n_optional && !cli->command->runs_command;
     const char *key = n > 0 ? cli->arguments[0] : "";
 
+    if ((cli->command->options & LQ_CLI_FORCE) != 0 && (lq_cli_is_bulk(cli) || cli->up_to != 0)) {
+        return check_bulk(cli);
+    }
     if (n < wanted || is_too_many) {
         return reject_count(cli, is_too_many);
     }

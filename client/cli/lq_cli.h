@@ -32,6 +32,9 @@
 #define LQ_CLI_OFFSET_MAX   20000
 #define LQ_CLI_REASON_BYTES 200
 
+/* Appended to the message that no lock matches --holder. */
+#define LQ_CLI_HOLDER_HINT " (--holder takes an exact address or certificate name)"
+
 /* Default port for admin addresses. */
 #define LQ_CLI_ADMIN_PORT "7313"
 
@@ -63,6 +66,9 @@ struct lq_cli {
     const char *key_prefix;
     bool is_waiting, is_by_waiters, all; /* options of `locks` */
     bool yes;
+    bool is_dry_run, is_all_keys; /* options of `force-release` */
+    const char *prefix, *holder;  /* never empty; NULL if not given */
+    uint64_t up_to;               /* --up-to, or 0 if not given */
     bool is_forced;               /* --force of `cluster end-quarantine` */
     uint32_t quarantine_ms;       /* --quarantine of `cluster init` */
     const char *after, *reason;   /* NULL if not given */
@@ -76,6 +82,12 @@ struct lq_cli {
     char *title;      /* the original argv memory, which ps(1) shows as the process title */
     size_t title_cap;
 };
+
+/* Returns true if options select the grants for `force-release`, in place of a key. */
+static inline bool lq_cli_is_bulk(const struct lq_cli *cli)
+{
+    return cli->prefix != NULL || cli->holder != NULL || cli->is_all_keys;
+}
 
 /* Option groups. Each command lists the groups that it accepts. */
 enum lq_cli_option_set {
@@ -94,12 +106,13 @@ enum lq_cli_option_set {
     LQ_CLI_ROWS = 4096,
     LQ_CLI_OFFSET = 8192,
     LQ_CLI_TOP = 16384,   /* --interval, --count */
-    LQ_CLI_FORCE = 32768, /* --reason, --yes */
+    LQ_CLI_FORCE = 32768, /* --reason, --yes, --dry-run, --prefix, --all-keys, --up-to */
     LQ_CLI_SHARED = 65536,
     LQ_CLI_KEEP = 131072,
     LQ_CLI_STATE = 262144,
     LQ_CLI_QUARANTINE = 524288,
     LQ_CLI_END_QUARANTINE = 1048576, /* --force */
+    LQ_CLI_HOLDER = 2097152,
 };
 
 struct lq_cli_command {
@@ -133,6 +146,7 @@ enum lq_exit lq_cmd_show(const struct lq_cli *cli);
 enum lq_exit lq_cmd_why(const struct lq_cli *cli);
 enum lq_exit lq_cmd_top(const struct lq_cli *cli);
 enum lq_exit lq_cmd_force_release(const struct lq_cli *cli);
+enum lq_exit lq_cmd_force_release_bulk(const struct lq_cli *cli);
 enum lq_exit lq_cmd_ping(const struct lq_cli *cli);
 enum lq_exit lq_cmd_status(const struct lq_cli *cli);
 enum lq_exit lq_cmd_member(const struct lq_cli *cli);

@@ -24,7 +24,8 @@ const struct lq_exit_row lq_exit_table[] = {
            "side uses TLS; the request had no effect"},
     {"126", "run, fence: the command cannot be executed"},
     {"127", "run, fence: the command was not found"},
-    {"128+n", "signal n terminated the command of run, or interrupted the wait for the lock"},
+    {"128+n", "signal n terminated the command of run, or interrupted the wait for the lock or a "
+              "bulk release"},
     {NULL, NULL},
 };
 

@@ -241,6 +241,45 @@ static const char *parse_yes(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
+static const char *parse_dry_run(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->is_dry_run = true;
+    return NULL;
+}
+
+static const char *parse_all_keys(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->is_all_keys = true;
+    return NULL;
+}
+
+static const char *parse_prefix(struct lq_cli *cli, const char *value)
+{
+    cli->prefix = value;
+    if (*value == '\0') {
+        return "an empty prefix would match every key; if you mean that, use --all-keys";
+    }
+    return lq_key_is_valid((const uint8_t *)value, strlen(value))
+               ? NULL
+               : "expected 1 to 1024 bytes of UTF-8 without line feeds";
+}
+
+static const char *parse_holder(struct lq_cli *cli, const char *value)
+{
+    cli->holder = value;
+    return strlen(value) <= LQ_NAME_MAX && lq_key_is_valid((const uint8_t *)value, strlen(value))
+               ? NULL
+               : "expected an address, a certificate name or a whole holder name, up to 200 bytes";
+}
+
+static const char *parse_up_to(struct lq_cli *cli, const char *value)
+{
+    const char *problem = lq_number_token(value, &cli->up_to);
+    return problem == NULL && cli->up_to == 0 ? "tokens are never 0" : problem;
+}
+
 static const char *parse_key_prefix(struct lq_cli *cli, const char *value)
 {
     size_t len = strlen(value);
@@ -365,6 +404,15 @@ const struct lq_cli_option lq_cli_options[] = {
     {"offset", "N", "skip the first N holders and waiters", LQ_CLI_OFFSET, parse_offset},
     {"interval", "TIME", "time between refreshes (default 1)", LQ_CLI_TOP, parse_interval},
     {"count", "N", "print N reports in sequence, then exit", LQ_CLI_TOP, parse_count},
+    {"prefix", "TEXT", "release the keys that start with TEXT", LQ_CLI_FORCE, parse_prefix},
+    {"holder", "IDENTITY",
+     "select the locks of this client: its exact address or certificate name, optionally followed "
+     "by a space and its self-reported name",
+     LQ_CLI_HOLDER, parse_holder},
+    {"all-keys", NULL, "release every lock of every client", LQ_CLI_FORCE, parse_all_keys},
+    {"up-to", "TOKEN", "keep grants with a higher token (default: the last one at the preview)",
+     LQ_CLI_FORCE, parse_up_to},
+    {"dry-run", NULL, "only show what would be released", LQ_CLI_FORCE, parse_dry_run},
     {"reason", "TEXT", "reason for the forced release, recorded in the log and history",
      LQ_CLI_FORCE, parse_reason},
     {"yes", NULL, "do not prompt for confirmation", LQ_CLI_FORCE, parse_yes},

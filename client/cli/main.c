@@ -117,7 +117,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "with a cursor for the next page. Each page is a point-in-time view from the\n"
                 "leader, or from another node if the leader does not respond. loquet warns if the\n"
                 "data may be stale.\n",
-     .options = INSPECTOR | LQ_CLI_LOCKS | LQ_CLI_ROWS,
+     .options = INSPECTOR | LQ_CLI_LOCKS | LQ_CLI_ROWS | LQ_CLI_HOLDER,
      .n_optional = 1,
      .run = lq_cmd_locks},
     {.name = "show",
@@ -153,12 +153,17 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "required. Only that grant is released, never a newer one. If there are several\n"
                 "holders, TOKEN selects one. The servers log the user, host and reason.\n"
                 "\n"
+                "In place of KEY, --prefix, --holder or both select many grants, and --all-keys\n"
+                "selects all. loquet shows a preview, and releases only grants that existed then.\n"
+                "Waiters stay queued, even those of the same holder, so stop that client first.\n"
+                "Exits with 76 if nothing matches.\n"
+                "\n"
                 "The holder is not stopped and may keep working until its next renewal. Until\n"
                 "then, only a resource that checks fencing tokens is protected from it.\n"
                 "\n"
                 "The command refuses if the server at the admin address is not one of the\n"
                 "endpoints.\n",
-     .options = INSPECTOR | LQ_CLI_FORCE,
+     .options = INSPECTOR | LQ_CLI_FORCE | LQ_CLI_HOLDER,
      .n_arguments = 1,
      .n_optional = 1,
      .has_key = true,

@@ -11,10 +11,25 @@
 
 #include <string.h>
 
+struct bookmark {
+    uint64_t id;
+    uint64_t used;        /* LRU counter; 0 if the slot is free */
+    struct lq_lock *lock; /* NULL at the head of the list */
+};
+
 struct lq_searches {
     uint64_t n_steps;
     struct lq_prefix_search items[LQ_SEARCH_CACHE_SIZE];
+    struct bookmark bookmarks[LQ_SEARCH_CACHE_SIZE];
 };
+
+static struct lq_searches *searches_of(struct lq_table *table)
+{
+    if (table->searches == NULL) {
+        table->searches = lq_calloc(1, sizeof *table->searches);
+    }
+    return table->searches;
+}
 
 bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_listing_query *query)
 {
@@ -22,15 +37,15 @@ bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_lis
            memcmp(lock->key, query->prefix, query->prefix_len) == 0;
 }
 
-/* Records that the search has examined all locks up to and including `link`. */
-static void set_seen(const struct lq_table *table, struct lq_prefix_search *search,
-                     struct lq_list *link)
+/* Returns the lock of `link`, or NULL for the list's head. Flags the lock, so that the caller may
+ * keep the pointer. */
+static struct lq_lock *track(const struct lq_table *table, struct lq_list *link)
 {
-    search->seen = NULL;
-    if (link != &table->in_order) {
-        search->seen = lq_lock_of_link(link);
-        search->seen->is_searched = true;
+    if (link == &table->in_order) {
+        return NULL;
     }
+    lq_lock_of_link(link)->is_searched = true;
+    return lq_lock_of_link(link);
 }
 
 /* Returns the number of results whose token is at most `token`. */
@@ -59,7 +74,10 @@ void lq_searches_forget(struct lq_table *table, struct lq_lock *lock)
             search->n--;
         }
         if (search->seen == lock) {
-            set_seen(table, search, lock->in_order.prev);
+            search->seen = track(table, lock->in_order.prev);
+        }
+        if (table->searches->bookmarks[i].lock == lock) {
+            table->searches->bookmarks[i].lock = track(table, lock->in_order.prev);
         }
     }
     lock->is_searched = false;
@@ -105,12 +123,8 @@ static struct lq_prefix_search *search_for(struct lq_searches *searches,
 const struct lq_prefix_search *
 lq_prefix_search_step(struct lq_table *table, const struct lq_listing_query *query, uint64_t budget)
 {
-    struct lq_prefix_search *search;
+    struct lq_prefix_search *search = search_for(searches_of(table), query);
     struct lq_list *at;
-    if (table->searches == NULL) {
-        table->searches = lq_calloc(1, sizeof *table->searches);
-    }
-    search = search_for(table->searches, query);
     search->used = ++table->searches->n_steps;
     at = search->seen == NULL ? &table->in_order : &search->seen->in_order;
     for (; budget > 0 && search->n <= query->limit && at->next != &table->in_order; budget--) {
@@ -121,6 +135,34 @@ lq_prefix_search_step(struct lq_table *table, const struct lq_listing_query *que
             search->found[search->n++] = lock;
         }
     }
-    set_seen(table, search, at);
+    search->seen = track(table, at);
     return search->n > query->limit || at->next == &table->in_order ? search : NULL;
+}
+
+/* ---- Bookmarks. */
+
+void lq_bookmark_set(struct lq_table *table, uint64_t id, struct lq_list *link)
+{
+    struct lq_searches *searches = searches_of(table);
+    struct bookmark *slot = &searches->bookmarks[0];
+    for (size_t i = 1; i < LQ_SEARCH_CACHE_SIZE && slot->id != id; i++) {
+        if (searches->bookmarks[i].id == id || searches->bookmarks[i].used < slot->used) {
+            slot = &searches->bookmarks[i];
+        }
+    }
+    *slot = (struct bookmark){.id = id, .used = ++searches->n_steps, .lock = track(table, link)};
+}
+
+struct lq_list *lq_bookmark_before(struct lq_table *table, uint64_t token)
+{
+    const struct lq_searches *searches = searches_of(table);
+    struct lq_lock *best = NULL;
+    for (size_t i = 0; i < LQ_SEARCH_CACHE_SIZE; i++) {
+        struct lq_lock *lock = searches->bookmarks[i].lock;
+        if (lock != NULL && lq_lock_token(lock) < token &&
+            (best == NULL || lq_lock_token(lock) > lq_lock_token(best))) {
+            best = lock;
+        }
+    }
+    return best == NULL ? &table->in_order : &best->in_order;
 }

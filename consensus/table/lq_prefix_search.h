@@ -1,5 +1,5 @@
 /* Finds the oldest locks whose key has a given prefix. Internal to the lock table; used by
- * lq_listing.c. */
+ * lq_listing.c and lq_grant_scan.c. */
 #ifndef LQ_PREFIX_SEARCH_H
 #define LQ_PREFIX_SEARCH_H
 
@@ -24,5 +24,14 @@ const struct lq_prefix_search *lq_prefix_search_step(struct lq_table *table,
                                                      uint64_t budget);
 
 bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_listing_query *query);
+
+/* ---- Bookmarks let a scan resume in table->in_order without walking it from the start. If a
+ * bookmarked lock is removed, the bookmark moves to the previous lock. */
+
+/* Moves the bookmark of the scan `id` to `link`. May drop the bookmark of an idle scan. */
+void lq_bookmark_set(struct lq_table *table, uint64_t id, struct lq_list *link);
+
+/* Returns the link of the last bookmarked lock whose token is below `token`, or the list's head. */
+struct lq_list *lq_bookmark_before(struct lq_table *table, uint64_t token);
 
 #endif

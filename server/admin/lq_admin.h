@@ -7,6 +7,8 @@
  *   GET  /v1/locks, /v1/lock, /v1/history, /v1/activity, /v1/ping
  *                                    inspect locks (docs/locks-api.md)
  *   POST /v1/lock/release            force-release a lock
+ *   GET  /v1/grants                  count the grants of a key prefix or a holder
+ *   POST /v1/grants/release          force-release those grants
  *   GET  /livez                      200 "ok" while the event loop runs
  *   GET  /readyz                     200 "ready" if this node can get a client request committed
  *                                    now, otherwise 503 and the reason

@@ -3,10 +3,11 @@
  * - Jobs that read the lock table or the history. Each call of lq_admin_run advances only the
  *   oldest of them. This keeps event loop iterations short, however many requests are waiting.
  * - Jobs that wait for the cluster. Each call of lq_admin_run polls all of them.
+ * A bulk release alternates between the two groups.
  *
  * If a job times out or the server stops, the client gets an error response that depends on the
  * kind of job. */
-#include "lq_admin_impl.h"
+#include "lq_admin_grants.h"
 #include "lq_clock.h"
 #include "lq_mem.h"
 
@@ -23,6 +24,7 @@ void lq_admin_job_free(struct lq_admin_job *job)
         json_decref(job->response.json);
         lq_buffer_done(&job->search.found);
         lq_force_release_drop(job->force);
+        lq_admin_scan_free(job->scan);
         lq_admin_snapshot_drop(job);
         lq_free(job);
     }
@@ -37,6 +39,9 @@ static struct lq_admin_response busy(void)
 
 static struct lq_admin_response give_up(const struct lq_admin_job *job)
 {
+    if (job->give_up != NULL) {
+        return job->give_up(job);
+    }
     if (job->download != NULL) {
         return lq_admin_snapshot_timeout();
     }
@@ -80,7 +85,7 @@ void lq_admin_jobs_step(struct lq_admin *admin)
     for (struct lq_list *at = admin->jobs.next, *next; at != &admin->jobs; at = next) {
         struct lq_admin_job *job = LQ_CONTAINER(at, struct lq_admin_job, in_jobs);
         struct lq_admin_response response = {0};
-        bool reads = job->force == NULL && job->download == NULL;
+        bool reads = job->force == NULL && job->download == NULL && !job->is_waiting;
         next = at->next;
         if (!reads || !has_read) {
             has_read = has_read || reads;

@@ -62,7 +62,9 @@ static struct lq_admin_response check_permission(const struct lq_admin_request *
         need.kind = LQ_NEED_KEY;
         need.key_len = lq_admin_query_key(&query, key);
         break;
+    case LQ_ACCESS_ADMIN_PREFIX:
     case LQ_ACCESS_SEE_PREFIX:
+        need.right = access == LQ_ACCESS_SEE_PREFIX ? LQ_RIGHT_SEE : LQ_RIGHT_ADMIN;
         need.key_len = lq_admin_query_text(&query, "prefix", key);
         break;
     case LQ_ACCESS_SEE_ANY_KEY:

@@ -1,6 +1,6 @@
 /* Handlers for the forced release of a lock and for /v1/ping. Before a forced release, a client
  * uses /v1/ping to check that the admin address and its lock connection lead to the same server. */
-#include "lq_admin_impl.h"
+#include "lq_admin_grants.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -74,12 +74,11 @@ static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_
 /* Parses one body field. The strings in `params` point into the body. The token must be a string,
  * because a JSON number may have been rounded to a neighboring token. */
 static void parse_field(struct lq_admin_query *query, const char *name, const json_t *value,
-                        struct lq_force_release_params *params)
+                        struct lq_force_release_params *params, uint64_t *ret_token)
 {
     const char *text = json_string_value(value);
-    if (strcmp(name, "token") == 0) {
-        if (text == NULL || !lq_admin_decimal(text, strlen(text), &params->token) ||
-            params->token == 0) {
+    if (ret_token != NULL && strcmp(name, "token") == 0) {
+        if (text == NULL || !lq_admin_decimal(text, strlen(text), ret_token) || *ret_token == 0) {
             lq_admin_query_fail(
                 query,
                 LQ_ADMIN_INVALID("token: expected the holder's token as a string of digits"));
@@ -95,16 +94,23 @@ static void parse_field(struct lq_admin_query *query, const char *name, const js
     }
 }
 
-static struct lq_admin_response begin(const struct lq_admin_request *request,
-                                      const struct lq_force_release_params *params)
+const char *lq_admin_force_obstacle(const struct lq_node_view *view)
 {
-    const struct lq_node_view *view = request->view;
-    struct lq_admin_job job = {.step = await, .key_len = params->key_len, .token = params->token};
     /* A standalone server can release locks even while it is not ready to grant them. */
     if (view->is_stopping || (!view->is_ready && !lq_admin_is_standalone(view))) {
-        return unavailable(view->not_ready);
+        return view->not_ready == NULL ? "it is not ready" : view->not_ready;
     }
-    if (view->replica.level < 2) {
+    return NULL;
+}
+
+/* Returns a response with status 0 if this server can start a forced release now. */
+static struct lq_admin_response check_server(const struct lq_admin_request *request)
+{
+    const char *obstacle = lq_admin_force_obstacle(request->view);
+    if (obstacle != NULL) {
+        return unavailable(obstacle);
+    }
+    if (request->view->replica.level < 2) {
         return lq_admin_error(MHD_HTTP_CONFLICT, "level",
                               "nothing was released: forced release needs feature level 2, but the "
                               "cluster is at level 1. See: loquet cluster raise");
@@ -112,36 +118,48 @@ static struct lq_admin_response begin(const struct lq_admin_request *request,
     if (!request->has_room) {
         return unavailable("too many admin requests are in progress");
     }
-    memcpy(job.key, params->key, params->key_len);
-    job.force = lq_force_release_begin(view->sessions, params);
-    return lq_admin_defer(&job);
+    return (struct lq_admin_response){0};
+}
+
+struct lq_force_release *lq_admin_force_begin(struct lq_admin_query *query, uint64_t *ret_token)
+{
+    const struct lq_admin_request *request = query->request;
+    const char *requester = request->names != NULL ? request->names : request->address, *name;
+    char who[LQ_NAME_MAX + 1];
+    struct lq_force_release_params params = {.address = who, .by = request->by, .reason = ""};
+    struct lq_force_release *force = NULL;
+    struct lq_admin_response error;
+    json_t *body = lq_admin_body(request, &error), *value;
+    if (body == NULL) {
+        lq_admin_query_fail(query, error);
+        return NULL;
+    }
+    (void)snprintf(who, sizeof who, "%.*s", (int)strcspn(requester, " "), requester);
+    json_object_foreach(body, name, value)
+    {
+        parse_field(query, name, value, &params, ret_token);
+    }
+    if (ret_token != NULL && json_object_get(body, "token") == NULL) {
+        lq_admin_query_fail(
+            query, LQ_ADMIN_INVALID("token: required field is missing; get it from GET /v1/lock"));
+    }
+    if (lq_admin_query_end(query)) {
+        query->fault = check_server(request);
+        force = query->fault.status == 0 ? lq_force_release_new(&params) : NULL;
+    }
+    json_decref(body);
+    return force;
 }
 
 struct lq_admin_response lq_admin_force(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
-    uint8_t key[LQ_KEY_MAX];
-    const char *requester = request->names != NULL ? request->names : request->address;
-    char who[LQ_NAME_MAX + 1];
-    struct lq_force_release_params params = {
-        .key = key, .address = who, .by = request->by, .reason = ""};
-    struct lq_admin_response response;
-    json_t *body = lq_admin_body(request, &response), *value;
-    const char *name;
-    if (body == NULL) {
-        return response;
+    struct lq_admin_job job = {.step = await};
+    job.key_len = lq_admin_query_key(&query, job.key);
+    job.force = lq_admin_force_begin(&query, &job.token);
+    if (job.force == NULL) {
+        return query.fault;
     }
-    (void)snprintf(who, sizeof who, "%.*s", (int)strcspn(requester, " "), requester);
-    params.key_len = lq_admin_query_key(&query, key);
-    json_object_foreach(body, name, value)
-    {
-        parse_field(&query, name, value, &params);
-    }
-    if (params.token == 0) {
-        lq_admin_query_fail(
-            &query, LQ_ADMIN_INVALID("token: required field is missing; get it from GET /v1/lock"));
-    }
-    response = lq_admin_query_end(&query) ? begin(request, &params) : query.fault;
-    json_decref(body);
-    return response;
+    lq_force_release_add(job.force, request->view->sessions, job.key, job.key_len, job.token);
+    return lq_admin_defer(&job);
 }

@@ -20,7 +20,7 @@
  *   lq_admin_feature_level.c      reporting and raising the feature level
  *   lq_admin_locks.c, lq_admin_history.c, lq_admin_live_stats.c
  *                                 lock inspection
- *   lq_admin_force_release.c      forced release
+ *   lq_admin_force_release.c      forced release (in bulk: see lq_admin_grants.h)
  *   lq_admin_snapshot.c           snapshot download
  *   lq_admin_metrics.c            Prometheus metrics */
 #ifndef LQ_ADMIN_IMPL_H
@@ -236,6 +236,7 @@ struct lq_admin_response lq_admin_response(const struct lq_admin_request *reques
 enum lq_admin_access {
     LQ_ACCESS_ADMIN_ALL,
     LQ_ACCESS_ADMIN_KEY, /* admin permission on the `key` parameter */
+    LQ_ACCESS_ADMIN_PREFIX,
     LQ_ACCESS_SEE_KEY,
     LQ_ACCESS_SEE_PREFIX,  /* read permission on the `prefix` parameter */
     LQ_ACCESS_SEE_ANY_KEY, /* read permission on at least one key, for routes that reveal no keys */
@@ -299,6 +300,10 @@ struct lq_admin_job {
     /* The request handler sets the following fields. `step` does one batch of work and returns the
      * response, whose status is 0 until the job is done. */
     struct lq_admin_response (*step)(struct lq_admin_job *job, const struct lq_node_view *view);
+    /* Optional. Returns the response for a job that has timed out or cannot continue. */
+    struct lq_admin_response (*give_up)(const struct lq_admin_job *job);
+    bool is_waiting;               /* the next step only polls for outcomes, and reads no locks */
+    struct lq_admin_scan *scan;    /* for a scan of grants; owned by the job */
     struct lq_listing_query query; /* for /v1/locks */
     uint8_t key[LQ_KEY_MAX];
     size_t key_len;

@@ -1,6 +1,6 @@
 /* GET /v1/locks and /v1/lock: the holders and waiters of a page of keys, or of one key.
  * docs/locks-api.md lists every field. */
-#include "lq_admin_impl.h"
+#include "lq_admin_grants.h"
 #include "lq_deadlines.h"
 
 #include <inttypes.h>
@@ -88,10 +88,71 @@ static struct lq_admin_response list(struct lq_admin_job *job, const struct lq_n
     return response;
 }
 
+/* ---- Listing the locks of one holder. */
+
+json_t *lq_admin_match_row(const struct lq_node_view *view, const struct lq_grant_match *match)
+{
+    json_t *row = json_object();
+    set_lock(row, match->key, match->key_len, &match->holder);
+    lq_admin_set(row, "holder", holder_of(view, &match->holder, lq_admin_now(view).time_ms));
+    return row;
+}
+
+static bool add_row(void *context, const struct lq_grant_match *match)
+{
+    struct lq_admin_scan *scan = context;
+    if (json_array_size(scan->rows) == scan->page.limit ||
+        scan->page.key_bytes >= LQ_PAGE_KEY_BYTES) {
+        scan->page.has_more = true;
+        return false;
+    }
+    (void)json_array_append_new(scan->rows, lq_admin_match_row(scan->view, match));
+    scan->page.key_bytes += match->key_len;
+    scan->last_lock_token = match->lock_token;
+    return true;
+}
+
+static struct lq_admin_response list_by_holder(struct lq_admin_job *job,
+                                               const struct lq_node_view *view)
+{
+    const struct lq_admin_scan *scan = job->scan;
+    struct lq_admin_response response = {0};
+    if (!lq_admin_scan_step(job, view) && !scan->page.has_more) {
+        return response;
+    }
+    response = lq_admin_response_as_of(view, lq_admin_now(view));
+    lq_admin_set_number(response.json, "keys", view->table.keys);
+    lq_admin_set_number(response.json, "waiters", view->table.waiters);
+    lq_admin_set(response.json, "next",
+                 scan->page.has_more
+                     ? cursor_of((struct lq_listing_sort_key){.token = scan->last_lock_token})
+                     : json_null());
+    lq_admin_set(response.json, "locks", json_incref(scan->rows));
+    return response;
+}
+
+/* Starts a listing of the locks in `wanted` that also match the holder in `filter`. */
+static struct lq_admin_response defer_by_holder(const struct lq_listing_query *wanted,
+                                                const struct lq_grant_filter *filter)
+{
+    struct lq_admin_scan scan = {.grants = {.filter = *filter, .visit = add_row},
+                                 .page = {.limit = wanted->limit}};
+    if (wanted->kind == LQ_LIST_BY_QUEUE_LENGTH) {
+        return LQ_ADMIN_INVALID("holder: cannot be combined with sorting by waiters");
+    }
+    scan.grants.filter.needs_waiters = wanted->kind == LQ_LIST_WAITING;
+    scan.grants.filter.prefix_len = wanted->prefix_len;
+    memcpy(scan.grants.filter.prefix, wanted->prefix, wanted->prefix_len);
+    scan.grants.next.lock_token = wanted->after.token + (wanted->after.token < UINT64_MAX);
+    scan.rows = json_array();
+    return lq_admin_scan_defer(&(struct lq_admin_job){.step = list_by_holder}, &scan);
+}
+
 struct lq_admin_response lq_admin_locks(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     struct lq_admin_job job = {.step = list};
+    struct lq_grant_filter filter = {.max_token = UINT64_MAX, .is_one_per_key = true};
     bool is_waiting = lq_admin_query_is(&query, "waiting", "false", "true");
     job.query.kind = lq_admin_query_is(&query, "sort", "age", "waiters") ? LQ_LIST_BY_QUEUE_LENGTH
                      : is_waiting                                        ? LQ_LIST_WAITING
@@ -99,7 +160,11 @@ struct lq_admin_response lq_admin_locks(const struct lq_admin_request *request)
     job.query.prefix_len = lq_admin_query_text(&query, "prefix", job.query.prefix);
     job.query.limit = lq_admin_query_limit(&query);
     parse_cursor(&query, &job.query);
-    return lq_admin_query_end(&query) ? lq_admin_defer(&job) : query.fault;
+    lq_admin_scan_parse_holder(&query, &filter);
+    if (!lq_admin_query_end(&query)) {
+        return query.fault;
+    }
+    return filter.holder_len == 0 ? lq_admin_defer(&job) : defer_by_holder(&job.query, &filter);
 }
 
 /* ---- Reporting the holders and waiters of one lock. */

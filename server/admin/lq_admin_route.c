@@ -1,5 +1,5 @@
 /* Routes admin requests to their handlers by method and path. */
-#include "lq_admin_impl.h"
+#include "lq_admin_grants.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,6 +25,8 @@ static const struct route {
     {"GET", "/v1/activity", lq_admin_activity, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"GET", "/v1/ping", lq_admin_ping, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"POST", "/v1/lock/release", lq_admin_force, ANY, LQ_ACCESS_ADMIN_KEY},
+    {"GET", "/v1/grants", lq_admin_grant_summary, ANY, LQ_ACCESS_SEE_PREFIX},
+    {"POST", "/v1/grants/release", lq_admin_bulk_release, ANY, LQ_ACCESS_ADMIN_PREFIX},
     {"GET", "/v1/snapshot", lq_admin_snapshot, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"GET", "/v1/members", lq_admin_members, CLUSTER, LQ_ACCESS_SEE_ANY_KEY},
     {"POST", "/v1/members", lq_admin_add, CLUSTER, LQ_ACCESS_ADMIN_ALL},

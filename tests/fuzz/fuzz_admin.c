@@ -130,15 +130,19 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
         lq_session_input(lq_session_new(view.sessions, NULL), acquire, sizeof acquire - 1);
     }
     lq_hub_iterate(view.sessions, 1);
-    LQ_CHECK(lq_table_counts(view.locks).waiters == 1);
+    view.table = lq_table_counts(view.locks);
+    LQ_CHECK(view.table.waiters == 1);
     response = lq_admin_response(request);
     job = response.job;
     if (job != NULL) {
         static struct lq_admin admin = {.user.snapshot = fail_snapshot};
         job->admin = &admin;
         job->query.number = 1;
-        lq_hub_iterate(view.sessions, 2);
-        response = job->step(job, &view);
+        /* A bulk release submits its commands in the first step, and responds in the second. */
+        for (int i = 0; i < 2 && response.status == 0; i++) {
+            lq_hub_iterate(view.sessions, 2);
+            response = job->step(job, &view);
+        }
         lq_admin_job_free(job);
     }
     lq_hub_free(view.sessions);

@@ -6,6 +6,7 @@
 #include "lq_lock_tables.h"
 #include "lq_loss_reason.h"
 #include "lq_query_url.h"
+#include "lq_release_preview.h"
 #include "lq_status_parser.h"
 #include "lq_top_view.h"
 
@@ -58,6 +59,25 @@ static void try_loss_reason(FILE *stream, const json_t *json)
     }
 }
 
+static void try_bulk_release(FILE *stream, const json_t *json)
+{
+    static struct lq_locks_json_grants page;
+    struct lq_locks_json_released released;
+    struct lq_release_preview preview;
+
+    if (lq_locks_json_released(json, &released)) {
+        struct lq_query query = lq_query_of(LQ_LOCKS_JSON_GRANTS, NULL);
+        lq_query_text(&query, "after", released.next);
+    }
+    if (lq_locks_json_grants(json, &page)) {
+        lq_release_preview_init(&preview);
+        lq_release_preview_add(&preview, json, &page);
+        lq_release_preview_add(&preview, json, &page);
+        lq_release_preview_print(stream, &preview);
+        lq_release_preview_done(&preview);
+    }
+}
+
 static void check_text(const uint8_t *text, size_t len)
 {
     LQ_CHECK(lq_key_is_utf8(text, len));
@@ -77,6 +97,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     LQ_CHECK(stream != NULL);
     try_top_view(stream, json, len);
     try_loss_reason(stream, json);
+    try_bulk_release(stream, json);
     LQ_CHECK(fclose(stream) == 0);
     check_text((const uint8_t *)text, text_len);
     free(text);

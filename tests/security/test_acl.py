@@ -16,6 +16,8 @@ ROUTES = [("GET", path, "see", "any") for path in ("/", "/v1/status", "/metrics"
 ROUTES += [("GET", "/v1/locks?prefix=" + prefix[:-1], "see", prefix) for prefix in ("*", "jobs/*", "jobs/a*")]
 ROUTES += [("GET", f"/v1/{route}?key={key}", "see", key) for route in ("lock", "history") for key in KEYS]
 ROUTES += [("POST", f"/v1/lock/release?key={key}", "admin", key) for key in KEYS]
+ROUTES += [(method, f"/v1/{path}?prefix={prefix[:-1]}", right, prefix) for prefix in ("*", "jobs/*", "jobs/a*")
+           for method, path, right in (("GET", "grants", "see"), ("POST", "grants/release", "admin"))]
 ROUTES += [("POST", f"/v1/members/9/{verb}", "admin", "*") for verb in ("promote", "demote", "replace", "remove")]
 ROUTES += [("POST", path, "admin", "*") for path in ("/v1/members", "/v1/leader/transfer", "/v1/cluster/raise")]
 ROUTES += [("POST", "/v1/cluster/" + action, "admin", "*") for action in ("init", "end-quarantine")]

@@ -94,8 +94,16 @@ class CommandLine(Case):
         for name in ("locks", "show", "status"):
             self.example(f"$ loquet {name}")
         self.assertIn("expired", self.example("$ loquet why"))
-        self.example("$ loquet force-release", shell.agree(*doc_blocks.commands_under(PAGE, "loquet force-release")))
+        self.example("$ loquet force-release nightly", shell.agree(*doc_blocks.commands_under(PAGE, "loquet force-release")))
         shell.type("wait $!")
+
+    @covers(PAGE, "Release many locks")
+    @isolated
+    def test_bulk_release(self):
+        self.begin()
+        self.shell.type("loquet acquire --wait 60 --lease 10m import/1")
+        said = self.shell.agree(*doc_blocks.commands_under(PAGE, "Release many locks"))
+        self.assertIn("released 1 grant under", self.example("$ loquet force-release --prefix", said))
 
     @isolated
     def test_configuration_file(self):

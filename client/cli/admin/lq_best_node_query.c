@@ -90,6 +90,12 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
     if (call->status != 200 || !lq_locks_json_check(query->route, call->json, &source->as_of) ||
         (query->key != NULL && !lq_locks_json_field_is(call->json, "key", query->key))) {
         lq_best_node_query_record_failure(source);
+        if ((query->route == LQ_LOCKS_JSON_GRANTS && source->state == LQ_SOURCE_UNSUPPORTED) ||
+            lq_locks_json_field_is(call->json, "message", "holder: unknown parameter")) {
+            set_state(source, LQ_SOURCE_UNSUPPORTED,
+                      "runs a release before 0.3.0, which does not support --prefix, --holder or "
+                      "--all-keys");
+        }
         return false;
     }
     source->state = LQ_SOURCE_ANSWERED;

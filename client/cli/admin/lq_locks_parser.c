@@ -124,15 +124,10 @@ static struct lq_locks_json_waiter waiter_of(bool *ok, const json_t *object)
                                              number_or_none(ok, object, "wait_left_ms")};
 }
 
-bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page)
+bool lq_locks_json_rows(const json_t *locks, struct lq_locks_json_page *ret_page)
 {
-    const json_t *locks = json_object_get(json, "locks");
     bool ok = true;
 
-    ret_page->as_of = as_of(&ok, json);
-    ret_page->keys = number(&ok, json, "keys");
-    ret_page->waiters = number(&ok, json, "waiters");
-    ret_page->next = text_or_none(&ok, json, "next");
     ret_page->n = length(&ok, locks, LQ_LOCKS_JSON_ROWS_MAX);
     for (size_t i = 0; i < ret_page->n; i++) {
         const json_t *lock = json_array_get(locks, i);
@@ -143,7 +138,55 @@ bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page)
             .is_exclusive = json_integer_value(json_object_get(lock, "limit")) == 1,
             .holder = holder_of(&ok, json_object_get(lock, "holder"))};
     }
-    return ok && strlen(ret_page->next) <= LQ_LOCKS_JSON_CURSOR_MAX;
+    return ok;
+}
+
+static const char *cursor_of(bool *ok, const json_t *json)
+{
+    const char *next = text_or_none(ok, json, "next");
+    need(ok, strlen(next) <= LQ_LOCKS_JSON_CURSOR_MAX);
+    return next;
+}
+
+bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page)
+{
+    bool ok = lq_locks_json_rows(json_object_get(json, "locks"), ret_page);
+
+    ret_page->as_of = as_of(&ok, json);
+    ret_page->keys = number(&ok, json, "keys");
+    ret_page->waiters = number(&ok, json, "waiters");
+    ret_page->next = cursor_of(&ok, json);
+    return ok;
+}
+
+bool lq_locks_json_grants(const json_t *json, struct lq_locks_json_grants *ret_grants)
+{
+    const json_t *holders = json_object_get(json, "holders");
+    bool ok = lq_locks_json_page(json, &ret_grants->sample);
+    size_t n_holders = length(&ok, holders, LQ_LOCKS_JSON_ROWS_MAX);
+    const char *id = text_or_none(&ok, json, "table_id");
+
+    need(&ok, id[0] != '\0' && strlen(id) <= LQ_LOCKS_JSON_CURSOR_MAX);
+    need(&ok, lq_number_token(text_or_none(&ok, json, "up_to"), &ret_grants->up_to) == NULL);
+    ret_grants->table_id = id;
+    ret_grants->grants = number(&ok, json, "grants");
+    for (size_t i = 0; i < n_holders; i++) {
+        (void)text_or_none(&ok, json_array_get(holders, i), "identity");
+        (void)number(&ok, json_array_get(holders, i), "grants");
+    }
+    return ok;
+}
+
+bool lq_locks_json_released(const json_t *json, struct lq_locks_json_released *ret_released)
+{
+    bool ok = true;
+
+    *ret_released = (struct lq_locks_json_released){.released = number(&ok, json, "released"),
+                                                    .unknown = number(&ok, json, "unknown"),
+                                                    .next = cursor_of(&ok, json),
+                                                    .problem = text_or_none(&ok, json, "message")};
+    return ok &&
+           lq_locks_json_field_is(json, "result", "released") == (ret_released->next[0] == '\0');
 }
 
 bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)
@@ -309,6 +352,7 @@ bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
         struct lq_locks_json_lock lock;
         struct lq_locks_json_history history;
         struct lq_locks_json_activity activity;
+        struct lq_locks_json_grants grants;
     } any;
     bool ok = true;
 
@@ -322,6 +366,8 @@ bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
         return lq_locks_json_history(json, &any.history);
     case LQ_LOCKS_JSON_ACTIVITY:
         return lq_locks_json_activity(json, &any.activity);
+    case LQ_LOCKS_JSON_GRANTS:
+        return lq_locks_json_grants(json, &any.grants);
     }
     return false;
 }

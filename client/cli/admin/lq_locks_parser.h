@@ -70,6 +70,28 @@ struct lq_locks_json_page {
 
 bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page);
 
+/* Parses only the rows of a page, from the array `locks`. */
+bool lq_locks_json_rows(const json_t *locks, struct lq_locks_json_page *ret_page);
+
+/* ---- GET /v1/grants and POST /v1/grants/release */
+
+/* The list "holders" is validated, but not copied. */
+struct lq_locks_json_grants {
+    struct lq_locks_json_page sample; /* its `keys` and `waiters` count all matches */
+    const char *table_id;             /* not empty, and at most as long as a cursor */
+    uint64_t up_to, grants;
+};
+
+bool lq_locks_json_grants(const json_t *json, struct lq_locks_json_grants *ret_grants);
+
+struct lq_locks_json_released {
+    uint64_t released, unknown;
+    const char *next;    /* cursor for the next request, or "" if no matching grant remains */
+    const char *problem; /* why the request stopped early, or "" */
+};
+
+bool lq_locks_json_released(const json_t *json, struct lq_locks_json_released *ret_released);
+
 /* ---- GET /v1/lock */
 
 struct lq_locks_json_lock {
@@ -170,6 +192,7 @@ enum lq_locks_json_route {
     LQ_LOCKS_JSON_LOCK,
     LQ_LOCKS_JSON_HISTORY,
     LQ_LOCKS_JSON_ACTIVITY,
+    LQ_LOCKS_JSON_GRANTS,
 };
 
 /* Validates a whole response for `route`, and returns only its "as_of" field. */

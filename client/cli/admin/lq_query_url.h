@@ -4,8 +4,8 @@
 
 #include "lq_locks_parser.h"
 
-/* Fits a fully percent-encoded key and cursor, plus a few numbers. */
-#define LQ_QUERY_MAX 4000
+/* Fits a fully percent-encoded key, holder name, cursor and table id, plus a few numbers. */
+#define LQ_QUERY_MAX 5200
 
 struct lq_query {
     enum lq_locks_json_route route;
@@ -13,7 +13,7 @@ struct lq_query {
     char path[LQ_QUERY_MAX];
 };
 
-/* Starts a query for `route`. `key` is NULL for the listing and activity routes. */
+/* Starts a query for `route`. `key` is NULL for the routes that are not about one key. */
 struct lq_query lq_query_of(enum lq_locks_json_route route, const char *key);
 
 /* Returns the query for a forced release. */

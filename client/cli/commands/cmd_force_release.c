@@ -12,6 +12,7 @@
 #include "lq_lock_query_output.h"
 #include "lq_lock_tables.h"
 #include "lq_output.h"
+#include "lq_prompt.h"
 #include "lq_single_request.h"
 #include "lq_status_parser.h"
 #include "lq_time.h"
@@ -20,8 +21,6 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <termios.h>
-#include <unistd.h>
 
 /* How long to keep retrying if no node is ready. This is longer than an election takes. */
 #define ELECTION_MS 4000
@@ -87,6 +86,16 @@ static enum lq_exit report_not_held(const struct job *job)
     return code;
 }
 
+static enum lq_exit report_free(const struct job *job)
+{
+    bool is_pattern = strchr(job->key, '*') != NULL || job->key[strlen(job->key) - 1] == '/';
+    return lq_out_fail(job->cli, "free", LQ_EXIT_NOT_HELD, "nothing was released: %s is not held%s",
+                       lq_format_key(job->key).text,
+                       is_pattern ? ". A key is not a pattern: to release all keys that start "
+                                    "with some text, use --prefix TEXT, without a *"
+                                  : "");
+}
+
 static enum lq_exit report_multiple_holders(const struct job *job)
 {
     static const char *const fields[] = {"holders", "holding", NULL};
@@ -108,62 +117,62 @@ static enum lq_exit report_multiple_holders(const struct job *job)
 
 /* ---- Asking the user for confirmation. */
 
-static void print_plan(const struct job *job, const struct lq_locks_json_holder *holder)
+static void print_plan(FILE *stream, const struct job *job, const char *verb)
 {
     const struct lq_locks_json_lock *lock = &job->lock;
 
-    (void)fprintf(stderr,
-                  "This releases a grant of %s, %s:\n"
+    (void)fprintf(stream,
+                  "This %s a grant of %s, %s:\n"
                   "\n",
-                  lq_format_key(job->key).text,
+                  verb, lq_format_key(job->key).text,
                   lq_format_as_of(&lock->as_of, job->source->address).text);
-    lq_lock_tables_holders(stderr, holder, 1);
-    (void)fputc('\n', stderr);
+    lq_lock_tables_holders(stream, lq_locks_json_holder_of(lock, job->token), 1);
+    (void)fputc('\n', stream);
     if (lock->holders > 1) {
-        (void)fprintf(stderr, "The lock stays held by %s.\n",
+        (void)fprintf(stream, "The lock stays held by %s.\n",
                       lq_format_count(lock->holders - 1, "other holder").text);
     }
     if (lock->n_queue > 0) {
-        (void)fprintf(stderr, "It has %s; next is %s.\n",
+        (void)fprintf(stream, "It has %s; next is %s.\n",
                       lq_format_count(lock->waiters, "waiter").text,
                       lq_format_client(lock->queue[0].name, "an unnamed client").text);
     } else {
-        (void)fprintf(stderr, "It has no waiters.\n");
+        (void)fprintf(stream, "It has no waiters.\n");
     }
-    (void)fprintf(stderr,
+    (void)fprintf(stream,
                   "The holder is not stopped and may keep working until its next renewal.\n");
 }
 
-static bool is_confirmed(void)
+static enum lq_exit report_dry_run(const struct job *job)
 {
-    char line[200], word[8], more;
-
-    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* discard input typed before the prompt */
-    (void)fprintf(stderr, "Release it by force? [y/N] ");
-    if (fgets(line, sizeof line, stdin) == NULL) {
-        (void)fputc('\n', stderr);
-        return false;
+    json_t *object;
+    if (!job->cli->json) {
+        print_plan(stdout, job, "would release");
+        lq_out_line("Nothing was released.");
+        return lq_out_end();
     }
-    return sscanf(line, "%7s %c", word, &more) == 1 &&
-           (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
+    object = lq_out_object(job->cli, "preview");
+    LQ_CHECK(json_object_update(object, job->grant_fields) == 0);
+    return lq_report_end_json(object);
 }
 
-static enum lq_exit confirm(const struct job *job, const struct lq_locks_json_holder *holder)
+static enum lq_exit confirm(const struct job *job)
 {
-    if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
+    if (!lq_prompt_is_possible()) {
         return lq_out_fail_more(job->cli, "unconfirmed", LQ_EXIT_USAGE,
                                 json_incref(job->grant_fields),
                                 "nothing was released: cannot prompt for confirmation without a "
                                 "terminal. Pass --yes to take %s from %s, token %" PRIu64,
                                 lq_format_key(job->key).text, job->who.text, job->token);
     }
-    print_plan(job, holder);
-    return is_confirmed() ? LQ_EXIT_OK
-                          : lq_out_fail(job->cli, "declined", LQ_EXIT_REFUSED,
-                                        "nothing was released: the answer was not y or yes");
+    print_plan(stderr, job, "releases");
+    return lq_prompt_confirm("Release it by force?")
+               ? LQ_EXIT_OK
+               : lq_out_fail(job->cli, "declined", LQ_EXIT_REFUSED,
+                             "nothing was released: the answer was not y or yes");
 }
 
-/* Chooses the grant to release, and gets confirmation unless --yes was given. */
+/* Chooses the grant to release, and gets confirmation unless --yes or --dry-run was given. */
 static enum lq_exit choose(struct job *job)
 {
     const struct lq_locks_json_lock *lock = &job->lock;
@@ -175,8 +184,7 @@ static enum lq_exit choose(struct job *job)
         return report_multiple_holders(job);
     }
     if (job->token == 0 && lock->n_holding == 0) {
-        return lq_out_fail(job->cli, "free", LQ_EXIT_NOT_HELD,
-                           "nothing was released: %s is not held", lq_format_key(job->key).text);
+        return report_free(job);
     }
     holder = job->token == 0 ? &lock->holding[0] : lq_locks_json_holder_of(lock, job->token);
     if (holder == NULL) {
@@ -188,7 +196,7 @@ static enum lq_exit choose(struct job *job)
     lq_out_set_token(job->grant_fields, job->token);
     lq_report_set(job->grant_fields, "holder",
                   json_array_get(holding, (size_t)(holder - lock->holding)));
-    return job->cli->yes ? LQ_EXIT_OK : confirm(job, holder);
+    return job->cli->yes || job->cli->is_dry_run ? LQ_EXIT_OK : confirm(job);
 }
 
 /* ---- Sending the release request. */
@@ -293,6 +301,9 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
     static struct job job;
     enum lq_exit code;
 
+    if (lq_cli_is_bulk(cli)) {
+        return lq_cmd_force_release_bulk(cli);
+    }
     if (!lq_single_request_parse_token(cli, &job.token) ||
         !lq_best_node_query_init(&job.selector, cli)) {
         return LQ_EXIT_USAGE;
@@ -306,7 +317,7 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
         code = choose(&job);
     }
     if (code == LQ_EXIT_OK) {
-        code = release(&job);
+        code = cli->is_dry_run ? report_dry_run(&job) : release(&job);
     }
     json_decref(job.grant_fields);
     lq_best_node_query_done(&job.selector);

@@ -38,6 +38,7 @@ static bool fetch(struct listing *listing)
     struct lq_query cheap = lq_query_of(LQ_LOCKS_JSON_ACTIVITY, NULL);
 
     lq_query_text(&query, "prefix", listing->prefix);
+    lq_query_text(&query, "holder", cli->holder);
     lq_query_text(&query, "waiting", cli->is_waiting ? "true" : NULL);
     lq_query_text(&query, "sort", cli->is_by_waiters ? "waiters" : NULL);
     lq_query_number(&query, "limit",
@@ -151,8 +152,12 @@ static void print_nothing(const struct listing *listing)
     if (listing->prefix[0] != '\0') {
         (void)printf(" whose key starts with %s", lq_format_key(listing->prefix).text);
     }
+    if (cli->holder != NULL) {
+        (void)printf(" of '%s'", lq_format_text(cli->holder).text);
+    }
     (void)printf(" is %s%s\n", cli->is_waiting || cli->is_by_waiters ? "waited for" : "held",
                  strpbrk(listing->prefix, "*?") != NULL ? " (the prefix is not a glob pattern)"
+                 : cli->holder != NULL                  ? LQ_CLI_HOLDER_HINT
                                                         : "");
 }
 

@@ -61,9 +61,9 @@ static void assert_gone(enum request request, unsigned token, unsigned n_live)
     } else if (request == RELEASE) {
         lq_rig_send_text(other, "R %u key", token);
     } else {
-        struct lq_force_release_params order = {
-            (const uint8_t *)"key", 3, nodes.wall_us + token, "operator", "", ""};
-        force = lq_force_release_begin(nodes.nodes[1].hub, &order);
+        force = lq_force_release_new(&(struct lq_force_release_params){"operator", "", ""});
+        lq_force_release_add(force, nodes.nodes[1].hub, (const uint8_t *)"key", 3,
+                             nodes.wall_us + token);
     }
     resume_commits();
     if (force != NULL) {

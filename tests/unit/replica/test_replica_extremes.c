@@ -207,14 +207,12 @@ static void force_release(const struct grant *grant)
 {
     char text[LQ_NAME_MAX + 1];
     const char *key = key_text(grant->key);
-    struct lq_force_release_params order = {.key = (const uint8_t *)key,
-                                            .key_len = strlen(key),
-                                            .token = nodes.wall_us + grant->token,
-                                            .address = "operator",
-                                            .by = text,
-                                            .reason = text};
+    struct lq_force_release *force;
     (void)snprintf(text, sizeof text, "%0*d", LQ_NAME_MAX, 1);
-    lq_force_release_drop(lq_force_release_begin(nodes.nodes[PICK(1, 2, 3)].hub, &order));
+    force = lq_force_release_new(&(struct lq_force_release_params){"operator", text, text});
+    lq_force_release_add(force, nodes.nodes[PICK(1, 2, 3)].hub, (const uint8_t *)key, strlen(key),
+                         nodes.wall_us + grant->token);
+    lq_force_release_drop(force);
 }
 
 /* Makes one request for each recorded grant, newest first: a release, a forced release, a holder
