@@ -190,6 +190,7 @@ static void apply_entry(struct lq_replica *replica)
     uint64_t index = replica->applied + 1;
     const struct lq_raftlog_entry *entry = lq_raftlog_at(&replica->log, index);
     bool was_member = lq_members_find(&replica->replay.members, replica->options.node) != NULL;
+    uint64_t extra_work = lq_table_extra_work(replica->table);
     enum lq_replay_fault fault;
     LQ_CHECK(entry != NULL);
     if (entry->type == LQ_ENTRY_MEMBERS) {
@@ -201,6 +202,7 @@ static void apply_entry(struct lq_replica *replica)
         replica->monitor->index = index;
     }
     fault = lq_replay_entry(&replica->replay, index, entry);
+    replica->n_commands += lq_table_extra_work(replica->table) - extra_work;
     if (fault != LQ_REPLAY_OK) {
         lq_replica_stop(replica,
                         "log entry %" PRIu64 " is committed but %s: the memory of this "

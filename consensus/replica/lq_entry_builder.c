@@ -47,6 +47,7 @@ struct draft {
     struct lq_expiry expiry;
     size_t len_max;   /* hard limit on the entry's size (see entry_max) */
     size_t empty_len; /* size of the entry's header */
+    size_t n_bulk;    /* holders that the EXPIREs ahead of client commands remove in bulk */
     bool has_expired, has_admitted;
     /* a command could not be added, and must wait until all proposed entries are applied */
     bool needs_barrier;
@@ -110,14 +111,18 @@ static void add_controls(struct lq_lead *lead)
     lead->n_controls = 0;
 }
 
+static bool has_expire(const struct lq_lead *lead, uint64_t token)
+{
+    return token != 0 && lead->expired[token % LQ_EXPIRED_SLOTS] == token;
+}
+
 /* Adds an EXPIRE unless the entry already has one for the same token. Tokens are remembered in a
- * small hash table, so a collision can let a duplicate through. That is harmless, because a second
- * EXPIRE does nothing. */
+ * small hash table, so a collision can let a duplicate through. That is harmless, because an EXPIRE
+ * affects only expired leases. */
 static void add_expire(struct leader_segment *segment, const struct lq_command *expire)
 {
-    uint64_t *slot = &segment->lead->expired[expire->token % LQ_EXPIRED_SLOTS];
-    if (*slot != expire->token || expire->token == 0) {
-        *slot = expire->token;
+    if (!has_expire(segment->lead, expire->token)) {
+        segment->lead->expired[expire->token % LQ_EXPIRED_SLOTS] = expire->token;
         add_leader_command(segment, expire);
     }
 }
@@ -159,11 +164,19 @@ static void add_expired(struct draft *draft)
     struct lq_lead *lead = &draft->replica->lead;
     struct leader_segment segment = leader_segment_of(draft);
     bool is_next = lead->n_before_expiry == 0 || LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST);
+    const struct lq_table *table = draft->replica->table;
+    size_t cost;
     if (lead->expire_at_ms == 0 || !is_next) {
         return;
     }
-    draft->has_expired = lq_table_due_all(draft->replica->table, lead->expire_at_ms,
-                                          LQ_ITERATION_EXPIRES, visit_expired, &segment) > 0;
+    cost =
+        lq_table_due_all(table, lead->expire_at_ms, LQ_ITERATION_EXPIRES, visit_expired, &segment);
+    draft->has_expired = cost > 0;
+    if (cost >= LQ_ITERATION_EXPIRES) {
+        /* There is a backlog, and locks with waiters must not wait for it. */
+        segment.len_max = lead->entry.len + draft->replica->options.entry_bytes;
+        lq_table_due_contended(table, lead->expire_at_ms, visit_expired, &segment);
+    }
     if (!lead->is_reserved) {
         lead->expire_at_ms = 0;
     }
@@ -199,6 +212,21 @@ static void add_admits(struct draft *draft)
 
 /* ---- Client commands. */
 
+/* Below feature level 3, one EXPIRE removes all expired holders of its key. Charges the entry for
+ * them, or returns false if the entry already removes as many as one iteration should. */
+static bool charge_bulk(struct draft *draft, const struct lq_expired *expired)
+{
+    if (expired->n_all <= 1 || lq_table_level(draft->replica->table) >= 3 ||
+        has_expire(&draft->replica->lead, expired->tokens[0])) {
+        return true;
+    }
+    if (draft->n_bulk >= LQ_ITERATION_EXPIRES) {
+        return false;
+    }
+    draft->n_bulk += expired->n_all - 1;
+    return true;
+}
+
 /* Adds a command, preceded by any EXPIREs that it needs. `at` is the submitting node's unfinished
  * batch (segment) at the end of the entry, if any. Returns false, and adds nothing, if the command
  * must wait for a later entry. */
@@ -214,7 +242,7 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
         draft->needs_barrier = true;
         return false;
     }
-    if (!fits(draft, command_bytes(command->key_len, expired.n))) {
+    if (!fits(draft, command_bytes(command->key_len, expired.n)) || !charge_bulk(draft, &expired)) {
         return false;
     }
     for (size_t i = 0; i < expired.n; i++) {

@@ -45,7 +45,7 @@ bool lq_expiry_plan(const struct lq_expiry *expiry, const struct lq_command *com
                     struct lq_expired *ret_expired)
 {
     bool is_key_wide = lq_table_level(expiry->table) >= 3;
-    ret_expired->n = 0;
+    ret_expired->n = ret_expired->n_all = 0;
     if (lq_expiry_is_idle(expiry) || !depends_on_holders(command)) {
         return true;
     }
@@ -61,5 +61,5 @@ bool lq_expiry_plan(const struct lq_expiry *expiry, const struct lq_command *com
         ret_expired->n = ret_expired->n > 0;
         return true;
     }
-    return !ret_expired->has_more && ret_expired->n <= max;
+    return ret_expired->n == ret_expired->n_all && ret_expired->n <= max;
 }

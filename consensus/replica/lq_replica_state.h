@@ -298,11 +298,11 @@ struct lq_snapshot_job {
     struct lq_members members;
     uint64_t offset;
     uint64_t total, check;
-    bool is_finishing; /* fully written, but not yet durable */
-    bool is_dropped;   /* the snapshot is no longer wanted; discard it once it is durable */
-    uint64_t retry_ms; /* earliest retry after a full disk */
-    uint64_t n_keys;   /* number of keys when the snapshot started */
-    uint64_t batch_ms; /* earliest time at which the next batch of locks may be serialized */
+    bool is_finishing;  /* fully written, but not yet durable */
+    bool is_dropped;    /* the snapshot is no longer wanted; discard it once it is durable */
+    uint64_t retry_ms;  /* earliest retry after a full disk */
+    uint64_t n_records; /* number of records when the snapshot started */
+    uint64_t batch_ms;  /* earliest time at which the next batch of locks may be serialized */
     struct lq_buffer state, file;
 };
 
@@ -387,7 +387,7 @@ struct lq_replica {
      * ignores newer reports until it has applied `leader_commit`. */
     uint64_t leader_commit, leader_commit_ms;
     uint64_t applied_bytes; /* total size of all entries applied */
-    uint64_t n_commands;    /* total number of commands applied */
+    uint64_t n_commands;    /* commands applied, plus their lq_table_extra_work */
     /* Limits for `n_commands` and `applied`. Once either is reached, no more entries are applied
      * until the next event loop iteration. */
     uint64_t n_commands_limit, applied_limit;

@@ -323,6 +323,15 @@ void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes
     lq_snapshot_load_free(restored);
 }
 
+/* Frees the table of a received snapshot incrementally, unless the snapshot was installed. */
+static void discard_restored(struct lq_replica *replica)
+{
+    if (replica->snapshots.restored != NULL) {
+        lq_snapshotter_retire_table(replica, replica->snapshots.restored);
+        replica->snapshots.restored = NULL;
+    }
+}
+
 void lq_transfer_finished(struct lq_replica *replica)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
@@ -341,8 +350,7 @@ void lq_transfer_finished(struct lq_replica *replica)
         lq_effects_put(&replica->effects,
                        &(struct lq_effect){.kind = LQ_EFFECT_SNAPSHOT_DELETE, .snapshot = name});
     }
-    lq_table_free(snapshots->restored); /* NULL if the snapshot was installed */
-    snapshots->restored = NULL;
+    discard_restored(replica);
     lq_replica_watch_role(replica);
 }
 
@@ -363,8 +371,7 @@ void lq_transfer_failed(struct lq_replica *replica)
                      NULL, NULL, false);
     }
     drop(replica);
-    lq_table_free(snapshots->restored);
-    snapshots->restored = NULL;
+    discard_restored(replica);
 }
 
 /* Replaces this node's state with the snapshot that libraft has accepted. */

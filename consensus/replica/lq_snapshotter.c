@@ -5,14 +5,14 @@
 #include "lq_mem.h"
 #include "lq_replica_impl.h"
 
-/* Maximum number of locks written per event loop iteration. Writing this many takes about a
- * millisecond. */
-#define BATCH_LOCKS 1000
+/* Maximum number of records (locks, shared holders and waiters) written per event loop iteration.
+ * Writing this many takes about a millisecond. */
+#define BATCH_RECORDS 1000
 
-/* Number of locks written per millisecond when the snapshot is not urgent. All nodes take their
+/* Number of records written per millisecond when the snapshot is not urgent. All nodes take their
  * snapshots at the same time. Without this rate limit, every commit would wait for each node to
- * write a batch of locks. */
-#define PACED_LOCKS 128
+ * write a batch. */
+#define PACED_RECORDS 128
 
 /* If a backup is waiting for a snapshot, the snapshot is written fast enough to finish within this
  * time. A backup can take longer, because it may have to wait for two snapshots. */
@@ -135,6 +135,7 @@ static void begin(struct lq_replica *replica)
                                     .term = lq_raftlog_term_of(&replica->log, replica->applied),
                                     .members_index = replica->replay.members_index,
                                     .members = replica->replay.members};
+    struct lq_table_counts counts = lq_table_counts(replica->table);
     LQ_CHECK(head.term != 0);
     lq_buffer_init(&taking->state);
     lq_buffer_init(&taking->file);
@@ -142,7 +143,7 @@ static void begin(struct lq_replica *replica)
     taking->members = replica->replay.members;
     taking->members_index = replica->replay.members_index;
     taking->offset = 0;
-    taking->n_keys = lq_table_counts(replica->table).keys;
+    taking->n_records = counts.keys + counts.sharers + counts.waiters;
     taking->batch_ms = replica->now_ms;
     taking->writer = lq_snapfile_begin(&head, &taking->file);
     taking->snapshot = lq_snapshot_begin(replica->table, &taking->state);
@@ -161,27 +162,27 @@ static void write_out(struct lq_replica *replica)
     }
 }
 
-/* Returns how many locks to write in the next batch. BATCH_LOCKS means that the snapshot is urgent
+/* Returns how many records to write in the next batch. BATCH_RECORDS means that the snapshot is urgent
  * and runs without pauses. */
 static uint64_t next_batch_size(const struct lq_replica *replica)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
     uint64_t since_ms = replica->now_ms - snapshots->taking.batch_ms + 1;
     uint64_t owed =
-        is_wanted_for_backup(replica) ? snapshots->taking.n_keys * since_ms / BACKUP_MS : 0;
-    if (owed >= BATCH_LOCKS ||
+        is_wanted_for_backup(replica) ? snapshots->taking.n_records * since_ms / BACKUP_MS : 0;
+    if (owed >= BATCH_RECORDS ||
         replica->applied_bytes - snapshots->bytes_at >= replica->options.snapshot_bytes / 2) {
-        return BATCH_LOCKS;
+        return BATCH_RECORDS;
     }
-    return owed > PACED_LOCKS ? owed : PACED_LOCKS;
+    return owed > PACED_RECORDS ? owed : PACED_RECORDS;
 }
 
 static void step(struct lq_replica *replica)
 {
     struct lq_snapshot_job *taking = &replica->snapshots.taking;
-    uint64_t n_locks = next_batch_size(replica);
-    bool is_complete = lq_snapshot_step(taking->snapshot, n_locks, &taking->state);
-    taking->batch_ms = replica->now_ms + (n_locks < BATCH_LOCKS);
+    uint64_t n_records = next_batch_size(replica);
+    bool is_complete = lq_snapshot_step(taking->snapshot, n_records, &taking->state);
+    taking->batch_ms = replica->now_ms + (n_records < BATCH_RECORDS);
     lq_snapfile_add(taking->writer, taking->state.bytes, taking->state.len, &taking->file);
     taking->state.len = 0;
     if (is_complete) {
@@ -215,7 +216,7 @@ void lq_snapshotter_iterate(struct lq_replica *replica)
     if (may_begin(replica) && (is_due(replica) || is_wanted_for_backup(replica))) {
         begin(replica);
     }
-    if (lq_table_free_part(replica->snapshots.old_table, BATCH_LOCKS)) {
+    if (lq_table_free_part(replica->snapshots.old_table, BATCH_RECORDS)) {
         replica->snapshots.old_table = NULL;
     }
     if (is_taking(replica) && replica->now_ms >= replica->snapshots.taking.batch_ms) {

@@ -191,13 +191,13 @@ static size_t apply(struct lq_local *local, const struct lq_command *command,
     return n;
 }
 
-/* Expires all overdue holders of the request's key, so that an acquire or a query never sees an
- * expired holder. */
+/* Ends all overdue holders of the request's key, so that an acquire or a query never sees an expired
+ * holder. */
 static void expire_key(struct lq_local *local, const struct lq_request *request)
 {
     struct lq_command expire;
-    while (lq_table_key_due(local->table, request->key, request->key_len, local->backend.now_ms,
-                            &expire)) {
+    if (lq_table_key_due(local->table, request->key, request->key_len, local->backend.now_ms,
+                         &expire)) {
         (void)apply(local, &expire, NULL);
     }
 }
@@ -310,16 +310,12 @@ static void admit(struct lq_local *local)
     }
 }
 
-/* Returns the time of the next sweep, which removes expired leases. Sweeps are normally periodic.
- *
- * Expired holders of a shared lock can pile up between sweeps, and the next acquire of that key
- * must remove them all at once. That is too slow if the table has more shared holders than one
- * event loop iteration may expire. In that case the sweep is due as soon as any lease expires. */
+/* Returns the time of the next sweep, which removes expired leases. Sweeps are periodic, but shared
+ * holders that have already ended are removed without delay, so that the history reports their expiry
+ * close to the grant that replaced them. */
 static uint64_t sweep_at_ms(const struct lq_local *local)
 {
-    bool has_many_holders = lq_table_counts(local->table).sharers > LQ_ITERATION_EXPIRES;
-    return has_many_holders ? lq_table_next_deadline(local->table, LQ_LEASES_ALL)
-                            : local->next_sweep_ms;
+    return lq_table_counts(local->table).ended > 0 ? 0 : local->next_sweep_ms;
 }
 
 static void sweep(struct lq_local *local)

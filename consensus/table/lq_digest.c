@@ -96,6 +96,9 @@ uint64_t lq_digest_shared_lock(const struct lq_lock *lock)
     begin(&hasher, DOMAIN_SHARED_LOCK);
     lq_write_u64(&hasher.writer, XXH3_64bits(lock->key, lock->key_len));
     lq_write_u64(&hasher.writer, lock->shared->token);
+    if (lock->shared->ended_ms != 0) {
+        lq_write_u64(&hasher.writer, lock->shared->ended_ms);
+    }
     return end(&hasher);
 }
 

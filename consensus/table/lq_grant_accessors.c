@@ -1,5 +1,6 @@
-/* Uniform access to grants. An exclusive grant (limit 1) is embedded in its lock, and a shared
- * grant is embedded in a struct lq_sharer. */
+/* Uniform access to grants. A grant is embedded in its lock, or in a struct lq_sharer if the lock
+ * is shared. */
+#include "lq_check.h"
 #include "lq_table_impl.h"
 
 static const struct lq_sharer *sharer_of(const struct lq_grant *grant)
@@ -7,37 +8,70 @@ static const struct lq_sharer *sharer_of(const struct lq_grant *grant)
     return LQ_CONTAINER(grant, const struct lq_sharer, grant);
 }
 
+static struct lq_grant *grant_by_age(struct lq_tree_node *node)
+{
+    return node == NULL ? NULL : &LQ_CONTAINER(node, struct lq_sharer, by_age)->grant;
+}
+
 const struct lq_lock *lq_grant_lock(const struct lq_grant *grant)
 {
-    return grant->limit == 1 ? LQ_CONTAINER(grant, const struct lq_lock, grant)
-                             : sharer_of(grant)->lock;
+    return grant->is_sharer ? sharer_of(grant)->lock
+                            : LQ_CONTAINER(grant, const struct lq_lock, grant);
 }
 
 uint32_t lq_grant_name(const struct lq_grant *grant)
 {
-    return grant->limit == 1 ? lq_grant_lock(grant)->name : sharer_of(grant)->name;
+    return grant->is_sharer ? sharer_of(grant)->name : lq_grant_lock(grant)->name;
+}
+
+bool lq_grant_has_ended(const struct lq_grant *grant)
+{
+    return grant->is_sharer && grant->lease.end_ms <= sharer_of(grant)->lock->shared->ended_ms;
+}
+
+static struct lq_grant *unless_ended(struct lq_sharer *sharer)
+{
+    return sharer == NULL || lq_grant_has_ended(&sharer->grant) ? NULL : &sharer->grant;
 }
 
 struct lq_grant *lq_grant_find(const struct lq_table *table, struct lq_lock *lock, uint64_t token)
 {
-    struct lq_sharer *sharer;
     if (!lock->is_shared) {
         return lock->grant.token == token ? &lock->grant : NULL;
     }
-    sharer = lq_sharer_find(table, lock, token);
-    return sharer == NULL ? NULL : &sharer->grant;
+    return unless_ended(lq_sharer_find(table, lock, token));
 }
 
 struct lq_grant *lq_grant_first(struct lq_lock *lock)
 {
-    return lock->is_shared
-               ? &LQ_CONTAINER(lock->shared->sharers.next, struct lq_sharer, in_shared)->grant
-               : &lock->grant;
+    struct lq_tree_node *node;
+    if (!lock->is_shared) {
+        return &lock->grant;
+    }
+    if (lock->shared->ended_ms != 0 &&
+        lq_tree_select(&lock->shared->ages, lock->shared->ended_ms, 0, &node, 1) == 1) {
+        return grant_by_age(node);
+    }
+    return &LQ_CONTAINER(lock->shared->sharers.next, struct lq_sharer, in_shared)->grant;
 }
 
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock)
 {
-    return lock->is_shared ? lq_shared_holders_ends_first(lock->shared) : &lock->grant;
+    const struct lq_tree_node *node;
+    if (!lock->is_shared) {
+        return &lock->grant;
+    }
+    node = lq_tree_after(&lock->shared->ends, lock->shared->ended_ms).first;
+    LQ_CHECK(node != NULL);
+    return &LQ_CONTAINER(node, const struct lq_sharer, by_end)->grant;
+}
+
+struct lq_grant *lq_grant_expired(struct lq_lock *lock, uint64_t time_ms)
+{
+    if (!lock->is_shared) {
+        return lock->grant.lease.end_ms <= time_ms ? &lock->grant : NULL;
+    }
+    return grant_by_age(lq_tree_first_up_to(&lock->shared->ages, time_ms));
 }
 
 /* Returns true if `grant` resulted from the acquire that `origin` (a node incarnation) submitted
@@ -51,10 +85,8 @@ static bool is_of_command(const struct lq_grant *grant, struct lq_origin_id orig
 const struct lq_grant *lq_grant_of_command(const struct lq_table *table, const struct lq_lock *lock,
                                            struct lq_origin_id origin, uint64_t seq)
 {
-    const struct lq_sharer *sharer;
     if (!lock->is_shared) {
         return is_of_command(&lock->grant, origin, seq) ? &lock->grant : NULL;
     }
-    sharer = lq_sharer_of_command(table, lock, origin, seq);
-    return sharer == NULL ? NULL : &sharer->grant;
+    return unless_ended(lq_sharer_of_command(table, lock, origin, seq));
 }

@@ -35,7 +35,7 @@ static bool examine(struct step *step, const struct lq_lock *lock, const struct 
     const struct lq_grant_scan *scan = step->scan;
     struct lq_grant_match match;
     step->budget--;
-    if (grant->token < scan->next.grant_token ||
+    if (grant->token < scan->next.grant_token || lq_grant_has_ended(grant) ||
         !matches_name(&scan->filter, lq_name_of(step->table, lq_grant_name(grant)))) {
         return false;
     }

@@ -63,7 +63,7 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
     grant->seq = grantee->seq;
     grant->granted_ms = table->level == 1 ? LQ_NEVER : now_ms;
     grant->node = grantee->origin.node;
-    grant->length = grantee->length;
+    lq_grant_set_length(grant, grantee->length);
     grant->limit = grantee->limit;
     lq_deadlines_begin(&table->leases, &grant->lease, now_ms, grantee->length);
     lq_outcomes_add(apply->outcomes,
@@ -165,8 +165,7 @@ void lq_lock_create_and_grant(struct lq_apply *apply, const struct lq_grantee *g
 
 bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit)
 {
-    return lock->is_shared && lock->shared->count < limit &&
-           lock->shared->count < lq_heap_first_ms(&lock->shared->limits);
+    return lock->is_shared && lock->shared->count < limit && lock->shared->count < lock->shared->limit;
 }
 
 void lq_lock_add_sharer(struct lq_apply *apply, struct lq_lock *lock,
@@ -193,6 +192,7 @@ void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max)
     for (; max > 0 && may_enter(apply, lock); max--) {
         struct lq_grantee first = lq_queue_take(table, lock);
         add_sharer(apply, lock, &first);
+        table->extra_work++;
     }
     lq_queue_reindex(table, lock);
 }
@@ -201,7 +201,7 @@ void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_g
 {
     struct lq_table *table = apply->table;
     lq_monitor_ending(apply, grant);
-    if (lock->is_shared && lock->shared->count > 1) {
+    if (lock->is_shared && lq_shared_holders_stored(lock->shared) > 1) {
         lq_lock_will_change(table, lock);
         remove_sharer(table, grant);
         lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
@@ -215,20 +215,26 @@ void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_g
     }
 }
 
-void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock)
+void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant)
 {
-    struct lq_grant *grant = lq_shared_holders_ends_first(lock->shared);
-    lq_lock_will_change(apply->table, lock);
-    while (lock->shared->count > 1 && grant->lease.end_ms <= apply->stamp->time_ms) {
+    struct lq_table *table = apply->table;
+    uint64_t now_ms = apply->stamp->time_ms;
+    uint32_t n_expired = lq_shared_holders_expired(lock->shared, now_ms);
+    lq_lock_will_change(table, lock);
+    if (table->level >= 3 && n_expired > 1) {
         lq_monitor_ending(apply, grant);
-        remove_sharer(apply->table, grant);
-        grant = lq_shared_holders_ends_first(lock->shared);
-    }
-    if (grant->lease.end_ms <= apply->stamp->time_ms) {
-        lq_lock_end_grant(apply, lock, grant);
-    } else {
+        lq_shared_holders_end_up_to(table, lock, now_ms);
+        remove_sharer(table, grant);
         lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
+        return;
     }
+    for (; n_expired > 1; n_expired--) {
+        lq_monitor_ending(apply, grant);
+        remove_sharer(table, grant);
+        table->extra_work++;
+        grant = lq_grant_expired(lock, now_ms);
+    }
+    lq_lock_end_grant(apply, lock, grant);
 }
 
 void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
@@ -236,15 +242,17 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
 {
     struct lq_table *table = apply->table;
     lq_lock_will_change(table, lock);
+    if (lock->is_shared) {
+        lq_sharer_will_change(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
+    }
     lq_monitor_renewing(apply, grant, length);
     lq_digest_grant_remove(table, grant);
     lq_deadlines_remove(&table->leases, &grant->lease, grant->length);
-    grant->length = length;
+    lq_grant_set_length(grant, length);
     lq_deadlines_begin(&table->leases, &grant->lease, apply->stamp->time_ms, length);
     lq_digest_grant_add(table, grant);
     if (lock->is_shared) {
-        lq_heap_move(&lock->shared->ends, &LQ_CONTAINER(grant, struct lq_sharer, grant)->by_end,
-                     grant->lease.end_ms);
+        lq_shared_holders_renewed(LQ_CONTAINER(grant, struct lq_sharer, grant));
     }
     lq_queue_reindex(table, lock);
 }

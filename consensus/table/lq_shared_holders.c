@@ -1,7 +1,13 @@
 /* The holders of a shared lock (a semaphore or a read lock). Each holder has requested a maximum
- * number of holders (its limit), which is at least 2. The lowest of these limits applies. A lock
- * can have up to 65,535 holders, so a hash map finds them by token, and heaps track the earliest
- * expiry and the lowest limit. */
+ * number of holders (its limit), and the lowest of these limits applies. A lock can have up to
+ * 65,535 holders, so no operation may visit them all. A hash map finds them by token, and two trees
+ * order them by expiry and by age.
+ *
+ * From feature level 3 on, expiry has two steps. An EXPIRE command first advances `ended_ms`, which
+ * ends all expired holders at once: they no longer count, block, renew or appear in queries. It then
+ * removes one of them, and further EXPIRE commands remove the rest. Until then, an ended holder
+ * counts only toward the state's size. Ended holders never delay a grant, so even an exclusive holder
+ * (limit 1) may be stored among them. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
@@ -27,10 +33,8 @@ uint64_t lq_sharer_hash_command(const struct lq_map_node *node, const void *tabl
 void lq_shared_holders_begin(struct lq_lock *lock, uint64_t token)
 {
     struct lq_shared_holders *shared = lq_malloc(sizeof *shared);
-    *shared = (struct lq_shared_holders){.token = token};
+    *shared = (struct lq_shared_holders){.token = token, .limit = UINT16_MAX};
     lq_list_init(&shared->sharers);
-    lq_heap_init(&shared->ends);
-    lq_heap_init(&shared->limits);
     lock->shared = shared;
     lock->is_shared = true;
 }
@@ -38,9 +42,7 @@ void lq_shared_holders_begin(struct lq_lock *lock, uint64_t token)
 void lq_shared_holders_end(struct lq_lock *lock)
 {
     struct lq_shared_holders *shared = lock->shared;
-    LQ_CHECK(lq_list_is_empty(&shared->sharers));
-    lq_heap_done(&shared->ends);
-    lq_heap_done(&shared->limits);
+    LQ_CHECK(lq_list_is_empty(&shared->sharers) && shared->in_snapshot == NULL);
     lq_free(shared);
     lock->is_shared = false;
     lock->grant = (struct lq_grant){0};
@@ -50,10 +52,51 @@ void lq_shared_holders_end(struct lq_lock *lock)
 struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name)
 {
     struct lq_sharer *sharer = lq_malloc(sizeof *sharer);
-    *sharer = (struct lq_sharer){
-        .lock = lock, .name = name, .by_end.place = LQ_HEAP_OUT, .by_limit.place = LQ_HEAP_OUT};
+    *sharer = (struct lq_sharer){.lock = lock, .name = name, .grant.is_sharer = true};
     lq_deadline_init(&sharer->grant.lease);
     return sharer;
+}
+
+/* Recomputes the number and the lowest limit of the holders that have not ended. */
+static void recount(struct lq_shared_holders *shared)
+{
+    const struct lq_tree_node *root = shared->ends.root;
+    struct lq_tree_tail live =
+        shared->ended_ms == 0 && root != NULL
+            ? (struct lq_tree_tail){.count = root->count, .min_value = root->min_value}
+            : lq_tree_after(&shared->ends, shared->ended_ms);
+    shared->count = live.count;
+    shared->limit = live.count == 0 ? UINT16_MAX : (uint16_t)live.min_value;
+}
+
+static uint32_t count_ended(const struct lq_shared_holders *shared)
+{
+    return lq_shared_holders_stored(shared) - shared->count;
+}
+
+void lq_shared_holders_end_up_to(struct lq_table *table, struct lq_lock *lock, uint64_t time_ms)
+{
+    struct lq_shared_holders *shared = lock->shared;
+    table->digest -= table->is_standalone ? 0 : lq_digest_shared_lock(lock);
+    table->n_ended -= count_ended(shared);
+    shared->ended_ms = time_ms;
+    recount(shared);
+    table->n_ended += count_ended(shared);
+    table->digest += table->is_standalone ? 0 : lq_digest_shared_lock(lock);
+}
+
+uint32_t lq_shared_holders_expired(const struct lq_shared_holders *shared, uint64_t time_ms)
+{
+    return lq_shared_holders_stored(shared) - lq_tree_after(&shared->ends, time_ms).count;
+}
+
+void lq_shared_holders_renewed(struct lq_sharer *sharer)
+{
+    struct lq_shared_holders *shared = sharer->lock->shared;
+    const struct lq_grant *grant = &sharer->grant;
+    lq_tree_remove(&shared->ends, &sharer->by_end);
+    lq_tree_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms, grant->limit);
+    lq_tree_set_value(&shared->ages, &sharer->by_age, grant->lease.end_ms);
 }
 
 void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
@@ -61,9 +104,10 @@ void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
     struct lq_shared_holders *shared = sharer->lock->shared;
     const struct lq_grant *grant = &sharer->grant;
     lq_list_append(&shared->sharers, &sharer->in_shared);
+    lq_tree_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms, grant->limit);
+    lq_tree_insert(&shared->ages, &sharer->by_age, grant->token, grant->lease.end_ms);
     shared->count++;
-    lq_heap_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms);
-    lq_heap_insert(&shared->limits, &sharer->by_limit, grant->limit);
+    shared->limit = grant->limit < shared->limit ? grant->limit : shared->limit;
     lq_map_insert(&table->by_token, &sharer->by_token, lq_map_hash_u64(grant->token));
     if (!table->is_standalone) {
         lq_map_insert(&table->by_command, &sharer->by_command,
@@ -76,16 +120,24 @@ void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
 void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer)
 {
     struct lq_shared_holders *shared = sharer->lock->shared;
+    lq_sharer_will_leave(table, sharer);
     lq_digest_grant_remove(table, &sharer->grant);
     table->state_bytes -= LQ_SHARER_BYTES;
     if (!table->is_standalone) {
         lq_map_remove(&table->by_command, &sharer->by_command);
     }
     lq_map_remove(&table->by_token, &sharer->by_token);
-    lq_heap_remove(&shared->limits, &sharer->by_limit);
-    lq_heap_remove(&shared->ends, &sharer->by_end);
+    lq_tree_remove(&shared->ages, &sharer->by_age);
+    lq_tree_remove(&shared->ends, &sharer->by_end);
     lq_list_remove(&sharer->in_shared);
-    shared->count--;
+    if (!lq_grant_has_ended(&sharer->grant)) {
+        recount(shared);
+    } else {
+        table->n_ended--;
+        if (count_ended(shared) == 0) {
+            lq_shared_holders_end_up_to(table, sharer->lock, 0);
+        }
+    }
     lq_name_drop(table, sharer->name);
     lq_free(sharer);
 }

@@ -29,7 +29,11 @@
  *
  * A waiter's incarnation is not stored: it is that of its node's origin, which must be open. A
  * lock's token is that of its exclusive holder, or of its first shared holder, which may since have
- * released it. */
+ * released it.
+ *
+ * From level 3 on, a shared lock may store holders that have ended (lq_shared_holders.c). Its
+ * `holders` field is then 0, and `holders u32 | ended_ms u64` follows its key. Any holder of a shared
+ * lock may have limit 1, if its token is not the lock's token. */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H
 
@@ -47,9 +51,9 @@ struct lq_snapshot;
  * lq_snapshot_end before freeing the table. */
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out);
 
-/* Appends up to `budget` more locks to `out`. Every 8 waiters or shared holders count as one more
- * lock against the budget. The trailer follows the last lock. The caller may drain `out` between
- * calls. Returns true once the snapshot is complete. */
+/* Appends up to `budget` more records to `out`. A lock, a shared holder and a waiter each count as
+ * one. The trailer follows the last record. The caller may drain `out` between calls. Returns true
+ * once the snapshot is complete. */
 bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_buffer *out);
 
 /* Frees `snapshot`, which may be incomplete or NULL. */

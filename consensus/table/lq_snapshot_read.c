@@ -103,7 +103,7 @@ static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
     struct lq_grant grant = {.token = lq_read_u64(reader)};
     grant.owner = lq_read_u64(reader);
     grant.lease.end_ms = lq_read_u64(reader);
-    grant.length = read_length(restore);
+    lq_grant_set_length(&grant, read_length(restore));
     grant.limit = read_limit(restore);
     grant.granted_ms = restore->version == 1 ? LQ_NEVER : lq_read_u64(reader);
     grant.node = lq_read_u32(reader);
@@ -117,7 +117,9 @@ static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
 static void put_grant(struct restore *restore, struct lq_grant *place,
                       const struct lq_grant *fields)
 {
+    bool is_sharer = place->is_sharer;
     *place = *fields;
+    place->is_sharer = is_sharer;
     lq_list_init(&place->lease.in_length);
     collect_grant(restore, place);
 }
@@ -140,8 +142,8 @@ static bool read_sharer(struct restore *restore, struct lq_lock *lock)
     struct lq_sharer *sharer;
     struct lq_grant fields;
     uint32_t name;
-    if (!read_grant(restore, &fields) || !read_name(restore, &name) || fields.limit == 1 ||
-        fields.token <= above) {
+    if (!read_grant(restore, &fields) || !read_name(restore, &name) || fields.token <= above ||
+        (fields.limit == 1 && (restore->table->level < 3 || fields.token == lock->shared->token))) {
         return false;
     }
     lq_name_hold(restore->table, name);
@@ -151,17 +153,34 @@ static bool read_sharer(struct restore *restore, struct lq_lock *lock)
     return true;
 }
 
+/* Reads the holders of a shared lock. Those whose lease ends by `ended_ms` have ended. */
 static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t token,
-                         uint16_t n_holders)
+                         uint32_t n_holders, uint64_t ended_ms)
 {
+    struct lq_table *table = restore->table;
     lq_shared_holders_begin(lock, token);
-    restore->table->digest += lq_digest_shared_lock(lock);
-    for (uint16_t i = 0; i < n_holders; i++) {
+    table->digest += lq_digest_shared_lock(lock);
+    for (uint32_t i = 0; i < n_holders; i++) {
         if (!read_sharer(restore, lock)) {
             return false;
         }
     }
-    return n_holders <= lq_heap_first_ms(&lock->shared->limits);
+    if (ended_ms != 0) {
+        lq_shared_holders_end_up_to(table, lock, ended_ms);
+    }
+    return lock->shared->count <= lock->shared->limit;
+}
+
+/* Reads the rest of a lock that stores ended holders. If all of them have ended, the lock cannot
+ * have waiters. */
+static bool read_ended_sharers(struct restore *restore, struct lq_lock *lock, uint64_t token,
+                               uint32_t n_waiters)
+{
+    uint32_t n_holders = lq_read_u32(&restore->reader);
+    uint64_t ended_ms = lq_read_u64(&restore->reader);
+    return restore->table->level >= 3 && ended_ms <= restore->table->time_ms &&
+           read_sharers(restore, lock, token, n_holders, ended_ms) &&
+           lock->shared->count < n_holders && (lock->shared->count > 0 || n_waiters == 0);
 }
 
 /* ---- Reading lock records. */
@@ -204,14 +223,20 @@ static struct lq_lock *read_lock_2(struct restore *restore, uint32_t *ret_waiter
     struct lq_reader at = *reader;
     struct lq_grant fields;
     *ret_waiters = n_waiters;
-    if (lock == NULL || token == 0 || n_holders == 0 || !read_grant(restore, &fields)) {
+    if (lock == NULL || token == 0) {
         return NULL;
     }
-    if (fields.limit > 1) {
-        *reader = at; /* rewind to reread this grant as the first shared holder */
-        return read_sharers(restore, lock, token, n_holders) ? lock : NULL;
+    if (n_holders == 0) {
+        return read_ended_sharers(restore, lock, token, n_waiters) ? lock : NULL;
     }
-    if (n_holders > 1 || fields.token != token || !read_name(restore, &name)) {
+    if (!read_grant(restore, &fields)) {
+        return NULL;
+    }
+    if (fields.limit > 1 || fields.token != token) {
+        *reader = at; /* rewind to reread this grant as the first shared holder */
+        return read_sharers(restore, lock, token, n_holders, 0) ? lock : NULL;
+    }
+    if (n_holders > 1 || !read_name(restore, &name)) {
         return NULL;
     }
     put_exclusive(restore, lock, &fields, name);

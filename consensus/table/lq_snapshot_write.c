@@ -2,18 +2,44 @@
  * are listed in ascending token order, because a new grant has the highest token and is appended. A
  * cursor walks the part of the list that existed when the snapshot started. Before a lock ahead of
  * the cursor is modified or removed, lq_lock_will_change encodes its old state, and this copy is
- * kept until the cursor reaches its token. The cost of a snapshot is thus spread over many steps,
- * and each lock is copied at most once per snapshot. */
+ * kept until the cursor reaches its token.
+ *
+ * A lock may have too many shared holders and waiters to copy or write at once. The copy of a lock
+ * therefore leaves them out, and each of the two lists gets a cursor and copies of its own. A change
+ * thus copies only the records that it touches, and each record at most once per snapshot. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 #include "lq_snapshot_impl.h"
 
+#include <string.h>
+
+/* A saved copy of a shared holder or a waiter, encoded as it was when the snapshot started. */
+struct saved_item {
+    struct lq_heap_node by_order;
+    uint32_t len;
+    uint8_t bytes[];
+};
+
+enum list_kind { HOLDERS, WAITERS, N_LISTS };
+
+/* The shared holders or the waiters of one lock that are still to be written. Items are written in
+ * ascending order, which is the token of a holder or the position of a waiter. */
+struct lq_snapshot_list {
+    enum list_kind kind;
+    /* The cursor in the table's list, and the list's last item that belongs to the snapshot. Once
+     * the cursor has passed that item, `next` is NULL and the table may free the list. */
+    struct lq_list *next, *last;
+    struct lq_snapshot_list **owner; /* the table's pointer to this struct, while `next` is set */
+    struct lq_heap saved;            /* struct saved_item, by order */
+};
+
 /* A saved copy of a lock, encoded as the lock was when the snapshot started. */
-struct preserved {
+struct saved_lock {
     struct lq_heap_node by_token;
-    uint64_t token;
-    struct lq_buffer bytes;
+    uint32_t len;                            /* 0 once `bytes` have been written */
+    struct lq_snapshot_list *lists[N_LISTS]; /* NULL if the lock had no such list */
+    uint8_t bytes[];
 };
 
 struct lq_snapshot {
@@ -24,183 +50,169 @@ struct lq_snapshot {
     uint64_t digest;
     /* feature level when the snapshot started; the table's level may rise meanwhile */
     uint8_t level;
-    struct lq_heap preserved; /* the saved copies of locks (struct preserved), ordered by token */
+    struct lq_heap saved;     /* struct saved_lock, by token */
+    struct lq_buffer scratch; /* the record that is being saved */
     bool is_complete;
 };
 
-static struct lq_writer append_writer(struct lq_buffer *out, size_t len)
+/* ---- The holders and waiters of one lock. */
+
+static uint64_t order_of(const struct lq_snapshot_list *list, const struct lq_list *link)
 {
-    return lq_writer_of(lq_buffer_extend(out, len), len);
+    return list->kind == HOLDERS
+               ? LQ_CONTAINER(link, const struct lq_sharer, in_shared)->grant.token
+               : LQ_CONTAINER(link, const struct lq_waiter, in_queue)->position;
 }
 
-static void write_instance(const struct lq_instance *instance, struct lq_buffer *out)
+static void encode_item(const struct lq_snapshot *snapshot, const struct lq_snapshot_list *list,
+                        const struct lq_list *link, struct lq_buffer *out)
 {
-    struct lq_writer writer =
-        append_writer(out, LQ_SNAPSHOT_INSTANCE + (size_t)instance->former_len);
-    lq_write_u64(&writer, instance->id);
-    lq_write_u64(&writer, instance->max_lease_ms);
-    lq_write_u64(&writer, instance->quarantine_ms);
-    lq_write_u64(&writer, instance->quarantine_since_ms);
-    lq_write_u8(&writer, lq_instance_flags(instance));
-    lq_write_u16(&writer, instance->former_len);
-    if (instance->former_len > 0) {
-        lq_write_bytes(&writer, instance->former_members, instance->former_len);
-    }
-    LQ_CHECK(!writer.failed && writer.left == 0);
-}
-
-static void write_header(const struct lq_table *table, struct lq_buffer *out)
-{
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HEADER_LEN);
-    uint32_t n_origins = 0;
-    for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
-        n_origins++;
-    }
-    lq_write_u8(&writer, lq_snapshot_version(table->level));
-    lq_write_u8(&writer, table->level == 1 ? 0 : table->level);
-    lq_write_bytes(&writer, (const uint8_t[LQ_SNAPSHOT_RESERVED_LEN]){0}, LQ_SNAPSHOT_RESERVED_LEN);
-    lq_write_u64(&writer, table->time_ms);
-    lq_write_u64(&writer, table->last_token);
-    lq_write_u32(&writer, n_origins);
-    lq_write_u64(&writer, table->locks.count);
-    LQ_CHECK(!writer.failed && writer.left == 0);
-}
-
-static void write_origin(const struct lq_origin *origin, struct lq_buffer *out)
-{
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_ORIGIN_LEN);
-    lq_write_u32(&writer, origin->id.node);
-    lq_write_u64(&writer, origin->id.incarnation);
-    lq_write_u8(&writer, origin->is_open ? 1 : 0);
-    lq_write_u64(&writer, origin->last_seq);
-    LQ_CHECK(!writer.failed && writer.left == 0);
-}
-
-static uint64_t count_waiters(const struct lq_lock *lock)
-{
-    uint64_t n_waiters = lock->queue == NULL ? 0 : lock->queue->count;
-    return n_waiters > 0 && LQ_PLANTED(LQ_PLANT_SNAPSHOT_FORGETS) ? n_waiters - 1 : n_waiters;
-}
-
-/* ---- Snapshot format version 1. */
-
-static void write_waiter_1(const struct lq_waiter *waiter, struct lq_buffer *out)
-{
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_WAITER);
-    lq_write_u32(&writer, waiter->origin->id.node);
-    lq_write_u64(&writer, waiter->seq);
-    lq_write_u64(&writer, waiter->owner);
-    lq_write_u8(&writer, (uint8_t)waiter->length);
-    LQ_CHECK(!writer.failed && writer.left == 0);
-}
-
-/* Encodes a lock in the format of feature level 1. At that level, a lock has a single holder and
- * its lease is a whole number of seconds. */
-static void write_lock_1(const struct lq_lock *lock, struct lq_buffer *out)
-{
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_LOCK + (size_t)lock->key_len);
-    const struct lq_grant *grant = &lock->grant;
-    LQ_CHECK(!lock->is_shared && grant->length <= LQ_SECONDS_MAX);
-    lq_write_u64(&writer, grant->token);
-    lq_write_u64(&writer, grant->owner);
-    lq_write_u64(&writer, grant->lease.end_ms);
-    lq_write_u8(&writer, (uint8_t)grant->length);
-    lq_write_u32(&writer, grant->node);
-    lq_write_u64(&writer, grant->incarnation);
-    lq_write_u64(&writer, grant->seq);
-    lq_write_u16(&writer, lock->key_len);
-    lq_write_bytes(&writer, lock->key, lock->key_len);
-    lq_write_u32(&writer, (uint32_t)count_waiters(lock));
-    LQ_CHECK(!writer.failed && writer.left == 0);
-}
-
-/* ---- Snapshot format version 2. */
-
-static void write_name(const struct lq_name *name, struct lq_buffer *out)
-{
-    uint8_t len = name == NULL ? 0 : name->len;
-    lq_buffer_add(out, &len, 1);
-    if (len > 0) {
-        lq_buffer_add(out, name->text, len);
+    if (list->kind == HOLDERS) {
+        lq_snapshot_encode_holder(
+            snapshot->table, &LQ_CONTAINER(link, const struct lq_sharer, in_shared)->grant, out);
+    } else {
+        lq_snapshot_encode_waiter(snapshot->table, snapshot->level,
+                                  LQ_CONTAINER(link, const struct lq_waiter, in_queue), out);
     }
 }
 
-static void write_waiter_2(const struct lq_table *table, const struct lq_waiter *waiter,
-                           struct lq_buffer *out)
+/* Starts to track the items from `first` to `last`, and stores the result in `*owner` too. */
+static struct lq_snapshot_list *list_new(enum list_kind kind, struct lq_list *first,
+                                         struct lq_list *last, struct lq_snapshot_list **owner)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_WAITER_2 - 1);
-    lq_write_u32(&writer, waiter->origin->id.node);
-    lq_write_u64(&writer, waiter->seq);
-    lq_write_u64(&writer, waiter->owner);
-    lq_write_u32(&writer, lq_deadline_ms(waiter->length));
-    lq_write_u16(&writer, waiter->limit);
-    lq_write_u64(&writer, waiter->queued_ms);
-    lq_write_u32(&writer, waiter->wait_ms);
-    LQ_CHECK(!writer.failed && writer.left == 0);
-    write_name(lq_name_of(table, waiter->name), out);
+    struct lq_snapshot_list *list = lq_malloc(sizeof *list);
+    LQ_CHECK(*owner == NULL);
+    *list = (struct lq_snapshot_list){.kind = kind, .next = first, .last = last, .owner = owner};
+    lq_heap_init(&list->saved);
+    *owner = list;
+    return list;
 }
 
-static void write_holder(const struct lq_table *table, const struct lq_grant *grant,
-                         struct lq_buffer *out)
+static void detach(struct lq_snapshot_list *list)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HOLDER_2 - 1);
-    lq_write_u64(&writer, grant->token);
-    lq_write_u64(&writer, grant->owner);
-    lq_write_u64(&writer, grant->lease.end_ms);
-    lq_write_u32(&writer, lq_deadline_ms(grant->length));
-    lq_write_u16(&writer, grant->limit);
-    lq_write_u64(&writer, grant->granted_ms);
-    lq_write_u32(&writer, grant->node);
-    lq_write_u64(&writer, grant->incarnation);
-    lq_write_u64(&writer, grant->seq);
-    LQ_CHECK(!writer.failed && writer.left == 0);
-    write_name(lq_name_of(table, lq_grant_name(grant)), out);
+    list->next = NULL;
+    *list->owner = NULL;
 }
 
-static void write_lock_2(const struct lq_table *table, const struct lq_lock *lock,
-                         struct lq_buffer *out)
+static void advance(struct lq_snapshot_list *list)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_LOCK_2 + (size_t)lock->key_len);
-    lq_write_u64(&writer, lq_lock_token(lock));
-    lq_write_u16(&writer, lock->is_shared ? (uint16_t)lock->shared->count : 1);
-    lq_write_u32(&writer, (uint32_t)count_waiters(lock));
-    lq_write_u16(&writer, lock->key_len);
-    lq_write_bytes(&writer, lock->key, lock->key_len);
-    LQ_CHECK(!writer.failed && writer.left == 0);
-    if (!lock->is_shared) {
-        write_holder(table, &lock->grant, out);
+    if (list->next == list->last) {
+        detach(list);
+    } else {
+        list->next = list->next->next;
+    }
+}
+
+static struct saved_item *take_saved_item(struct lq_snapshot_list *list)
+{
+    struct lq_heap_node *node = lq_heap_first(&list->saved);
+    lq_heap_remove(&list->saved, node);
+    return LQ_CONTAINER(node, struct saved_item, by_order);
+}
+
+static void list_free(struct lq_snapshot_list *list)
+{
+    if (list == NULL) {
         return;
     }
-    for (const struct lq_list *at = lock->shared->sharers.next; at != &lock->shared->sharers;
-         at = at->next) {
-        write_holder(table, &LQ_CONTAINER(at, const struct lq_sharer, in_shared)->grant, out);
+    if (list->next != NULL) {
+        detach(list);
+    }
+    while (list->saved.count > 0) {
+        lq_free(take_saved_item(list));
+    }
+    lq_heap_done(&list->saved);
+    lq_free(list);
+}
+
+/* Returns true if the item belongs to the snapshot and the cursor has not passed it. */
+static bool is_ahead(const struct lq_snapshot_list *list, const struct lq_list *link)
+{
+    uint64_t order = order_of(list, link);
+    return order >= order_of(list, list->next) && order <= order_of(list, list->last);
+}
+
+static void save_item(struct lq_snapshot *snapshot, struct lq_snapshot_list *list,
+                      const struct lq_list *link)
+{
+    struct lq_buffer *scratch = &snapshot->scratch;
+    struct saved_item *item;
+    scratch->len = 0;
+    encode_item(snapshot, list, link, scratch);
+    item = lq_malloc(sizeof *item + scratch->len);
+    *item = (struct saved_item){.by_order.place = LQ_HEAP_OUT, .len = (uint32_t)scratch->len};
+    memcpy(item->bytes, scratch->bytes, scratch->len);
+    lq_heap_insert(&list->saved, &item->by_order, order_of(list, link));
+}
+
+/* Makes sure that `list` does not point to the items from `first` to `last`, which are about to be
+ * removed. */
+static void forget_items(struct lq_snapshot_list *list, const struct lq_list *first,
+                         const struct lq_list *last)
+{
+    uint64_t from = order_of(list, first), to = order_of(list, last);
+    bool has_next = order_of(list, list->next) >= from && order_of(list, list->next) <= to;
+    bool has_last = order_of(list, list->last) >= from && order_of(list, list->last) <= to;
+    if (has_next && has_last) {
+        detach(list);
+    } else if (has_next) {
+        list->next = last->next;
+    } else if (has_last) {
+        list->last = first->prev;
     }
 }
 
-/* ---- Code common to both format versions. */
-
-static void write_lock(const struct lq_snapshot *snapshot, const struct lq_lock *lock,
-                       struct lq_buffer *out)
+void lq_snapshot_preserve_sharer(struct lq_snapshot *snapshot, struct lq_sharer *sharer)
 {
-    const struct lq_table *table = snapshot->table;
-    const struct lq_list *at = lock->queue == NULL ? NULL : &lock->queue->waiters;
-    bool is_v1 = lq_snapshot_version(snapshot->level) == 1;
-    if (is_v1) {
-        write_lock_1(lock, out);
-    } else {
-        write_lock_2(table, lock, out);
+    struct lq_snapshot_list *list = sharer->lock->shared->in_snapshot;
+    if (sharer->saved_in != snapshot->table->n_snapshots && is_ahead(list, &sharer->in_shared)) {
+        save_item(snapshot, list, &sharer->in_shared);
+        sharer->saved_in = snapshot->table->n_snapshots;
     }
-    for (uint64_t n_waiters = count_waiters(lock); n_waiters > 0; n_waiters--) {
-        const struct lq_waiter *waiter;
-        at = at->next;
-        waiter = LQ_CONTAINER(at, const struct lq_waiter, in_queue);
-        if (is_v1) {
-            write_waiter_1(waiter, out);
-        } else {
-            write_waiter_2(table, waiter, out);
+}
+
+void lq_snapshot_unlink_sharer(struct lq_snapshot *snapshot, struct lq_sharer *sharer)
+{
+    lq_snapshot_preserve_sharer(snapshot, sharer);
+    forget_items(sharer->lock->shared->in_snapshot, &sharer->in_shared, &sharer->in_shared);
+}
+
+void lq_snapshot_unlink_waiters(struct lq_snapshot *snapshot, const struct lq_waiter *first,
+                                const struct lq_waiter *last)
+{
+    struct lq_snapshot_list *list = first->lock->queue->in_snapshot;
+    for (const struct lq_list *at = &first->in_queue; at != last->in_queue.next; at = at->next) {
+        if (is_ahead(list, at)) {
+            save_item(snapshot, list, at);
         }
     }
+    forget_items(list, &first->in_queue, &last->in_queue);
 }
+
+/* Writes the next item of `list`, which may be NULL. Returns false if there is none. */
+static bool write_item(const struct lq_snapshot *snapshot, struct lq_snapshot_list *list,
+                       struct lq_buffer *out)
+{
+    uint64_t live, saved;
+    if (list == NULL || (list->next == NULL && list->saved.count == 0)) {
+        return false;
+    }
+    live = list->next == NULL ? UINT64_MAX : order_of(list, list->next);
+    saved = lq_heap_first_ms(&list->saved);
+    if (saved <= live) {
+        struct saved_item *item = take_saved_item(list);
+        lq_buffer_add(out, item->bytes, item->len);
+        lq_free(item);
+    } else {
+        encode_item(snapshot, list, list->next, out);
+    }
+    if (list->next != NULL && live <= saved) {
+        advance(list);
+    }
+    return true;
+}
+
+/* ---- Locks. */
 
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out)
 {
@@ -211,15 +223,11 @@ struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *
     snapshot->level = table->level;
     snapshot->last_token = table->last_token;
     snapshot->digest = lq_table_digest(table);
-    lq_heap_init(&snapshot->preserved);
+    lq_heap_init(&snapshot->saved);
+    lq_buffer_init(&snapshot->scratch);
     table->snapshot = snapshot;
-    write_header(table, out);
-    if (table->level >= 3) {
-        write_instance(&table->instance, out);
-    }
-    for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
-        write_origin(LQ_CONTAINER(at, const struct lq_origin, in_table), out);
-    }
+    table->n_snapshots = table->n_snapshots % UINT32_MAX + 1; /* 0 marks a new holder */
+    lq_snapshot_encode_start(table, out);
     return snapshot;
 }
 
@@ -243,17 +251,37 @@ static bool is_outstanding(const struct lq_snapshot *snapshot, const struct lq_l
            lq_lock_token(lock) <= snapshot->last_token;
 }
 
+static void save_lock(struct lq_snapshot *snapshot, struct lq_lock *lock)
+{
+    struct lq_buffer *scratch = &snapshot->scratch;
+    struct lq_queue *queue = lock->queue;
+    struct saved_lock *saved;
+    scratch->len = 0;
+    lq_snapshot_encode_lock(snapshot->table, snapshot->level, lock, scratch);
+    saved = lq_malloc(sizeof *saved + scratch->len);
+    *saved = (struct saved_lock){.by_token.place = LQ_HEAP_OUT, .len = (uint32_t)scratch->len};
+    memcpy(saved->bytes, scratch->bytes, scratch->len);
+    if (lock->is_shared) {
+        struct lq_shared_holders *shared = lock->shared;
+        saved->lists[HOLDERS] =
+            list_new(HOLDERS, shared->sharers.next, shared->sharers.prev, &shared->in_snapshot);
+    }
+    if (queue != NULL) {
+        saved->lists[WAITERS] =
+            list_new(WAITERS, queue->waiters.next, queue->waiters.prev, &queue->in_snapshot);
+        if (LQ_PLANTED(LQ_PLANT_SNAPSHOT_FORGETS)) {
+            advance(saved->lists[WAITERS]);
+        }
+    }
+    lq_heap_insert(&snapshot->saved, &saved->by_token, lq_lock_token(lock));
+}
+
 void lq_snapshot_preserve(struct lq_snapshot *snapshot, struct lq_lock *lock)
 {
-    struct preserved *preserved;
-    if (!is_outstanding(snapshot, lock)) {
-        return;
+    if (is_outstanding(snapshot, lock)) {
+        save_lock(snapshot, lock);
+        lock->is_preserved = true;
     }
-    preserved = lq_malloc(sizeof *preserved);
-    *preserved = (struct preserved){.by_token.place = LQ_HEAP_OUT, .token = lq_lock_token(lock)};
-    write_lock(snapshot, lock, &preserved->bytes);
-    lq_heap_insert(&snapshot->preserved, &preserved->by_token, preserved->token);
-    lock->is_preserved = true;
 }
 
 void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock)
@@ -264,56 +292,65 @@ void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock)
     lock->is_preserved = false;
 }
 
-static struct preserved *first_preserved(const struct lq_snapshot *snapshot)
+static struct saved_lock *first_saved(const struct lq_snapshot *snapshot)
 {
-    struct lq_heap_node *node = lq_heap_first(&snapshot->preserved);
-    return node == NULL ? NULL : LQ_CONTAINER(node, struct preserved, by_token);
+    struct lq_heap_node *node = lq_heap_first(&snapshot->saved);
+    return node == NULL ? NULL : LQ_CONTAINER(node, struct saved_lock, by_token);
 }
 
-static void drop(struct lq_snapshot *snapshot, struct preserved *preserved)
+static void drop(struct lq_snapshot *snapshot, struct saved_lock *saved)
 {
-    lq_heap_remove(&snapshot->preserved, &preserved->by_token);
-    lq_buffer_done(&preserved->bytes);
-    lq_free(preserved);
+    lq_heap_remove(&snapshot->saved, &saved->by_token);
+    list_free(saved->lists[HOLDERS]);
+    list_free(saved->lists[WAITERS]);
+    lq_free(saved);
 }
 
-/* Returns how much of the work budget of lq_snapshot_step a lock uses: 1, plus 1 for every 8
- * waiters and shared holders. */
-static uint64_t cost_of(const struct lq_lock *lock)
+/* Continues to write a saved lock, and frees it once it is complete. Returns the unused budget. */
+static uint64_t write_saved(struct lq_snapshot *snapshot, struct saved_lock *saved, uint64_t budget,
+                            struct lq_buffer *out)
 {
-    uint64_t n_waiters = lock == NULL || lock->queue == NULL ? 0 : lock->queue->count;
-    uint64_t n_sharers = lock == NULL || !lock->is_shared ? 0 : lock->shared->count;
-    return 1 + (n_waiters + n_sharers) / 8;
-}
-
-/* Writes the next lock in token order. That is either the table's current `lock` or the saved copy
- * `preserved`. */
-static void write_next(struct lq_snapshot *snapshot, struct lq_lock *lock,
-                       struct preserved *preserved, struct lq_buffer *out)
-{
-    if (lock != NULL && lock->is_preserved) {
-        lock->is_preserved = false; /* skip the live lock; its saved copy is written instead */
-        snapshot->next = snapshot->next->next;
-    } else if (lock != NULL && (preserved == NULL || lq_lock_token(lock) < preserved->token)) {
-        write_lock(snapshot, lock, out);
-        snapshot->next = snapshot->next->next;
-    } else {
-        lq_buffer_add(out, preserved->bytes.bytes, preserved->bytes.len);
-        drop(snapshot, preserved);
+    if (saved->len > 0) {
+        lq_buffer_add(out, saved->bytes, saved->len);
+        saved->len = 0;
+        budget--;
     }
+    for (; budget > 0; budget--) {
+        if (!write_item(snapshot, saved->lists[HOLDERS], out) &&
+            !write_item(snapshot, saved->lists[WAITERS], out)) {
+            drop(snapshot, saved);
+            break;
+        }
+    }
+    return budget;
+}
+
+/* Moves the cursor past `lock`. A lock with a list is written from a copy, which tracks the progress
+ * through that list. */
+static void pass(struct lq_snapshot *snapshot, struct lq_lock *lock, struct lq_buffer *out)
+{
+    if (lock->is_preserved) {
+        lock->is_preserved = false; /* its saved copy is written instead */
+    } else if (lock->is_shared || lock->queue != NULL) {
+        save_lock(snapshot, lock);
+    } else {
+        lq_snapshot_encode_lock(snapshot->table, snapshot->level, lock, out);
+    }
+    snapshot->next = snapshot->next->next;
 }
 
 bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_buffer *out)
 {
     while (budget > 0 && !snapshot->is_complete) {
         struct lq_lock *lock = under_cursor(snapshot);
-        struct preserved *preserved = first_preserved(snapshot);
-        budget -= cost_of(lock) < budget ? cost_of(lock) : budget;
-        if (lock != NULL || preserved != NULL) {
-            write_next(snapshot, lock, preserved, out);
+        if (lock != NULL && lq_lock_token(lock) <= lq_heap_first_ms(&snapshot->saved)) {
+            size_t len = out->len;
+            pass(snapshot, lock, out);
+            budget -= out->len > len;
+        } else if (snapshot->saved.count > 0) {
+            budget = write_saved(snapshot, first_saved(snapshot), budget, out);
         } else {
-            struct lq_writer writer = append_writer(out, sizeof snapshot->digest);
-            lq_write_u64(&writer, snapshot->digest);
+            lq_snapshot_encode_trailer(snapshot->digest, out);
             snapshot->is_complete = true;
         }
     }
@@ -322,18 +359,19 @@ bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_b
 
 void lq_snapshot_end(struct lq_snapshot *snapshot)
 {
-    struct preserved *preserved;
+    struct saved_lock *saved;
     if (snapshot == NULL) {
         return;
     }
-    while ((preserved = first_preserved(snapshot)) != NULL) {
-        drop(snapshot, preserved);
+    while ((saved = first_saved(snapshot)) != NULL) {
+        drop(snapshot, saved);
     }
     for (struct lq_lock *lock; (lock = under_cursor(snapshot)) != NULL;) {
         lock->is_preserved = false;
         snapshot->next = snapshot->next->next;
     }
-    lq_heap_done(&snapshot->preserved);
+    lq_heap_done(&snapshot->saved);
+    lq_buffer_done(&snapshot->scratch);
     snapshot->table->snapshot = NULL;
     lq_free(snapshot);
 }

@@ -182,7 +182,8 @@ static struct lq_grant *find_grant(const struct lq_apply *apply, struct lq_lock 
         return NULL;
     }
     if (command->type == LQ_COMMAND_FORCE_RELEASE && command->token == 0) {
-        return lq_grant_first(lock);
+        struct lq_grant *oldest = lq_grant_first(lock);
+        return lq_grant_has_ended(oldest) ? NULL : oldest;
     }
     return lq_grant_find(apply->table, lock, command->token);
 }
@@ -273,12 +274,18 @@ static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
     }
 }
 
-/* Returns the grant that an EXPIRE command ends, or NULL. Below feature level 3, this is the grant
- * with the command's token, if its lease is still expired (it may have been renewed). From level 3
- * on, the token is only a hint, and any expired grant of the key qualifies. */
+/* Returns the grant that an EXPIRE command removes, or NULL. This is the grant with the command's
+ * token, if its lease is still expired (it may have been renewed). Failing that, from feature level
+ * 3 on, it is the key's oldest expired grant. */
 static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_lock *lock)
 {
-    struct lq_grant *grant = find_grant(apply, lock);
+    struct lq_grant *grant;
+    if (lock != NULL && lock->is_shared) {
+        struct lq_sharer *sharer = lq_sharer_find(apply->table, lock, apply->command->token);
+        grant = sharer == NULL ? NULL : &sharer->grant;
+    } else {
+        grant = find_grant(apply, lock);
+    }
     if (LQ_PLANTED(LQ_PLANT_EXPIRE_ANY_TOKEN) && lock != NULL && grant == NULL) {
         return lq_grant_first(lock);
     }
@@ -289,8 +296,7 @@ static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_loc
     if (lock == NULL || apply->table->level < 3 || LQ_PLANTED(LQ_PLANT_EXPIRE_FIRST_ONLY)) {
         return NULL;
     }
-    grant = lock->is_shared ? lq_shared_holders_ends_first(lock->shared) : &lock->grant;
-    return grant->lease.end_ms <= apply->stamp->time_ms ? grant : NULL;
+    return lq_grant_expired(lock, apply->stamp->time_ms);
 }
 
 static void expire(struct lq_apply *apply)
@@ -302,10 +308,9 @@ static void expire(struct lq_apply *apply)
         return;
     }
     emit(apply, LQ_OUTCOME_EXPIRED);
-    if (lock->is_shared && !apply->table->is_standalone &&
-        grant->lease.end_ms <= apply->stamp->time_ms) {
+    if (lock->is_shared && grant->lease.end_ms <= apply->stamp->time_ms) {
         /* End all expired grants of the key, so that an acquire needs only one EXPIRE before it. */
-        lq_lock_expire_sharers(apply, lock);
+        lq_lock_expire_sharers(apply, lock, grant);
     } else {
         lq_lock_end_grant(apply, lock, grant);
     }

@@ -66,7 +66,10 @@ enum lq_outcome_kind {
     /* ORIGIN_CLOSE: the node incarnation may no longer submit commands. Closing an incarnation that
      * is already closed has this outcome too. */
     LQ_OUTCOME_CLOSED = 13,
-    LQ_OUTCOME_EXPIRED = 14, /* EXPIRE: all expired grants of the key were ended */
+    /* EXPIRE: all expired grants of the key were ended. From feature level 3 on, the command removes
+     * only one of them. The others remain due, and count toward the state's size, until further
+     * EXPIRE commands remove them. */
+    LQ_OUTCOME_EXPIRED = 14,
     /* EXPIRE: no effect. Below feature level 3, the command's token names no expired lease. From
      * level 3 on, the key has no expired lease at all. */
     LQ_OUTCOME_STALE = 15,
@@ -112,14 +115,13 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token);
 
 /* Creates a table for standalone mode, which is cheaper because its state is never compared or
  * copied. The digest is computed on demand instead of incrementally, and snapshots are not
- * supported. Each EXPIRE ends only one grant, because the caller can apply the next EXPIRE
- * immediately. The table otherwise behaves like one from lq_table_new. */
+ * supported. The table otherwise behaves like one from lq_table_new. */
 struct lq_table *lq_table_new_standalone(const uint8_t secret[16], uint64_t first_token);
 
 /* Frees `table`, which may be NULL. */
 void lq_table_free(struct lq_table *table);
 
-/* Frees a table incrementally, up to `budget` locks and their waiters per call. Returns true once
+/* Frees a table incrementally, up to `budget` holders and waiters per call. Returns true once
  * the whole table is freed, or if `table` is NULL. The table must not be used between calls. */
 bool lq_table_free_part(struct lq_table *table, uint64_t budget);
 
@@ -170,8 +172,7 @@ uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_lease_filt
 bool lq_table_due(const struct lq_table *table, enum lq_lease_filter which, uint64_t time_ms,
                   struct lq_command *ret_expire);
 
-/* Like lq_table_due, but for one key. The EXPIRE command ends all expired grants of the key. In a
- * standalone table it ends only one grant, so the caller must repeat the call there. */
+/* Like lq_table_due, but for one key. The EXPIRE command ends all expired grants of the key. */
 bool lq_table_key_due(const struct lq_table *table, const uint8_t *key, size_t key_len,
                       uint64_t time_ms, struct lq_command *ret_expire);
 
@@ -182,7 +183,7 @@ bool lq_table_key_due(const struct lq_table *table, const uint8_t *key, size_t k
 struct lq_expired {
     uint64_t tokens[LQ_EXPIRED_LISTED];
     size_t n;
-    bool has_more; /* more leases have expired than `tokens` can hold */
+    size_t n_all; /* number of expired leases, which may be more than `tokens` can hold */
 };
 
 /* Lists the holders of `key` whose lease has expired at `time_ms`. The cost does not depend on how
@@ -190,16 +191,23 @@ struct lq_expired {
 void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size_t key_len,
                           uint64_t time_ms, struct lq_expired *ret_expired);
 
-/* Calls `visit` with an EXPIRE command for each lease that has expired at `time_ms`, up to `max`
- * times. Returns the number of calls, and does not change the table. All replicas visit the leases
- * in the same order. The leases are grouped by duration, and the groups are visited round-robin.
- * Every group thus makes progress even if more than `max` leases have expired.
+/* Calls `visit` with an EXPIRE command for each lease that has expired at `time_ms`, until the
+ * commands' cost reaches `budget`. A command costs 1, plus 1 for each further holder that it may
+ * remove or add. Returns the total cost, and does not change the table. The leases are grouped by
+ * duration, and the groups are visited round-robin, so every group makes progress in a backlog.
  *
  * The commands' keys are valid until the next command is applied. `visit` must not apply a command.
  */
-size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t max,
+size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t budget,
                         void (*visit)(void *context, const struct lq_command *expire),
                         void *context);
+
+/* Like lq_table_due_all, but visits one lease of each lock that has waiters, with a budget of
+ * LQ_CONTENDED_EXPIRES. Waiters thus need not wait for a backlog of other expired leases. */
+#define LQ_CONTENDED_EXPIRES 128
+void lq_table_due_contended(const struct lq_table *table, uint64_t time_ms,
+                            void (*visit)(void *context, const struct lq_command *expire),
+                            void *context);
 
 /* Describes one holder of a key. To respond to a holder query (the WHO command), fetch this struct
  * immediately after applying the command. */
@@ -239,8 +247,8 @@ struct lq_waiting {
     const uint8_t *name; /* owned by the table, valid until the next command; NULL if unknown */
 };
 
-/* Selects up to `max` items of a list, starting at `offset`. Skipping takes time linear in
- * `offset`. */
+/* Selects up to `max` items of a list, starting at `offset`. `max` is at most LQ_PAGE_MAX. Skipping
+ * may take time linear in `offset`. */
 struct lq_range {
     size_t offset, max;
 };
@@ -273,9 +281,14 @@ struct lq_table_counts {
     uint64_t state_bytes;
     uint64_t last_token;
     uint64_t time_ms;
-    uint64_t sharers; /* number of shared holders (those with a limit above 1) */
+    uint64_t sharers; /* number of holders of shared locks, including `ended` */
+    uint64_t ended;   /* number of shared holders that have expired and await removal */
 };
 struct lq_table_counts lq_table_counts(const struct lq_table *table);
+
+/* Returns a running count of the holders and waiters that commands have added or removed in bulk.
+ * Together with the number of commands, it measures work for the event loop's budgets. */
+uint64_t lq_table_extra_work(const struct lq_table *table);
 
 /* The state of a node's latest origin. An origin is an incarnation of a node that was given
  * permission to submit commands ("opened"). It can submit until that permission is withdrawn

@@ -3,27 +3,45 @@
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
-/* Frees a lock and its holders, but not its waiters. Returns the number of holders. */
-static uint64_t free_lock(struct lq_lock *lock)
+/* Frees up to `budget` of a lock's shared holders. Returns the unused budget. */
+static uint64_t free_sharers(struct lq_lock *lock, uint64_t budget)
 {
     struct lq_list *member;
-    uint64_t n = 1;
+    for (; budget > 0 && lock->is_shared && (member = lq_list_take(&lock->shared->sharers)) != NULL;
+         budget--) {
+        lq_free(LQ_CONTAINER(member, struct lq_sharer, in_shared));
+    }
+    return budget;
+}
+
+/* Frees up to `budget` of a lock's waiters. Returns the unused budget. */
+static uint64_t free_waiters(struct lq_lock *lock, uint64_t budget)
+{
+    struct lq_list *member;
+    for (; budget > 0 && lock->queue != NULL &&
+           (member = lq_list_take(&lock->queue->waiters)) != NULL;
+         budget--) {
+        lq_free(LQ_CONTAINER(member, struct lq_waiter, in_queue));
+    }
+    return budget;
+}
+
+/* Frees a lock whose shared holders and waiters have been freed. */
+static void free_lock(struct lq_lock *lock)
+{
     if (lock->is_shared) {
-        n = lock->shared->count;
-        while ((member = lq_list_take(&lock->shared->sharers)) != NULL) {
-            lq_free(LQ_CONTAINER(member, struct lq_sharer, in_shared));
-        }
         lq_shared_holders_end(lock);
     }
     lq_free(lock->queue);
     lq_free(lock);
-    return n;
 }
 
 static void visit_lock(struct lq_map_node *node, void *argument)
 {
+    struct lq_lock *lock = LQ_CONTAINER(node, struct lq_lock, by_key);
     (void)argument;
-    (void)free_lock(LQ_CONTAINER(node, struct lq_lock, by_key));
+    (void)free_sharers(lock, UINT64_MAX);
+    free_lock(lock);
 }
 
 static void visit_waiter(struct lq_map_node *node, void *argument)
@@ -65,19 +83,17 @@ void lq_table_free(struct lq_table *table)
 
 bool lq_table_free_part(struct lq_table *table, uint64_t budget)
 {
-    struct lq_list *member, *waiter;
     if (table == NULL) {
         return true;
     }
     LQ_CHECK(table->snapshot == NULL);
-    while (budget > 0 && (member = lq_list_take(&table->in_order)) != NULL) {
-        struct lq_lock *lock = lq_lock_of_link(member);
-        uint64_t n;
-        while (lock->queue != NULL && (waiter = lq_list_take(&lock->queue->waiters)) != NULL) {
-            lq_free(LQ_CONTAINER(waiter, struct lq_waiter, in_queue));
+    while (budget > 0 && !lq_list_is_empty(&table->in_order)) {
+        struct lq_lock *lock = lq_lock_of_link(table->in_order.next);
+        budget = free_waiters(lock, free_sharers(lock, budget));
+        if (budget > 0) {
+            free_lock(lq_lock_of_link(lq_list_take(&table->in_order)));
+            budget--;
         }
-        n = free_lock(lock);
-        budget -= n < budget ? n : budget;
     }
     if (lq_names_free_part(&table->names, budget) == 0) {
         return false; /* the budget is used up, so objects may remain */

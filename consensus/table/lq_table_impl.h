@@ -9,10 +9,11 @@
 #include "lq_list.h"
 #include "lq_map.h"
 #include "lq_table.h"
+#include "lq_tree.h"
 
-/* One holder of a key: a granted acquire and its lease. An exclusive grant (holder limit 1) is
- * embedded in struct lq_lock, and a shared grant in struct lq_sharer. The holder's name id is
- * stored in those enclosing structures, because here it would add padding. */
+/* One holder of a key: a granted acquire and its lease. The grant is embedded in struct lq_sharer
+ * if its lock is shared, and otherwise in struct lq_lock. The holder's name id is stored in those
+ * enclosing structures, because here it would add padding. */
 struct lq_grant {
     struct lq_deadline lease; /* expired once cluster time reaches lease.end_ms */
     uint64_t token;
@@ -21,15 +22,24 @@ struct lq_grant {
     uint64_t seq;         /* sequence number of the acquire */
     uint64_t granted_ms;  /* cluster time of the grant; LQ_NEVER if granted at feature level 1 */
     uint32_t node;        /* node that submitted the acquire */
-    uint16_t length; /* lease duration, as an index into the possible durations (lq_deadlines.h) */
+    /* lease duration, as an index into the possible durations (lq_deadlines.h) */
+    unsigned length : 15;
+    bool is_sharer : 1; /* the grant is embedded in struct lq_sharer */
     uint16_t limit;
 };
+
+static inline void lq_grant_set_length(struct lq_grant *grant, uint16_t length)
+{
+    grant->length = length & 0x7fffU;
+}
 
 /* The FIFO queue of a key's waiters. A queue exists only while it has waiters. */
 struct lq_queue {
     struct lq_list waiters;
     uint64_t count;
+    uint64_t last_position; /* position of the waiter that was added last */
     struct lq_lock *lock;
+    struct lq_snapshot_list *in_snapshot; /* set while a snapshot has waiters left to write */
     struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
     struct lq_list in_admits; /* in table->admits while the first waiter is eligible for the lock */
     struct lq_list in_queues;
@@ -57,27 +67,30 @@ struct lq_lock {
     uint8_t key[];
 };
 
-/* The holders of a shared lock. Each holder's acquire allowed more than one holder at a time. */
+/* The holders of a shared lock, including ended holders that await removal (lq_shared_holders.c).
+ */
 struct lq_shared_holders {
     uint64_t token; /* token of the lock's first shared grant; sorts the lock in table->in_order */
-    struct lq_list sharers; /* in ascending token order, so the oldest is first */
-    uint32_t count;
-    struct lq_heap ends;   /* struct lq_sharer, keyed by lease expiry */
-    struct lq_heap limits; /* struct lq_sharer, keyed by the holder limit that it requested */
+    /* Holders whose lease ends at or before this time have ended. 0 if there are none. */
+    uint64_t ended_ms;
+    uint32_t count; /* number of holders that have not ended */
+    uint16_t limit; /* the lowest limit among those holders; UINT16_MAX if there are none */
+    struct lq_list sharers; /* every struct lq_sharer, in ascending token order */
+    struct lq_tree ends;    /* every struct lq_sharer; key: lease expiry, value: holder limit */
+    struct lq_tree ages;    /* every struct lq_sharer; key: token, value: lease expiry */
+    struct lq_snapshot_list *in_snapshot; /* set while a snapshot has holders left to write */
 };
 
 struct lq_sharer {
-    /* The links come first and are adjacent, so that updating a neighbor touches few cache lines.
-     */
     struct lq_list in_shared;
     struct lq_map_node by_token; /* in table->by_token */
-    struct lq_heap_node by_end;
-    struct lq_heap_node by_limit;
     struct lq_grant grant;
     /* in table->by_command, keyed by submitting node and sequence number */
     struct lq_map_node by_command;
     struct lq_lock *lock;
     uint32_t name;
+    uint32_t saved_in; /* number of the last snapshot that saved a copy of this holder */
+    struct lq_tree_node by_end, by_age;
 };
 
 /* A queued acquire. */
@@ -92,6 +105,7 @@ struct lq_waiter {
     struct lq_origin *origin;
     uint64_t seq;
     uint64_t owner;
+    uint64_t position; /* increases along the queue; not replicated */
     /* cluster time when the wait began; LQ_NEVER if queued at feature level 1 */
     uint64_t queued_ms;
     uint32_t wait_ms; /* requested wait timeout; 0 if queued at feature level 1 */
@@ -161,11 +175,14 @@ struct lq_table {
     uint64_t last_token;
     uint64_t time_ms;
     uint64_t state_bytes;
+    uint64_t n_ended; /* number of ended shared holders that await removal */
     struct lq_instance instance;
     uint8_t *former_members; /* owned storage for instance.former_members */
     uint8_t level;
     bool is_standalone;           /* the table belongs to a standalone (unreplicated) server */
     struct lq_snapshot *snapshot; /* the snapshot in progress, or NULL */
+    uint32_t n_snapshots;         /* number of snapshots started; not replicated */
+    uint64_t extra_work;          /* see lq_table_extra_work; not replicated */
     uint64_t digest;              /* sum of the lock and waiter hashes (lq_digest.c) */
 
     /* The remaining fields serve monitoring and listings, and are not replicated. */
@@ -305,8 +322,9 @@ void lq_lock_add_sharer(struct lq_apply *apply, struct lq_lock *lock,
  * Deletes the lock if it has no holders or waiters left. */
 void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
 
-/* Like lq_lock_end_grant, for all expired grants of a shared lock. At least one must be expired. */
-void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock);
+/* Like lq_lock_end_grant, for all expired grants of a shared lock. `grant` must be one of them.
+ * From feature level 3 on, only `grant` is removed, and the others remain as ended holders. */
+void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
 
 /* Grants the lock to up to `max` waiters from the head of the queue, stopping at the first waiter
  * that would exceed a holder limit. Emits GRANTED for each. */
@@ -323,18 +341,26 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
 const struct lq_lock *lq_grant_lock(const struct lq_grant *grant);
 uint32_t lq_grant_name(const struct lq_grant *grant);
 
-/* Returns the grant of `lock` that has `token`, or NULL. */
+/* Returns true if the grant has ended and only awaits removal (lq_shared_holders.c). */
+bool lq_grant_has_ended(const struct lq_grant *grant);
+
+/* Returns the grant of `lock` that has `token`, or NULL if there is none or it has ended. */
 struct lq_grant *lq_grant_find(const struct lq_table *table, struct lq_lock *lock, uint64_t token);
 
-/* Returns the grant of the oldest holder. */
+/* Returns the grant of the oldest holder that has not ended. If all holders have ended, returns the
+ * oldest of them. */
 struct lq_grant *lq_grant_first(struct lq_lock *lock);
 
-/* Returns the grant whose lease expires first. */
+/* Returns the grant whose lease expires first among those that have not ended. There must be one,
+ * which is always true of a lock with waiters. */
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock);
 
+/* Returns the oldest grant whose lease has expired at `time_ms`, ended or not, or NULL. */
+struct lq_grant *lq_grant_expired(struct lq_lock *lock, uint64_t time_ms);
+
 /* Returns the grant that resulted from one acquire command, or NULL. The command is identified by
- * the node incarnation that submitted it (`origin`) and its sequence number (`seq`). Not supported
- * in standalone mode. */
+ * the node incarnation that submitted it (`origin`) and its sequence number (`seq`). Ignores ended
+ * holders. Not supported in standalone mode. */
 const struct lq_grant *lq_grant_of_command(const struct lq_table *table, const struct lq_lock *lock,
                                            struct lq_origin_id origin, uint64_t seq);
 
@@ -359,12 +385,22 @@ struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name);
 void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer);
 void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer);
 
-/* Returns the shared grant whose lease expires first. */
-static inline struct lq_grant *lq_shared_holders_ends_first(const struct lq_shared_holders *shared)
+/* Updates the indexes after the lease of `sharer`, which must not have ended, was restarted. */
+void lq_shared_holders_renewed(struct lq_sharer *sharer);
+
+/* Ends all holders whose lease has expired at `time_ms`, without removing them. */
+void lq_shared_holders_end_up_to(struct lq_table *table, struct lq_lock *lock, uint64_t time_ms);
+
+/* Returns the number of holders, including those that have ended. */
+static inline uint32_t lq_shared_holders_stored(const struct lq_shared_holders *shared)
 {
-    return &LQ_CONTAINER(lq_heap_first(&shared->ends), struct lq_sharer, by_end)->grant;
+    return lq_tree_count(&shared->ends);
 }
 
+/* Returns the number of holders whose lease has expired at `time_ms`, ended or not. */
+uint32_t lq_shared_holders_expired(const struct lq_shared_holders *shared, uint64_t time_ms);
+
+/* These functions find a holder, even if it has ended. */
 struct lq_sharer *lq_sharer_find(const struct lq_table *table, const struct lq_lock *lock,
                                  uint64_t token);
 struct lq_sharer *lq_sharer_of_command(const struct lq_table *table, const struct lq_lock *lock,
@@ -422,6 +458,10 @@ void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *wa
  * at a time, so the hooks below tell them of changes in between. */
 
 void lq_snapshot_preserve(struct lq_snapshot *snapshot, struct lq_lock *lock);
+void lq_snapshot_preserve_sharer(struct lq_snapshot *snapshot, struct lq_sharer *sharer);
+void lq_snapshot_unlink_sharer(struct lq_snapshot *snapshot, struct lq_sharer *sharer);
+void lq_snapshot_unlink_waiters(struct lq_snapshot *snapshot, const struct lq_waiter *first,
+ const struct lq_waiter *last);
 void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue);
 void lq_searches_forget(struct lq_table *table, struct lq_lock *lock);
@@ -434,6 +474,22 @@ static inline void lq_lock_will_change(struct lq_table *table, struct lq_lock *l
     }
     if (lock->queue != NULL && lock->queue->scan_id != table->scan_id) {
         lq_queue_scan_visit(table, lock->queue);
+    }
+}
+
+/* These functions notify a snapshot that has yet to write the lock's holders. Call them after
+ * lq_lock_will_change, and before modifying or removing one holder. */
+static inline void lq_sharer_will_change(struct lq_table *table, struct lq_sharer *sharer)
+{
+    if (sharer->lock->shared->in_snapshot != NULL) {
+        lq_snapshot_preserve_sharer(table->snapshot, sharer);
+    }
+}
+
+static inline void lq_sharer_will_leave(struct lq_table *table, struct lq_sharer *sharer)
+{
+    if (sharer->lock->shared->in_snapshot != NULL) {
+        lq_snapshot_unlink_sharer(table->snapshot, sharer);
     }
 }
 

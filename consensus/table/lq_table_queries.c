@@ -1,4 +1,6 @@
-/* Read-only queries of the lock table: expired leases, holders, waiters and counts. */
+/* Read-only queries of the lock table: holders, waiters and counts. */
+#include "lq_check.h"
+#include "lq_limits.h"
 #include "lq_table_impl.h"
 
 static struct lq_lock *lock_of(const struct lq_table *table, const uint8_t *key, size_t key_len)
@@ -6,124 +8,13 @@ static struct lq_lock *lock_of(const struct lq_table *table, const uint8_t *key,
     return lq_lock_find(table, key, key_len, lq_key_hash(table, key, key_len));
 }
 
-uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_lease_filter which)
-{
-    return which == LQ_LEASES_ALL ? lq_deadlines_first_ms(&table->leases)
-                                  : lq_heap_first_ms(&table->contended);
-}
-
-/* Returns the grant whose lease expires first among the locks that `which` selects, or NULL. */
-static const struct lq_grant *first_grant(const struct lq_table *table, enum lq_lease_filter which)
-{
-    struct lq_deadline *lease = lq_deadlines_first(&table->leases);
-    struct lq_heap_node *node = lq_heap_first(&table->contended);
-    if (which == LQ_LEASES_ALL) {
-        return lease == NULL ? NULL : LQ_CONTAINER(lease, struct lq_grant, lease);
-    }
-    return node == NULL
-               ? NULL
-               : lq_grant_ends_first(LQ_CONTAINER(node, struct lq_queue, by_deadline)->lock);
-}
-
-static struct lq_command expire_of(const struct lq_grant *grant)
-{
-    const struct lq_lock *lock = lq_grant_lock(grant);
-    return (struct lq_command){.type = LQ_COMMAND_EXPIRE,
-                               .token = grant->token,
-                               .key_len = lock->key_len,
-                               .key = lock->key};
-}
-
-/* If the grant's lease has expired, stores an EXPIRE command for it and returns true. */
-static bool due(const struct lq_grant *grant, uint64_t time_ms, struct lq_command *ret_expire)
-{
-    if (grant->lease.end_ms > time_ms) {
-        return false;
-    }
-    *ret_expire = expire_of(grant);
-    return true;
-}
-
-bool lq_table_due(const struct lq_table *table, enum lq_lease_filter which, uint64_t time_ms,
-                  struct lq_command *ret_expire)
-{
-    const struct lq_grant *grant = first_grant(table, which);
-    return grant != NULL && due(grant, time_ms, ret_expire);
-}
-
-bool lq_table_key_due(const struct lq_table *table, const uint8_t *key, size_t key_len,
-                      uint64_t time_ms, struct lq_command *ret_expire)
-{
-    const struct lq_lock *lock;
-    if (lq_table_next_deadline(table, LQ_LEASES_ALL) > time_ms) {
-        return false; /* common case: no lease has expired, so skip the lookup */
-    }
-    lock = lock_of(table, key, key_len);
-    return lock != NULL && due(lq_grant_ends_first(lock), time_ms, ret_expire);
-}
-
-void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size_t key_len,
-                          uint64_t time_ms, struct lq_expired *ret_expired)
-{
-    const struct lq_lock *lock = lock_of(table, key, key_len);
-    struct lq_heap_node *nodes[LQ_EXPIRED_LISTED + 1];
-    size_t n = 0;
-    if (lock != NULL && lock->is_shared) {
-        n = lq_heap_up_to(&lock->shared->ends, time_ms, nodes, LQ_EXPIRED_LISTED + 1);
-        for (size_t i = 0; i < n && i < LQ_EXPIRED_LISTED; i++) {
-            ret_expired->tokens[i] = LQ_CONTAINER(nodes[i], struct lq_sharer, by_end)->grant.token;
-        }
-    } else if (lock != NULL && lock->grant.lease.end_ms <= time_ms) {
-        ret_expired->tokens[n++] = lock->grant.token;
-    }
-    ret_expired->has_more = n > LQ_EXPIRED_LISTED;
-    ret_expired->n = ret_expired->has_more ? LQ_EXPIRED_LISTED : n;
-}
-
-/* The caller's callback and its context, passed through lq_deadlines_each_expired. */
-struct due_visit {
-    void (*visit)(void *context, const struct lq_command *expire);
-    void *context;
-};
-
-static void visit_due(const struct lq_deadline *lease, void *argument)
-{
-    const struct due_visit *visit = argument;
-    struct lq_command expire = expire_of(LQ_CONTAINER(lease, const struct lq_grant, lease));
-    visit->visit(visit->context, &expire);
-}
-
-size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t max,
-                        void (*visit)(void *context, const struct lq_command *expire),
-                        void *context)
-{
-    struct due_visit all = {.visit = visit, .context = context};
-    return lq_deadlines_each_expired(&table->leases, time_ms, max, visit_due, &all);
-}
-
 /* ---- Listing a lock's holders. */
-
-/* Returns the grant of the holder at `index`, or NULL. */
-static const struct lq_grant *grant_at(const struct lq_lock *lock, size_t index)
-{
-    const struct lq_list *at;
-    if (!lock->is_shared) {
-        return index == 0 ? &lock->grant : NULL;
-    }
-    if (index >= lock->shared->count) {
-        return NULL;
-    }
-    for (at = lock->shared->sharers.next; index > 0; index--) {
-        at = at->next;
-    }
-    return &LQ_CONTAINER(at, const struct lq_sharer, in_shared)->grant;
-}
 
 static struct lq_holder count_of(const struct lq_lock *lock)
 {
     return (struct lq_holder){
         .n_holders = lock->is_shared ? (uint16_t)lock->shared->count : 1,
-        .limit = lock->is_shared ? (uint16_t)lq_heap_first_ms(&lock->shared->limits) : 1,
+        .limit = lock->is_shared ? lock->shared->limit : 1,
         .n_waiters = lock->queue == NULL ? 0 : (uint32_t)lock->queue->count};
 }
 
@@ -144,17 +35,37 @@ struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_gran
     return holder;
 }
 
+static size_t copy_holders(const struct lq_table *table, const struct lq_lock *lock,
+                           struct lq_range range, struct lq_holder *ret_holders)
+{
+    struct lq_tree_node *nodes[LQ_PAGE_MAX];
+    size_t n;
+    LQ_CHECK(range.max <= LQ_PAGE_MAX);
+    if (range.max == 0 || range.offset >= count_of(lock).n_holders) {
+        return 0;
+    }
+    if (!lock->is_shared) {
+        ret_holders[0] = lq_holder_of(table, &lock->grant);
+        return 1;
+    }
+    n = lq_tree_select(&lock->shared->ages, lock->shared->ended_ms, range.offset, nodes, range.max);
+    for (size_t i = 0; i < n; i++) {
+        ret_holders[i] =
+            lq_holder_of(table, &LQ_CONTAINER(nodes[i], struct lq_sharer, by_age)->grant);
+    }
+    return n;
+}
+
 bool lq_table_holder(const struct lq_table *table, const uint8_t *key, size_t key_len, size_t index,
                      struct lq_holder *ret_holder)
 {
     const struct lq_lock *lock = lock_of(table, key, key_len);
-    const struct lq_grant *grant = lock == NULL ? NULL : grant_at(lock, index);
-    if (grant == NULL) {
-        *ret_holder = lock == NULL ? (struct lq_holder){0} : count_of(lock);
+    if (lock == NULL || (lock->is_shared && lock->shared->count == 0)) {
+        *ret_holder = (struct lq_holder){0};
         return false;
     }
-    *ret_holder = lq_holder_of(table, grant);
-    return true;
+    *ret_holder = count_of(lock);
+    return copy_holders(table, lock, (struct lq_range){.offset = index, .max = 1}, ret_holder) == 1;
 }
 
 bool lq_table_grant(const struct lq_table *table, const uint8_t *key, size_t key_len,
@@ -168,29 +79,11 @@ bool lq_table_grant(const struct lq_table *table, const uint8_t *key, size_t key
     return grant != NULL;
 }
 
-/* Returns the grant that follows `grant` in token order, or NULL. */
-static const struct lq_grant *next_grant(const struct lq_lock *lock, const struct lq_grant *grant)
-{
-    const struct lq_list *next;
-    if (!lock->is_shared) {
-        return NULL;
-    }
-    next = LQ_CONTAINER(grant, const struct lq_sharer, grant)->in_shared.next;
-    return next == &lock->shared->sharers
-               ? NULL
-               : &LQ_CONTAINER(next, const struct lq_sharer, in_shared)->grant;
-}
-
 size_t lq_table_holders(const struct lq_table *table, const uint8_t *key, size_t key_len,
                         struct lq_range range, struct lq_holder *ret_holders)
 {
     const struct lq_lock *lock = lock_of(table, key, key_len);
-    const struct lq_grant *grant = lock == NULL ? NULL : grant_at(lock, range.offset);
-    size_t n = 0;
-    for (; grant != NULL && n < range.max; grant = next_grant(lock, grant)) {
-        ret_holders[n++] = lq_holder_of(table, grant);
-    }
-    return n;
+    return lock == NULL ? 0 : copy_holders(table, lock, range, ret_holders);
 }
 
 /* ---- Listing a lock's waiters. */
@@ -291,5 +184,11 @@ struct lq_table_counts lq_table_counts(const struct lq_table *table)
                                     .state_bytes = table->state_bytes,
                                     .last_token = table->last_token,
                                     .time_ms = table->time_ms,
-                                    .sharers = table->by_token.count};
+                                    .sharers = table->by_token.count,
+                                    .ended = table->n_ended};
+}
+
+uint64_t lq_table_extra_work(const struct lq_table *table)
+{
+    return table->extra_work;
 }

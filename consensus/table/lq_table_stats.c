@@ -116,7 +116,7 @@ static void count_end(struct lq_monitor_counts *counts, const struct lq_grant *g
         counts->forced++;
     } else {
         counts->expiries++;
-        if (lq_grant_lock(grant)->queue != NULL) {
+        if (lq_grant_lock(grant)->queue != NULL && !lq_grant_has_ended(grant)) {
             lq_histogram_add(&counts->expiry_delay, 1000 * (now_ms - grant->lease.end_ms));
         }
     }

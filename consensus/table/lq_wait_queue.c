@@ -54,6 +54,7 @@ static void make_queue(struct lq_table *table, struct lq_lock *lock)
 
 static void drop_queue(struct lq_table *table, struct lq_lock *lock)
 {
+    LQ_CHECK(lock->queue->in_snapshot == NULL);
     lq_heap_remove(&table->contended, &lock->queue->by_deadline);
     lq_list_remove(&lock->queue->in_admits);
     lq_list_remove(&lock->queue->in_queues);
@@ -70,6 +71,7 @@ void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter)
     }
     lq_list_append(&lock->queue->waiters, &waiter->in_queue);
     lock->queue->count++;
+    waiter->position = ++lock->queue->last_position;
     lq_list_append(&waiter->origin->waiters, &waiter->in_origin);
     waiter->origin->n_waiters++;
     lq_map_insert(&table->waiters, &waiter->by_command, hash_command(waiter->origin, waiter->seq));
@@ -130,6 +132,9 @@ static void remove_range(struct lq_table *table, struct lq_waiter *first, struct
     struct lq_list *before = first->in_queue.prev, *at = &last->in_queue;
     struct lq_waiter *next = successor(last);
     lq_lock_will_change(table, lock);
+    if (lock->queue->in_snapshot != NULL) {
+        lq_snapshot_unlink_waiters(table->snapshot, first, last);
+    }
     if (next != NULL) {
         lq_digest_waiter_remove(table, next);
     }
@@ -164,6 +169,7 @@ void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first)
     lq_monitor_leaving(table, first, LQ_EVENT_DROPPED);
     while ((next = successor(last)) != NULL && next->origin == first->origin) {
         lq_monitor_leaving(table, next, LQ_EVENT_DROPPED);
+        table->extra_work++;
         last = next;
     }
     remove_range(table, first, last);

@@ -137,17 +137,24 @@ static void find_first_of_term(struct sim_checks *checks, const struct sim_entry
     }
 }
 
+/* Returns the holder at `index`, counting the ended holders after the others. */
+static const struct sim_model_holder *stored_at(const struct sim_model_lock *lock, size_t index)
+{
+    return index < lock->n_holders ? &lock->holders[index] : &lock->ended[index - lock->n_holders];
+}
+
 static void check_overdue(struct sim_checks *checks, const struct sim_entry *entry)
 {
     for (uint32_t key = 0; key < SIM_KEYS; key++) {
         const struct sim_model_lock *lock = &checks->model.locks[key];
-        for (size_t i = 0; i < lock->n_holders; i++) {
-            if (is_overdue(checks, &lock->holders[i], entry->stamp_ms)) {
+        for (size_t i = 0; i < lock->n_holders + lock->n_ended; i++) {
+            const struct sim_model_holder *holder = stored_at(lock, i);
+            if (is_overdue(checks, holder, entry->stamp_ms)) {
                 sim_fail(checks->sim,
                          "dead holders: key %u, token %" PRIu64
                          " is still held at cluster time %" PRIu64
                          " although its lease ended at %" PRIu64,
-                         key, lock->holders[i].token, entry->stamp_ms, lock->holders[i].end_ms);
+                         key, holder->token, entry->stamp_ms, holder->end_ms);
                 return;
             }
         }
@@ -219,8 +226,8 @@ void sim_leases_end(struct sim_checks *checks)
 {
     for (uint32_t key = 0; key < SIM_KEYS; key++) {
         const struct sim_model_lock *lock = &checks->model.locks[key];
-        for (size_t i = 0; i < lock->n_holders; i++) {
-            check_still_held(checks, key, &lock->holders[i]);
+        for (size_t i = 0; i < lock->n_holders + lock->n_ended; i++) {
+            check_still_held(checks, key, stored_at(lock, i));
         }
     }
 }

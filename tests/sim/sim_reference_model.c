@@ -40,8 +40,8 @@ static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
                         const struct lq_table_limits *limits)
 {
     uint64_t bytes =
-        sim_model_holder_bytes(waiter->limit) + sim_model_name_bytes(model, waiter->name);
-    if (lock->n_holders > 0) {
+        sim_model_holder_bytes(lock, waiter->limit) + sim_model_name_bytes(model, waiter->name);
+    if (lock->n_holders + lock->n_ended > 0) {
         if (!fits(model, "bytes of a shared holder", model->bytes, bytes, limits->state_bytes)) {
             return false;
         }
@@ -252,11 +252,11 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
 }
 
 /* Ends all expired leases on the key. Below feature level 3, the command has no effect unless its
- * token belongs to one of those leases. */
+ * token belongs to one of those leases. From level 3 on, it removes only one holder. */
 static void expire(struct sim_model *model, struct sim_model_lock *lock,
                    const struct lq_command *command)
 {
-    bool has_effect = false;
+    bool has_effect = lock->n_ended > 0;
     for (size_t i = 0; i < lock->n_holders; i++) {
         has_effect |= lock->holders[i].end_ms <= model->time_ms &&
                       (model->is_level_3 || lock->holders[i].token == command->token);
@@ -265,9 +265,12 @@ static void expire(struct sim_model *model, struct sim_model_lock *lock,
         sim_model_outcome(model, LQ_OUTCOME_EXPIRED, command->origin, command->seq);
         for (size_t i = lock->n_holders; i > 0; i--) {
             if (lock->holders[i - 1].end_ms <= model->time_ms) {
-                sim_model_end(model, lock, &lock->holders[i - 1], SIM_FACT_EXPIRED);
+                sim_model_end_later(model, lock, &lock->holders[i - 1]);
             }
         }
+        do {
+            sim_model_remove_ended(model, lock, command->token);
+        } while (lock->n_ended > 0 && !model->is_level_3);
         sim_model_grant_next(model, lock);
     } else {
         sim_model_outcome(model, LQ_OUTCOME_STALE, command->origin, command->seq);

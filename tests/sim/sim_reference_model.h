@@ -67,6 +67,10 @@ struct sim_model_lock {
     size_t key_len;
     struct sim_model_holder *holders; /* oldest grant first */
     size_t n_holders, cap_holders;
+    /* holders whose lease has ended, but which count toward the state size until they are removed */
+    struct sim_model_holder *ended;
+    size_t n_ended, cap_ended;
+    bool is_shared; /* the first holder since the lock was last empty had a limit above 1 */
     struct sim_model_waiter *waiters;
     size_t n_waiters, cap_waiters;
 };

@@ -19,7 +19,7 @@ size_t sim_model_name_of(struct sim_model *model, const struct lq_command *comma
 /* These two functions return how many bytes the state grows by: for one more use of a client name,
  * and for one more holder (not counting the holder's lock and name). */
 uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name);
-uint64_t sim_model_holder_bytes(uint16_t limit);
+uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock, uint16_t limit);
 
 /* Returns whether the lock can take another holder without exceeding `limit` or the holder limit of
  * any current holder. */
@@ -32,6 +32,13 @@ void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
  * why the grant ended. */
 void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
                    const struct sim_model_holder *holder, enum sim_fact_kind kind);
+
+/* Like sim_model_end for an expired lease, but keeps the holder's bytes by moving it to `ended`. */
+void sim_model_end_later(struct sim_model *model, struct sim_model_lock *lock,
+                         const struct sim_model_holder *holder);
+
+/* Removes the ended holder with `token`, or else the oldest ended holder. */
+void sim_model_remove_ended(struct sim_model *model, struct sim_model_lock *lock, uint64_t token);
 
 /* Grants the lock to waiters after a grant has ended, or frees the key if no holder is left. */
 void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock);

@@ -10,6 +10,7 @@ void sim_model_done(struct sim_model *model)
 {
     for (size_t key = 0; key < SIM_KEYS; key++) {
         lq_free(model->locks[key].holders);
+        lq_free(model->locks[key].ended);
         lq_free(model->locks[key].waiters);
     }
     lq_free(model->names);
@@ -116,9 +117,9 @@ uint16_t sim_model_limit(const struct sim_model_lock *lock)
     return limit;
 }
 
-uint64_t sim_model_holder_bytes(uint16_t limit)
+uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock, uint16_t limit)
 {
-    return limit == 1 ? 0 : LQ_SHARER_BYTES;
+    return limit == 1 && lock->n_ended == 0 ? 0 : LQ_SHARER_BYTES;
 }
 
 bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
@@ -130,6 +131,9 @@ void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *to)
 {
     struct lq_outcome *outcome = sim_model_outcome(model, LQ_OUTCOME_GRANTED, to->origin, to->seq);
+    if (lock->n_holders + lock->n_ended == 0) {
+        lock->is_shared = to->limit > 1;
+    }
     if (lock->n_holders == lock->cap_holders) {
         lock->cap_holders = 2 * lock->cap_holders + 4;
         lock->holders = lq_realloc(lock->holders, lock->cap_holders, sizeof *lock->holders);
@@ -142,7 +146,7 @@ void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                                   .lease_ms = to->lease_ms,
                                   .limit = to->limit,
                                   .name = to->name};
-    model->bytes += sim_model_holder_bytes(to->limit);
+    model->bytes += sim_model_holder_bytes(lock, to->limit);
     take_name(model, to->name);
     outcome->token = model->last_token;
     outcome->lease_ms = to->lease_ms;
@@ -180,11 +184,10 @@ void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int m
     }
 }
 
-void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
-                   const struct sim_model_holder *holder, enum sim_fact_kind kind)
+static void take_holder(struct sim_model *model, struct sim_model_lock *lock,
+                        const struct sim_model_holder *holder, enum sim_fact_kind kind)
 {
-    size_t at = (size_t)(holder - lock->holders), name = holder->name;
-    uint16_t limit = holder->limit;
+    size_t at = (size_t)(holder - lock->holders);
     sim_model_fact(model, (struct sim_fact){.kind = kind,
                                             .limit = holder->limit,
                                             .key = sim_model_key(model, lock),
@@ -193,14 +196,49 @@ void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
     lock->n_holders--;
     memmove(&lock->holders[at], &lock->holders[at + 1],
             (lock->n_holders - at) * sizeof *lock->holders);
-    model->bytes -= sim_model_holder_bytes(limit);
-    drop_name(model, name);
+}
+
+static void drop_bytes(struct sim_model *model, const struct sim_model_lock *lock,
+                       const struct sim_model_holder *holder)
+{
+    model->bytes -= lock->is_shared ? LQ_SHARER_BYTES : 0;
+    drop_name(model, holder->name);
+}
+
+void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
+                   const struct sim_model_holder *holder, enum sim_fact_kind kind)
+{
+    drop_bytes(model, lock, holder);
+    take_holder(model, lock, holder, kind);
+}
+
+void sim_model_end_later(struct sim_model *model, struct sim_model_lock *lock,
+                         const struct sim_model_holder *holder)
+{
+    if (lock->n_ended == lock->cap_ended) {
+        lock->cap_ended = 2 * lock->cap_ended + 4;
+        lock->ended = lq_realloc(lock->ended, lock->cap_ended, sizeof *lock->ended);
+    }
+    lock->ended[lock->n_ended++] = *holder;
+    take_holder(model, lock, holder, SIM_FACT_EXPIRED);
+}
+
+void sim_model_remove_ended(struct sim_model *model, struct sim_model_lock *lock, uint64_t token)
+{
+    size_t at = 0;
+    for (size_t i = 1; i < lock->n_ended && lock->ended[at].token != token; i++) {
+        if (lock->ended[i].token == token || lock->ended[i].token < lock->ended[at].token) {
+            at = i;
+        }
+    }
+    drop_bytes(model, lock, &lock->ended[at]);
+    lock->ended[at] = lock->ended[--lock->n_ended];
 }
 
 void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock)
 {
     sim_model_admit(model, lock, LQ_ADMIT_INLINE);
-    if (lock->n_holders == 0) {
+    if (lock->n_holders + lock->n_ended == 0) {
         model->n_keys--;
         model->bytes -= LQ_LOCK_BYTES + lock->key_len;
     }

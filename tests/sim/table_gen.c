@@ -44,6 +44,9 @@ uint64_t table_gen_deadline(const struct table_gen *gen, bool only_contended)
         for (size_t i = 0; i < lock->n_holders && (lock->n_waiters > 0 || !only_contended); i++) {
             earliest_ms = lq_earlier(earliest_ms, lock->holders[i].end_ms);
         }
+        for (size_t i = 0; i < lock->n_ended && !only_contended; i++) {
+            earliest_ms = lq_earlier(earliest_ms, lock->ended[i].end_ms);
+        }
     }
     return earliest_ms;
 }
@@ -115,9 +118,12 @@ static void draw_origin(struct table_gen *gen, struct lq_command *command)
     }
 }
 
-/* Returns the token of one of the lock's holders, or a recently issued token. */
+/* Returns the token of one of the lock's holders, which may have ended, or a recent token. */
 static uint64_t draw_token(struct table_gen *gen, const struct sim_model_lock *lock)
 {
+    if (lock->n_ended > 0 && table_gen_chance(gen, 30)) {
+        return lock->ended[below(gen, lock->n_ended)].token;
+    }
     return lock->n_holders > 0 && table_gen_chance(gen, 80)
                ? lock->holders[below(gen, lock->n_holders)].token
                : gen->model.last_token - below(gen, 5);

@@ -31,11 +31,13 @@
  * - HISTORY: the length of one random command sequence.
  * - EPISODE: the interval between workload changes.
  * - RECOMPUTE: the interval between recomputations of the digest.
- * - RESTORE: the interval between restores from a snapshot. */
+ * - RESTORE: the interval between restores from a snapshot.
+ * - CONTINUE: the interval between the records of an incremental snapshot. */
 #define HISTORY   20000
 #define EPISODE   500
 #define RECOMPUTE 64
 #define RESTORE   701
+#define CONTINUE  5
 
 static const char *const limit_names[] = {
     "keys",    "bytes of a key",    "waiters of a key",
@@ -49,6 +51,10 @@ struct run {
     uint64_t seen[LQ_OUTCOME_UNCHANGED + 1];
     uint64_t limits_hit[N_LIMITS];
     uint64_t n_shared; /* commands that left their key with more than one holder */
+    uint64_t n_ended;  /* commands that left their key with ended holders */
+    /* a snapshot of the first table that is being written, and the bytes that it must have */
+    struct lq_snapshot *snapshot;
+    struct lq_buffer written, expected;
 };
 
 /* ---- Comparisons. */
@@ -73,6 +79,11 @@ static void check_counts(const struct run *run, const struct lq_table *table)
 {
     const struct sim_model *model = &run->gen.model;
     struct lq_table_counts actual = lq_table_counts(table);
+    uint64_t n_ended = 0;
+    for (size_t key = 0; key < TABLE_GEN_KEYS; key++) {
+        n_ended += table_gen_lock(&run->gen, key)->n_ended;
+    }
+    LQ_FAST_ASSERT(actual.ended == n_ended);
     LQ_FAST_ASSERT(actual.keys == model->n_keys);
     LQ_FAST_ASSERT(actual.waiters == model->n_waiters);
     LQ_FAST_ASSERT(actual.state_bytes == model->bytes);
@@ -93,6 +104,17 @@ static size_t key_at(const struct run *run, const struct lq_command *command)
     return key;
 }
 
+/* Returns the holder with `token`, which may have ended, or NULL. */
+static const struct sim_model_holder *find_stored(const struct sim_model_lock *lock, uint64_t token)
+{
+    for (size_t i = 0; i < lock->n_ended; i++) {
+        if (lock->ended[i].token == token) {
+            return &lock->ended[i];
+        }
+    }
+    return sim_model_find(lock, token);
+}
+
 /* Checks that the lease that the table would expire next has the earliest deadline. */
 static void check_due(const struct run *run, const struct lq_table *table,
                       enum lq_lease_filter which)
@@ -107,7 +129,7 @@ static void check_due(const struct run *run, const struct lq_table *table,
         return;
     }
     lock = table_gen_lock(&run->gen, key_at(run, &expire));
-    holder = sim_model_find(lock, expire.token);
+    holder = find_stored(lock, expire.token);
     LQ_FAST_ASSERT(holder != NULL && holder->end_ms == next_ms);
     LQ_FAST_ASSERT(next_ms <= run->gen.stamp.time_ms);
     LQ_FAST_ASSERT(lock->n_waiters > 0 || which == LQ_LEASES_ALL);
@@ -128,7 +150,10 @@ static void add_due(void *context, const struct lq_command *expire)
 static struct dues dues_of(const struct run *run, size_t key)
 {
     const struct sim_model_lock *lock = table_gen_lock(&run->gen, key);
-    struct dues dues = {0};
+    struct dues dues = {.n = lock->n_ended};
+    for (size_t i = 0; i < lock->n_ended; i++) {
+        dues.tokens += lock->ended[i].token;
+    }
     for (size_t i = 0; i < lock->n_holders; i++) {
         if (lock->holders[i].end_ms <= run->gen.stamp.time_ms) {
             dues.n++;
@@ -149,14 +174,14 @@ static void check_key_due(const struct run *run, const struct lq_table *table, s
     struct dues dues = dues_of(run, key);
     LQ_FAST_ASSERT(is_due == (dues.n > 0));
     lq_table_key_expired(table, name, len, now_ms, &expired);
-    LQ_FAST_ASSERT(expired.has_more == (dues.n > LQ_EXPIRED_LISTED));
-    LQ_FAST_ASSERT(expired.n == (expired.has_more ? LQ_EXPIRED_LISTED : dues.n));
+    LQ_FAST_ASSERT(expired.n_all == dues.n);
+    LQ_FAST_ASSERT(expired.n == lq_earlier(dues.n, LQ_EXPIRED_LISTED));
     for (size_t i = 0; i < expired.n; i++) {
         dues.tokens -= expired.tokens[i];
     }
-    LQ_FAST_ASSERT(expired.has_more || dues.tokens == 0);
+    LQ_FAST_ASSERT(expired.n < dues.n || dues.tokens == 0);
     LQ_FAST_ASSERT(!is_due ||
-                   sim_model_find(table_gen_lock(&run->gen, key), expire.token)->end_ms <= now_ms);
+                   find_stored(table_gen_lock(&run->gen, key), expire.token)->end_ms <= now_ms);
 }
 
 static void check_all_due(const struct run *run, const struct lq_table *table)
@@ -167,7 +192,7 @@ static void check_all_due(const struct run *run, const struct lq_table *table)
         expected.n += here.n;
         expected.tokens += here.tokens;
     }
-    LQ_FAST_ASSERT(lq_table_due_all(table, run->gen.stamp.time_ms, SIZE_MAX, add_due, &actual) ==
+    LQ_FAST_ASSERT(lq_table_due_all(table, run->gen.stamp.time_ms, SIZE_MAX, add_due, &actual) >=
                    actual.n);
     LQ_FAST_ASSERT(actual.n == expected.n && actual.tokens == expected.tokens);
 }
@@ -245,6 +270,7 @@ static void count_seen(struct run *run, size_t key)
         run->limits_hit[i] += strcmp(model->busy, limit_names[i]) == 0;
     }
     run->n_shared += table_gen_lock(&run->gen, key)->n_holders > 1;
+    run->n_ended += table_gen_lock(&run->gen, key)->n_ended > 0;
 }
 
 static void new_secret(struct run *run, uint8_t ret_secret[16])
@@ -252,19 +278,38 @@ static void new_secret(struct run *run, uint8_t ret_secret[16])
     lq_rand_fill(&run->gen.rand, ret_secret, 16);
 }
 
-/* Replaces the second table with one restored from a snapshot of the first. */
+static void abandon_snapshot(struct run *run)
+{
+    lq_snapshot_end(run->snapshot);
+    run->snapshot = NULL;
+    run->written.len = run->expected.len = 0;
+}
+
+/* Replaces the second table with one restored from a snapshot of the first. Then starts another
+ * snapshot of the same state, which continue_snapshot writes while commands change the table. */
 static void restore(struct run *run)
 {
-    struct lq_buffer bytes = {0};
-    struct lq_snapshot *snapshot = lq_snapshot_begin(run->tables[0], &bytes);
+    struct lq_buffer *bytes = &run->expected;
+    struct lq_snapshot *snapshot;
     uint8_t secret[16];
-    LQ_FAST_ASSERT(lq_snapshot_step(snapshot, UINT64_MAX, &bytes));
+    abandon_snapshot(run);
+    snapshot = lq_snapshot_begin(run->tables[0], bytes);
+    LQ_FAST_ASSERT(lq_snapshot_step(snapshot, UINT64_MAX, bytes));
     lq_snapshot_end(snapshot);
     lq_table_free(run->tables[1]);
     new_secret(run, secret);
-    run->tables[1] = lq_snapshot_restore(bytes.bytes, bytes.len, secret);
+    run->tables[1] = lq_snapshot_restore(bytes->bytes, bytes->len, secret);
     LQ_FAST_ASSERT(run->tables[1] != NULL);
-    lq_buffer_done(&bytes);
+    run->snapshot = lq_snapshot_begin(run->tables[0], &run->written);
+}
+
+static void continue_snapshot(struct run *run)
+{
+    if (run->snapshot != NULL && lq_snapshot_step(run->snapshot, 1, &run->written)) {
+        LQ_FAST_ASSERT(run->written.len == run->expected.len);
+        LQ_FAST_ASSERT(memcmp(run->written.bytes, run->expected.bytes, run->written.len) == 0);
+        abandon_snapshot(run);
+    }
 }
 
 static void raise(struct run *run, uint8_t level)
@@ -297,6 +342,8 @@ static void step(struct run *run, uint64_t op)
     count_seen(run, key);
     if (op % RESTORE == 0) {
         restore(run);
+    } else if (op % CONTINUE == 0) {
+        continue_snapshot(run);
     }
 }
 
@@ -315,6 +362,7 @@ static void run_history(struct run *run, uint64_t n_ops)
             raise(run, op == raised_at ? 2 : 3);
         }
     }
+    abandon_snapshot(run);
     lq_table_free(run->tables[0]);
     while (!lq_table_free_part(run->tables[1], 3)) {
     }
@@ -323,8 +371,8 @@ static void run_history(struct run *run, uint64_t n_ops)
 
 static void print_coverage(const struct run *run, uint64_t n_ops)
 {
-    printf("%llu commands, %llu of them left several holders; outcomes by kind:",
-           (unsigned long long)n_ops, (unsigned long long)run->n_shared);
+    printf("%llu commands, %llu of them left several holders, %llu ended holders; outcomes by kind:",
+           (unsigned long long)n_ops, (unsigned long long)run->n_shared, (unsigned long long)run->n_ended);
     for (size_t kind = 1; kind <= LQ_OUTCOME_UNCHANGED; kind++) {
         printf(" %llu", (unsigned long long)run->seen[kind]);
     }
@@ -351,6 +399,9 @@ START_TEST(table_matches_reference_model)
     for (size_t i = 0; i < N_LIMITS && n_ops >= OPS_DEFAULT / 10; i++) {
         ck_assert_msg(run.limits_hit[i] > 0, "the limit on %s was never reached", limit_names[i]);
     }
+    ck_assert(run.n_ended > 0 || n_ops < OPS_DEFAULT / 10);
+    lq_buffer_done(&run.written);
+    lq_buffer_done(&run.expected);
     lq_outcomes_done(&run.outcomes[0]);
     lq_outcomes_done(&run.outcomes[1]);
 }

@@ -307,11 +307,11 @@ START_TEST(sweep_runs_in_batches)
 }
 END_TEST
 
-/* If a lock has many shared holders, each is removed when its lease expires, without waiting for
- * the periodic sweep. Otherwise the expired holders would pile up, and the next acquire would have
- * to remove them all in one event loop iteration. */
-START_TEST(many_shared_holders_expire_on_time)
+/* An acquire ends all expired holders of its key, but removes only one. The sweep then removes the
+ * others in batches, ahead of its schedule. */
+START_TEST(many_expired_holders_are_removed_in_batches)
 {
+    struct lq_request *writer;
     lq_local_rig_begin(&rig, START);
     rig.limit = UINT16_MAX;
     for (size_t i = 0; i < 2 * LQ_ITERATION_EXPIRES; i++) {
@@ -319,11 +319,17 @@ START_TEST(many_shared_holders_expire_on_time)
     }
     lq_local_rig_drop_answers(&rig);
     lq_local_rig_end(&rig);
-    ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + 2001);
-    lq_local_rig_iterate(&rig, START + 2001);
+    lq_local_rig_begin(&rig, START + 2001);
+    rig.limit = 1;
+    writer = lq_local_rig_acquire(&rig, "k", 0);
+    lq_local_rig_check(&rig, writer, LQ_ANSWER_GRANTED, 2 * LQ_ITERATION_EXPIRES + 1);
+    ck_assert_uint_eq(lq_local_rig_counts(&rig).sharers, 2 * LQ_ITERATION_EXPIRES);
+    lq_local_rig_end(&rig);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).sharers, LQ_ITERATION_EXPIRES);
+    ck_assert_uint_eq(lq_local_rig_deadline(&rig), 0);
     lq_local_rig_iterate(&rig, START + 2001);
-    ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
+    ck_assert_uint_eq(lq_local_rig_counts(&rig).sharers, 1);
+    ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + SWEEP_MS);
 }
 END_TEST
 
@@ -422,7 +428,7 @@ static Suite *local_suite(void)
     tcase_add_test(tcase, sweep_keeps_a_fixed_schedule);
     tcase_add_test(tcase, sweep_keeps_unexpired_locks);
     tcase_add_test(tcase, sweep_runs_in_batches);
-    tcase_add_test(tcase, many_shared_holders_expire_on_time);
+    tcase_add_test(tcase, many_expired_holders_are_removed_in_batches);
     tcase_add_test(tcase, sweep_of_exactly_one_batch);
     tcase_add_test(tcase, idle_backend_has_no_deadline);
     tcase_add_test(tcase, quarantine_delays_acquires);
