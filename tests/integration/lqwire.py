@@ -264,7 +264,7 @@ class Connection:
     the first fitting one and leaves the others for later. `when` is the monotonic arrival time of the last answer
     handed out. Not for use by several threads at once."""
 
-    def __init__(self, address, receive_buffer=None, patience=PATIENCE, tls=lqtls.CONTEXT):
+    def __init__(self, address, receive_buffer=None, patience=PATIENCE, tls=lqtls.CONTEXT, source=None):
         self.patience = patience
         self.when = None
         self._arrived = collections.deque()  # (time, Answer)
@@ -275,6 +275,8 @@ class Connection:
         try:
             if receive_buffer is not None:
                 self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
+            if source is not None:
+                self.sock.bind((source, 0))
             self.sock.settimeout(patience)
             self.sock.connect(address)
             self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
