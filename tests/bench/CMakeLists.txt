@@ -42,7 +42,7 @@ add_executable(lq_bench
     lq_bench.c options.c net.c conn.c tls.c load.c load_request_loop.c keys.c histogram.c latency_timeline.c cpu.c
     report.c driver_loquet.c driver_redis.c driver_echo.c echo_server.c driver_etcd.c etcd_wire.c grpc.c protobuf.c
     driver_durable_baseline.c durable_baseline.c durable_baseline_node.c durable_baseline_conn.c
-    durable_baseline_journal.c)
+    durable_baseline_journal.c driver_zookeeper.c zookeeper_wire.c pacer.c)
 target_compile_definitions(lq_bench PRIVATE _GNU_SOURCE)
 target_link_libraries(lq_bench PRIVATE PkgConfig::LQ_BENCH_HIREDIS PkgConfig::LQ_BENCH_JANSSON
     PkgConfig::LQ_BENCH_NGHTTP2 OpenSSL::SSL m)
@@ -50,13 +50,13 @@ if(TARGET lq_strict)
     target_link_libraries(lq_bench PRIVATE lq_strict)
 endif()
 
-# Tests of lq_bench itself. The benchmarks (compare_*, crowds.py, memory.py) are run manually, because they take
+# Tests of lq_bench itself. The benchmarks (measure.sh and the other scripts) are run manually, because they take
 # minutes and need an idle machine.
 enable_testing()
 add_test(NAME bench_tool COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
 add_test(NAME bench_drivers COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_drivers.py)
 add_test(NAME bench_reports COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_reports.py)
-set_tests_properties(bench_tool bench_drivers PROPERTIES ENVIRONMENT LQ_BENCH=$<TARGET_FILE:lq_bench> TIMEOUT 120)
+set_tests_properties(bench_tool bench_drivers PROPERTIES ENVIRONMENT LQ_BENCH=$<TARGET_FILE:lq_bench> TIMEOUT 300)
 if(TARGET lq_test)
     add_executable(test_histogram test_histogram.c histogram.c)
     target_link_libraries(test_histogram PRIVATE lq_test m)

@@ -2,6 +2,7 @@
 #include "conn.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,21 +15,23 @@
 #include "net.h"
 #include "tls.h"
 
-int lq_bench_conn_open(struct lq_bench_conn *conn, const char *target, int epoll, size_t in_size,
-                       size_t out_size)
+#define EXCHANGE_TIMEOUT_MS 30000
+
+int lq_bench_conn_open(struct lq_bench_conn *conn, const char *target, const char *source,
+                       size_t in_size, size_t out_size)
 {
     struct epoll_event e = {.events = EPOLLIN, .data.ptr = conn};
-    conn->epoll = epoll;
+    conn->epoll = conn->load->epoll;
     conn->in_size = in_size;
     conn->out_size = out_size;
     conn->in = malloc(in_size);
     conn->out = malloc(out_size);
-    conn->fd = lq_bench_net_connect(target, conn->error, sizeof conn->error);
+    conn->fd = lq_bench_net_connect(target, source, conn->error, sizeof conn->error);
     if (conn->fd < 0)
         return -1;
     if (conn->in == NULL || conn->out == NULL)
         return lq_bench_conn_fail(conn, "out of memory");
-    if (epoll_ctl(epoll, EPOLL_CTL_ADD, conn->fd, &e) != 0)
+    if (epoll_ctl(conn->epoll, EPOLL_CTL_ADD, conn->fd, &e) != 0)
         return lq_bench_conn_fail(conn, "epoll: %s", strerror(errno));
     return lq_bench_tls_start(conn);
 }
@@ -58,6 +61,20 @@ int lq_bench_conn_receive(struct lq_bench_conn *conn)
     if (errno == EAGAIN || errno == EINTR)
         return 0;
     return lq_bench_conn_fail(conn, "read: %s", strerror(errno));
+}
+
+int lq_bench_conn_exchange(struct lq_bench_conn *conn)
+{
+    struct pollfd p = {.fd = conn->fd, .events = POLLIN};
+    int n;
+    if (lq_bench_conn_flush(conn) != 0)
+        return -1;
+    n = poll(&p, 1, EXCHANGE_TIMEOUT_MS);
+    if (n == 0)
+        return lq_bench_conn_fail(conn, "timed out while opening a session");
+    if (n < 0 && errno != EINTR)
+        return lq_bench_conn_fail(conn, "poll: %s", strerror(errno));
+    return lq_bench_conn_receive(conn);
 }
 
 void lq_bench_conn_consumed(struct lq_bench_conn *conn, size_t n)

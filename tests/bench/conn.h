@@ -28,16 +28,17 @@ struct lq_bench_conn {
     size_t out_len, out_size;
     /* Requests in flight, oldest first. The driver decides which requests to queue. */
     struct lq_bench_slot *first, *last;
-    void *reader; /* per-connection driver state, if any */
+    struct lq_bench_slot *idle; /* in an open loop, the stack of slots that await an acquire */
+    void *reader;               /* per-connection driver state, if any */
     struct lq_bench_load *load;
     uint32_t active; /* number of requests in flight on this connection */
     char error[160];
 };
 
-/* Connects and registers the socket with `epoll` for input. Returns 0, or -1 with the reason in
- * conn->error. */
-int lq_bench_conn_open(struct lq_bench_conn *conn, const char *target, int epoll, size_t in_size,
-                       size_t out_size);
+/* Connects and registers the socket with the load generator's epoll instance. `source` is the local
+ * IP address, or NULL for any. Returns 0, or -1 with the reason in conn->error. */
+int lq_bench_conn_open(struct lq_bench_conn *conn, const char *target, const char *source,
+                       size_t in_size, size_t out_size);
 
 /* Closes the socket and frees the buffers. Safe to call on a failed connection, and on an unopened
  * connection that is zeroed and has fd = -1. */
@@ -46,6 +47,10 @@ void lq_bench_conn_close(struct lq_bench_conn *conn);
 /* Reads from the socket once and appends to the input buffer. Returns 0 (even if no data arrived),
  * or -1 after calling lq_bench_conn_fail(). */
 int lq_bench_conn_receive(struct lq_bench_conn *conn);
+
+/* Flushes the output, blocks until input arrives, and receives it. For use before the workload
+ * starts. Returns 0, or -1 after calling lq_bench_conn_fail(). */
+int lq_bench_conn_exchange(struct lq_bench_conn *conn);
 
 /* Removes the first `n` bytes from the input buffer. */
 void lq_bench_conn_consumed(struct lq_bench_conn *conn, size_t n);

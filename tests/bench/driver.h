@@ -25,8 +25,11 @@ struct lq_bench_driver {
     int (*init)(struct lq_bench_load *load);
     void (*done)(struct lq_bench_load *load);
 
-    /* Optional hooks for the setup and teardown of each connection. `attach` returns 0 or -1. */
+    /* Optional hooks for the setup and teardown of each connection. `attach` sends the requests that
+     * open a session, and `await_attached` blocks until their responses arrive. The two are separate
+     * so that the server can open many sessions with one disk write. Both return 0 or -1. */
     int (*attach)(struct lq_bench_conn *conn);
+    int (*await_attached)(struct lq_bench_conn *conn);
     void (*detach)(struct lq_bench_conn *conn);
 
     /* These return the maximum size of a request and of a response, in bytes. */
@@ -47,5 +50,6 @@ extern const struct lq_bench_driver lq_bench_driver_redis;
 extern const struct lq_bench_driver lq_bench_driver_echo;
 extern const struct lq_bench_driver lq_bench_driver_etcd;
 extern const struct lq_bench_driver lq_bench_driver_floor;
+extern const struct lq_bench_driver lq_bench_driver_zookeeper;
 
 #endif

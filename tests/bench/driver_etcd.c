@@ -16,8 +16,6 @@
  *
  * The recipe has no timeout, so a wait ends only with a grant. Leases are not renewed, but are long
  * enough to outlast the run. */
-#include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,8 +27,7 @@
 
 enum {
     NAME_MAX_BYTES = 1024 + 1 + 16, /* the lock's key, a slash and the lease ID in hex */
-    GRANT_TIMEOUT_MS = 10000,
-    LEASE_MARGIN_S = 60,
+    LEASE_MARGIN_S = 600,
 };
 
 static const char path_txn[] = "/etcdserverpb.KV/Txn";
@@ -316,40 +313,30 @@ static int read_responses(struct lq_bench_conn *conn, uint64_t now_ns)
     return conn->fd >= 0 ? 0 : -1;
 }
 
-/* ---- The lease, which is requested with blocking calls before the workload starts. */
+/* ---- The lease, which is requested before the workload starts. */
 
-static int wait_readable(struct lq_bench_conn *conn)
-{
-    struct pollfd p = {.fd = conn->fd, .events = POLLIN};
-    int n = poll(&p, 1, GRANT_TIMEOUT_MS);
-    if (n > 0 || (n < 0 && errno == EINTR))
-        return 0;
-    return lq_bench_conn_fail(conn, n == 0 ? "lease request timed out" : "poll failed");
-}
-
-static int exchange(struct client *client, struct lq_bench_conn *conn, const uint8_t **ret,
-                    size_t *ret_len)
-{
-    while (lq_bench_grpc_next(&client->grpc, ret, ret_len) == NULL) {
-        if (conn->fd < 0 || lq_bench_conn_flush(conn) != 0 || wait_readable(conn) != 0 ||
-            lq_bench_conn_receive(conn) != 0 || lq_bench_grpc_receive(&client->grpc) != 0)
-            return -1;
-    }
-    return 0;
-}
-
-static int get_lease(struct client *client, struct lq_bench_conn *conn)
+static int request_lease(struct client *client, struct lq_bench_conn *conn)
 {
     const struct lq_bench_options *o = conn->load->options;
     struct lq_bench_grpc_call *call = &client->granting;
-    const uint8_t *in;
     size_t len;
     call->path = path_grant;
     len = lq_bench_etcd_put_grant(buffer_of(call), o->lease_s + (uint32_t)o->warmup_s +
                                                        (uint32_t)o->duration_s + LEASE_MARGIN_S);
     advance_output(conn, lq_bench_grpc_send(&client->grpc, call, len, conn->out + conn->out_len));
-    if (exchange(client, conn, &in, &len) != 0)
-        return -1;
+    return conn->fd >= 0 ? lq_bench_conn_flush(conn) : -1;
+}
+
+static int await_attached(struct lq_bench_conn *conn)
+{
+    struct client *client = conn->reader;
+    const uint8_t *in;
+    size_t len;
+    while (lq_bench_grpc_next(&client->grpc, &in, &len) == NULL) {
+        if (conn->fd < 0 || lq_bench_conn_exchange(conn) != 0 ||
+            lq_bench_grpc_receive(&client->grpc) != 0)
+            return -1;
+    }
     return lq_bench_etcd_get_granted(in, len, &client->lease) == 0 ? 0 : fail_unexpected(conn);
 }
 
@@ -363,7 +350,7 @@ static int attach(struct lq_bench_conn *conn)
     client->watching.is_stream = true;
     if (lq_bench_grpc_init(&client->grpc, conn) != 0)
         return -1;
-    return get_lease(client, conn);
+    return request_lease(client, conn);
 }
 
 static void detach(struct lq_bench_conn *conn)
@@ -382,6 +369,7 @@ const struct lq_bench_driver lq_bench_driver_etcd = {
     .init = init,
     .done = done,
     .attach = attach,
+    .await_attached = await_attached,
     .detach = detach,
     .request_bytes = request_bytes,
     .response_bytes = response_bytes,

@@ -32,7 +32,7 @@ static int connect_pair(int *ret_one, int *ret_other)
     int listener = lq_bench_net_listen("127.0.0.1:0", error, sizeof error);
     int one = -1, other = -1;
     if (listener >= 0 && lq_bench_net_name(listener, address, sizeof address) == 0)
-        one = lq_bench_net_connect(address, error, sizeof error);
+        one = lq_bench_net_connect(address, NULL, error, sizeof error);
     if (one >= 0)
         other = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     if (listener >= 0)

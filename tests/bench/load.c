@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "keys.h"
@@ -14,6 +16,12 @@
 
 /* If the server is silent for this long beyond the --wait time, a request is considered lost. */
 #define RESPONSE_TIMEOUT_S 10
+
+/* After the measurement, an open loop has this long to send the acquires that are overdue. */
+#define CATCH_UP_S 1
+
+/* Number of connections that are opened before their sessions are awaited. */
+#define CONNECT_BATCH 256
 
 void lq_bench_load_error(struct lq_bench_load *load, const char *format, ...)
 {
@@ -51,17 +59,60 @@ static void serve(struct lq_bench_load *load, struct lq_bench_conn *conn, uint32
         drop_connection(load, conn);
 }
 
+/* Returns whether an open loop could start an acquire now. It stops at the first error. */
+static bool can_start(const struct lq_bench_load *load)
+{
+    return load->pacer.rate > 0 && load->errors == 0 && load->active < load->n_slots;
+}
+
+/* Starts the acquires of an open loop that are due, as far as slots are idle. */
+static void start_due(struct lq_bench_load *load, uint64_t now_ns)
+{
+    uint32_t n_conns = load->options->connections, first = load->next_conn;
+    uint64_t n_visited = 0;
+    for (; can_start(load) && lq_bench_pacer_due_ns(&load->pacer) <= now_ns; n_visited++) {
+        struct lq_bench_conn *conn = &load->conns[load->next_conn];
+        struct lq_bench_slot *slot = conn->idle;
+        load->next_conn = (load->next_conn + 1) % n_conns;
+        if (slot == NULL)
+            continue;
+        conn->idle = slot->next;
+        lq_bench_load_start(load, slot, lq_bench_pacer_due_ns(&load->pacer));
+        load->pacer.sent++;
+    }
+    for (uint32_t i = 0; i < n_visited && i < n_conns; i++) {
+        struct lq_bench_conn *conn = &load->conns[(first + i) % n_conns];
+        if (lq_bench_conn_flush(conn) != 0)
+            drop_connection(load, conn);
+    }
+}
+
+/* Waits for events until `until_ns`. Only an open loop needs the precision of epoll_pwait2(), which
+ * requires Linux 5.11. */
+static int wait_for_events(struct lq_bench_load *load, struct epoll_event events[256],
+                           uint64_t until_ns)
+{
+    uint64_t now_ns = lq_bench_net_now_ns(), left_ns = until_ns > now_ns ? until_ns - now_ns : 0;
+    struct timespec left = {(time_t)(left_ns / 1000000000U), (long)(left_ns % 1000000000U)};
+    if (load->pacer.rate > 0)
+        return epoll_pwait2(load->epoll, events, 256, &left, NULL);
+    return epoll_wait(load->epoll, events, 256, (int)((left_ns + 999999U) / 1000000U));
+}
+
 /* Runs one event loop iteration, waiting until `until_ns` at most. Returns the current time. */
 static uint64_t iterate(struct lq_bench_load *load, uint64_t until_ns)
 {
     struct epoll_event events[256];
-    uint64_t now_ns = lq_bench_net_now_ns();
-    int timeout_ms = until_ns > now_ns ? (int)((until_ns - now_ns) / 1000000U) + 1 : 0;
-    int n = epoll_wait(load->epoll, events, 256, timeout_ms);
+    int n;
+    if (can_start(load) && lq_bench_pacer_due_ns(&load->pacer) < until_ns)
+        until_ns = lq_bench_pacer_due_ns(&load->pacer);
+    n = wait_for_events(load, events, until_ns);
     if (n < 0 && errno != EINTR)
         lq_bench_load_error(load, "epoll: %s", strerror(errno));
     for (int i = 0; i < n; i++)
         serve(load, events[i].data.ptr, events[i].events);
+    if (can_start(load))
+        start_due(load, lq_bench_net_now_ns());
     return lq_bench_net_now_ns();
 }
 
@@ -136,6 +187,28 @@ static bool has_results(const struct lq_bench_load *load)
            (counts->pairs == 0 || counts->acquire.count > 0);
 }
 
+static void start_open_loop(struct lq_bench_load *load)
+{
+    const struct lq_bench_options *o = load->options;
+    /* By default, timers may fire 50 µs late, which would count as latency. */
+    (void)prctl(PR_SET_TIMERSLACK, 1000UL);
+    for (uint32_t i = 0; i < load->n_slots; i++)
+        lq_bench_load_park(&load->slots[i]);
+    load->last_response_ns = lq_bench_net_now_ns();
+    lq_bench_pacer_start(&load->pacer, o->rate, load->last_response_ns, o->warmup_s, o->duration_s);
+}
+
+/* Sends the overdue acquires of an open loop for a limited time, and abandons the rest. */
+static void stop_open_loop(struct lq_bench_load *load)
+{
+    struct lq_bench_pacer *pacer = &load->pacer;
+    uint64_t now_ns = lq_bench_net_now_ns(), end_ns = now_ns + (uint64_t)CATCH_UP_S * 1000000000U;
+    while (pacer->sent < pacer->total && now_ns < end_ns && load->errors == 0)
+        now_ns = iterate(load, end_ns);
+    load->counts.unsent = pacer->total - pacer->sent;
+    pacer->total = pacer->sent;
+}
+
 void lq_bench_load_measure(struct lq_bench_load *load)
 {
     const struct lq_bench_options *o = load->options;
@@ -143,18 +216,22 @@ void lq_bench_load_measure(struct lq_bench_load *load)
     uint64_t now_ns;
     load->phase = LQ_BENCH_PHASE_WARMUP;
     set_kind(load, LQ_BENCH_KEY_LOAD);
-    start_all(load);
+    if (o->rate > 0)
+        start_open_loop(load);
+    else
+        start_all(load);
     now_ns = iterate_for(load, lq_bench_net_now_ns(), o->warmup_s);
     begin = lq_bench_cpu_now(&o->servers);
     load->phase = LQ_BENCH_PHASE_MEASURE;
     lq_bench_timeline_start(&load->counts.timeline, begin.wall_ns, o->duration_s, o->slices);
     (void)iterate_for(load, now_ns, o->duration_s);
-    while (load->live > 0 && !has_results(load) && iterate_with_timeout(load)) {
+    while (o->rate == 0 && load->live > 0 && !has_results(load) && iterate_with_timeout(load)) {
     }
     load->usage = lq_bench_cpu_between(begin, lq_bench_cpu_now(&o->servers));
-    lq_bench_timeline_stop(&load->counts.timeline);
     load->phase = LQ_BENCH_PHASE_DRAIN;
+    stop_open_loop(load);
     finish(load);
+    lq_bench_timeline_stop(&load->counts.timeline);
 }
 
 /* ---- Setup and teardown. */
@@ -203,23 +280,37 @@ static size_t input_bytes(const struct lq_bench_load *load)
     return all < 65536 ? all : 65536;
 }
 
-static int connect_all(struct lq_bench_load *load)
+static int connect_one(struct lq_bench_load *load, uint32_t i)
 {
     const struct lq_bench_options *o = load->options;
     const struct lq_bench_driver *driver = load->driver;
-    char target[LQ_BENCH_ADDRESS_SIZE];
-    for (uint32_t i = 0; i < o->connections; i++) {
-        struct lq_bench_conn *conn = &load->conns[i];
-        int rv;
-        if (lq_bench_net_nth(o->target, i, target, sizeof target) != 0)
-            return fail(load, "an address in --target is too long");
-        rv = lq_bench_conn_open(conn, target, load->epoll, input_bytes(load),
-                                driver->request_bytes(load) * o->depth);
-        if (rv == 0 && driver->attach != NULL)
-            rv = driver->attach(conn);
-        if (rv != 0)
-            return fail(load, conn->error);
-        load->live++;
+    struct lq_bench_conn *conn = &load->conns[i];
+    char target[LQ_BENCH_ADDRESS_SIZE], source[LQ_BENCH_ADDRESS_SIZE];
+    if (lq_bench_net_nth(o->target, i, target, sizeof target) != 0)
+        return fail(load, "an address in --target is too long");
+    if (o->source != NULL && lq_bench_net_nth(o->source, i, source, sizeof source) != 0)
+        return fail(load, "an address in --source is too long");
+    if (lq_bench_conn_open(conn, target, o->source != NULL ? source : NULL, input_bytes(load),
+                           driver->request_bytes(load) * o->depth) != 0 ||
+        (driver->attach != NULL && driver->attach(conn) != 0))
+        return fail(load, conn->error);
+    return 0;
+}
+
+static int connect_all(struct lq_bench_load *load)
+{
+    const struct lq_bench_driver *driver = load->driver;
+    uint32_t n_conns = load->options->connections;
+    for (uint32_t n_open = 1; n_open <= n_conns; n_open++) {
+        if (connect_one(load, n_open - 1) != 0)
+            return -1;
+        if (n_open % CONNECT_BATCH != 0 && n_open < n_conns)
+            continue;
+        for (; load->live < n_open; load->live++) {
+            struct lq_bench_conn *conn = &load->conns[load->live];
+            if (driver->await_attached != NULL && driver->await_attached(conn) != 0)
+                return fail(load, conn->error);
+        }
     }
     return 0;
 }
@@ -227,9 +318,12 @@ static int connect_all(struct lq_bench_load *load)
 int lq_bench_load_init(struct lq_bench_load *load, const struct lq_bench_options *options)
 {
     static const struct lq_bench_driver *const drivers[] = {
-        [LQ_BENCH_LOQUET] = &lq_bench_driver_loquet, [LQ_BENCH_REDIS] = &lq_bench_driver_redis,
-        [LQ_BENCH_ECHO] = &lq_bench_driver_echo,     [LQ_BENCH_ETCD] = &lq_bench_driver_etcd,
+        [LQ_BENCH_LOQUET] = &lq_bench_driver_loquet,
+        [LQ_BENCH_REDIS] = &lq_bench_driver_redis,
+        [LQ_BENCH_ECHO] = &lq_bench_driver_echo,
+        [LQ_BENCH_ETCD] = &lq_bench_driver_etcd,
         [LQ_BENCH_FLOOR] = &lq_bench_driver_floor,
+        [LQ_BENCH_ZOOKEEPER] = &lq_bench_driver_zookeeper,
     };
     memset(load, 0, sizeof *load);
     load->options = options;

@@ -14,6 +14,9 @@
  * send time of the new requests. The measured latency therefore includes the time to encode a
  * request.
  *
+ * With --rate, the loop is open: a slot becomes idle after its release, and acquires start on a
+ * fixed schedule (pacer.h), on the connections in turn. If no slot is idle, they start late.
+ *
  * If a connection fails, its slots stop, the other connections continue, and the run is marked as
  * failed. */
 #ifndef LQ_BENCH_LOAD_H
@@ -28,6 +31,7 @@
 #include "histogram.h"
 #include "latency_timeline.h"
 #include "options.h"
+#include "pacer.h"
 
 enum lq_bench_slot_state {
     LQ_BENCH_SLOT_IDLE,
@@ -37,11 +41,12 @@ enum lq_bench_slot_state {
 
 struct lq_bench_slot {
     struct lq_bench_conn *conn;
-    struct lq_bench_slot *next; /* next in the connection's queue of requests in flight */
+    struct lq_bench_slot
+        *next; /* next in the connection's queue of requests in flight, or in its idle stack */
     /* Owner ID of the acquire: attempt number in the upper 32 bits, slot ID in the lower. */
     uint64_t owner;
     uint64_t token;
-    uint64_t sent_ns; /* send time of the request in flight */
+    uint64_t sent_ns; /* when the request in flight was sent or, in an open loop, due */
     uint32_t id;
     uint32_t key;
     enum lq_bench_slot_state state;
@@ -72,6 +77,7 @@ struct lq_bench_key_state {
 struct lq_bench_load_counts {
     uint64_t pairs;
     uint64_t timeouts, busy, not_held;
+    uint64_t unsent; /* acquires of an open loop that never found an idle slot */
     struct lq_bench_histogram acquire, release, hand_over;
     struct lq_bench_timeline timeline; /* acquire latency over time */
 };
@@ -92,6 +98,8 @@ struct lq_bench_load {
     uint32_t live;   /* connections that have not failed */
     uint32_t active; /* slots with a request in flight, on live connections */
     uint64_t last_response_ns;
+    struct lq_bench_pacer pacer;
+    uint32_t next_conn; /* in an open loop, the connection for the next acquire */
 
     uint32_t next_held, held;
     double hold_seconds;
@@ -122,6 +130,10 @@ void lq_bench_load_error(struct lq_bench_load *load, const char *format, ...)
 /* Writes an idle slot's first request to its connection's output. Defined in
  * load_request_loop.c. */
 void lq_bench_load_start(struct lq_bench_load *load, struct lq_bench_slot *slot, uint64_t now_ns);
+
+/* Pushes a slot without a request in flight onto its connection's idle stack. Defined in
+ * load_request_loop.c. */
+void lq_bench_load_park(struct lq_bench_slot *slot);
 
 /* Handles the response to the slot's request in flight. Drivers call this function, which is
  * defined in load_request_loop.c. `token` is used only with LQ_BENCH_RESPONSE_GRANTED. */

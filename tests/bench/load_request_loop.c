@@ -46,15 +46,23 @@ void lq_bench_load_start(struct lq_bench_load *load, struct lq_bench_slot *slot,
     send_acquire(load, slot, now_ns);
 }
 
+void lq_bench_load_park(struct lq_bench_slot *slot)
+{
+    slot->next = slot->conn->idle;
+    slot->conn->idle = slot;
+}
+
 /* Sends the next acquire for a slot that holds no lock, or makes the slot idle if the current phase
- * has no more work. */
+ * has no more work or the loop is open. */
 static void next_request(struct lq_bench_load *load, struct lq_bench_slot *slot, uint64_t now_ns)
 {
-    if (load->phase == LQ_BENCH_PHASE_DRAIN ||
+    if (load->pacer.rate > 0 || load->phase == LQ_BENCH_PHASE_DRAIN ||
         (load->phase == LQ_BENCH_PHASE_HOLD && load->next_held >= load->options->hold)) {
         slot->state = LQ_BENCH_SLOT_IDLE;
         slot->conn->active--;
         load->active--;
+        if (load->pacer.rate > 0)
+            lq_bench_load_park(slot);
     } else {
         send_acquire(load, slot, now_ns);
     }
@@ -79,6 +87,15 @@ static void watch_grant(struct lq_bench_load *load, const struct lq_bench_slot *
     key->released_ns = 0;
 }
 
+/* Returns whether the latency of the slot's acquire counts. An open loop selects acquires by the
+ * time at which they were due, so that it also counts those that outlast the measurement. */
+static bool is_measured(const struct lq_bench_load *load, const struct lq_bench_slot *slot)
+{
+    if (load->pacer.rate > 0)
+        return slot->sent_ns >= load->pacer.measure_ns;
+    return load->phase == LQ_BENCH_PHASE_MEASURE;
+}
+
 static void granted(struct lq_bench_load *load, struct lq_bench_slot *slot, uint64_t token,
                     uint64_t now_ns)
 {
@@ -89,7 +106,7 @@ static void granted(struct lq_bench_load *load, struct lq_bench_slot *slot, uint
     }
     if (load->keys != NULL)
         watch_grant(load, slot, token, now_ns);
-    if (load->phase == LQ_BENCH_PHASE_MEASURE) {
+    if (is_measured(load, slot)) {
         lq_bench_histogram_record(&load->counts.acquire, now_ns - slot->sent_ns);
         lq_bench_timeline_record(&load->counts.timeline, now_ns, now_ns - slot->sent_ns);
     }

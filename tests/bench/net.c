@@ -1,5 +1,6 @@
 #include "net.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
@@ -80,7 +81,22 @@ static int resolve(const char *address, int flags, struct addrinfo **ret, char *
     return 0;
 }
 
-int lq_bench_net_connect(const char *address, char *error, size_t size)
+/* Binds to an IPv4 address and leaves the choice of the port to connect(). Returns 0, or -1 with
+ * errno set. */
+static int bind_source(int fd, const char *source)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET};
+    int on = 1;
+    if (inet_pton(AF_INET, source, &address.sin_addr) != 1) {
+        errno = EADDRNOTAVAIL;
+        return -1;
+    }
+    if (setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on) != 0)
+        return -1;
+    return bind(fd, (const struct sockaddr *)&address, sizeof address);
+}
+
+int lq_bench_net_connect(const char *address, const char *source, char *error, size_t size)
 {
     struct addrinfo *list, *a;
     int fd = -1;
@@ -88,7 +104,8 @@ int lq_bench_net_connect(const char *address, char *error, size_t size)
         return -1;
     for (a = list; a != NULL; a = a->ai_next) {
         fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, 0);
-        if (fd >= 0 && connect(fd, a->ai_addr, a->ai_addrlen) == 0 && lq_bench_net_tune(fd) == 0)
+        if (fd >= 0 && (source == NULL || bind_source(fd, source) == 0) &&
+            connect(fd, a->ai_addr, a->ai_addrlen) == 0 && lq_bench_net_tune(fd) == 0)
             break;
         (void)snprintf(error, size, "cannot connect to %s: %s", address, strerror(errno));
         if (fd >= 0)

@@ -19,8 +19,9 @@ int lq_bench_net_split(const char *address, char host[256], char port[6]);
  * Returns 0, or -1 if the buffer is too small. */
 int lq_bench_net_nth(const char *list, uint32_t i, char *ret_address, size_t size);
 
-/* Returns a connected, non-blocking socket with TCP_NODELAY, or -1 with the reason in `error`. */
-int lq_bench_net_connect(const char *address, char *error, size_t size);
+/* Returns a connected, non-blocking socket with TCP_NODELAY, or -1 with the reason in `error`.
+ * `source` is the local IPv4 address to connect from, or NULL for any. */
+int lq_bench_net_connect(const char *address, const char *source, char *error, size_t size);
 
 /* Returns a non-blocking listening socket, or -1 with the reason in `error`. */
 int lq_bench_net_listen(const char *address, char *error, size_t size);

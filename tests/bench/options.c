@@ -35,10 +35,13 @@ struct spec {
 static const struct spec specs[] = {
     {"target", TEXT, AT(target), 0, 0, "HOST:PORT,...",
      "servers to connect to, round-robin (127.0.0.1:7311)"},
-    {"protocol", CHOICE, AT(protocol), 0, 0, "loquet|redis|echo|etcd|floor",
+    {"source", TEXT, AT(source), 0, 0, "IP,...", "IPv4 addresses to connect from, round-robin"},
+    {"protocol", CHOICE, AT(protocol), 0, 0, "loquet|redis|echo|etcd|floor|zookeeper",
      "the server's protocol (loquet)"},
     {"connections", NUMBER, AT(connections), 1, 100000, "N", "connections (64)"},
     {"depth", NUMBER, AT(depth), 1, 65536, "N", "requests in flight on each connection (1)"},
+    {"rate", NUMBER, AT(rate), 1, 100000000, "N",
+     "open loop: start N pairs per second, and time each from when it was due"},
     {"keys", CHOICE, AT(keys), 0, 0, "own|shared",
      "separate keys per slot, or one shared set (own)"},
     {"key-set", NUMBER, AT(key_set), 1, 100000000, "N",
@@ -234,8 +237,7 @@ int lq_bench_options_parse(int argc, char **argv, struct lq_bench_options *ret)
 void lq_bench_options_help(void)
 {
     printf("usage: lq_bench [options]\n"
-           "Runs acquire and release in closed loops against a lock server and reports how fast it "
-           "was.\n\n");
+           "Runs acquire and release against a lock server and reports how fast it was.\n\n");
     for (size_t k = 0; k < N_SPECS; k++) {
         char left[64];
         (void)snprintf(left, sizeof left, "--%s %s", specs[k].name,

@@ -19,6 +19,7 @@ enum lq_bench_protocol {
     LQ_BENCH_ECHO = 2,
     LQ_BENCH_ETCD = 3,
     LQ_BENCH_FLOOR = 4,
+    LQ_BENCH_ZOOKEEPER = 5,
 };
 
 /* Whether concurrent requests use separate keys or contend for the same keys. See keys.h. */
@@ -39,6 +40,7 @@ struct lq_bench_pids {
 
 struct lq_bench_options {
     const char *target; /* HOST:PORT[,HOST:PORT...] as given; points into argv */
+    const char *source; /* IP[,IP...] to connect from; may be NULL */
     const char *listen; /* listen address for --echo-server and --floor */
     const char *floor;  /* if not NULL, run the durable baseline with its files in this directory */
     const char *name;   /* client name, to which each connection appends its number; may be NULL */
@@ -46,6 +48,7 @@ struct lq_bench_options {
     uint32_t keys;      /* enum lq_bench_sharing */
     uint32_t connections;
     uint32_t depth; /* requests in flight per connection */
+    uint32_t rate;  /* acquires per second in an open loop; 0 selects a closed loop */
     /* Number of distinct keys. 0 selects the default: with `--keys own`, one key per request in
      * flight, and with `--keys shared`, a single key. */
     uint32_t key_set;

@@ -7,6 +7,9 @@
 /* A process that uses more than this fraction of a CPU is considered the bottleneck. */
 #define SATURATED 0.95
 
+/* An open loop sustained its rate if it sent every acquire, and completed this fraction of the offered pairs within the measurement. */
+#define SUSTAINED 0.95
+
 static const struct {
     const char *name;
     double percent;
@@ -22,6 +25,11 @@ static bool measured(const struct lq_bench_load *load)
 static double per_second(const struct lq_bench_load *load)
 {
     return measured(load) ? (double)load->counts.pairs / load->usage.seconds : 0;
+}
+
+static bool is_sustained(const struct lq_bench_load *load)
+{
+    return load->counts.unsent == 0 && per_second(load) >= SUSTAINED * load->options->rate;
 }
 
 /* Returns the CPU microseconds per acquire/release pair, or a negative value if unknown. */
@@ -73,6 +81,9 @@ static void print_measured(const struct lq_bench_load *load)
            o->keys == LQ_BENCH_OWN ? "own" : "shared", o->key_bytes, o->key_set, o->seed);
     printf("%.0f pairs/s (%llu in %.2f s)\n", per_second(load), (unsigned long long)c->pairs,
            load->usage.seconds);
+    if (o->rate > 0)
+        printf("offered %u pairs/s: %s, %llu never sent\n", o->rate,
+               is_sustained(load) ? "sustained" : "NOT sustained", (unsigned long long)c->unsent);
     printf("%-10s", "µs");
     for (size_t i = 0; i < N_PERCENTILES; i++)
         printf(" %10s", percentiles[i].name);
@@ -167,6 +178,10 @@ static void add_measured(json_t *root, const struct lq_bench_load *load)
     /* "began_s" is a CLOCK_MONOTONIC time, so other programs can correlate their events with the
      * measurement. */
     json_object_set_new(root, "began_s", json_real((double)c->timeline.begin_ns / 1e9));
+    if (load->options->rate > 0)
+        json_object_update_new(
+            root, json_pack("{s:I, s:I, s:b}", "offered_per_s", (json_int_t)load->options->rate,
+                            "unsent", (json_int_t)c->unsent, "sustained", is_sustained(load)));
     if (c->timeline.n_slices > 0)
         json_object_set_new(root, "slices_us", slices_json(&c->timeline));
 }

@@ -9,6 +9,7 @@ import struct
 import subprocess
 import sys
 import threading
+import time
 import unittest
 
 import lqbench
@@ -45,7 +46,7 @@ class Peer:
     def _run(self):
         while True:
             try:
-                connection = self.listener.accept()[0]
+                connection, (self.source, _) = self.listener.accept()
             except OSError:
                 return
             with connection:
@@ -230,11 +231,56 @@ class Echo(unittest.TestCase):
         self.assertGreater(report["client_cpu_us_per_pair"], 0)
 
 
+class OpenLoop(unittest.TestCase):
+    def offer(self, answer, *options):
+        with Peer(answer) as peer:
+            done = load(peer, "--warmup", 0, *options)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return json.loads(done.stdout)
+
+    def test_a_fast_server_gets_no_more_than_the_rate(self):
+        granter = Granter()
+        report = self.offer(granter.in_order, "--rate", 100, "--duration", 0.5, "--depth", 64)
+        self.assertEqual((len(granter.keys), report["acquire_us"]["count"], report["unsent"]), (50, 50, 0))
+
+    def test_a_stall_delays_the_acquires_that_were_due_meanwhile(self):
+        granter = Granter()
+
+        def stall_once(requests):
+            time.sleep(0 if granter.keys else 0.5)
+            return granter.in_order(requests)
+
+        # With one slot, only the first acquire is in flight during the stall. The 60 that are due within 0.3 s wait for 0.2 s or more.
+        report = self.offer(stall_once, "--rate", 200, "--duration", 0.5)
+        self.assertEqual(report["acquire_us"]["count"] + report["unsent"], 100)
+        self.assertGreaterEqual(report["acquire_us"]["p50"], 200_000)
+
+    def test_an_excessive_rate_is_reported(self):
+        granter = Granter()
+
+        def slowly(requests):
+            time.sleep(0.01)
+            return granter.in_order(requests)
+
+        report = self.offer(slowly, "--rate", 10_000, "--duration", 0.5)
+        self.assertFalse(report["sustained"])
+        self.assertEqual(report["unsent"], 5000 - len(granter.keys))
+
+
+class Source(unittest.TestCase):
+    def test_the_server_sees_the_source_address(self):
+        with Peer(Granter().in_order) as peer:
+            self.assertEqual(load(peer, "--source", "127.0.0.9").returncode, 0)
+            self.assertEqual(peer.source, "127.0.0.9")
+            self.assertEqual(load(peer, "--source", "nowhere").returncode, 69)
+
+
 class Options(unittest.TestCase):
     def test_bad_options(self):
         for options, text in (
             (["--depth", 0], "--depth"),
             (["--depth", "-1"], "--depth"),
+            (["--rate", 0], "--rate"),
             (["--lease", 256], "--lease"),
             (["--server-pid", "1,,2"], "--server-pid"),
             (["--server-pid", "1,2,3,4,5,6,7,8,9"], "--server-pid"),
@@ -261,7 +307,7 @@ class Options(unittest.TestCase):
         address = "127.0.0.1:%d" % free.getsockname()[1]
         free.close()
         for options in (["--target", address], ["--target", "nowhere"]):
-            for protocol in ("loquet", "redis", "echo", "etcd", "floor"):
+            for protocol in ("loquet", "redis", "echo", "etcd", "floor", "zookeeper"):
                 self.assertEqual(bench("--protocol", protocol, *options).returncode, 69)
 
 
