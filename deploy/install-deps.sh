@@ -5,6 +5,7 @@
 # usage: deploy/install-deps.sh [GROUP]...
 #   build test bench admin clients packages site roots tarball smoke     default: all of these
 #   arm64                                                                for cross-compiling; adds the architecture to dpkg
+#   zookeeper                                                            for tests/bench/measure.sh, which compares with it
 #
 # Packages come from the system's configured apt sources. Debian 12 needs backports for libraft and Go; if backports are
 # not configured, the script adds them using the system's Debian mirror. Requires root or sudo. On a system without apt,
@@ -18,6 +19,9 @@ test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tid
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography
     strace socat curl xxd)
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
+# The library package contains the server too, and installs no service.
+zookeeper=(libzookeeper-java)
+command -v java >/dev/null || zookeeper+=(default-jre-headless)
 # For testing the web UI and the metrics, and for linting JavaScript and Python.
 admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus python3-yaml eslint node-typescript flake8
     mypy nginx libnss3-tools)
@@ -208,6 +212,7 @@ for group in "${groups[@]}"; do
     build) wanted+=("${build[@]}") ;;
     test) wanted+=("${test[@]}") ;;
     bench) wanted+=("${bench[@]}") ;;
+    zookeeper) wanted+=("${zookeeper[@]}") ;;
     admin) wanted+=("${admin[@]}") ;;
     clients) wanted+=("${clients[@]}") ;;
     packages) wanted+=("${packages[@]}") ;;

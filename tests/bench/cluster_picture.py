@@ -4,9 +4,8 @@ background so that it stays readable when the page's color scheme differs from t
 import math
 from collections.abc import Callable
 
-from cluster_results import p95
+from reports import p95
 
-SYSTEMS = {"loquet": "Loquet", "floor": "floor", "etcd": "etcd"}
 LINES = {"max": "longest", "p95": "p95", "p50": "median"}
 LEFT, TOP, WIDTH, HEIGHT, GAP = 64, 64, 220, 200, 28
 
@@ -46,23 +45,23 @@ def ticks_around(values: list[float]) -> list[int]:
     return [s for s in steps if low <= s <= high]
 
 
-def draw(runs: dict[str, list[dict]], seconds: float) -> str:
-    """Ranks the benchmark's repetitions by Loquet's p95 latency, and returns the SVG for the median repetition."""
-    order = sorted(range(len(runs["loquet"])), key=lambda i: p95(runs["loquet"][i]))
-    reports = [runs[system][order[len(order) // 2]] for system in SYSTEMS]
+def draw(runs: dict[str, list[dict]]) -> str:
+    """Returns the SVG for the reports of up to three systems, by title. Each panel shows the system's run with the median p95."""
+    reports = [sorted(each, key=p95)[len(each) // 2] for each in runs.values()]
+    seconds = round(reports[0]["seconds"], 1)
     ticks = ticks_around([piece[which] for r in reports for piece in r["slices_us"] if piece for which in LINES])
 
     def height_of(us: float) -> float:
         return TOP + HEIGHT * math.log(ticks[-1] / us) / math.log(ticks[-1] / ticks[0])
 
-    out = [HEAD.format(title="Time of an acquire at %d connections, in slices of %.0f ms" % (
+    out = [HEAD.format(title="Acquire latency with %d clients, in intervals of %.0f ms" % (
         reports[0]["shape"]["connections"], seconds * 1e3 / len(reports[0]["slices_us"])))]
     for i, (which, name) in enumerate(LINES.items()):
         out.append('<path class="%s" d="M%d,18 h20"/>%s' % (which, 520 + 92 * i, label(546 + 92 * i, 22, name)))
     out += [label(LEFT - 6, height_of(us) + 4, "%g ms" % (us / 1e3), "end") for us in ticks]
-    for i, (name, report) in enumerate(zip(SYSTEMS.values(), reports)):
+    for i, (name, report) in enumerate(zip(runs, reports)):
         panel = [
-            label(0, TOP - 10, "{}: {:,.0f} pairs/s".format(name, report["pairs_per_s"])),
+            label(0, TOP - 10, name),
             '<path class="grid" d="%s"/>' % " ".join("M0,%.0f h%d" % (height_of(us), WIDTH) for us in ticks),
             *(line(report["slices_us"], which, height_of) for which in LINES),
             label(0, TOP + HEIGHT + 20, "0"),

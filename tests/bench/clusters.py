@@ -1,7 +1,7 @@
-"""Starts three-node clusters on loopback for the benchmarks, and ends them: etcd, the durable floor, and Loquet.
+"""Starts and stops the systems that the benchmarks compare, on loopback: Loquet, etcd, ZooKeeper and the durable floor with three
+nodes each, and the single servers Loquet, Redis and echo.
 
-Each is a context manager with `addresses` of the clients' ports, the leader's first, and `pids`. All that they write
-lies in a folder of the caller, under `folder/<name>`.
+Each is a context manager with `pids` and with the client `addresses`, the leader's first. It writes only below `folder/<name>`.
 """
 
 import json
@@ -20,6 +20,7 @@ READY_SECONDS = 30
 STOP_SECONDS = 10
 PORT_TRIES = 5
 NODES = 3
+ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
 
 
 class ClusterTrouble(Exception):
@@ -54,16 +55,29 @@ def fetch(url, body=None):
         return None
 
 
-class Cluster:
-    """What the three have in common: processes with a log each, and a wait until they are ready."""
+def converse(address, request):
+    """Sends `request` and returns what the server sends until it closes the connection, or b"" on an error."""
+    host, port = address.split(":")
+    try:
+        with socket.create_connection((host, int(port)), timeout=2) as connection, connection.makefile("rb") as stream:
+            connection.sendall(request)
+            return stream.read()
+    except OSError:
+        return b""
 
-    name = None
+
+class Cluster:
+    """The base class: processes with a log each, and a wait until they are ready."""
+
+    name = None  # also the --protocol of lq_bench
     stop_signal = signal.SIGKILL  # the data is thrown away, and a leader that stops in order waits for a successor
 
     def __init__(self, folder):
         self.folder = os.path.join(folder, self.name)
         self.processes = []
+        self.clients = []  # the client addresses, in the order of `processes`
         self.addresses = []
+        self.leader = 0  # index into `processes`
 
     @property
     def pids(self):
@@ -91,10 +105,23 @@ class Cluster:
 
     def spawn(self, log, command):
         """Starts a process whose output goes to the file `log`."""
-        with open(log, "wb") as f:
+        with open(log, "ab") as f:
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=f, stderr=f, env=environment())
         self.processes.append(process)
         process.log = log
+
+    def kill(self, index):
+        self.processes[index].kill()
+        self.processes[index].wait()
+
+    def restart(self, index):
+        """Starts a killed node again, with its data."""
+        old = self.processes[index]
+        self.spawn(old.log, old.args)
+        self.processes[index] = self.processes.pop()
+
+    def wait_ready(self):
+        """Waits until every node serves, and updates `leader` and `addresses`."""
 
     def wait_for(self, what, is_true):
         """Waits until is_true() holds and returns what it returned."""
@@ -114,11 +141,15 @@ class Cluster:
     def give_up(why, log):
         with open(log, encoding="utf-8", errors="replace") as f:
             text = f.read()[-3000:]
-        raise (PortTaken if "address already in use" in text else ClusterTrouble)("%s\n%s" % (why, text))
+        raise (PortTaken if "address already in use" in text.lower() else ClusterTrouble)("%s\n%s" % (why, text))
 
-    def leader_first(self, addresses, leader):
-        """Sets `addresses`."""
-        self.addresses = [addresses[leader]] + [a for i, a in enumerate(addresses) if i != leader]
+    def set_leader(self, leader):
+        self.leader = leader
+        self.addresses = [self.clients[leader]] + [a for i, a in enumerate(self.clients) if i != leader]
+
+    def wait_for_line(self, pattern):
+        """Waits until the log of the first process matches `pattern`, and returns the match."""
+        return self.wait_for("address", lambda: re.search(pattern, pathlib.Path(self.processes[0].log).read_text(encoding="utf-8")))
 
     def stop(self):
         for process in self.processes:
@@ -144,7 +175,7 @@ class Etcd(Cluster):
 
     def start(self, folder):
         ports = free_ports(2 * NODES)
-        clients = ["127.0.0.1:%d" % port for port in ports[:NODES]]
+        clients = self.clients = ["127.0.0.1:%d" % port for port in ports[:NODES]]
         peers = ["http://127.0.0.1:%d" % port for port in ports[NODES:]]
         os.makedirs(folder)
         for i in range(NODES):
@@ -155,8 +186,11 @@ class Etcd(Cluster):
                 "--initial-cluster", ",".join("n%d=%s" % (j, peer) for j, peer in enumerate(peers)),
                 "--initial-cluster-state", "new",
             ])  # fmt: skip
-        self.wait_for("health", lambda: all(self.is_healthy(client) for client in clients))
-        self.leader_first(clients, self.wait_for("leader", lambda: self.leaders(clients))[0])
+        self.wait_ready()
+
+    def wait_ready(self):
+        self.wait_for("health", lambda: all(self.is_healthy(client) for client in self.clients))
+        self.set_leader(self.wait_for("leader", lambda: self.leaders(self.clients))[0])
 
     @staticmethod
     def is_healthy(client):
@@ -171,6 +205,47 @@ class Etcd(Cluster):
         return [i for i, s in enumerate(states) if s is not None and s.get("leader") == s["header"]["member_id"]]
 
 
+class ZooKeeper(Cluster):
+    """ZooKeeper with the timing of its sample configuration. It syncs every write, which is its default. Only the limits on
+    connections and session timeouts are raised."""
+
+    name = "zookeeper"
+    SETTINGS = {
+        "tickTime": 2000, "initLimit": 10, "syncLimit": 5, "forceSync": "yes", "admin.enableServer": "false",
+        "maxClientCnxns": 0, "clientPortListenBacklog": 4096, "maxSessionTimeout": 600_000, "clientPortAddress": "127.0.0.1",
+    }  # fmt: skip
+
+    def start(self, folder):
+        if not os.path.exists(ZOOKEEPER_JAR):
+            raise ClusterTrouble("ZooKeeper is not installed: run deploy/install-deps.sh zookeeper")
+        ports = free_ports(3 * NODES)
+        self.clients = ["127.0.0.1:%d" % port for port in ports[:NODES]]
+        members = {"server.%d" % (i + 1): "127.0.0.1:%d:%d" % (ports[NODES + i], ports[2 * NODES + i]) for i in range(NODES)}
+        for i in range(NODES):
+            data = pathlib.Path(folder, "n%d" % i)
+            data.mkdir(parents=True)
+            settings = {**self.SETTINGS, **members, "dataDir": data, "clientPort": ports[i]}
+            (data / "myid").write_text("%d\n" % (i + 1))
+            (data / "zoo.cfg").write_text("".join("%s=%s\n" % setting for setting in settings.items()))
+            self.spawn("%s.log" % data, [
+                "java", "-cp", ZOOKEEPER_JAR + ":/usr/share/java/slf4j-simple.jar", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+                "-Dzookeeper.jmx.log4j.disable=true", "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(data / "zoo.cfg"),
+            ])  # fmt: skip
+        self.wait_ready()
+
+    def wait_ready(self):
+        def modes():
+            found = [self.describe(client).get("Mode") for client in self.clients]
+            return found if found.count("leader") == 1 and found.count("follower") == NODES - 1 else None
+
+        self.set_leader(self.wait_for("leader with two followers", modes).index("leader"))
+
+    @staticmethod
+    def describe(client):
+        """Returns the fields of the node's response to `srvr`, or an empty dict if it does not serve."""
+        return dict(re.findall(r"(?m)^([\w ]+): (.*)$", converse(client, b"srvr").decode()))
+
+
 class Floor(Cluster):
     """The durable floor: one process starts the three nodes and says which they are."""
 
@@ -179,16 +254,10 @@ class Floor(Cluster):
 
     def start(self, folder):
         os.makedirs(folder)
-        log = os.path.join(folder, "log")
-        self.spawn(log, [lqbench.find_bench(), "--floor", folder])
-        found = self.wait_for("address", lambda: self.announced(log))
+        self.spawn(os.path.join(folder, "log"), [lqbench.find_bench(), "--floor", folder])
+        found = self.wait_for_line(r"msg=listening address=(\S+) pids=(\S+)\n")
         self.addresses = found.group(1).split(",")
         self.nodes = [int(pid) for pid in found.group(2).split(",")]
-
-    @staticmethod
-    def announced(log):
-        with open(log, encoding="utf-8") as f:
-            return re.search(r"msg=listening address=(\S+) pids=(\S+)\n", f.read())
 
     @property
     def pids(self):
@@ -196,13 +265,14 @@ class Floor(Cluster):
 
 
 class Loquet(Cluster):
-    """A cluster of loquetd, the program that LOQUETD names or the one of the release build."""
+    """A cluster of loquetd. `program` defaults to LOQUETD, and then to the release build."""
 
     name = "loquet"
 
-    def __init__(self, folder, *options):
+    def __init__(self, folder, *options, program=None):
         super().__init__(folder)
         self.options = options
+        self.program = program or find_loquetd()
 
     def start(self, folder):
         ports = free_ports(3 * NODES)
@@ -210,19 +280,27 @@ class Loquet(Cluster):
         os.makedirs(folder)
         for i in range(NODES):
             self.spawn(os.path.join(folder, "n%d.log" % i), [
-                find_loquetd(), "--node-id", str(i + 1), "--listen", clients[i], "--peer", peers[i],
+                self.program, "--node-id", str(i + 1), "--listen", clients[i], "--peer", peers[i],
                 "--admin", admins[i], "--data-dir", os.path.join(folder, "n%d" % i),
                 "--initial-cluster", ",".join("%d=%s" % (j + 1, peer) for j, peer in enumerate(peers)), "--bootstrap", *self.options,
             ])  # fmt: skip
-        self.wait_for("readiness", lambda: all(fetch("http://%s/readyz" % a) is not None for a in admins))
-        leader = self.wait_for("leader", lambda: self.leaders(admins))[0]
-        self.leader_first(clients, leader)
-        self.admins, self.leader_admin, self.leader_dir = admins, admins[leader], os.path.join(folder, "n%d" % leader)
+        self.clients, self.admins, self.data = clients, admins, folder
+        self.wait_ready()
+
+    def wait_ready(self):
+        self.wait_for("readiness", lambda: all(fetch("http://%s/readyz" % a) is not None for a in self.admins))
+        self.set_leader(self.wait_for("leader", lambda: self.leaders(self.admins))[0])
+        self.leader_admin, self.leader_dir = self.admins[self.leader], os.path.join(self.data, "n%d" % self.leader)
 
     def status(self):
         """That of the leader."""
         with urllib.request.urlopen("http://%s/v1/status" % self.leader_admin, timeout=READY_SECONDS) as answer:
             return json.load(answer)
+
+    def metrics(self, index):
+        """Returns the metrics without labels of one node."""
+        with urllib.request.urlopen("http://%s/metrics" % self.admins[index], timeout=READY_SECONDS) as answer:
+            return {name: float(value) for name, value in re.findall(r"(?m)^(\w+) (\S+)$", answer.read().decode())}
 
     def role_of(self, node):
         """None if it is no member."""
@@ -237,7 +315,7 @@ class Loquet(Cluster):
         node, peer = len(self.processes) + 1, "127.0.0.1:%d" % free_ports(1)[0]
         data = os.path.join(self.folder, "further%d" % node)
         self.spawn(data + ".log", [
-            find_loquetd(), "--node-id", str(node), "--listen", "127.0.0.1:0", "--peer", peer, "--admin", "127.0.0.1:0",
+            self.program, "--node-id", str(node), "--listen", "127.0.0.1:0", "--peer", peer, "--admin", "127.0.0.1:0",
             "--data-dir", data, "--cluster-id", self.status()["cluster_id"], *self.options,
         ])  # fmt: skip
         return node, peer
@@ -247,6 +325,45 @@ class Loquet(Cluster):
         """The nodes that say they lead, as numbers from 0."""
         bodies = [fetch("http://%s/v1/status" % admin) for admin in admins]
         return [i for i, body in enumerate(bodies) if body is not None and json.loads(body)["role"] == "leader"]
+
+
+class Standalone(Loquet):
+    """One loquetd in standalone mode."""
+
+    def start(self, folder):
+        self.clients, self.admins = (["127.0.0.1:%d" % port] for port in free_ports(2))
+        os.makedirs(folder)
+        self.spawn(os.path.join(folder, "log"), [self.program, "--listen", self.clients[0], "--admin", self.admins[0], *self.options])
+        self.wait_ready()
+
+    def wait_ready(self):
+        self.wait_for("readiness", lambda: fetch("http://%s/readyz" % self.admins[0]) is not None)
+        self.addresses, self.leader_admin = self.clients, self.admins[0]
+
+
+class Redis(Cluster):
+    """One Redis server without persistence."""
+
+    name = "redis"
+
+    def start(self, folder):
+        port = free_ports(1)[0]
+        self.addresses = ["127.0.0.1:%d" % port]
+        os.makedirs(folder)
+        self.spawn(os.path.join(folder, "log"),
+                   ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", folder])
+        self.wait_for_line("Ready to accept connections")
+
+
+class Echo(Cluster):
+    """The server that only returns its input."""
+
+    name = "echo"
+
+    def start(self, folder):
+        os.makedirs(folder)
+        self.spawn(os.path.join(folder, "log"), [lqbench.find_bench(), "--echo-server"])
+        self.addresses = [self.wait_for_line(r"msg=listening address=(\S+)\s").group(1)]
 
 
 def find_loquetd():

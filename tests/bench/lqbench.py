@@ -29,5 +29,6 @@ def run(*options, timeout=600, variables=None):
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout,
                           env={**os.environ, **(variables or {})})
     if done.returncode != 0:
-        raise BenchTrouble("%s: exit status %d\n%s%s" % (" ".join(command), done.returncode, done.stdout, done.stderr))
+        why = json.loads(done.stdout).get("first_error", "a lock was refused") if done.stdout.endswith("}\n") else done.stderr.strip()
+        raise BenchTrouble("%s\n%s: exit status %d\n%s" % (why, " ".join(command), done.returncode, done.stdout))
     return json.loads(done.stdout)

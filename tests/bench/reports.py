@@ -1,45 +1,79 @@
-"""What the comparisons have in common: reports of lq_bench, read from their JSON, by series."""
+"""Extracts figures from lq_bench reports, and formats them as Markdown.
 
-import json
+A *series* is one setup, measured once per round: {"runs": [report, ...], "failures": [message, ...]}. If the setup has several
+variants, "variant" names the one that was chosen, and "trials" has the first round's report or error message for each.
+"""
+
 import statistics
-import sys
+from collections.abc import Callable
 
-# Other processes with more than this share of a processor disturb a run: with two processors, client and server need both.
-DISTURBED = 0.2
+NAMES = {
+    "loquet": "Loquet", "spread": "Loquet, clients on all nodes", "floor": "Floor", "etcd": "etcd", "zookeeper": "ZooKeeper",
+    "standalone": "Loquet", "redis": "Redis", "echo": "Echo",
+}  # fmt: skip
 
-
-def check_clean(reports):
-    """Nobody is refused: own keys are free, and a wait on a shared one outlasts the run. If anybody was refused, the
-    run measured something else."""
-    for report in reports:
-        if report["errors"] or report["timeouts"] or report["busy"] or report["not_held"] or not report["pairs"]:
-            sys.exit("a run was not clean, so nothing can be compared: %s" % json.dumps(report))
+Value = Callable[[dict], float]
 
 
-def median(reports, value):
-    return statistics.median(value(r) for r in reports)
+def rate(report: dict) -> float:
+    """Returns pairs per second. A grant and a release count as half a pair each, because a slow server with many requests in flight
+    completes them in alternating waves."""
+    if "offered_per_s" in report:  # an open loop also counts the grants that arrive after the measurement
+        return report["pairs_per_s"]
+    return (report["acquire_us"]["count"] + report["pairs"]) / 2 / report["seconds"]
 
 
-def rate(report):
-    return report["pairs_per_s"]
+def server_cpu(report: dict) -> float:
+    return report["server_cpu_us_per_pair"] * report["pairs_per_s"] / rate(report)
 
 
-def server_cpu(report):
-    return report["server_cpu_us_per_pair"]
+def cpu_without_client(report: dict) -> float:
+    """Returns the machine's CPU time in µs per pair without the load generator. It includes kernel threads."""
+    return report["machine_cpu_us_per_pair"] - report["client_cpu_us_per_pair"]
 
 
-def ratio(ours, theirs, value=rate):
-    """The median of the ratios, round by round."""
-    return statistics.median(ratios(ours, theirs, value))
+def p95(report: dict) -> float:
+    return report["acquire_us"]["p95"]
 
 
-def ratios(ours, theirs, value=rate):
-    return [value(a) / value(b) for a, b in zip(ours, theirs)]
+def median(runs: list[dict], value: Value) -> float:
+    return statistics.median(map(value, runs))
 
 
-def warn_if_disturbed(by_series):
-    runs = [r for reports in by_series.values() for r in reports]
-    disturbed = sum(1 for r in runs if r["others_busy"] > DISTURBED)
-    if disturbed:
-        print("careful: in %d of %d runs other processes and the kernel's threads took more than %.0f %% of a processor"
-              % (disturbed, len(runs), DISTURBED * 100))  # fmt: skip
+def ratio(ours: list[dict], theirs: list[dict], value: Value = rate) -> float:
+    """Returns the median of the per-round ratios."""
+    return statistics.median(value(a) / value(b) for a, b in zip(ours, theirs))
+
+
+def runs_of(data: dict, key: str) -> list[dict]:
+    return data.get(key, {}).get("runs", [])
+
+
+def number(value: float) -> str:
+    """Formats three significant digits, because runs do not agree on more."""
+    rounded = float("%.3g" % value)
+    return format(rounded, ",.0f" if rounded >= 100 or rounded == 0 else ".1f" if rounded >= 10 else ".2f")
+
+
+def figure(runs: list[dict], value: Value) -> str:
+    return number(median(runs, value))
+
+
+def latency_ms(runs: list[dict], *percentiles: str, of: str = "acquire_us") -> str:
+    return " / ".join(figure(runs, lambda report: report[of][name] / 1e3) for name in percentiles)
+
+
+def cell(data: dict, key: str, text: Callable[[list[dict]], str]) -> str:
+    """Returns text(runs) for one series, with a note if runs failed. Returns an empty string if it was not measured."""
+    if key not in data:
+        return ""
+    runs, failures = data[key]["runs"], data[key]["failures"]
+    if not runs:
+        return "failed"
+    return text(runs) + (" (%d of %d runs failed)" % (len(failures), len(runs) + len(failures)) if failures else "")
+
+
+def table(head: list[str], rows: list[list[str]]) -> str:
+    """Returns a Markdown table without the rows that have nothing but a title."""
+    rows = [row for row in rows if any(row[1:])]
+    return "\n".join("| %s |" % " | ".join(row) for row in (head, ["---"] * len(head), *rows))

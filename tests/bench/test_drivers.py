@@ -1,20 +1,21 @@
 #!/usr/bin/python3
-"""Tests of lq_bench's drivers against the servers they are for, each started on free ports and in a temporary folder: the
-durable floor, and etcd where it is installed. And of the script that compares them. LQ_BENCH names the program."""
+"""Tests lq_bench's drivers against their servers, each started on free ports and in a temporary directory: the durable floor, and
+etcd and ZooKeeper if they are installed. LQ_BENCH names the program."""
 
 import json
 import os
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
 import threading
 import unittest
 
-import cluster_results
 import clusters
+import failover_probe
 import lqbench
 
 SECONDS = 30
@@ -52,6 +53,13 @@ class Floor(unittest.TestCase):
             self.assertGreater(report["pairs"], 0)
             self.assertGreater(report["server_cpu_us_per_pair"], 0)
 
+    def test_slices_cover_the_measurement(self):
+        report = load(self.floor, self.floor.addresses[:1], "--slices", 50)
+        slices = [piece for piece in report["slices_us"] if piece]
+        self.assertEqual(sum(piece["count"] for piece in slices), report["acquire_us"]["count"])
+        self.assertEqual(max(piece["max"] for piece in slices), report["acquire_us"]["max"])
+        self.assertGreater(report["machine_cpu_us_per_pair"], report["server_cpu_us_per_pair"])
+
     def test_all_nodes_write_the_same(self):
         report = load(self.floor, self.floor.addresses[1:2], "--connections", 4, "--key-bytes", 20)
         journals = self.journals()
@@ -85,33 +93,106 @@ class Floor(unittest.TestCase):
         self.assertIn("No such file", done.stderr)
 
 
-@unittest.skipUnless(shutil.which("etcd"), "etcd is not installed")
-class Etcd(unittest.TestCase):
+class Rival:
+    """The tests that etcd and ZooKeeper share."""
+
     @classmethod
     def setUpClass(cls):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        cls.etcd = cls.enterClassContext(clusters.Etcd(folder))
+        cls.cluster = cls.enterClassContext(cls.create(folder))
 
     def test_own_keys(self):
-        report = load(self.etcd, self.etcd.addresses, "--connections", 6, "--depth", 2, "--key-bytes", 1024)
+        report = load(self.cluster, self.cluster.addresses, "--connections", 6, "--depth", 2, "--key-bytes", 1024)
         self.assertGreater(report["pairs"], 0)
         self.assertEqual((report["timeouts"], report["not_held"]), (0, 0))
         self.assertGreater(report["server_cpu_us_per_pair"], 0)
 
+    def test_sessions_are_opened_in_several_batches(self):
+        self.assertGreaterEqual(load(self.cluster, self.cluster.addresses, "--connections", 300)["pairs"], 300)
+
     def test_one_key_is_handed_over(self):
-        report = load(self.etcd, self.etcd.addresses, "--connections", 4, "--keys", "shared", "--key-bytes", 1024)
+        report = load(self.cluster, self.cluster.addresses, "--connections", 4, "--keys", "shared", "--key-bytes", 1024)
         self.assertGreater(report["hand_over_us"]["count"], 0)  # that their tokens grow is checked by the load itself
         self.assertEqual((report["timeouts"], report["not_held"]), (0, 0))
 
     def test_a_held_key_is_refused(self):
-        hold = ("--protocol", "etcd", "--target", self.etcd.addresses[0], "--connections", 1, "--hold", 3)
+        hold = ("--protocol", self.cluster.name, "--target", self.cluster.addresses[0], "--connections", 1, "--hold", 3)
         self.assertEqual(json.loads(bench(*hold).stdout)["hold"]["held"], 3)
         self.assertEqual(json.loads(bench(*hold).stdout)["hold"]["refused"], 3)
 
     def test_one_waiter_per_client(self):
-        done = bench("--protocol", "etcd", "--target", self.etcd.addresses[0], "--keys", "shared", "--depth", 2)
+        done = bench("--protocol", self.cluster.name, "--target", self.cluster.addresses[0], "--keys", "shared", "--depth", 2)
         self.assertEqual(done.returncode, 69)
         self.assertIn("--depth 1", done.stderr)
+
+    def test_the_failover_probe_gets_a_grant(self):
+        self.assertGreater(failover_probe.first_grant(self.cluster.name, self.cluster.addresses[1:]), 0)
+
+
+@unittest.skipUnless(shutil.which("etcd"), "etcd is not installed")
+class Etcd(Rival, unittest.TestCase):
+    create = clusters.Etcd
+
+
+@unittest.skipUnless(os.path.exists(clusters.ZOOKEEPER_JAR), "ZooKeeper is not installed")
+class ZooKeeper(Rival, unittest.TestCase):
+    create = clusters.ZooKeeper
+
+
+def counted(data):
+    return struct.pack(">i", len(data)) + data
+
+
+class WrongZooKeeper(unittest.TestCase):
+    """Tests that the driver rejects wrong responses. The scripted server responds to each request with the next of `responses`."""
+
+    SESSION = counted(struct.pack(">iiq", 0, 30_000, 7) + counted(bytes(16)))
+    PATH = counted(b"/k00000000")
+
+    def error(self, *responses, keys="own"):
+        def serve():
+            with listener.accept()[0] as connection, connection.makefile("rb") as requests:
+                for response in responses:
+                    requests.read(struct.unpack(">i", requests.read(4))[0])
+                    connection.sendall(response)
+                connection.shutdown(socket.SHUT_WR)
+                requests.read()
+
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            thread = threading.Thread(target=serve, daemon=True)
+            thread.start()
+            done = bench("--protocol", "zookeeper", "--target", "127.0.0.1:%d" % listener.getsockname()[1], "--connections", 1,
+                         "--key-bytes", 9, "--keys", keys)  # fmt: skip
+            thread.join(SECONDS)
+        return done.stderr or json.loads(done.stdout)["first_error"]
+
+    @staticmethod
+    def reply(xid, body=b"", zxid=5, error=0):
+        return counted(struct.pack(">iqi", xid, zxid, error) + body)
+
+    def test_right_responses_are_accepted(self):
+        self.assertIn("closed the connection", self.error(self.SESSION, self.reply(1, self.PATH), self.reply(2)))
+
+    def test_no_session(self):
+        self.assertIn("no session", self.error(counted(bytes(36))))
+
+    def test_wrong_responses(self):
+        for responses in (
+            [self.reply(2, self.PATH)],
+            [self.reply(1, counted(b"/k00000001"))],
+            [self.reply(1, self.PATH[:-1])],
+            [counted(b"short")],
+            [self.reply(-1, struct.pack(">ii", 2, 3) + self.PATH)],
+            [self.reply(1, self.PATH), self.reply(2, zxid=4)],
+        ):
+            self.assertIn("matches no request", self.error(self.SESSION, *responses), responses)
+
+    def test_an_error_code(self):
+        self.assertIn("ZooKeeper error -112", self.error(self.SESSION, self.reply(1, error=-112)))
+
+    def test_a_waiter_must_be_among_the_children(self):
+        created, listed = counted(b"/qk00000000/0000000004"), struct.pack(">i", 1) + counted(b"0000000005")
+        self.assertIn("matches no request", self.error(self.SESSION, self.reply(1, created), self.reply(2, listed), keys="shared"))
 
 
 class NoEtcd(unittest.TestCase):
@@ -161,32 +242,6 @@ class NoEtcd(unittest.TestCase):
     def test_a_message_that_is_cut_off(self):
         answer = self.grpc(b"\x10\x05", b"0").replace(b"\0\0\0\0\x02\x10", b"\0\0\0\0\x09\x10")
         self.assertIn("ended with status 0", self.attempt(answer))
-
-
-class Compare(unittest.TestCase):
-    def compare(self, *options):
-        command = [sys.executable, os.path.join(lqbench.HERE, "compare_cluster.py"), *map(str, options)]
-        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SECONDS)
-
-    def test_a_short_run(self):
-        with tempfile.TemporaryDirectory() as folder:
-            out = os.path.join(folder, "out")
-            done = self.compare("--systems", "floor", "--rounds", 2, "--duration", 0.1, "--connections", "1,3", "--dir",
-                                folder, "--out", out, "--tail-duration", 0.2)  # fmt: skip
-            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-            self.assertEqual(os.listdir(folder), ["out"], "something was left behind")
-            rounds = cluster_results.load(out)["rounds"]
-        self.assertEqual([sorted(shapes) for shapes in rounds], [["1", "3", "tails"]] * 2)
-        self.assertIn("floor, relay", done.stdout)
-        report = rounds[0]["tails"]["floor"]
-        slices = [piece for piece in report["slices_us"] if piece]
-        self.assertEqual(sum(piece["count"] for piece in slices), report["acquire_us"]["count"])
-        self.assertEqual(max(piece["max"] for piece in slices), report["acquire_us"]["max"])
-        self.assertGreater(report["machine_cpu_us_per_pair"], report["server_cpu_us_per_pair"])
-
-    def test_bad_options(self):
-        for options in (("--systems", "redis"), ("--rounds", 0), ("--connections", "1,none"), ("--rounds", "x"), ("--nonsense",)):
-            self.assertEqual(self.compare(*options).returncode, 64, options)
 
 
 if __name__ == "__main__":

@@ -1,66 +1,82 @@
 #!/usr/bin/python3
-"""Tests the verdicts and output of the benchmark reports on synthetic results."""
+"""Tests the verdicts and output of measure.py on synthetic results."""
 
+import argparse
 import io
 import pathlib
-import shutil
 import tempfile
 import unittest
 from contextlib import redirect_stdout
 from xml.etree import ElementTree
 
-import cluster_report
-import compare_report
+import docs_writer
+import harness
 import lqbench
+import measure
+import reports
 import stall_probe
 import tail_latency
+from goals import Goals
 
 
-def run(rate=1, p95=2000, cpu=10, kernel=0, **changes):
-    latency = {"p50": 500, "p95": p95, "p99": 9000, "max": 10000}
+def run(rate=1, p50=500, p95=2000, cpu=10, kernel=0, **changes):
+    latency = {"count": rate, "p50": p50, "p95": p95, "p99": 9000, "max": 10000}
     return {
-        "shape": {"connections": 64}, "errors": 0, "timeouts": 0, "busy": 0, "not_held": 0, "pairs": 1, "pairs_per_s": rate,
-        "acquire_us": latency, "hand_over_us": latency, "slices_us": [latency, None, latency, latency], "others_busy": 0, "io_uring": True,
+        "shape": {"connections": 64}, "seconds": 1, "pairs": rate, "pairs_per_s": rate, "acquire_us": latency, "hand_over_us": latency,
+        "slices_us": [latency, None, latency, latency], "others_busy": 0,
         "server_cpu_us_per_pair": cpu, "client_cpu_us_per_pair": 50, "machine_cpu_us_per_pair": cpu + kernel + 50, **changes,
     }  # fmt: skip
 
 
-def results(*rounds):
-    about = {"versions": ["etcd 9.9"], "duration": 1, "waiters": 16, "tail_duration": 2, "tail_connections": 64, "held": 100}
-    return {"about": about, "probe": stall_probe.summary([[0, 1]]), "rounds": rounds}
+def series(*runs, failures=()):
+    return {"runs": list(runs), "failures": list(failures)}
 
 
-def show(shapes, docs=None):
+def show(section, data):
     with redirect_stdout(io.StringIO()) as out:
-        return cluster_report.show(results(shapes), docs), out.getvalue()
+        return measure.show({section: data}), out.getvalue()
 
 
-class Goals(unittest.TestCase):
-    def missed(self, *rounds):
-        return [what for good, what, *_ in cluster_report.judge(results(*rounds)).rows if not good]
+def missed(section, data):
+    goals = Goals()
+    measure.SECTIONS[section].judge(data, goals)
+    return [what for good, what, *_ in goals.rows if not good]
 
-    def test_speed(self):
-        for n, theirs, least in (("1", "floor-relay", 100), ("16", "floor-relay", 100), ("64", "floor-relay", 85),
-                                 ("256", "floor-relay", 85), ("64", "etcd-spread", 800), ("256", "etcd-spread", 800)):
-            self.assertEqual(show({n: {"loquet-spread": run(least), theirs: run(100)}})[0], 0)
-            self.assertEqual(show({n: {"loquet-spread": run(least - 1), theirs: run(100)}})[0], 1)
+
+class Verdicts(unittest.TestCase):
+    def test_throughput(self):
+        for n, other, least in ((1, "floor", 100), (64, "floor", 85), (256, "floor", 85), (64, "etcd", 800), (256, "etcd", 800)):
+            for ours, status in ((least, 0), (least - 1, 1)):
+                data = {"loquet/%d" % n: series(run(ours)), "%s/%d" % (other, n): series(run(100))}
+                self.assertEqual(show("throughput", data)[0], status)
 
     def test_work_that_moved_to_the_kernel_is_no_gain(self):
-        for cpu, kernel, missed in ((15, 0, 0), (10, 6, 1), (16, 0, 2)):
-            self.assertEqual(len(self.missed({"256": {"loquet-leader": run(cpu=cpu, kernel=kernel), "floor-leader": run()}})), missed)
+        for cpu, kernel, count in ((15, 0, 0), (10, 6, 1), (16, 0, 2)):
+            data = {"loquet/256": series(run(cpu=cpu, kernel=kernel)), "floor/256": series(run())}
+            self.assertEqual(len(missed("throughput", data)), count)
 
     def test_hand_over(self):
-        self.assertFalse(self.missed({"contended": {"loquet-spread": run()}}))
-        self.assertTrue(self.missed({"contended": {"loquet-spread": run(hand_over_us={"p50": 601})}}))
+        self.assertFalse(missed("throughput", {"spread/contended": series(run(p50=600))}))
+        self.assertTrue(missed("throughput", {"spread/contended": series(run(p50=601))}))
+
+    def test_release(self):
+        for ours, count in ((150, 0), (149, 1)):
+            self.assertEqual(len(missed("release", {"loquet/Pipelined": series(run(ours)), "baseline/Pipelined": series(run(100))})), count)
+
+    def test_isolation(self):
+        good = {"calm": {"quiet": run(p50=100)}, "flooded": {"quiet": run(p50=2500)}, "lost": 0, "elections": 0}
+        self.assertFalse(missed("isolation", {"loquet/32": series(good)}))
+        for change in ({"flooded": {"quiet": run(p50=2501)}}, {"lost": 1}, {"elections": 1}):
+            self.assertEqual(len(missed("isolation", {"loquet/32": series({**good, **change})})), 1)
 
     def test_tail_latency_fails_unless_the_baseline_has_it_too(self):
-        for ours, floor, missed in ((4000, 1000, 0), (4001, 1000, 1), (6000, 3000, 0), (6001, 3000, 1)):
+        for ours, floor, count in ((4000, 1000, 0), (4001, 1000, 1), (6000, 3000, 0), (6001, 3000, 1)):
             cases = {"loquet": run(), "floor": run(p95=floor), "members": run(p95=ours, events=1)}
-            self.assertEqual(len(self.missed({"tails": cases})), missed)
+            self.assertEqual(len(missed("background", {"loquet": series(cases)})), count)
 
     def test_a_case_must_happen_in_every_round(self):
-        rounds = [{"tails": {"loquet": run(), "members": run(events=n)}} for n in (3, 0, 3)]
-        self.assertEqual(self.missed(*rounds), ["members: rounds in which it happened"])
+        rounds = [{"loquet": run(), "floor": run(), "members": run(events=n)} for n in (3, 0, 3)]
+        self.assertEqual(missed("background", {"loquet": series(*rounds)}), ["members: rounds in which it happened"])
 
     def test_events_outside_the_measured_time_do_not_count(self):
         report, spans = {"began_s": 10, "seconds": 2}, ((8, 9), (9, 11), (10.5, 11), (11, 13), (13, 14))
@@ -73,44 +89,73 @@ class Goals(unittest.TestCase):
         self.assertEqual(stall_probe.summary([stalled, stalled, [0, 0.004, 0.008, 0.012]])["stalls_ms"], [])
 
     def test_cpu_beside_echo(self):
-        for depth, cpu, good in ((1, 11, True), (1, 12, False), (16, 13, True), (16, 14, False)):
-            with redirect_stdout(io.StringIO()):
-                self.assertEqual(compare_report.judge(depth, {"loquet": [run(3, cpu=cpu)], "redis": [run(cpu=99)], "echo": [run()]}), good)
+        for depth, cpu, count in ((1, 11, 0), (1, 12, 1), (16, 13, 0), (16, 14, 1)):
+            runs = {"standalone": run(3, cpu=cpu), "redis": run(cpu=99), "echo": run()}
+            data = {"%s/%d" % (system, depth): series(report) for system, report in runs.items()}
+            self.assertEqual(len(missed("standalone", data)), count)
 
-    def test_a_run_with_refusals_is_not_compared(self):
-        with self.assertRaises(SystemExit):
-            show({"1": {"etcd-spread": run(timeouts=1)}})
+    def test_only_a_failure_of_loquet_fails_the_run(self):
+        for system, status in (("etcd", 0), ("loquet", 2)):
+            self.assertEqual(show("connections", {system: series(failures=["no"])})[0], status)
 
     def test_a_disturbed_run_is_reported(self):
-        self.assertIn("in 1 of 1 runs", show({"1": {"etcd-spread": run(others_busy=0.3)}})[1])
+        self.assertIn("in 1 of 1 runs", show("connections", {"etcd": series(run(others_busy=0.6))})[1])
+
+
+class Rounds(unittest.TestCase):
+    def alternate(self, outcomes):
+        """`outcomes` has the rates that each variant of each series reaches in turn. None is a failure."""
+        self.order = []
+
+        def step(name, rates):
+            self.order.append(name)
+            if (rate := rates.pop(0)) is None:
+                raise lqbench.BenchTrouble("broken")
+            return run(rate)
+
+        plan = {key: {name: lambda n=name, r=rates: step(n, r) for name, rates in each.items()} for key, each in outcomes.items()}
+        with redirect_stdout(io.StringIO()):
+            return harness.Harness(argparse.Namespace(rounds=None)).alternate(plan, 3)
+
+    def test_the_best_variant_is_repeated_in_alternating_order(self):
+        data = self.alternate({"ours": {"a": [5, 6, 7]}, "theirs": {"b": [1], "c": [3, 4, 2], "d": [None]}})
+        self.assertEqual("".join(self.order), "abcd" "ca" "ac")
+        self.assertEqual((data["theirs"]["variant"], reports.median(data["theirs"]["runs"], reports.rate)), ("c", 3))
+
+    def test_failures_are_shown(self):
+        data = self.alternate({"dead": {"a": [None]}, "shaky": {"b": [100, None, 300]}})
+        cells = [reports.cell(data, key, lambda runs: reports.figure(runs, reports.rate)) for key in data]
+        self.assertEqual(cells, ["failed", "200 (1 of 3 runs failed)"])
 
 
 class Docs(unittest.TestCase):
-    SHAPES = {"1": {"loquet-leader": run(), "floor-leader": run(2)}, "tails": {"loquet": run(), "floor": run(), "etcd": run()}}
-
     def setUp(self):
-        self.folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.page = pathlib.Path(shutil.copy(pathlib.Path(lqbench.ROOT, "docs", "benchmarks.md"), self.folder))
+        self.page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "page.md")
 
-    def test_only_the_figures_are_replaced(self):
-        old = self.page.read_text()
+    def test_an_unsustained_rate_has_no_latency(self):
+        data = {"loquet/10": series(*(run(sustained=s) for s in (True, False, True))), "loquet/20": series(run(sustained=True)),
+                "etcd/10": series(*(run(sustained=s) for s in (False, False, True)))}  # fmt: skip
+        self.assertEqual(measure.SECTIONS["latency"].render(data).split("\n")[2:],
+                         ["| Loquet | 0.50 / 9.00 | 0.50 / 9.00 |", "| etcd | not sustained | not sustained |"])  # fmt: skip
+
+    def test_only_the_marked_block_is_replaced(self):
+        text = "a\n<!-- measured: x -->\n\n%s\n\n<!-- end -->\nb\n<!-- measured: y -->\nkept\n<!-- end -->\n"
+        self.page.write_text(text % "old")
         for _ in range(2):
-            _, printed = show(self.SHAPES, self.folder)
-        new = self.page.read_text()
-        self.assertEqual(new.count("etcd 9.9"), 1)
-        self.assertRegex(new, r"Loquet, leader over floor, leader *\| 0.50")
-        self.assertRegex(printed, r"pairs/s over floor-leader.* 0.50")
-        self.assertNotIn("pairs/s over floor-leader", new, "goals are printed, but not written to the page")
-        self.assertEqual(new.split(cluster_report.BEGIN)[0], old.split(cluster_report.BEGIN)[0])
-        self.assertEqual(new.split(cluster_report.END)[1:], old.split(cluster_report.END)[1:])
-        lines = ElementTree.parse(self.page.with_name(cluster_report.PICTURE)).findall("{*}g/{*}path[@class='p95']")
-        self.assertEqual([line.get("d").count("M") for line in lines], [2, 2, 2], "three lines with a gap each")
+            docs_writer.replace_blocks(self.page, {"x": r"new \1"})
+        self.assertEqual(self.page.read_text(), text % r"new \1")
 
     def test_a_page_without_marks_is_left_alone(self):
-        self.page.write_text("mine")
-        with self.assertRaisesRegex(ValueError, "lacks the lines"):
-            show(self.SHAPES, self.folder)
-        self.assertEqual(self.page.read_text(), "mine")
+        for text in ("mine", "<!-- measured: x -->\nmine\n<!-- measured: y -->\n<!-- end -->"):
+            self.page.write_text(text)
+            with self.assertRaisesRegex(ValueError, "must contain"):
+                docs_writer.replace_blocks(self.page, {"x": "new"})
+            self.assertEqual(self.page.read_text(), text)
+
+    def test_the_chart(self):
+        (picture,) = measure.SECTIONS["throughput"].pictures({s + "/64": series(run()) for s in ("loquet", "etcd", "zookeeper")}).values()
+        lines = ElementTree.fromstring(picture).findall("{*}g/{*}path[@class='p95']")
+        self.assertEqual([line.get("d").count("M") for line in lines], [2, 2, 2], "three lines with a gap each")
 
 
 if __name__ == "__main__":

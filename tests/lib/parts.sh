@@ -455,9 +455,10 @@ containers() {
 
 bench() {
     need "$out/release/tests/bench/lq_bench"
-    ctest_limit=60
+    ctest_limit=150
     run_ctest release -R ^bench
     LOQUETD=$out/release/server/loquetd LQ_BENCH=$out/release/tests/bench/lq_bench tests/lib/bench_smoke.py
+    LOQUETD=$out/release/server/loquetd LQ_BENCH=$out/release/tests/bench/lq_bench tests/bench/test_measure.py
 }
 
 quickstart() {

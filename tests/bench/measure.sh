@@ -1,0 +1,21 @@
+#!/bin/bash
+# Installs and builds what the benchmarks need, and runs measure.py with the given options (see --help). It installs
+# Redis, etcd and ZooKeeper without starting their services, as root or with sudo. It builds the release preset, and the
+# previous release in build/baseline.
+set -euo pipefail
+
+root=$(cd "$(dirname "$0")/../.." && pwd)
+case " $* " in
+*" -h "* | *" --help "* | *" --report "*) ;;
+*)
+    "$root/deploy/install-deps.sh" build test bench
+    "$root/deploy/install-deps.sh" zookeeper || echo "measure: continuing without ZooKeeper" >&2
+    env -C "$root" cmake --preset release -DLOQUET_TESTS=ON -DLOQUET_BENCH=ON >/dev/null
+    env -C "$root" cmake --build --preset release -j "${LQ_JOBS:-2}" --target loquetd loquet lq_bench
+    if [[ " $* " != *" --baseline"* && " $* " != *" baseline "* ]]; then
+        "$root/tests/upgrade/build_past_releases.sh" --optimised "$root/build/baseline" ||
+            echo "measure: continuing without the previous release" >&2
+    fi
+    ;;
+esac
+exec /usr/bin/python3 -B "$root/tests/bench/measure.py" "$@"

@@ -1,0 +1,29 @@
+"""Throughput of three-node clusters with very many connections, each with one request in flight."""
+
+from harness import RIVALS, Harness, Shape
+from reports import NAMES, cell, figure, latency_ms, rate, table
+
+CONNECTIONS = 18_000  # fits a limit of 20,000 file descriptors per process
+LAST_ROUND_S = 130  # the rivals need so long to connect and drain that a third round may not fit
+SYSTEMS = ("loquet", *RIVALS)
+
+# With one source address, connect() becomes slow once half of the ephemeral ports are taken.
+SOURCES = "127.0.0.2,127.0.0.3,127.0.0.4,127.0.0.5"
+
+
+def measure(harness: Harness) -> dict:
+    shapes = [Shape(harness.size(CONNECTIONS), 1, place) for place in ("leader", "all nodes")]
+    plan = {
+        system: harness.variants(system, shapes if system in RIVALS else shapes[:1], 2, "--source", SOURCES)
+        for system in harness.selected(*SYSTEMS)
+    }
+    return harness.alternate(plan, 3, most_s=LAST_ROUND_S)
+
+
+def render(data: dict) -> str:
+    rows = [
+        [NAMES[system], cell(data, system, lambda runs: figure(runs, rate)), cell(data, system, lambda r: latency_ms(r, "p50", "p99")),
+         data.get(system, {}).get("variant", ""), cell(data, system, lambda runs: str(len(runs)))]
+        for system in SYSTEMS
+    ]  # fmt: skip
+    return table(["", "Pairs/s", "Acquire p50 / p99, ms", "Variant", "Runs"], rows)

@@ -1,0 +1,51 @@
+#!/usr/bin/python3
+"""Runs measure.py on a tiny scale, with an etcd that cannot start. LOQUETD and LQ_BENCH name the programs."""
+
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import clusters
+import lqbench
+import measure
+
+TINY = ("--rounds", 1, "--time-factor", 0.1, "--size-factor", 0.005, "--without", "zookeeper", "--etcd", "false")
+
+
+def run(*options):
+    command = [sys.executable, "-B", os.path.join(lqbench.HERE, "measure.py"), *map(str, options)]
+    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=240)
+
+
+class Measure(unittest.TestCase):
+    def test_every_section_of_the_page(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("docs", "data"):
+            (root / folder).mkdir()
+        page, readme, out = root / "docs/benchmarks.md", root / "README.md", root / "out"
+        page.write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in measure.ON_THE_PAGE))
+        readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
+        options = (*TINY, "--baseline", clusters.find_loquetd(), "--out", out, "--dir", root / "data", "--write-docs", root)
+
+        done = run(*options)
+        self.assertIn(done.returncode, (0, 1), done.stdout + done.stderr)  # goals mean nothing on this scale
+        self.assertEqual(done.stderr, "")
+        self.assertEqual(os.listdir(root / "data"), [], "server data was left behind")
+        self.assertNotIn("\nold\n", page.read_text() + readme.read_text())
+        self.assertRegex(readme.read_text(), r"\| Pairs/s, pipelined \| [\d,.]+ \| failed \|")
+        self.assertTrue((root / "docs/cluster-latency.svg").exists())
+
+        before = {path.name: path.read_text() for path in out.iterdir()}
+        self.assertEqual(run(*options, "--only", "standalone").stderr, "")
+        self.assertEqual([name for name, text in before.items() if (out / name).read_text() != text], ["standalone.json"])
+
+    def test_bad_options(self):
+        for options in (("--only", "nothing"), ("--rounds", 0), ("--time-factor", "x"), ("--without", "loquet"), ("--nonsense",)):
+            self.assertEqual(run(*options).returncode, 64, options)
+
+
+if __name__ == "__main__":
+    unittest.main()
