@@ -356,6 +356,8 @@ const char *lq_wire_error_text(uint8_t code)
         return "this server speaks only TLS: configure the client with a CA, certificate and key";
     case LQ_WIRE_CERTIFICATE:
         return "the client certificate of this connection is no longer accepted";
+    case LQ_WIRE_CONNECTION_QUOTA:
+        return "this client's identity has reached its connection quota (see connection_quota)";
     }
     return "unknown error code";
 }

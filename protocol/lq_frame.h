@@ -4,6 +4,7 @@
 #ifndef LQ_FRAME_H
 #define LQ_FRAME_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -46,7 +47,8 @@ enum lq_wire_error {
     LQ_WIRE_LEASE_TOO_LONG = 8,
     LQ_WIRE_NO_RIGHT = 9,
     LQ_WIRE_NEEDS_TLS = 10,
-    LQ_WIRE_CERTIFICATE = 11, /* the connection's certificate is no longer accepted */
+    LQ_WIRE_CERTIFICATE = 11,      /* the connection's certificate is no longer accepted */
+    LQ_WIRE_CONNECTION_QUOTA = 12, /* sent only in response to LQ_PROBE_3_NONCE */
 };
 
 /* Reason codes of the FAILED frame. Later versions may add codes. Every code means that the request
@@ -61,14 +63,28 @@ enum lq_wire_reason {
     /* the server grants nothing yet, because locks from before a restart or restore may still be
      * held */
     LQ_REASON_QUARANTINE = 6,
+    /* The remaining reasons replace BUSY for clients that have sent LQ_PROBE_3_NONCE. Each names the
+     * option whose limit the acquire would exceed. */
+    LQ_REASON_LOCK_QUOTA = 7,
+    LQ_REASON_MAX_KEYS = 8,
+    LQ_REASON_MAX_WAITERS_PER_KEY = 9,
+    LQ_REASON_MAX_WAITERS = 10,
+    LQ_REASON_MAX_STATE_BYTES = 11,
+    LQ_REASON_MAX_REQUESTS = 12,
 };
+
+/* Returns true if a FAILED frame with this reason has the meaning of BUSY. */
+static inline bool lq_reason_is_limit(uint64_t reason)
+{
+    return reason >= LQ_REASON_LOCK_QUOTA && reason <= LQ_REASON_MAX_REQUESTS;
+}
 
 /* A client sends a PING with this nonce ("loquet?2") to opt in to INFO and FAILED frames. The
  * server sends neither frame to other clients. */
 #define LQ_PROBE_NONCE UINT64_C(0x6c6f717565743f32)
 
-/* A client sends a PING with this nonce ("loquet?3") to opt in to two more things: INSTANCE frames,
- * and INFO frames that report a feature level above 2. */
+/* A client sends a PING with this nonce ("loquet?3") to opt in to more: INSTANCE frames, INFO
+ * frames that report a feature level above 2, and the reasons for BUSY. */
 #define LQ_PROBE_3_NONCE UINT64_C(0x6c6f717565743f33)
 
 /* Value of `held_ms` in a WHO response for a lock granted at feature level 1, which does not record

@@ -53,6 +53,26 @@ static const char *tls_text(enum lq_why why)
                                         : "and this client do not accept each other's certificates";
 }
 
+const char *lq_error_text_limit(const struct lq_operation_outcome *outcome)
+{
+    switch (outcome->why == LQ_WHY_FULL ? outcome->code : LQ_REASON_NONE) {
+    case LQ_REASON_LOCK_QUOTA:
+        return "this client's identity has reached its lock quota (lock_quota)";
+    case LQ_REASON_MAX_KEYS:
+        return "the server has reached its limit on keys (max_keys)";
+    case LQ_REASON_MAX_WAITERS_PER_KEY:
+        return "the key has reached its limit on waiters (max_waiters_per_key)";
+    case LQ_REASON_MAX_WAITERS:
+        return "the server has reached its limit on waiters (max_waiters)";
+    case LQ_REASON_MAX_STATE_BYTES:
+        return "the server has reached its limit on memory (max_state_bytes)";
+    case LQ_REASON_MAX_REQUESTS:
+        return "the connection has reached its limit on pending requests (max_requests)";
+    default:
+        return NULL;
+    }
+}
+
 /* Returns the message for an error that needs no formatting, or NULL for any other error. The
  * switch lists every error, so that the compiler reports a new one that has no message yet. */
 static const char *fixed_text(const struct lq_operation_outcome *outcome)
@@ -105,6 +125,7 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
     case LQ_WHY_CERT_WITHDRAWN:
     case LQ_WHY_QUARANTINE:
     case LQ_WHY_TWO_INSTANCES:
+    case LQ_WHY_CONNECTION_QUOTA:
         break;
     }
     return NULL;
@@ -135,11 +156,30 @@ static bool describe_connection(const struct lq_operation_outcome *outcome, cons
     case LQ_WHY_RESPONSE_TIMEOUT:
         (void)snprintf(ret_text, cap, "no answer from %.200s", where);
         return true;
+    case LQ_WHY_CONNECTION_QUOTA:
+        (void)snprintf(ret_text, cap,
+                       "%.100s closed the connection: this client's identity has reached its "
+                       "connection quota (connection_quota)",
+                       where);
+        return true;
     case LQ_WHY_NOT_SENT:
         (void)snprintf(ret_text, cap, "timed out connecting to %.200s", where);
         return true;
     default:
         return false;
+    }
+}
+
+static void describe_busy(const struct lq_operation_outcome *outcome, const char *where,
+                          char *ret_text, size_t cap)
+{
+    const char *limit = lq_error_text_limit(outcome);
+
+    if (limit != NULL) {
+        (void)snprintf(ret_text, cap, "%.100s is at a limit: %s", where, limit);
+    } else {
+        (void)snprintf(ret_text, cap, "%.100s is at a limit on keys, waiters or memory%s", where,
+                       outcome->may_lack_leader ? ", or the cluster has no leader" : "");
     }
 }
 
@@ -154,8 +194,7 @@ static void describe_server(const struct lq_operation_outcome *outcome, const ch
                        outcome->error_code, lq_wire_error_text(outcome->error_code));
         break;
     case LQ_WHY_FULL:
-        (void)snprintf(ret_text, cap, "%.100s is at a limit on keys, waiters or memory%s", where,
-                       outcome->may_lack_leader ? ", or the cluster has no leader" : "");
+        describe_busy(outcome, where, ret_text, cap);
         break;
     case LQ_WHY_NO_LEADER:
         (void)snprintf(ret_text, cap, "%.200s has no leader", where);
@@ -233,6 +272,7 @@ bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
     case LQ_WHY_NO_TLS:
     case LQ_WHY_NEEDS_TLS:
     case LQ_WHY_CERT_WITHDRAWN:
+    case LQ_WHY_CONNECTION_QUOTA:
         return true;
     case LQ_WHY_NOTHING:
     case LQ_WHY_NO_PERMISSION:

@@ -32,4 +32,7 @@ bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome);
 /* Returns whether the result is a success, which needs no error message. */
 bool lq_error_text_is_success(enum loquet_result result);
 
+/* Returns the message for a busy outcome whose limit the server has named, or else NULL. */
+const char *lq_error_text_limit(const struct lq_operation_outcome *outcome);
+
 #endif

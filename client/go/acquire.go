@@ -146,6 +146,8 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 		return r.err
 	case r.response.op == opBusy:
 		return fail(ErrBusy, "%s is at a resource limit and cannot accept %s", r.conn.server, quote(a.key))
+	case r.response.op == opFailed:
+		return fail(ErrBusy, "%s is at a resource limit and cannot accept %s: %s", r.conn.server, quote(a.key), limitReasons[r.response.code])
 	case a.wantsHolder && ctx.Err() != context.Canceled:
 		return heldError(a.key, a.pool.firstHolder(r.conn, a.key))
 	}

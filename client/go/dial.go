@@ -53,8 +53,22 @@ func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
 	if c.socket != nil {
 		c.socket.Close()
 	}
+	if errors.Is(err, errOverQuota) && class == immediateClass {
+		p.reuseIdleConn()
+	}
 	if p.lifetime.Err() == nil {
 		p.failed(s, dialError(s.endpoint, err))
+	}
+}
+
+// reuseIdleConn uses an idle connection for waiting acquires for the other requests instead. At the connection quota, a
+// client could otherwise neither renew nor release the lock that it has just waited for. The caller must hold p.mu.
+func (p *pool) reuseIdleConn() {
+	if i := slices.IndexFunc(p.conns[waitClass], func(c *conn) bool { return c.hasRoom() && c.callers == 0 }); i >= 0 {
+		c := p.conns[waitClass][i]
+		p.conns[waitClass] = without(p.conns[waitClass], c)
+		c.class = immediateClass
+		p.conns[immediateClass] = append(p.conns[immediateClass], c)
 	}
 }
 
@@ -160,6 +174,8 @@ func (c *conn) handshake() (reason byte, err error) {
 			return a.code, nil
 		case a.op == opError && a.code == codeNeedsTLS:
 			return 0, errNeedsTLS
+		case a.op == opError && a.code == codeOverQuota:
+			return 0, errOverQuota
 		case a.op == opError:
 			return 0, errors.New(a.key)
 		default:

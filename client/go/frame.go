@@ -40,6 +40,16 @@ const (
 	reasonQuarantine = 6
 )
 
+// A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
+var limitReasons = map[byte]string{
+	7:  "this client's identity has reached its lock quota (lock_quota)",
+	8:  "the server has reached its limit on keys (max_keys)",
+	9:  "the key has reached its limit on waiters (max_waiters_per_key)",
+	10: "the server has reached its limit on waiters (max_waiters)",
+	11: "the server has reached its limit on memory (max_state_bytes)",
+	12: "the connection has reached its limit on pending requests (max_requests)",
+}
+
 // Codes in an ERROR frame, other than those for malformed frames.
 const (
 	codeStopping    = 6
@@ -47,6 +57,7 @@ const (
 	codeNoRight     = 9
 	codeNeedsTLS    = 10
 	codeCertificate = 11
+	codeOverQuota   = 12
 )
 
 // Ping nonces, which identify the purpose of a ping.

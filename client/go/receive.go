@@ -12,6 +12,7 @@ var (
 	errHungUp     = errors.New("the server closed the connection")
 	errNoLeader   = errors.New("no leader")
 	errQuarantine = errors.New("quarantine")
+	errOverQuota  = errors.New("this client's identity has reached its connection quota (connection_quota)")
 )
 
 // next blocks until the next frame arrives from the server.
@@ -89,7 +90,7 @@ func (c *conn) handleResponse(a *response) {
 		}
 		c.pool.ended()
 	case r.abandoned:
-	case a.op == opFailed:
+	case a.op == opFailed && !(r.acquires() && limitReasons[a.code] != ""):
 		c.callers--
 		c.handleFailed(r, a)
 	default:

@@ -191,7 +191,7 @@ func (p *pool) unsentError() *Error {
 			why = s.why
 			break
 		}
-		if s.why != nil && (why == nil || s.refusesTLS() || errors.Is(s.why, errNoLeader)) {
+		if s.why != nil && (why == nil || s.refusesTLS() || errors.Is(s.why, errNoLeader) || errors.Is(s.why, errOverQuota)) {
 			why = s.why
 		}
 	}

@@ -74,7 +74,9 @@ static inline void check_outcome(const struct call *call,
         LQ_CHECK(!outcome->maybe_sent || call->responses[LQ_OP_TIMEOUT] > 0);
         break;
     case LOQUET_BUSY:
-        LQ_CHECK(!outcome->maybe_sent || call->responses[LQ_OP_BUSY] > 0);
+        LQ_CHECK(
+            !outcome->maybe_sent || call->responses[LQ_OP_BUSY] > 0 ||
+            (call->responses[LQ_OP_FAILED] > 0 && lq_reason_is_limit((uint64_t)outcome->code)));
         break;
     case LOQUET_RELEASED:
         LQ_CHECK(call->responses[LQ_OP_RELEASE] > 0);

@@ -61,6 +61,23 @@ static void lose_sent(struct lq_core *core, struct lq_channel *channel,
     }
 }
 
+/* Turns an idle channel for waiting acquires into the common channel. At the connection quota, a
+ * client could otherwise neither renew nor release the lock that it has just waited for. */
+static void reuse_idle_channel(struct lq_core *core)
+{
+    for (struct lq_list *at = core->open.next; at != &core->open && core->common == NULL;
+         at = at->next) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->is_idle && !channel->is_suspended && !channel->is_draining) {
+            lq_channel_pool_set_idle(core, channel, false);
+            channel->kind = LQ_CHANNEL_COMMON;
+            core->common = channel;
+            lq_channel_pool_refresh(core, channel);
+        }
+    }
+    lq_channel_pool_assign(core);
+}
+
 void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, struct lq_fault fault,
                           uint64_t now_ms)
 {
@@ -75,6 +92,9 @@ void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, stru
     lq_channel_pool_mark_closed(core, channel);
     lq_channel_pool_requeue_unsent(core, channel);
     lose_sent(core, channel, &fault, now_ms);
+    if (fault.why == LQ_WHY_CONNECTION_QUOTA && channel->kind == LQ_CHANNEL_COMMON) {
+        reuse_idle_channel(core);
+    }
     if (fault.is_counted) {
         lq_operation_notify_queued(core, &fault, now_ms);
     }

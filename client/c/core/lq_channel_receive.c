@@ -64,6 +64,8 @@ static enum lq_why why_of(uint8_t error_code)
         return LQ_WHY_NEEDS_TLS;
     case LQ_WIRE_CERTIFICATE:
         return LQ_WHY_CERT_WITHDRAWN;
+    case LQ_WIRE_CONNECTION_QUOTA:
+        return LQ_WHY_CONNECTION_QUOTA;
     default:
         return LQ_WHY_ERROR_FRAME;
     }
@@ -140,6 +142,12 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
     lq_operation_not_executed(core, request, now_ms, &fault);
 }
 
+/* Returns whether a FAILED frame has the meaning of BUSY. */
+static bool is_busy(const struct lq_operation *request, const struct lq_frame *failed)
+{
+    return request->step == LQ_OP_ACQUIRE && lq_reason_is_limit(failed->code);
+}
+
 /* Handles a response to a request. Returns false if it matches no request. */
 static bool handle_response(struct lq_core *core, struct lq_channel *channel,
                             const struct lq_frame *frame, uint64_t now_ms)
@@ -150,7 +158,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
         return false;
     }
     lq_channel_remove(request);
-    if (frame->op == LQ_OP_FAILED) {
+    if (frame->op == LQ_OP_FAILED && !is_busy(request, frame)) {
         handle_failed(core, channel, request, frame->code, now_ms);
         return true;
     }

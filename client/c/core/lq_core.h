@@ -84,7 +84,7 @@ enum lq_why {
     LQ_WHY_CANCELED,         /* the caller canceled the request */
     LQ_WHY_CLIENT_CLOSING,   /* the client is closing */
     LQ_WHY_HELD,             /* TIMEOUT response: another client holds the lock */
-    LQ_WHY_FULL,             /* BUSY response: the server has reached a limit */
+    LQ_WHY_FULL,             /* BUSY: a limit or quota; `code` is its reason, or 0 */
     LQ_WHY_NOT_HELD,         /* NOT_HELD response: the token does not hold the key */
     LQ_WHY_NO_LEADER,        /* the server is not ready */
     LQ_WHY_STOPPING,         /* the server is shutting down */
@@ -103,6 +103,7 @@ enum lq_why {
     LQ_WHY_TWO_INSTANCES, /* servers report different cluster instance IDs; see `conflict` */
     /* the lease was renewed, but an earlier, unanswered renewal may still shorten it */
     LQ_WHY_STRAY_RENEWAL,
+    LQ_WHY_CONNECTION_QUOTA, /* the server allows this identity no further connection */
 };
 
 /* One holder of a lock, as reported by a server. */

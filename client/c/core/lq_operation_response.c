@@ -207,11 +207,12 @@ static void record_holder(struct lq_holder *holder, const struct lq_frame *frame
 
 /* ---- Responses. */
 
-/* Handles TIMEOUT or BUSY, which is final even after the deadline (the "timeout and busy are
- * definite" rule). */
-static void not_granted(struct lq_core *core, struct lq_operation *request, uint8_t op,
-                        uint64_t now_ms)
+/* Handles TIMEOUT, BUSY, or a FAILED frame that names the limit in place of BUSY. Each is final even
+ * after the deadline (the "timeout and busy are definite" rule). */
+static void not_granted(struct lq_core *core, struct lq_operation *request,
+                        const struct lq_frame *frame, uint64_t now_ms)
 {
+    uint8_t op = frame->op;
     enum loquet_result result = op == LQ_OP_TIMEOUT ? LOQUET_TIMEOUT : LOQUET_BUSY;
 
     if (LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_ALL) && request->phase == LQ_PHASE_CANCELING) {
@@ -222,6 +223,7 @@ static void not_granted(struct lq_core *core, struct lq_operation *request, uint
     } else {
         request->outcome.why = op == LQ_OP_TIMEOUT ? LQ_WHY_HELD : LQ_WHY_FULL;
     }
+    request->outcome.code = frame->code;
     request->outcome.may_lack_leader &= op == LQ_OP_BUSY || request->wait_ms > 0;
     lq_operation_finish(core, request, result, now_ms);
 }
@@ -312,7 +314,8 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
         break;
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
-        not_granted(core, request, frame->op, now_ms);
+    case LQ_OP_FAILED:
+        not_granted(core, request, frame, now_ms);
         break;
     case LQ_OP_RELEASE:
         succeed(core, request, LOQUET_RELEASED, now_ms);
@@ -335,7 +338,6 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
-    case LQ_OP_FAILED:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:

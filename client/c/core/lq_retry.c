@@ -174,16 +174,20 @@ void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request
     lq_operation_fail(core, request, now_ms);
 }
 
+static bool is_turned_away(enum lq_why why)
+{
+    return lq_tls_backoff_is_refusal(why) || why == LQ_WHY_CONNECTION_QUOTA;
+}
+
 /* Returns whether `fault` is less informative than the request's current error, which is then kept.
- * From most to least informative, the errors are quarantine, no leader, a TLS rejection, and an
- * unreachable address. */
+ * From most to least informative, the errors are quarantine, no leader, a TLS rejection or the
+ * connection quota, and an unreachable address. */
 static bool explains_less(const struct lq_operation *request, const struct lq_fault *fault)
 {
     bool hides_quarantine =
         request->outcome.why == LQ_WHY_QUARANTINE && fault->why != LQ_WHY_QUARANTINE;
     bool reached = is_unready(fault->why) && !hides_quarantine;
-    bool hides_refusal =
-        lq_tls_backoff_is_refusal(request->outcome.why) && !lq_tls_backoff_is_refusal(fault->why);
+    bool hides_refusal = is_turned_away(request->outcome.why) && !is_turned_away(fault->why);
 
     return (has_no_leader(request) || hides_refusal) && !reached &&
            fault->address != request->outcome.address;

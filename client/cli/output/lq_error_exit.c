@@ -67,7 +67,8 @@ enum lq_exit lq_error_exit_outage(const struct lq_cli *cli, const struct lq_driv
                                   const struct lq_operation_outcome *outcome, const char *what)
 {
     bool is_reachable = outcome->why == LQ_WHY_STOPPING || outcome->why == LQ_WHY_REFUSED ||
-                        outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES;
+                        outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES ||
+                        outcome->why == LQ_WHY_CONNECTION_QUOTA;
     struct loquet_why why;
 
     lq_server_set_explain(&driver->cluster, outcome, &why);
@@ -157,14 +158,17 @@ static enum lq_exit report_held(const struct lq_cli *cli, const struct lq_holder
 }
 
 /* Reports that a server rejected the acquire. */
-static enum lq_exit report_decision(const struct lq_cli *cli, enum loquet_result result,
+static enum lq_exit report_decision(const struct lq_cli *cli,
+                                    const struct lq_operation_outcome *outcome,
                                     const struct lq_holder *holder)
 {
-    if (result == LOQUET_BUSY) {
-        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED,
-                           "'%s' was not acquired: the server has reached its limit on keys, "
-                           "waiters or memory. Try again later",
-                           cli->arguments[0]);
+    const char *limit = lq_error_text_limit(outcome);
+
+    if (outcome->result == LOQUET_BUSY) {
+        return lq_out_fail(
+            cli, "busy", LQ_EXIT_NOT_ACQUIRED, "'%s' was not acquired: %s. Try again later",
+            cli->arguments[0],
+            limit != NULL ? limit : "the server has reached its limit on keys, waiters or memory");
     }
     return report_held(cli, holder);
 }
@@ -230,7 +234,7 @@ enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, const struct lq_dri
         return report_unknown(cli, driver, &clear);
     }
     if (!lq_error_text_is_outage(&clear)) {
-        return report_decision(cli, clear.result, holder);
+        return report_decision(cli, &clear, holder);
     }
     return lq_error_exit_outage(cli, driver, &clear, what);
 }

@@ -48,7 +48,8 @@ class Acquisition {
     if (response.op !== 'A') {
       this.#throwIfAborted();
       if (response.op === 'T') return null;
-      throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is at a resource limit`, { key });
+      const limit = response.op === 'F' ? `: ${failures.LIMITS.get(response.reason)}` : '';
+      throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is at a resource limit${limit}`, { key });
     }
     try {
       this.#throwIfLate(Infinity);

@@ -307,7 +307,7 @@ class Connection {
     const [{ frame, request }] = same.splice(index, 1);
     if (same.length === 0) this.#unanswered.delete(response.id);
     this.awaited.delete(request);
-    if (response.op !== 'F') {
+    if (response.op !== 'F' || ('AS'.includes(frame.op) && failures.LIMITS.has(response.reason))) {
       this.hasResponded = true;
       this.#pool.onResponse(this);
       request.settle({ response });

@@ -10,6 +10,7 @@ const { ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = r
  * @property {'again' | 'elsewhere' | 'never'} retry retry until the deadline, once per server, or not at all
  * @property {boolean} [leaderless] the server is reachable, but not ready
  * @property {boolean} [quarantined] the cluster accepts only releases
+ * @property {boolean} [overQuota] the server allows this identity no further connection
  * @property {boolean} [unsent] the request was assigned to a connection, but never written
  * @property {unknown} [cause]
  */
@@ -45,6 +46,23 @@ const quarantine = (server) => ({
   leaderless: true,
   quarantined: true,
 });
+
+/** @type {(server: string) => Failure} */
+const overQuota = (server) => ({
+  ...unreachable(`${server} closed the connection: `
+    + "this client's identity has reached its connection quota (connection_quota)"),
+  overQuota: true,
+});
+
+/** A FAILED response to an acquire with one of these reasons means busy (B), and names the limit. */
+const LIMITS = new Map([
+  [7, "this client's identity has reached its lock quota (lock_quota)"],
+  [8, 'the server has reached its limit on keys (max_keys)'],
+  [9, 'the key has reached its limit on waiters (max_waiters_per_key)'],
+  [10, 'the server has reached its limit on waiters (max_waiters)'],
+  [11, 'the server has reached its limit on memory (max_state_bytes)'],
+  [12, 'the connection has reached its limit on pending requests (max_requests)'],
+]);
 
 /** @type {Failure} for an acquire withheld because of conflicting instance IDs; see instance-conflict.js */
 const INSTANCE_CONFLICT = { ...unreachable('connected to two different cluster instances'), unsent: true };
@@ -83,6 +101,7 @@ function ofError({ code, text }, server) {
     case 7: return noLeader(server);
     case 10: return insecure(`${server} requires TLS: set the tls option or LOQUET_TLS_CA`);
     case 11: return unreachable(`${server} no longer accepts the certificate of this connection`);
+    case 12: return overQuota(server);
     default: return refused(`${server} closed the connection with error ${code}: ${text}`);
   }
 }
@@ -108,5 +127,5 @@ function ofSocket(error, server) {
 }
 
 module.exports = {
-  CLOSED, INSTANCE_CONFLICT, unreachable, insecure, timedOut, noLeader, tooOld, ofReason, ofError, ofSocket,
+  CLOSED, INSTANCE_CONFLICT, LIMITS, unreachable, insecure, timedOut, noLeader, tooOld, ofReason, ofError, ofSocket,
 };

@@ -176,6 +176,7 @@ class Pool {
       else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();
     }
     connection.hasResponded = false;
+    if (failure.overQuota && !group.waits) this.#reuseIdleConnection();
     // The server is not ready. One connection is enough to learn when that changes, so stop using the others.
     if (connection.state === 'open') {
       for (const other of group.connections) {
@@ -203,16 +204,29 @@ class Pool {
   /**
    * Stops using the connections to servers other than the current one.
    *
-   * A server may get a bad certificate, so that new connections to it fail in the TLS handshake. Its working
-   * connections then stay in use, because the client could otherwise be cut off.
+   * A server may refuse new connections, because of a bad certificate or the connection quota. Its working connections
+   * then stay in use, because the client could otherwise be cut off.
    */
   #onServerChange() {
     const { current, confirmed } = this.servers;
     for (const connection of this.connections()) {
       const { usable, server } = connection;
-      if (usable && server !== current && (confirmed || server.failure?.type !== TlsError)) connection.retire();
+      const refusesNew = server.failure?.type === TlsError || server.failure?.overQuota;
+      if (usable && server !== current && (confirmed || !refusesNew)) connection.retire();
     }
     this.dispatchSoon();
+  }
+
+  /**
+   * Uses an idle connection for waiting acquires for the other requests instead. At the connection quota, a client could
+   * otherwise neither renew nor release the lock that it has just waited for.
+   */
+  #reuseIdleConnection() {
+    const idle = [...this.#waits.connections].find(({ usable, awaited }) => usable && awaited.size === 0);
+    if (!idle) return;
+    this.#waits.connections.delete(idle);
+    this.#immediate.connections.add(idle);
+    idle.group = this.#immediate;
   }
 
   /** @param {ConnectionGroup} group @param {Failure} failure @param {(request: Request) => boolean} which */

@@ -121,7 +121,7 @@ class Servers {
   explain() {
     const known = this.#all.flatMap(({ failure }) => failure ?? []);
     const best = known.find((failure) => failure.quarantined) ?? known.find((failure) => failure.leaderless)
-      ?? known.find((failure) => failure.type === TlsError) ?? known[0];
+      ?? known.find((failure) => failure.type === TlsError || failure.overQuota) ?? known[0];
     if (!best) return failures.timedOut(this.current.endpoint.label);
     return this.allRefuseTls() ? best : failures.unreachable(best.text, best.cause);
   }

@@ -28,7 +28,9 @@ _REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
             wire.F_QUARANTINE: "reports that the cluster is in quarantine: "
                                "locks granted before its restore or restart may still be held"}
 _CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
-                  wire.E_CERTIFICATE: "no longer accepts the certificate of this connection"}
+                  wire.E_CERTIFICATE: "no longer accepts the certificate of this connection",
+                  wire.E_CONNECTION_QUOTA: "closed the connection: "
+                                           "this client's identity has reached its connection quota (connection_quota)"}
 # These keepalive settings detect an unreachable host within 15 s.
 _TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 2, "TCP_USER_TIMEOUT": 15000}
 
@@ -299,7 +301,7 @@ class Connection(asyncio.Protocol):
 
     def _handle_response(self, response: wire.Response) -> None:
         request = self._match(response)
-        if response.op == "F":
+        if response.op == "F" and not (request.op in "AS" and response.numbers[1] in wire.LIMITS):
             self._handle_failed(request, response.numbers[1])
             return
         self.server.backoff = limits.BACKOFF_MIN

@@ -20,7 +20,7 @@ from ._lease import Lease, fits_basic_frame
 from ._pool import Pool
 from ._request import RetryPolicy, Request
 from ._server_selection import rng
-from ._wire import encode
+from ._wire import LIMITS, encode
 
 
 class Engine:
@@ -48,7 +48,7 @@ class Engine:
         return await self._accept_grant(params, await self._request_grant(params))
 
     async def _request_grant(self, params: AcquireParams) -> Request:
-        """Sends the acquire, retrying where that is safe. Returns a request whose response is a grant (A), timeout (T) or busy (B)."""
+        """Sends the acquire, retrying where that is safe. Returns a request whose response is a grant (A), timeout (T) or busy (B, or F)."""
         # One deadline covers the whole call. Without a wait, the single attempt gets the default timeout (the "one
         # deadline" and "one attempt without a wait" rules).
         deadline = now() + (params.wait_ms / 1000 or limits.REQUEST_TIMEOUT)
@@ -131,8 +131,9 @@ class Engine:
         # Trust a timeout or busy response, however late it arrives (the "timeout and busy are definite" rule).
         if request.response.op == "T":
             return None
-        if request.response.op == "B":
-            raise Busy(request.connection.describe(f"is at a resource limit and cannot accept {quoted(params.key)}"))
+        if request.response.op in "BF":
+            limit = f": {LIMITS[request.response.numbers[1]]}" if request.response.op == "F" else ""
+            raise Busy(request.connection.describe(f"is at a resource limit and cannot accept {quoted(params.key)}{limit}"))
         lease = Lease(self.pool, self._active_leases, params.key, request.response.numbers[0], request.lease_ms)
         lease.count_from(request.sent_at)
         try:

@@ -11,7 +11,14 @@ PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 
 F_NO_RIGHT, F_RANGE, F_LEVEL, F_NO_LEADER, F_STOPPING, F_QUARANTINE = range(1, 7)
-E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE = 6, 7, 10, 11
+E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE, E_CONNECTION_QUOTA = 6, 7, 10, 11, 12
+# A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
+LIMITS = {7: "this client's identity has reached its lock quota (lock_quota)",
+          8: "the server has reached its limit on keys (max_keys)",
+          9: "the key has reached its limit on waiters (max_waiters_per_key)",
+          10: "the server has reached its limit on waiters (max_waiters)",
+          11: "the server has reached its limit on memory (max_state_bytes)",
+          12: "the connection has reached its limit on pending requests (max_requests)"}
 
 
 def _headers(**layouts: str) -> dict[str, Struct]:
