@@ -3,6 +3,8 @@
 #ifndef LQ_COMMAND_H
 #define LQ_COMMAND_H
 
+#include "lq_quota.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,6 +23,7 @@ struct lq_table_limits {
     uint64_t waiters;
     uint64_t state_bytes;
     uint64_t lease_ms; /* maximum lease; 0 at feature level 1, where leases cannot exceed 255 s */
+    struct lq_quota lock_quota; /* holders plus waiters per identity; unset below feature level 3 */
 };
 
 /* The timestamp and limits that the leader assigns to a command. */

@@ -13,8 +13,7 @@
 /* Name length that means "same name as the previous one in this segment". */
 #define SAME_NAME 255
 
-/* Offsets of the header counters that are updated as segments and commands are appended. */
-#define ENTRY_SEGMENTS_AT   4
+/* Offsets of the counters in a segment's header, which are updated as commands are appended. */
 #define SEGMENT_COMMANDS_AT 24
 #define SEGMENT_LEN_AT      28
 
@@ -228,32 +227,6 @@ void lq_segment_add(struct lq_buffer *out, struct lq_segment_writer *at,
     LQ_CHECK(at->position + LQ_SEGMENT_HEADER + get_u32(header + SEGMENT_LEN_AT) == out->len);
 }
 
-void lq_entry_begin(struct lq_buffer *out, const struct lq_stamp *stamp, uint8_t level)
-{
-    size_t len = level == 1 ? LQ_ENTRY_HEADER : LQ_ENTRY_HEADER_2;
-    struct lq_writer writer;
-    LQ_CHECK(out->len == 0);
-    writer = lq_writer_of(lq_buffer_extend(out, len), len);
-    lq_write_u8(&writer, level == 1 ? 1 : 2);
-    lq_write_bytes(&writer, (const uint8_t[3]){0}, 3);
-    lq_write_u32(&writer, 0);
-    lq_write_u64(&writer, stamp->time_ms);
-    lq_write_u64(&writer, stamp->limits.keys);
-    lq_write_u64(&writer, stamp->limits.waiters_per_key);
-    lq_write_u64(&writer, stamp->limits.waiters);
-    lq_write_u64(&writer, stamp->limits.state_bytes);
-    if (level > 1) {
-        lq_write_u64(&writer, stamp->limits.lease_ms);
-    }
-    LQ_CHECK(!writer.failed && writer.left == 0);
-}
-
-void lq_entry_count_segment(struct lq_buffer *out)
-{
-    LQ_CHECK(out->len >= LQ_ENTRY_HEADER + LQ_SEGMENT_HEADER);
-    set_u32(out->bytes + ENTRY_SEGMENTS_AT, get_u32(out->bytes + ENTRY_SEGMENTS_AT) + 1);
-}
-
 /* ---- Decoding. */
 
 static bool skip_zeros(struct lq_reader *reader)
@@ -309,28 +282,6 @@ bool lq_segment_open(struct lq_commands *ret_commands, const uint8_t *bytes, siz
 {
     *ret_commands = (struct lq_commands){.reader = lq_reader_of(bytes, len), .level = 1};
     return open_segment(ret_commands);
-}
-
-bool lq_entry_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_t len)
-{
-    struct lq_commands commands = {.reader = lq_reader_of(bytes, len)};
-    struct lq_reader *reader = &commands.reader;
-    uint8_t version = lq_read_u8(reader);
-    bool is_known = (version == 1 || version == 2) && skip_zeros(reader);
-    commands.segments_left = lq_read_u32(reader);
-    commands.stamp.time_ms = lq_read_u64(reader);
-    commands.stamp.limits.keys = lq_read_u64(reader);
-    commands.stamp.limits.waiters_per_key = lq_read_u64(reader);
-    commands.stamp.limits.waiters = lq_read_u64(reader);
-    commands.stamp.limits.state_bytes = lq_read_u64(reader);
-    commands.stamp.limits.lease_ms = version == 2 ? lq_read_u64(reader) : 0;
-    commands.level = version;
-    commands.end = reader->at;
-    if (reader->failed || !is_known) {
-        return false;
-    }
-    *ret_commands = commands;
-    return true;
 }
 
 static void read_key(struct lq_reader *reader, struct lq_command *command)

@@ -1,9 +1,10 @@
 /* The payload of a Raft log entry: a header with the leader's timestamp and limits, followed by
  * segments of commands. Integers are big-endian.
  *
- *   header    version u8 = 1 or 2 | reserved u8[3] = 0 | segments u32 | time_ms u64
+ *   header    version u8 = 1 to 3 | reserved u8[3] = 0 | segments u32 | time_ms u64
  *             | limits: keys u64, waiters_per_key u64, waiters u64, state_bytes u64
- *             | version 2: lease_ms u64
+ *             | from version 2: lease_ms u64
+ *             | version 3: lock_quota u32, overrides_len u32
  *   segment   kind u8 | reserved u8[3] = 0 | node u32 | incarnation u64 | first_seq u64
  *             | commands u32 | len u32 | `len` bytes of commands
  *   command   type u8 | then, by type:
@@ -26,13 +27,16 @@
  *   key       len u16 | bytes
  *   name      len u8 | bytes; len 255 repeats the previous name in this segment
  *   reason    len u8 | bytes
+ *   trailer   version 3: `overrides_len` bytes of overrides of the lock quota (lq_quota.h)
  *
  * An origin is the node incarnation that submits a command.
  *
  * `wait` and `lease` are in seconds. The origin enforces the wait timeout; the table stores it only
  * for display. The long forms, WHO, ADMIT and version 2 require feature level 2
  * (lq_feature_level.h) and are written only once that level is active. A command uses its long form
- * only if the short form cannot represent it. EXTEND_ONLY and QUARANTINE require feature level 3.
+ * only if the short form cannot represent it. EXTEND_ONLY, QUARANTINE and version 3 require
+ * feature level 3. Version 3 is written only if the leader has a lock quota. Its trailer has only
+ * the overrides of the identities that acquire a lock in the entry.
  *
  * An origin segment (kind 1) holds the commands of one origin, numbered consecutively from
  * first_seq. The origin encodes the segment and sends it to the leader, which copies it into the
@@ -52,6 +56,7 @@
 
 #define LQ_ENTRY_HEADER   48 /* header size in version 1 */
 #define LQ_ENTRY_HEADER_2 56
+#define LQ_ENTRY_HEADER_3 64
 #define LQ_SEGMENT_HEADER 32
 
 /* Size of the largest encoded command: a FORCE_RELEASE with the longest name, reason and key. */
@@ -94,12 +99,16 @@ void lq_segment_add(struct lq_buffer *out, struct lq_segment_writer *at,
                     const struct lq_command *command);
 
 /* Writes an entry header in the format of feature level `level` to `out`, which must be empty.
- * Level 1 omits stamp->limits.lease_ms. */
+ * Level 1 omits stamp->limits.lease_ms, and levels 1 and 2 omit the lock quota. */
 void lq_entry_begin(struct lq_buffer *out, const struct lq_stamp *stamp, uint8_t level);
 
 /* Increments the entry's segment count. Call it for each segment that is encoded or copied into
  * `out`. */
 void lq_entry_count_segment(struct lq_buffer *out);
+
+/* Completes an entry by appending the overrides that its commands need. `stamp` must be the one
+ * that was passed to lq_entry_begin. Adds at most stamp->limits.lock_quota.overrides_len bytes. */
+void lq_entry_end(struct lq_buffer *out, const struct lq_stamp *stamp);
 
 /* ---- Decoding. These functions accept untrusted input. */
 

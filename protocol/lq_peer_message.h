@@ -161,7 +161,7 @@ struct lq_message_outcome {
     uint8_t kind;
     uint32_t lease_ms; /* in OUTCOMES, limited to whole seconds up to 255 */
     uint64_t seq;
-    uint64_t token;
+    uint64_t token; /* for LQ_OUTCOME_BUSY, the cause instead (struct lq_outcome) */
     uint64_t stamp_ms;
 };
 

@@ -54,6 +54,9 @@ void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
     server->n_plain_conns += stream.tls == NULL;
     conn->session = lq_session_new(server->hub, conn);
     identify_client(conn);
+    if (!lq_server_check_quota(server, conn)) {
+        return;
+    }
     lq_client_conn_serve(conn);
     /* Read from the new connection immediately, so that events are handled in the order they
      * happened. This client's requests or EOF may have arrived before the input that is waiting on
@@ -80,6 +83,7 @@ void lq_client_conn_close(struct lq_client_conn *conn)
     lq_list_remove(&conn->in_lingering);
     lq_list_remove(&conn->in_watched);
     server->n_conns--;
+    server->n_excess_conns -= conn->is_excess;
     server->n_plain_conns -= conn->stream.tls == NULL;
     server->n_calls++;
     uv_close((uv_handle_t *)&conn->poll, on_closed);
@@ -126,8 +130,10 @@ static void linger(struct lq_client_conn *conn)
     lq_session_closed(conn->session);
     conn->session = NULL;
     conn->stream.ops->shutdown(&conn->stream);
-    conn->linger_until_ms = lq_clock_ms() + LQ_LINGER_MS;
-    lq_list_append(&conn->server->lingering, &conn->in_lingering);
+    if (!conn->is_excess) {
+        conn->linger_until_ms = lq_clock_ms() + LQ_LINGER_MS;
+        lq_list_append(&conn->server->lingering, &conn->in_lingering);
+    }
     set_interest(conn, UV_READABLE);
 }
 

@@ -72,8 +72,7 @@ static bool is_full(struct lq_listener *listener)
         return false;
     }
     if (may_warn(listener)) {
-        lq_log(LQ_LOG_WARN, "all connections taken, further ones wait; see --max-connections",
-               LQ_NUMBER("connections", server->n_conns));
+        lq_server_log_full(server);
     }
     pause_accepting(listener);
     return true;

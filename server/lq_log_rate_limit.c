@@ -13,6 +13,8 @@ static const char *const messages[LQ_NOTICE_KINDS] = {
     [LQ_NOTICE_BAD_FRAME] = "a client sent a bad frame",
     [LQ_NOTICE_REFUSED] = "refused a connection",
     [LQ_NOTICE_DENIED] = "a client lacks a right",
+    [LQ_NOTICE_LOCK_QUOTA] = "refused an acquire over the lock quota; see --lock-quota",
+    [LQ_NOTICE_CONNECTION_QUOTA] = "closed a connection over the quota; see --connection-quota",
 };
 
 /* Returns the log level for an event. An expired lease gets INFO rather than WARN, because some

@@ -101,6 +101,7 @@ static void run_iteration(struct lq_server *server)
     }
     lq_mem_consolidate();
     server->n_calls = 0;
+    lq_server_check_quota_level(server);
     close_lingering(server, now_ms);
     lq_server_advance_shutdown(server, now_ms);
     server->n_calls = 0;

@@ -61,11 +61,14 @@ struct lq_server {
     uv_timer_t drift_timer;
     struct lq_clock_drift drift;
     uv_signal_t signals[4];
-    struct lq_list conns;     /* all client connections */
-    struct lq_list lingering; /* connections whose write side is shut down, oldest first */
+    struct lq_list conns; /* all client connections */
+    /* connections that are over their quota or whose write side is shut down, oldest first */
+    struct lq_list lingering;
     /* connections that need liveness checks, because the kernel may not report their failure */
     struct lq_list watched;
     uint64_t n_conns, n_plain_conns, max_conns;
+    uint64_t n_excess_conns; /* how many of `n_conns` are over the connection quota */
+    bool has_checked_quota_level;
     uint64_t n_calls; /* system calls made on client connections in this event loop iteration */
     enum lq_stop_step stop;
     uint64_t wake_at_ms;    /* the next deadline, as of the latest iteration */
@@ -91,6 +94,7 @@ struct lq_client_conn {
     int interest;               /* the events that `poll` waits for */
     /* the client has shut down its sending side, but we have not read the EOF yet */
     bool is_half_closed;
+    bool is_excess; /* over the connection quota; in `server->lingering` from the start */
     uint64_t linger_until_ms;
     struct lq_list in_conns;
     struct lq_list in_lingering;
@@ -124,6 +128,21 @@ void lq_client_conn_serve(struct lq_client_conn *conn);
 
 /* Closes the connection immediately, in any state. */
 void lq_client_conn_close(struct lq_client_conn *conn);
+
+/* ---- lq_server_quota.c */
+
+/* Applies the connection quota to a new connection. Returns false if it closed the connection. */
+bool lq_server_check_quota(struct lq_server *server, struct lq_client_conn *conn);
+
+/* Logs a refusal by a quota. `context` is `server->notices`. */
+void lq_server_log_quota(void *context, enum lq_quota_kind kind, const uint8_t *identity,
+                         size_t len);
+
+/* Logs that the server has reached max_connections, and which identity has the most. */
+void lq_server_log_full(const struct lq_server *server);
+
+/* Warns once if the feature level is too low for the configured lock quota. */
+void lq_server_check_quota_level(struct lq_server *server);
 
 /* ---- lq_server_stop.c */
 

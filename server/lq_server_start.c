@@ -104,7 +104,9 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .name = config->name,
                                  .on_bad_frame = lq_log_rate_limit_bad_frame,
                                  .context = &server->notices,
-                                 .on_denied = lq_server_denied};
+                                 .on_denied = lq_server_denied,
+                                 .connection_quota = lq_config_quota(&config->connection_quota),
+                                 .on_quota = lq_server_log_quota};
     read_secret(hub.secret);
     if (config->node_id == 0) {
         server->backend = new_local(server, config);

@@ -333,7 +333,9 @@ static void fill(struct draft *draft, uint64_t time_ms)
     struct lq_lead *lead = &draft->replica->lead;
     bool accepts_clients = !lead->is_reserved;
     draft->expiry = lq_expiry_at(draft->replica, time_ms);
-    draft->len_max = entry_max(draft->replica);
+    /* Leave room for the overrides that lq_entry_end appends. */
+    draft->len_max =
+        entry_max(draft->replica) - draft->replica->options.limits.lock_quota.overrides_len;
     draft->empty_len = lead->entry.len;
     /* Every command fits into an empty entry, even with the smallest journal segments. */
     LQ_CHECK(fits(draft, command_bytes(LQ_KEY_MAX, 1)));
@@ -367,6 +369,7 @@ void lq_lead_propose(struct lq_replica *replica)
                    LQ_PLANTED(LQ_PLANT_LEVEL_EARLY) ? 2 : lq_table_level(replica->table));
     if (lead->is_ready) {
         fill(&draft, stamp.time_ms);
+        lq_entry_end(&lead->entry, &stamp);
     }
     if (!lq_engine_submit(replica->engine, LQ_ENTRY_COMMANDS, lead->entry.bytes, lead->entry.len)) {
         on_refused(lead);

@@ -327,7 +327,7 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
         finish(replica, request, LQ_ANSWER_TIMEOUT, 0);
         break;
     case LQ_OUTCOME_BUSY:
-        finish(replica, request, LQ_ANSWER_BUSY, 0);
+        finish(replica, request, LQ_ANSWER_BUSY, outcome->cause);
         break;
     case LQ_OUTCOME_RELEASED:
         finish(replica, request, LQ_ANSWER_RELEASED, 0);

@@ -41,7 +41,10 @@ enum lq_answer_kind {
 struct lq_answer {
     struct lq_request *request;
     enum lq_answer_kind kind;
-    uint64_t token;
+    union {
+        uint64_t token;
+        uint64_t cause; /* LQ_ANSWER_BUSY: the limit, as an enum lq_wire_reason; 0 if unknown */
+    };
 };
 
 struct lq_backend;

@@ -16,13 +16,13 @@ static uint64_t hash_of(const struct lq_map_node *node, const void *context)
 void lq_client_identities_init(struct lq_client_identities *identities, const uint8_t *secret)
 {
     lq_map_init(&identities->by_name, hash_of, NULL);
-    lq_list_init(&identities->all);
+    lq_ranking_init(&identities->ranking);
     identities->secret = secret;
 }
 
 void lq_client_identities_done(struct lq_client_identities *identities)
 {
-    LQ_CHECK(lq_list_is_empty(&identities->all));
+    LQ_CHECK(identities->by_name.count == 0);
     lq_map_done(&identities->by_name);
 }
 
@@ -45,7 +45,7 @@ struct lq_client_identity *lq_client_identity_hold(struct lq_client_identities *
     *identity = (struct lq_client_identity){.hash = hash, .n_users = 1, .len = (uint8_t)len};
     memcpy(identity->name, name, len);
     lq_admission_group_init(&identity->admission);
-    lq_list_append(&identities->all, &identity->in_all);
+    lq_ranked_init(&identity->connections, identity->name, identity->len);
     lq_map_insert(&identities->by_name, &identity->by_name, hash);
     return identity;
 }
@@ -56,8 +56,7 @@ void lq_client_identity_drop(struct lq_client_identities *identities,
     if (--identity->n_users > 0) {
         return;
     }
-    LQ_CHECK(identity->n_connections == 0);
+    LQ_CHECK(identity->connections.count == 0);
     lq_map_remove(&identities->by_name, &identity->by_name);
-    lq_list_remove(&identity->in_all);
     lq_free(identity);
 }

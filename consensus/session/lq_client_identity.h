@@ -5,6 +5,7 @@
 #define LQ_CLIENT_IDENTITY_H
 
 #include "lq_admission.h"
+#include "lq_identity_ranking.h"
 #include "lq_list.h"
 #include "lq_map.h"
 
@@ -13,18 +14,17 @@
 
 struct lq_client_identity {
     struct lq_map_node by_name;
-    struct lq_list in_all;
     struct lq_admission_group admission;
+    struct lq_ranked connections; /* counts open connections, except those over the quota */
     uint64_t hash;
-    uint32_t n_users;       /* sessions, including those whose connection is closed */
-    uint32_t n_connections; /* sessions whose connection is open */
-    uint8_t len;            /* 0 if the client is unknown */
+    uint32_t n_users; /* sessions, including those whose connection is closed */
+    uint8_t len;      /* 0 if the client is unknown */
     uint8_t name[];
 };
 
 struct lq_client_identities {
     struct lq_map by_name;
-    struct lq_list all;
+    struct lq_ranking ranking;
     const uint8_t *secret;
 };
 

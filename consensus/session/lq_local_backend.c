@@ -134,7 +134,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
         answer(local, submitted, LQ_ANSWER_TIMEOUT, 0);
         break;
     case LQ_OUTCOME_BUSY:
-        answer(local, submitted, LQ_ANSWER_BUSY, 0);
+        answer(local, submitted, LQ_ANSWER_BUSY, outcome->cause);
         break;
     case LQ_OUTCOME_RELEASED:
         answer(local, submitted, LQ_ANSWER_RELEASED, 0);
@@ -247,7 +247,7 @@ static void hold_back(struct lq_local *local, struct lq_request *request)
     } else if (request->wait_ms == 0) {
         answer(local, request, LQ_ANSWER_TIMEOUT, 0);
     } else if (local->n_held >= local->stamp.limits.waiters) {
-        answer(local, request, LQ_ANSWER_BUSY, 0);
+        answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_MAX_WAITERS);
     } else {
         request->backend_state = HELD;
         request->was_queued = true;
@@ -346,6 +346,10 @@ static void local_begin(struct lq_backend *backend, uint64_t now_ms)
     /* The result can be ignored. If more leases have expired, the backend's `deadline` function
      * requests another event loop iteration. */
     (void)expire_due(local, LQ_LEASES_CONTENDED);
+    if (lq_quota_is_set(&local->stamp.limits.lock_quota)) {
+        /* Expired locks count toward the quota until they are removed, so do not await the sweep. */
+        local->is_sweeping = expire_due(local, LQ_LEASES_ALL);
+    }
     admit(local);
     end_quarantine(local);
     update_pace(local);

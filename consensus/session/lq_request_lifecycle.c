@@ -138,8 +138,6 @@ static uint8_t answer_op(enum lq_answer_kind kind)
     case LQ_ANSWER_TIMEOUT:
     case LQ_ANSWER_CANCELLED:
         return LQ_OP_TIMEOUT;
-    case LQ_ANSWER_BUSY:
-        return LQ_OP_BUSY;
     case LQ_ANSWER_RELEASED:
         return LQ_OP_RELEASE;
     case LQ_ANSWER_RENEWED:
@@ -148,6 +146,7 @@ static uint8_t answer_op(enum lq_answer_kind kind)
         return LQ_OP_EXTEND_ONLY;
     case LQ_ANSWER_NOT_HELD:
         return LQ_OP_NOT_HELD;
+    case LQ_ANSWER_BUSY:
     case LQ_ANSWER_FOUND:
     case LQ_ANSWER_OPEN:
     case LQ_ANSWER_WITHDRAWN:
@@ -193,6 +192,13 @@ static void put_answer(const struct lq_request *request, const struct lq_answer 
     uint8_t op = answer_op(answer->kind);
     if (answer->kind == LQ_ANSWER_CANCELLED && request->cancel_reason != LQ_REASON_NONE) {
         lq_session_refuse(request->session, request, (enum lq_wire_reason)request->cancel_reason);
+    } else if (answer->kind == LQ_ANSWER_BUSY) {
+        lq_session_put_busy(request->session,
+                            &(struct lq_frame){.op = request->frame_op,
+                                               .owner = request->owner,
+                                               .key = request->key,
+                                               .key_len = request->key_len},
+                            answer->cause);
     } else if (op != 0) {
         bool is_grant = answer->kind == LQ_ANSWER_GRANTED;
         lq_session_put(request->session,

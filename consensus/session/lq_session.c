@@ -19,13 +19,13 @@ static void join_identity(struct lq_session *session)
     const uint8_t *name = caller == NULL ? (const uint8_t *)"" : caller->name;
     size_t len = caller == NULL ? 0 : lq_name_known_len(name, caller->len);
     session->identity = lq_client_identity_hold(&session->hub->identities, name, len);
-    session->identity->n_connections++;
     lq_admission_queue_init(&session->queue, &session->identity->admission);
+    lq_session_count_connection(session);
 }
 
 static void leave_identity(struct lq_session *session)
 {
-    session->identity->n_connections -= session->state != LQ_SESSION_GONE;
+    lq_session_uncount_connection(session);
     lq_client_identity_drop(&session->hub->identities, session->identity);
 }
 
@@ -138,14 +138,6 @@ void lq_session_put(struct lq_session *session, const struct lq_frame *answer)
     lq_session_touch(session);
 }
 
-void lq_session_put_busy(struct lq_session *session, const struct lq_frame *frame)
-{
-    lq_session_put(session, &(struct lq_frame){.op = LQ_OP_BUSY,
-                                               .owner = frame->owner,
-                                               .key = frame->key,
-                                               .key_len = frame->key_len});
-}
-
 size_t lq_session_views(const struct lq_session *session, struct lq_view *ret_views, size_t n)
 {
     return lq_outbuf_views(&session->out, ret_views, n);
@@ -213,7 +205,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     if (frame->op != LQ_OP_ACQUIRE && frame->op != LQ_OP_SHARE) {
         return false;
     }
-    lq_session_put_busy(session, frame);
+    lq_session_put_busy(session, frame, LQ_REASON_MAX_REQUESTS);
     return true;
 }
 
@@ -222,7 +214,9 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
 static bool take_frame(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
-    if (frame->op == LQ_OP_PING || frame->op == LQ_OP_INFO) {
+    if (session->is_excess) {
+        lq_session_reject_excess(session, frame);
+    } else if (frame->op == LQ_OP_PING || frame->op == LQ_OP_INFO) {
         lq_session_on_ping_or_info(session, frame);
         hub->input_work += frame->key_len / NAME_BYTES;
     } else if (!take_request(session, frame)) {
@@ -424,7 +418,7 @@ void lq_session_closed(struct lq_session *session)
     stop_responding(session, LQ_SESSION_GONE);
     session->link = NULL;
     session->hub->n_sessions--;
-    session->identity->n_connections--;
+    lq_session_uncount_connection(session);
     lq_list_remove(&session->in_touched);
     lq_session_update_stall_timer(session);
     drop_partial_frame(session);

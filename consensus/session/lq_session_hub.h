@@ -8,6 +8,7 @@
 #include "lq_acl.h"
 #include "lq_backend.h"
 #include "lq_histogram.h"
+#include "lq_quota.h"
 #include "lq_session.h"
 
 #include <stdbool.h>
@@ -32,6 +33,9 @@ struct lq_hub_options {
     /* Optional callback for a request that the ACL denies. `link` is the pointer that was passed to
      * lq_session_new. */
     void (*on_denied)(void *link, const struct lq_need *need);
+    struct lq_quota connection_quota; /* its overrides must outlive the hub */
+    /* Optional callback for a connection or an acquire that a quota refuses. */
+    void (*on_quota)(void *context, enum lq_quota_kind kind, const uint8_t *identity, size_t len);
 };
 
 /* Statistics since the hub was created. */
@@ -45,6 +49,7 @@ struct lq_hub_counters {
     uint64_t overdue;    /* requests that timed out while their outcome was still unknown */
     /* requests whose outcome will never be known; excludes those already counted in `overdue` */
     uint64_t lost;
+    uint64_t over_quota[LQ_QUOTA_KINDS]; /* acquires and connections that a quota refused */
     struct lq_histogram until_granted, until_not_granted; /* acquire latency, by outcome */
 };
 

@@ -37,7 +37,9 @@ struct lq_session {
     /* Decoding is paused. The next frame stays in the input buffer (`carry`) until the session is
      * below its request limit and its read-ahead, or until earlier requests complete. */
     bool is_held_back;
-    bool is_broken; /* see lq_session_broken */
+    bool is_broken;  /* see lq_session_broken */
+    bool is_counted; /* the session counts as a connection of its identity */
+    bool is_excess;  /* the session is over the connection quota */
     struct lq_list in_hub;
     struct lq_list in_touched;
     /* Links the session into `hub->progress` while it has deferred work: closing (ENDING or GONE),
@@ -209,9 +211,6 @@ void lq_session_identify(struct lq_session *session, const char *known, size_t l
 /* Queues a response. Does nothing if the session can no longer respond. */
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer);
 
-/* Responds to the acquire in `frame` with BUSY. */
-void lq_session_put_busy(struct lq_session *session, const struct lq_frame *frame);
-
 /* Updates the session after the backend has returned the final result of one of the session's
  * requests. */
 void lq_session_request_done(struct lq_session *session);
@@ -235,6 +234,21 @@ void lq_session_update_stall_timer(struct lq_session *session);
 
 /* Frees the session, in any state. */
 void lq_session_free(struct lq_session *session);
+
+/* ---- lq_session_quota.c */
+
+/* These functions add the session to the connections of its identity, and remove it. Removing is
+ * idempotent. */
+void lq_session_count_connection(struct lq_session *session);
+void lq_session_uncount_connection(struct lq_session *session);
+
+/* Ends a session that is over the connection quota, in response to its first frame. */
+void lq_session_reject_excess(struct lq_session *session, const struct lq_frame *first);
+
+/* Responds to `acquire` with BUSY. If `cause` is the enum lq_wire_reason of a limit and the client
+ * supports feature level 3, responds with FAILED and that reason instead. */
+void lq_session_put_busy(struct lq_session *session, const struct lq_frame *acquire,
+                         uint64_t cause);
 
 /* ---- lq_session_acl.c: checking requests against the ACL. */
 

@@ -133,7 +133,7 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
     if (session->supports_failed) {
         lq_session_refuse_frame(session, &frame, reason);
     } else if (request->op == LQ_OP_ACQUIRE) {
-        lq_session_put_busy(session, &frame);
+        lq_session_put_busy(session, &frame, LQ_REASON_NONE);
     } else if (session->n_changes > 1) {
         /* This request gets no response, and other releases or renewals are pending. Abort the
          * connection at once. Otherwise the client would take the next response as the response to

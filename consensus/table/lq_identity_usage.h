@@ -7,10 +7,8 @@
 #ifndef LQ_IDENTITY_USAGE_H
 #define LQ_IDENTITY_USAGE_H
 
+#include "lq_identity_ranking.h"
 #include "lq_table.h"
-
-/* Maximum number of identities that lq_table_top_identities examines, which bounds its cost. */
-#define LQ_USAGE_SCAN_MAX 4096
 
 struct lq_identity_usage {
     const uint8_t *name; /* UTF-8 without a NUL; owned by the table, valid until the next command */
@@ -18,11 +16,8 @@ struct lq_identity_usage {
     uint64_t locks; /* holders plus waiters */
 };
 
-/* Stores up to `max` identities with the highest usage in `ret_top`, in descending order of usage
- * and then by name. Returns their number. Identities that use nothing are omitted.
- *
- * The result is exact unless more than LQ_USAGE_SCAN_MAX identities use over half as much as the
- * last one returned. Even then, no omitted identity uses twice as much as a returned one. */
+/* Stores up to `max` identities with the highest usage in `ret_top`, and returns their number. See
+ * lq_ranking_top for the order and the bounds. */
 size_t lq_table_top_identities(const struct lq_table *table, struct lq_identity_usage *ret_top,
                                size_t max);
 

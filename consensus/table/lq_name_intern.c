@@ -149,7 +149,7 @@ void lq_name_ref(struct lq_table *table, uint32_t number)
     struct lq_name *name = table->names.items[number].name;
     table->state_bytes += name->count == 0 ? bytes_of(name) : 0;
     name->count++;
-    lq_usage_add(&table->names.usages, name->usage);
+    lq_ranking_increment(&table->names.usages.ranking, &name->usage->locks);
 }
 
 void lq_name_unref(struct lq_table *table, uint32_t number)
@@ -157,7 +157,7 @@ void lq_name_unref(struct lq_table *table, uint32_t number)
     struct lq_name *name = table->names.items[number].name;
     LQ_CHECK(name->count > 0);
     name->count--;
-    lq_usage_remove(&table->names.usages, name->usage);
+    lq_ranking_decrement(&table->names.usages.ranking, &name->usage->locks);
     if (name->count > 0) {
         return;
     }

@@ -2,6 +2,7 @@
  * outcome tables in docs/protocol.md. */
 #include "lq_table.h"
 
+#include "lq_acquire_limits.h"
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_limits.h"
@@ -72,32 +73,6 @@ static struct lq_lock *find_lock(const struct lq_apply *apply)
     return lq_lock_find(apply->table, command->key, command->key_len, apply->key_hash);
 }
 
-/* Returns true if the state can grow by `bytes` without exceeding its size limit. */
-static bool has_room(const struct lq_apply *apply, uint64_t bytes)
-{
-    return apply->table->state_bytes + bytes <= apply->stamp->limits.state_bytes;
-}
-
-static bool has_room_for_key(const struct lq_apply *apply, const struct lq_grantee *grantee)
-{
-    const struct lq_table *table = apply->table;
-    uint64_t bytes = LQ_LOCK_BYTES + (uint64_t)apply->command->key_len;
-    bytes +=
-        lq_name_added_bytes(table, grantee->name) + (grantee->limit == 1 ? 0 : LQ_SHARER_BYTES);
-    return table->locks.count < apply->stamp->limits.keys && has_room(apply, bytes);
-}
-
-static bool has_room_for_waiter(const struct lq_apply *apply, const struct lq_lock *lock,
-                                const struct lq_grantee *grantee)
-{
-    const struct lq_table *table = apply->table;
-    const struct lq_table_limits *limits = &apply->stamp->limits;
-    uint64_t here = lock->queue == NULL ? 0 : lock->queue->count;
-    return here < limits->waiters_per_key && table->waiters.count < limits->waiters &&
-           has_room(apply,
-                    lq_waiter_bytes(lock->key_len) + lq_name_added_bytes(table, grantee->name));
-}
-
 static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
                     const struct lq_grantee *grantee)
 {
@@ -124,26 +99,37 @@ static bool can_join(const struct lq_lock *lock, const struct lq_grantee *grante
            lq_lock_fits(lock, grantee->limit);
 }
 
+/* Emits BUSY. Below feature level 3 the outcome has no cause, because earlier releases must derive
+ * the same outcome. */
+static void emit_busy(struct lq_apply *apply, enum lq_wire_reason cause)
+{
+    lq_outcomes_add(apply->outcomes,
+                    (struct lq_outcome){.kind = LQ_OUTCOME_BUSY,
+                                        .origin = apply->command->origin,
+                                        .seq = apply->command->seq,
+                                        .cause = apply->table->level < 3 ? LQ_REASON_NONE : cause});
+}
+
 static void acquire_as(struct lq_apply *apply, struct lq_origin *origin,
                        const struct lq_grantee *grantee)
 {
     struct lq_lock *lock = find_lock(apply);
-    if (lock == NULL && has_room_for_key(apply, grantee)) {
-        lq_lock_create_and_grant(apply, grantee);
-    } else if (lock == NULL) {
-        emit(apply, LQ_OUTCOME_BUSY);
-    } else if (can_join(lock, grantee) &&
-               has_room(apply,
-                        LQ_SHARER_BYTES + lq_name_added_bytes(apply->table, grantee->name))) {
-        lq_lock_add_sharer(apply, lock, grantee);
-    } else if (can_join(lock, grantee)) {
-        emit(apply, LQ_OUTCOME_BUSY);
-    } else if (apply->command->wait_ms == 0) {
+    bool must_wait = lock != NULL && !can_join(lock, grantee);
+    enum lq_wire_reason limit;
+    if (must_wait && apply->command->wait_ms == 0) {
         emit(apply, LQ_OUTCOME_TIMEOUT);
-    } else if (has_room_for_waiter(apply, lock, grantee)) {
+        return;
+    }
+    limit = must_wait ? lq_limit_on_waiter(apply, lock, grantee)
+                      : lq_limit_on_holder(apply, lock, grantee);
+    if (limit != LQ_REASON_NONE) {
+        emit_busy(apply, limit);
+    } else if (must_wait) {
         enqueue(apply, lock, origin, grantee);
+    } else if (lock == NULL) {
+        lq_lock_create_and_grant(apply, grantee);
     } else {
-        emit(apply, LQ_OUTCOME_BUSY);
+        lq_lock_add_sharer(apply, lock, grantee);
     }
 }
 

@@ -50,7 +50,7 @@ enum lq_outcome_kind {
      * because its origin (the node incarnation that submitted it) is closed. */
     LQ_OUTCOME_QUEUED = 2,
     LQ_OUTCOME_TIMEOUT = 3,  /* ACQUIRE with a wait of 0: the key is already held */
-    LQ_OUTCOME_BUSY = 4,     /* ACQUIRE: refused, the table is at a capacity limit */
+    LQ_OUTCOME_BUSY = 4,     /* ACQUIRE: refused at a limit or quota; see `cause` */
     LQ_OUTCOME_RELEASED = 5, /* RELEASE, FORCE_RELEASE: the grant has ended */
     /* RELEASE, FORCE_RELEASE, RENEW, EXTEND_ONLY: no such grant exists. A renewal also has this
      * outcome if the grant's lease has expired. */
@@ -93,7 +93,10 @@ struct lq_outcome {
     uint32_t lease_ms; /* GRANTED, RENEWED: the effective lease duration */
     struct lq_origin_id origin;
     uint64_t seq;
-    uint64_t token;    /* GRANTED, RENEWED: the fencing token */
+    union {
+        uint64_t token; /* GRANTED, RENEWED: the fencing token */
+        uint64_t cause; /* BUSY: the limit, as an enum lq_wire_reason; 0 below feature level 3 */
+    };
     uint64_t stamp_ms; /* GRANTED, RENEWED: cluster time at which the lease starts */
 };
 

@@ -270,8 +270,18 @@ groups:
           summary: '{{ $labels.instance }} keeps rejecting acquires with "busy"'
           description: >-
             The node has reached a limit or has no leader. The dashboard shows whether it is ready and how much of each
-            limit is used. If neither explains it, look for one client with many outstanding requests, or one key with a
-            very long queue.
+            limit is used, and the log names an identity that is at its `lock_quota`. If neither explains it, look for one
+            client with many outstanding requests, or one key with a very long queue.
+
+      - alert: LoquetRefusingConnections
+        expr: rate(loquet_quota_refusals_total{quota="connections"}[2m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} keeps closing connections that exceed a quota'
+          description: >-
+            The node's log names the identity. Its clients may be unable to renew their locks. Fix the client if it leaks
+            connections, or raise its `connection_quota`. See "Set quotas" in docs/operations.md.
 
       - alert: LoquetUnknownOutcomes
         expr: rate(loquet_unknown_outcomes_total[2m]) > 0

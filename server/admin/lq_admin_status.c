@@ -245,6 +245,10 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     lq_admin_set(object, "security", lq_admin_security(view));
     lq_admin_set(object, "table", table_of(view));
     lq_admin_set(object, "requests", requests_of(view));
+    if (lq_quota_is_set(&view->limits.lock_quota)) {
+        lq_admin_set_bool(object, "lock_quota_enforced",
+                          lq_table_level(view->locks) >= LQ_LOCK_QUOTA_LEVEL);
+    }
     return (struct lq_admin_response){.status = MHD_HTTP_OK, .json = object};
 }
 

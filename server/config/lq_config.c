@@ -137,7 +137,8 @@ struct lq_table_limits lq_config_limits(const struct lq_config *config)
                                     .waiters_per_key = config->max_waiters_per_key,
                                     .waiters = config->max_waiters,
                                     .state_bytes = config->max_state_bytes,
-                                    .lease_ms = 1000 * config->max_lease_s};
+                                    .lease_ms = 1000 * config->max_lease_s,
+                                    .lock_quota = lq_config_quota(&config->lock_quota)};
 }
 
 static void print_option(const struct lq_option *option)

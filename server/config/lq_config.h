@@ -16,6 +16,13 @@
 #define LQ_CONFIG_ID    17
 #define LQ_CONFIG_ERROR 640
 
+/* The value of a quota option, which owns the overrides of a struct lq_quota. */
+struct lq_config_quota {
+    uint32_t limit;
+    uint32_t overrides_len;
+    uint8_t overrides[LQ_QUOTA_BYTES_MAX];
+};
+
 struct lq_config {
     char listen[LQ_CONFIG_TEXT]; /* HOST:PORT */
     char config[LQ_CONFIG_TEXT]; /* path of the configuration file, or empty */
@@ -35,6 +42,7 @@ struct lq_config {
     uint64_t unread_timeout_s;
     uint64_t max_connections; /* 0 means as many as the file descriptor limit allows */
     uint64_t history_bytes;   /* 0 disables the lock history */
+    struct lq_config_quota lock_quota, connection_quota;
     bool turn_stats;
     char user[LQ_CONFIG_TEXT];     /* NAME[:GROUP] to run as; empty keeps the current user */
     char data_dir[LQ_CONFIG_TEXT]; /* may be empty in standalone mode */
@@ -85,7 +93,9 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
 /* Returns true if the option `key` was set explicitly, by any source. */
 bool lq_config_is_given(const struct lq_config *config, const char *key);
 
+/* The results of these functions point into the configuration, and are valid as long as it is. */
 struct lq_table_limits lq_config_limits(const struct lq_config *config);
+struct lq_quota lq_config_quota(const struct lq_config_quota *option);
 
 /* Prints the --help text to standard output. */
 void lq_config_print_help(void);

@@ -156,6 +156,13 @@ static bool check_timings(const struct lq_config *config, struct lq_config_error
     if (config->segment_bytes % 512 != 0) {
         return lq_config_fail(ret_error, "--segment-bytes: must be a multiple of 512");
     }
+    /* A log entry must fit into a segment together with the overrides of the lock quota. */
+    if (config->lock_quota.overrides_len > 0 &&
+        config->segment_bytes < UINT64_C(2) * LQ_QUOTA_BYTES_MAX) {
+        return lq_config_fail(ret_error,
+                              "--segment-bytes: must be at least %dK if --lock-quota has overrides",
+                              2 * LQ_QUOTA_BYTES_MAX / 1024);
+    }
     return true;
 }
 

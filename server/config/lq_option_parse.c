@@ -181,6 +181,8 @@ static bool set_value(void *field, const struct lq_option *option, const char *v
         return set_number(field, option, value, where, ret_error);
     case LQ_OPTION_TIME:
         return set_time(field, option, value, where, ret_error);
+    case LQ_OPTION_QUOTA:
+        return lq_option_set_quota(field, value, where, ret_error);
     case LQ_OPTION_SWITCH:
         return set_switch(field, value, where, ret_error);
     }

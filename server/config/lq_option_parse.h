@@ -14,6 +14,7 @@ enum lq_option_kind {
     LQ_OPTION_ID,     /* 16 hexadecimal digits, or empty */
     LQ_OPTION_NUMBER, /* a decimal number */
     LQ_OPTION_BYTES,  /* a decimal number with an optional K, M or G */
+    LQ_OPTION_QUOTA,  /* a default limit and IDENTITY=LIMIT items (lq_option_quota.c) */
     LQ_OPTION_TIME,   /* whole seconds, in the syntax of lq_duration.h */
     /* a flag without a value; in files and environment variables, true or false */
     LQ_OPTION_SWITCH,
@@ -50,6 +51,10 @@ const struct lq_option *lq_option_find(const char *key);
  * "--sweep-ms" or "FILE:3: sweep_ms". */
 bool lq_option_set(struct lq_config *config, const struct lq_option *option, const char *value,
                    const char *where, struct lq_config_error *ret_error);
+
+/* Parses the value of a quota option, like lq_option_set. */
+bool lq_option_set_quota(struct lq_config_quota *field, const char *value, const char *where,
+                         struct lq_config_error *ret_error);
 
 /* Returns true if any source has already set the option. */
 bool lq_option_is_given(const struct lq_config *config, const struct lq_option *option);

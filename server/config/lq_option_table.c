@@ -72,6 +72,14 @@ static const struct lq_option options[] = {
     NUMBER("max-connections", "N", LQ_GROUP_BOTH, "0", 0, COUNT_MAX, max_connections,
            "maximum number of client connections; further ones wait in the listen backlog. 0 means "
            "as many as the file descriptor limit allows"),
+    TEXT("lock-quota", "LIST", LQ_OPTION_QUOTA, LQ_GROUP_BOTH, "unlimited", lock_quota,
+         "maximum number of holders plus waiters per identity (certificate name, or else IP "
+         "address); further acquires are rejected as busy. A default and overrides, such as "
+         "1000,batch=50000,ops=unlimited. In a cluster the leader's value applies, from feature "
+         "level 3"),
+    TEXT("connection-quota", "LIST", LQ_OPTION_QUOTA, LQ_GROUP_BOTH, "unlimited", connection_quota,
+         "maximum number of client connections per identity to this server, in the syntax of "
+         "--lock-quota; further ones are closed"),
     BYTES("history-bytes", LQ_GROUP_BOTH, "4M", 0, UINT64_C(1) << 30, history_bytes,
           "memory for the history of recent lock events that `loquet why` shows; at least 64K, or "
           "0 to disable it"),

@@ -115,7 +115,10 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
     static const uint8_t acquire[] = "A\x09\x09owner-idk\n";
     struct lq_monitor monitor;
     struct lq_local_options options = {
-        .limits = {9, 9, 9, 9999, 0}, .sweep_ms = 1, .first_token = 1, .monitor = &monitor};
+        .limits = {.keys = 9, .waiters_per_key = 9, .waiters = 9, .state_bytes = 9999},
+        .sweep_ms = 1,
+        .first_token = 1,
+        .monitor = &monitor};
     struct lq_backend *backend;
     struct lq_admin_response response;
     struct lq_admin_job *job;

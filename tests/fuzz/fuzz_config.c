@@ -61,6 +61,7 @@ static const void *field(const struct lq_config *config, const struct lq_option 
 
 static void check_option(const struct lq_config *config, const struct lq_option *option)
 {
+    struct lq_quota quota;
     uint64_t number;
     size_t room = option->kind == LQ_OPTION_LIST ? LQ_CONFIG_LIST
                   : option->kind == LQ_OPTION_ID ? LQ_CONFIG_ID
@@ -78,6 +79,10 @@ static void check_option(const struct lq_config *config, const struct lq_option 
     case LQ_OPTION_LEVEL:
     case LQ_OPTION_ID:
         LQ_CHECK(memchr(field(config, option), '\0', room) != NULL);
+        break;
+    case LQ_OPTION_QUOTA:
+        quota = lq_config_quota(field(config, option));
+        LQ_CHECK(lq_quota_is_valid(&quota));
         break;
     case LQ_OPTION_SWITCH:
         break;

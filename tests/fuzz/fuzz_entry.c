@@ -2,6 +2,7 @@
  * well formed and survive a round trip through the encoder. */
 #include "lq_check.h"
 #include "lq_entry.h"
+#include "lq_holder_name.h"
 #include "lq_key.h"
 
 #include <string.h>
@@ -42,6 +43,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     }
     while (lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE) {
         check_command(&command);
+        if (command.name_len > 0) {
+            (void)lq_quota_of(&commands.stamp.limits.lock_quota, command.name,
+                              lq_name_known_len(command.name, command.name_len));
+        }
     }
     return 0;
 }

@@ -57,6 +57,8 @@ static struct lq_rig_options take_options(struct input *input)
     options.local.sweep_ms = choose(input, (const uint64_t[4]){5000, 100, 300, 700});
     options.local.quarantine_s = choose(input, (const uint64_t[4]){0, 1, 2, 5});
     options.local.limits.waiters = choose(input, (const uint64_t[4]){1000, 0, 1, 3});
+    /* The quota applies to the clients that have sent a name. */
+    options.local.limits.lock_quota.limit = (uint32_t)(input->left % 4);
     return options;
 }
 

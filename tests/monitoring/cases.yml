@@ -195,6 +195,13 @@ LoquetRefusingAcquires:
   silent:
     1 loquet_busy_total: 0+100x5 500x34
 
+LoquetRefusingConnections:
+  fires:
+    1 loquet_quota_refusals_total{quota="connections"}: 0+1x40
+  silent:
+    1 loquet_quota_refusals_total{quota="connections"}: 0+100x5 500x34
+    1 loquet_quota_refusals_total{quota="locks"}: 0+1x40
+
 LoquetUnknownOutcomes:
   fires:
     1 loquet_unknown_outcomes_total{reason="lost"}: 0+1x40

@@ -133,6 +133,9 @@ struct sim_conn_events {
 struct sim_conn *sim_connect(struct sim *sim, uint32_t node, const struct sim_conn_events *events,
                              void *client);
 
+/* In seeds with quotas, gives a new connection the identity of the client with this number. */
+void sim_conn_identify(struct sim_conn *conn, uint32_t client);
+
 /* Sends bytes, which arrive in order. Must not be called after sim_conn_send_eof. */
 void sim_conn_send(struct sim_conn *conn, const void *bytes, size_t len);
 void sim_conn_send_eof(struct sim_conn *conn);

@@ -7,6 +7,7 @@
 #include "lq_journal.h"
 #include "lq_limits.h"
 #include "sim_checks_impl.h"
+#include "sim_random_options.h"
 
 #include <inttypes.h>
 
@@ -185,7 +186,7 @@ static bool is_batch_full(const struct sim_checks *checks)
     return batch->n > 0 &&
            (batch->n >= LQ_ITERATION_EXPIRES ||
             LQ_SEGMENT_HEADER + batch->len >= lq_earlier(options->entry_bytes, entry_max / 8) ||
-            LQ_ENTRY_HEADER_2 + batch->entry_len + next_len > entry_max);
+            LQ_ENTRY_HEADER_3 + SIM_OVERRIDES_BYTES + batch->entry_len + next_len > entry_max);
 }
 
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry)

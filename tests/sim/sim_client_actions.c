@@ -79,6 +79,7 @@ struct sim_link *sim_client_link(struct sim_client *client)
         client->preferred_node = (uint32_t)(1 + below(client, sim_n_nodes(clients->sim)));
         return NULL;
     }
+    sim_conn_identify(client->link->conn, client->number);
     if (chance(client, client->is_basic ? 40 : 90)) {
         /* Send the two PINGs that opt in to newer frames. The first PING opts in to the frames of
          * feature level 3. Some clients omit that PING, to behave like clients of release 0.2.0. */

@@ -139,6 +139,19 @@ static bool handle_notification(struct sim_link *link, const struct lq_frame *fr
            (frame->owner == LQ_PROBE_NONCE || frame->owner == LQ_PROBE_3_NONCE);
 }
 
+/* Returns the opcode of a response, or BUSY for a FAILED frame that names a limit. */
+static uint8_t meaning_of(const struct sim_link *link, const struct lq_frame *frame)
+{
+    if (frame->op != LQ_OP_FAILED || !lq_reason_is_limit(frame->code)) {
+        return frame->op;
+    }
+    if (!link->has_probed_3) {
+        sim_fail(link->sim, "frames: node %u named a limit to a client without the level 3 probe",
+                 link->node);
+    }
+    return LQ_OP_BUSY;
+}
+
 static void on_frame(struct sim_link *link, const struct lq_frame *frame)
 {
     uint32_t key = frame->key_len > 0 ? sim_key_of(frame->key, frame->key_len) : 0;
@@ -167,7 +180,7 @@ static void on_frame(struct sim_link *link, const struct lq_frame *frame)
         } else if (frame->op == LQ_OP_WHO) {
             sim_checks_who_response(link->checks, request.id, frame);
         }
-        sim_checks_response(link->checks, request.id, frame->op, frame->token);
+        sim_checks_response(link->checks, request.id, meaning_of(link, frame), frame->token);
         if (!sim_has_failed(link->sim)) {
             link->user->on_response(link, &request, frame->op, frame->token);
         }

@@ -12,6 +12,7 @@
 #include "lq_mem.h"
 #include "sim_world.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum direction { TO_SERVER, TO_CLIENT, N_DIRECTIONS };
@@ -46,6 +47,7 @@ struct sim_conn {
     bool is_resuming;
     /* The server's end of the connection. */
     struct lq_session *session;
+    char identity[8]; /* empty for an anonymous client */
     bool is_server_done;
     struct lq_buffer in; /* received bytes; those from `in_at` on are unread */
     size_t in_at;
@@ -274,6 +276,13 @@ void sim_conn_vanish(struct sim_conn *conn)
     send_after(conn, TO_SERVER, RESET, LQ_DEAD_CLIENT_MS * SIM_MS);
 }
 
+void sim_conn_identify(struct sim_conn *conn, uint32_t client)
+{
+    if (conn->sim->config.has_quotas) {
+        (void)snprintf(conn->identity, sizeof conn->identity, "host%u", client / 2 % 4);
+    }
+}
+
 /* ---- The server's end of a connection. */
 
 static void close_server(struct sim_conn *conn, enum kind kind)
@@ -303,6 +312,7 @@ static void read_conn(struct sim_conn *conn)
 {
     if (conn->session == NULL) {
         conn->session = lq_session_new(conn->node->hub, conn);
+        lq_session_set_client(conn->session, conn->identity);
     }
     if (lq_session_wants_input(conn->session) && conn->in.len > conn->in_at) {
         read_once(conn);

@@ -8,6 +8,7 @@
 
 #define EXTREME_PERCENT   15
 #define MAX_LEASE_PERCENT 15
+#define QUOTA_PERCENT     15
 
 /* The lower of the two values for the max_lease option. Some simulated clients use only ACQUIRE and
  * RENEW frames, and this value exceeds every lease that those clients request. */
@@ -42,6 +43,7 @@ void sim_random_options_init(struct sim *sim)
     options->limits.lease_ms = LQ_LEASE_DEFAULT_MS;
     sim->config.varies_max_lease = !sim->options.is_uniform && sim_percent(sim, MAX_LEASE_PERCENT);
     sim->config.is_extreme = !sim->options.is_uniform && sim_percent(sim, EXTREME_PERCENT);
+    sim->config.has_quotas = !sim->options.is_uniform && options->cluster / 2 % 100 < QUOTA_PERCENT;
     if (sim->config.is_extreme) {
         sim->config.is_mixed = sim_percent(sim, 50);
         draw_extreme_sizes(sim, options);
@@ -60,6 +62,16 @@ void sim_random_options_vary(struct sim *sim, struct lq_replica_options *options
     }
     if (sim->config.varies_max_lease && sim_percent(sim, 50)) {
         options->limits.lease_ms = LOW_MAX_LEASE_MS;
+    }
+    if (sim->config.has_quotas) {
+        /* sim_conn.c gives the clients the identities host0 to host3. */
+        static const uint8_t overrides[] = "\5host0\0\0\0\1"  /* a quota of 1 */
+                                           "\5host1\0\0\0\0"; /* no quota */
+        options->limits.lock_quota =
+            (struct lq_quota){.limit = (uint32_t)sim_between(sim, 0, 6),
+                              .overrides = overrides,
+                              .overrides_len = sim_percent(sim, 80) ? SIM_OVERRIDES_BYTES : 0};
+        _Static_assert(sizeof overrides - 1 == SIM_OVERRIDES_BYTES, "the size is correct");
     }
 }
 

@@ -6,10 +6,14 @@
 
 #include "sim.h"
 
+/* Size of the lock quota's overrides, for which a leader reserves room in each entry. */
+#define SIM_OVERRIDES_BYTES 20
+
 struct sim_random_options {
     bool is_extreme; /* option values and request sizes are at their extremes */
     bool is_mixed;   /* `is_extreme` is set, and each node picks new sizes every time it starts */
     bool varies_max_lease; /* each node picks a high or low max_lease at every start */
+    bool has_quotas; /* clients have identities, and each node picks a lock quota at every start */
 };
 
 /* Picks the options that all nodes share. */

@@ -1,18 +1,26 @@
 /* A simple model of the lock table, against which the simulator checks the real table. */
 #include "sim_reference_model_impl.h"
 
+#include "lq_frame.h"
 #include "lq_heap.h"
 
-/* Returns whether `used + more` is within `limit`. If not, records the limit's name in the model.
- */
-static bool fits(struct sim_model *model, const char *limit_name, uint64_t used, uint64_t more,
+/* Returns whether `used + more` is within `limit`. If not, records the limit in the model. */
+static bool fits(struct sim_model *model, enum sim_model_limit which, uint64_t used, uint64_t more,
                  uint64_t limit)
 {
     if (used + more > limit) {
-        model->busy = limit_name;
+        model->busy = which;
         return false;
     }
     return true;
+}
+
+/* Returns whether the identity of the client name `name` may have one more holder or waiter. */
+static bool fits_quota(struct sim_model *model, size_t name, const struct lq_quota *quota)
+{
+    uint64_t limit = sim_model_quota(model, name, quota);
+    return limit == 0 ||
+           fits(model, SIM_LIMIT_QUOTA, sim_model_identity_locks(model, name), 1, limit);
 }
 
 /* Returns the lease length that the table stores. Whole seconds up to 255 are exact; other lengths
@@ -41,12 +49,15 @@ static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
 {
     uint64_t bytes =
         sim_model_holder_bytes(lock, waiter->limit) + sim_model_name_bytes(model, waiter->name);
+    if (!fits_quota(model, waiter->name, &limits->lock_quota)) {
+        return false;
+    }
     if (lock->n_holders + lock->n_ended > 0) {
-        if (!fits(model, "bytes of a shared holder", model->bytes, bytes, limits->state_bytes)) {
+        if (!fits(model, SIM_LIMIT_SHARER_BYTES, model->bytes, bytes, limits->state_bytes)) {
             return false;
         }
-    } else if (!fits(model, "keys", model->n_keys, 1, limits->keys) ||
-               !fits(model, "bytes of a key", model->bytes, LQ_LOCK_BYTES + key_len + bytes,
+    } else if (!fits(model, SIM_LIMIT_KEYS, model->n_keys, 1, limits->keys) ||
+               !fits(model, SIM_LIMIT_KEY_BYTES, model->bytes, LQ_LOCK_BYTES + key_len + bytes,
                      limits->state_bytes)) {
         return false;
     } else {
@@ -62,12 +73,23 @@ static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
 static bool may_wait(struct sim_model *model, const struct sim_model_lock *lock,
                      const struct sim_model_waiter *waiter, const struct lq_table_limits *limits)
 {
-    return fits(model, "waiters of a key", lock->n_waiters, 1, limits->waiters_per_key) &&
-           fits(model, "waiters", model->n_waiters, 1, limits->waiters) &&
-           fits(model, "bytes of a waiter", model->bytes,
+    return fits_quota(model, waiter->name, &limits->lock_quota) &&
+           fits(model, SIM_LIMIT_KEY_WAITERS, lock->n_waiters, 1, limits->waiters_per_key) &&
+           fits(model, SIM_LIMIT_WAITERS, model->n_waiters, 1, limits->waiters) &&
+           fits(model, SIM_LIMIT_WAITER_BYTES, model->bytes,
                 lq_waiter_bytes(lock->key_len) + sim_model_name_bytes(model, waiter->name),
                 limits->state_bytes);
 }
+
+static const enum lq_wire_reason causes[SIM_N_LIMITS] = {
+    [SIM_LIMIT_QUOTA] = LQ_REASON_LOCK_QUOTA,
+    [SIM_LIMIT_KEYS] = LQ_REASON_MAX_KEYS,
+    [SIM_LIMIT_KEY_WAITERS] = LQ_REASON_MAX_WAITERS_PER_KEY,
+    [SIM_LIMIT_WAITERS] = LQ_REASON_MAX_WAITERS,
+    [SIM_LIMIT_KEY_BYTES] = LQ_REASON_MAX_STATE_BYTES,
+    [SIM_LIMIT_SHARER_BYTES] = LQ_REASON_MAX_STATE_BYTES,
+    [SIM_LIMIT_WAITER_BYTES] = LQ_REASON_MAX_STATE_BYTES,
+};
 
 static void acquire(struct sim_model *model, struct sim_model_lock *lock,
                     const struct lq_command *command, const struct lq_table_limits *limits)
@@ -91,7 +113,8 @@ static void acquire(struct sim_model *model, struct sim_model_lock *lock,
         outcome = LQ_OUTCOME_QUEUED;
         fact = SIM_FACT_QUEUED;
     }
-    sim_model_outcome(model, outcome, command->origin, command->seq);
+    sim_model_outcome(model, outcome, command->origin, command->seq)->cause =
+        model->is_level_3 ? causes[model->busy] : LQ_REASON_NONE;
     sim_model_fact(model, (struct sim_fact){.kind = fact,
                                             .limit = command->limit,
                                             .lease_ms = command->lease_ms,
@@ -304,7 +327,7 @@ const char *sim_model_apply(struct sim_model *model, const struct lq_command *co
 {
     uint32_t key = 0;
     model->n_outcomes = model->n_facts = 0;
-    model->busy = NULL;
+    model->busy = SIM_LIMIT_NONE;
     if (stamp->time_ms < model->time_ms) {
         return "cluster time went backward";
     }

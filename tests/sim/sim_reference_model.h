@@ -75,6 +75,18 @@ struct sim_model_lock {
     size_t n_waiters, cap_waiters;
 };
 
+enum sim_model_limit {
+    SIM_LIMIT_NONE,
+    SIM_LIMIT_QUOTA,
+    SIM_LIMIT_KEYS,
+    SIM_LIMIT_KEY_WAITERS,
+    SIM_LIMIT_WAITERS,
+    SIM_LIMIT_KEY_BYTES,
+    SIM_LIMIT_SHARER_BYTES,
+    SIM_LIMIT_WAITER_BYTES,
+    SIM_N_LIMITS,
+};
+
 struct sim_model_node {
     bool is_known, is_open;
     uint64_t incarnation, last_seq;
@@ -92,7 +104,7 @@ struct sim_model {
     size_t n_outcomes, cap_outcomes;
     struct sim_fact *facts; /* the last command's effects on acquires and grants */
     size_t n_facts, cap_facts;
-    const char *busy; /* name of the limit that made the last command BUSY, or NULL */
+    enum sim_model_limit busy; /* the limit that made the last command BUSY */
 };
 
 /* Frees the model's memory. There is no init function: a zeroed struct is an empty table. */

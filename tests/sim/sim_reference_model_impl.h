@@ -16,6 +16,11 @@ uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_loc
 /* Returns the index of the command's client name, adding the name if it is new. */
 size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command);
 
+/* For the identity of a client name, these two functions return its lock quota (0 if it has none),
+ * and its number of holders and waiters. */
+uint64_t sim_model_quota(const struct sim_model *model, size_t name, const struct lq_quota *quota);
+uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name);
+
 /* These two functions return how many bytes the state grows by: for one more use of a client name,
  * and for one more holder (not counting the holder's lock and name). */
 uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name);

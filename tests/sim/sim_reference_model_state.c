@@ -80,6 +80,40 @@ uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name)
     return name == 0 || model->names[name].count > 0 ? 0 : LQ_NAME_BYTES + model->names[name].len;
 }
 
+static bool has_identity(const struct sim_model_name *name, const uint8_t *identity, size_t len)
+{
+    return name->len >= len && memcmp(name->text, identity, len) == 0 &&
+           (name->len == len || name->text[len] == ' ');
+}
+
+uint64_t sim_model_quota(const struct sim_model *model, size_t name, const struct lq_quota *quota)
+{
+    struct lq_reader reader = lq_reader_of(quota->overrides, quota->overrides_len);
+    while (name != 0 && reader.left > 0) {
+        uint8_t len = lq_read_u8(&reader);
+        const uint8_t *identity = lq_read_bytes(&reader, len);
+        uint32_t limit = lq_read_u32(&reader);
+        if (identity != NULL && has_identity(&model->names[name], identity, len)) {
+            return limit;
+        }
+    }
+    return name == 0 ? 0 : quota->limit;
+}
+
+uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name)
+{
+    const struct sim_model_name *own = &model->names[name];
+    uint64_t sum = 0;
+    size_t len = 0;
+    while (len < own->len && own->text[len] != ' ') {
+        len++;
+    }
+    for (size_t i = 1; i <= model->n_names; i++) {
+        sum += has_identity(&model->names[i], own->text, len) ? model->names[i].count : 0;
+    }
+    return sum;
+}
+
 static void take_name(struct sim_model *model, size_t name)
 {
     model->bytes += sim_model_name_bytes(model, name);

@@ -59,6 +59,13 @@ void table_gen_limits(struct table_gen *gen)
                                        .waiters = UINT64_MAX,
                                        .state_bytes = UINT64_MAX,
                                        .lease_ms = gen->model.is_level_2 ? LQ_LEASE_MAX_MS : 0};
+    if (gen->model.is_level_3 && table_gen_chance(gen, 30)) {
+        static const uint8_t overrides[] = "\01010.0.0.1\0\0\0\1"  /* a quota of 1 */
+                                           "\01010.0.0.2\0\0\0\0"; /* no quota */
+        limits->lock_quota = (struct lq_quota){.limit = (uint32_t)below(gen, 5),
+                                               .overrides = overrides,
+                                               .overrides_len = sizeof overrides - 1};
+    }
     switch (below(gen, 7)) {
     case 0:
         limits->keys = below(gen, gen->n_keys + 1);
@@ -166,7 +173,8 @@ static enum lq_command_type draw_type(struct table_gen *gen)
 static void draw_name(struct table_gen *gen, struct lq_command *command)
 {
     uint64_t number = table_gen_chance(gen, 95) ? below(gen, 6) : below(gen, 2000);
-    int len = snprintf(gen->name, sizeof gen->name, "10.0.0.%u web", (unsigned)number);
+    int len = snprintf(gen->name, sizeof gen->name, "10.0.0.%u %s", (unsigned)number,
+                       table_gen_chance(gen, 80) ? "web" : "cron");
     if (number > 0) {
         command->name = (const uint8_t *)gen->name;
         command->name_len = (uint8_t)len;

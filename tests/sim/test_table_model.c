@@ -39,10 +39,13 @@
 #define RESTORE   701
 #define CONTINUE  5
 
-static const char *const limit_names[] = {
-    "keys",    "bytes of a key",    "waiters of a key",
-    "waiters", "bytes of a waiter", "bytes of a shared holder"};
+/* The values of enum sim_model_limit, after SIM_LIMIT_NONE. */
+static const char *const limit_names[] = {"the lock quota",   "keys",
+                                          "waiters of a key", "waiters",
+                                          "bytes of a key",   "bytes of a shared holder",
+                                          "bytes of a waiter"};
 #define N_LIMITS (sizeof limit_names / sizeof *limit_names)
+_Static_assert(N_LIMITS == SIM_N_LIMITS - 1, "every limit has a name");
 
 struct run {
     struct table_gen gen;
@@ -266,8 +269,8 @@ static void count_seen(struct run *run, size_t key)
     for (size_t i = 0; i < model->n_outcomes; i++) {
         run->seen[model->outcomes[i].kind]++;
     }
-    for (size_t i = 0; i < N_LIMITS && model->busy != NULL; i++) {
-        run->limits_hit[i] += strcmp(model->busy, limit_names[i]) == 0;
+    if (model->busy != SIM_LIMIT_NONE) {
+        run->limits_hit[model->busy - 1]++;
     }
     run->n_shared += table_gen_lock(&run->gen, key)->n_holders > 1;
     run->n_ended += table_gen_lock(&run->gen, key)->n_ended > 0;
@@ -371,8 +374,10 @@ static void run_history(struct run *run, uint64_t n_ops)
 
 static void print_coverage(const struct run *run, uint64_t n_ops)
 {
-    printf("%llu commands, %llu of them left several holders, %llu ended holders; outcomes by kind:",
-           (unsigned long long)n_ops, (unsigned long long)run->n_shared, (unsigned long long)run->n_ended);
+    printf(
+        "%llu commands, %llu of them left several holders, %llu ended holders; outcomes by kind:",
+        (unsigned long long)n_ops, (unsigned long long)run->n_shared,
+        (unsigned long long)run->n_ended);
     for (size_t kind = 1; kind <= LQ_OUTCOME_UNCHANGED; kind++) {
         printf(" %llu", (unsigned long long)run->seen[kind]);
     }

@@ -117,6 +117,17 @@ static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, s
     }
 }
 
+static void check_lock_quota(json_t *notes, const struct lq_health_node *nodes, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (json_is_false(json_object_get(nodes[i].json, "lock_quota_enforced")) &&
+            strcmp(nodes[i].status.role, "leader") == 0) {
+            add(notes, "lock_quota is set but not enforced: it requires feature level 3");
+            return;
+        }
+    }
+}
+
 static void check_quarantine(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
     bool is_active = false, sees_other = false;
@@ -296,6 +307,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     check_quarantine(health.notes, nodes, n);
     check_restores(&health, nodes, n);
     check_bootstrap(health.notes, nodes, n);
+    check_lock_quota(health.notes, nodes, n);
     if (health.leader == 0 && health.n_answered > health.n_standalone) {
         add(health.problems, "the cluster has no leader");
     }

@@ -1,3 +1,4 @@
 """Importing this package registers all cases in case_fixture.CASES."""
 
-from . import bad_responses, cancelling, failover, leases, outages, real_server, renewals, requests, rules, tls, two_clusters  # noqa: F401
+from . import bad_responses, cancelling, failover, leases, outages, quotas, real_server, renewals, requests, rules, tls  # noqa: F401
+from . import two_clusters  # noqa: F401

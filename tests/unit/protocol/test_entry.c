@@ -266,7 +266,7 @@ static const struct {
     uint8_t value;
     const char *why;
 } faults[] = {
-    {0, 3, "an unknown version"},
+    {0, 4, "an unknown version"},
     {1, 1, "a reserved byte"},
     {48, 3, "an unknown kind of segment"},
     {48, 2, "a leader's segment with an origin"},

@@ -243,6 +243,78 @@ START_TEST(a_name_with_slashes)
 }
 END_TEST
 
+static uint32_t lock_quota_of(const char *identity)
+{
+    struct lq_quota quota = lq_config_limits(&config).lock_quota;
+    ck_assert(lq_quota_is_valid(&quota));
+    return lq_quota_of(&quota, (const uint8_t *)identity, strlen(identity));
+}
+
+START_TEST(quotas)
+{
+    ck_assert(read_flags(FLAGS("--lock-quota=old=1", "--connection-quota=3",
+                               "--lock-quota=a=5, 9,b=unlimited spiffe://x/y?z=1=7,"
+                               "2001:DB8:0::1=2,::ffff:127.0.0.2=4,")));
+    ck_assert_uint_eq(lock_quota_of("old"), 9);
+    ck_assert_uint_eq(lock_quota_of("a"), 5);
+    ck_assert_uint_eq(lock_quota_of("b"), LQ_QUOTA_UNLIMITED);
+    ck_assert_uint_eq(lock_quota_of("spiffe://x/y?z=1"), 7);
+    ck_assert_uint_eq(lock_quota_of("2001:db8::1"), 2);
+    ck_assert_uint_eq(lock_quota_of("127.0.0.2"), 4);
+    ck_assert_uint_eq(config.connection_quota.limit, 3);
+    ck_assert(read_environment("LOQUETD_LOCK_QUOTA=a=5", NULL));
+    ck_assert_uint_eq(lock_quota_of("a"), 5);
+    ck_assert_uint_eq(lock_quota_of("b"), LQ_QUOTA_UNLIMITED);
+}
+END_TEST
+
+START_TEST(invalid_quotas)
+{
+    refuses(FLAGS("--lock-quota=0"), "--lock-quota: invalid quota '0'");
+    refuses(FLAGS("--connection-quota=5,web"), "--connection-quota: invalid quota 'web'");
+    refuses(FLAGS("--lock-quota=web="), "invalid quota 'web='");
+    refuses(FLAGS("--lock-quota=web=-1"), "invalid quota 'web=-1'");
+    refuses(FLAGS("--lock-quota=4294967297"), "a number from 1 to 1000000000");
+    refuses(FLAGS("--lock-quota=10,000"), "invalid quota '000'");
+    refuses(FLAGS("--lock-quota=1,2"), "'2' is a second default");
+    refuses(FLAGS("--lock-quota=::1=1,0::1=2"), "'::1' has two quotas");
+    refuses(FLAGS("--lock-quota==1"), "it is empty");
+    refuses(FLAGS("--lock-quota=web-*=1"), "patterns are not supported");
+    refuses(FLAGS("--lock-quota=127.0.0.0/8=1"), "write a single address");
+    refuses(FLAGS("--lock-quota=127.0.0.1:7311=1"), "write a single address");
+    refuses(FLAGS("--lock-quota=[::1]=1"), "write a single address");
+    refuses(FLAGS("--lock-quota=a\xff=1"), "not printable UTF-8");
+    refuses(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--segment-bytes=8K",
+                  "--lock-quota=a=1"),
+            "--segment-bytes: must be at least 16K");
+}
+END_TEST
+
+/* Reads a lock quota with `n` overrides, whose identities have `len` bytes. */
+static bool read_overrides(int n, int len)
+{
+    static char text[2 * LQ_QUOTA_BYTES_MAX];
+    int at = snprintf(text, sizeof text, "LOQUETD_LOCK_QUOTA=");
+    for (int i = 0; i < n; i++) {
+        at += snprintf(text + at, sizeof text - (size_t)at, "%0*d=1,", len, i);
+    }
+    return lq_config_read(&config, 1, (char *[]){text, NULL}, (char *[]){text, NULL}, &error);
+}
+
+START_TEST(overrides_are_bounded)
+{
+    ck_assert(read_overrides(LQ_QUOTA_OVERRIDES_MAX, 27));
+    ck_assert_uint_eq(lock_quota_of("000000000000000000000000255"), 1);
+    ck_assert(!read_overrides(LQ_QUOTA_OVERRIDES_MAX, 28));
+    ck_assert(!read_overrides(LQ_QUOTA_OVERRIDES_MAX + 1, 3));
+    ck_assert_ptr_nonnull(strstr(error.text, "too many identities"));
+    ck_assert(read_overrides(1, LQ_NAME_MAX));
+    ck_assert(!read_overrides(1, LQ_NAME_MAX + 1));
+    ck_assert(!read_overrides(1, 1000));
+    ck_assert_ptr_nonnull(strstr(error.text, "too long"));
+}
+END_TEST
+
 static Suite *suite_of_config(void)
 {
     Suite *suite = suite_create("config");
@@ -261,6 +333,9 @@ static Suite *suite_of_config(void)
     tcase_add_loop_test(tcase, unknown_variables_are_rejected, 0,
                         (int)(sizeof mistakes / sizeof *mistakes));
     tcase_add_test(tcase, a_name_with_slashes);
+    tcase_add_test(tcase, quotas);
+    tcase_add_test(tcase, invalid_quotas);
+    tcase_add_test(tcase, overrides_are_bounded);
     suite_add_tcase(suite, tcase);
     return suite;
 }

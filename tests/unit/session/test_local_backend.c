@@ -377,7 +377,8 @@ START_TEST(quarantine_delays_acquires)
     lq_local_rig_check(&rig, second, LQ_ANSWER_OPEN, 0);
     third = lq_local_rig_acquire(&rig, "j", 9);
     lq_local_rig_check(&rig, third, LQ_ANSWER_OPEN, 0);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "i", 9), LQ_ANSWER_BUSY, 0);
+    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "i", 9), LQ_ANSWER_BUSY,
+                       LQ_REASON_MAX_WAITERS);
     lq_local_rig_check(&rig, lq_local_rig_submit(&rig, LQ_OP_RELEASE, "k", 0, 1),
                        LQ_ANSWER_NOT_HELD, 0);
     lq_local_rig_check(&rig, lq_local_rig_submit(&rig, LQ_OP_RENEW, "k", 0, 1), LQ_ANSWER_NOT_HELD,

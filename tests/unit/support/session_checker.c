@@ -123,6 +123,10 @@ static const char *check_answer(struct lq_session_checker *watch, struct watched
             return answer->ready == !watch->is_stopping ? NULL : "INFO reports the wrong readiness";
         }
     }
+    if (answer->op == LQ_OP_FAILED && lq_reason_is_limit(answer->code) &&
+        !watched->pending.supports_instance) {
+        return "a limit was named to a client without the level 3 probe";
+    }
     if (!lq_pending_take(&watched->pending, answer, now_ms, &request)) {
         return answer->op == LQ_OP_TIMEOUT ? "TIMEOUT is early or matches no acquire"
                                            : "response matches no request";

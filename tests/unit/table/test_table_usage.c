@@ -113,7 +113,7 @@ END_TEST
 START_TEST(a_large_user_is_found_among_more_identities_than_the_query_examines)
 {
     char name[32];
-    for (size_t i = 0; i < 3 * (size_t)LQ_USAGE_SCAN_MAX; i++) {
+    for (size_t i = 0; i < 3 * (size_t)LQ_RANKING_SCAN_MAX; i++) {
         (void)snprintf(name, sizeof name, "host%05zu", i);
         acquire_many(name, 1);
     }
@@ -121,7 +121,7 @@ START_TEST(a_large_user_is_found_among_more_identities_than_the_query_examines)
     /* This identity would rank second by its name, but the query stops before it. */
     acquire_many("a", 1);
     ck_assert_str_eq(top(2), "large=2 host00000=1");
-    ck_assert_uint_eq(lq_table_identity_count(rig.table), 3 * LQ_USAGE_SCAN_MAX + 2);
+    ck_assert_uint_eq(lq_table_identity_count(rig.table), 3 * LQ_RANKING_SCAN_MAX + 2);
 }
 END_TEST
 

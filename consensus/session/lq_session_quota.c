@@ -1,0 +1,78 @@
+#include "lq_session_quota.h"
+
+#include "lq_session_hub_impl.h"
+
+static void report_refusal(const struct lq_session *session, enum lq_quota_kind kind)
+{
+    struct lq_hub *hub = session->hub;
+    hub->counters.over_quota[kind]++;
+    if (hub->options.on_quota != NULL) {
+        hub->options.on_quota(hub->options.context, kind, session->identity->name,
+                              session->identity->len);
+    }
+}
+
+/* ---- Connections. */
+
+void lq_session_count_connection(struct lq_session *session)
+{
+    session->is_counted = true;
+    lq_ranking_increment(&session->hub->identities.ranking, &session->identity->connections);
+}
+
+void lq_session_uncount_connection(struct lq_session *session)
+{
+    if (session->is_counted) {
+        session->is_counted = false;
+        lq_ranking_decrement(&session->hub->identities.ranking, &session->identity->connections);
+    }
+}
+
+bool lq_session_check_quota(struct lq_session *session)
+{
+    const struct lq_client_identity *identity = session->identity;
+    if (session->state != LQ_SESSION_OPEN ||
+        !lq_quota_is_reached(&session->hub->options.connection_quota, identity->name, identity->len,
+                             identity->connections.count - 1)) {
+        return true;
+    }
+    lq_session_uncount_connection(session);
+    session->is_excess = true;
+    report_refusal(session, LQ_QUOTA_CONNECTIONS);
+    return false;
+}
+
+/* The first frame shows what the client understands. Only a client of feature level 3 knows the
+ * error code. Older clients that start with a ping see the connection close before they have sent a
+ * request, and try another server. A client that starts with an acquire gets a definite BUSY. */
+void lq_session_reject_excess(struct lq_session *session, const struct lq_frame *first)
+{
+    bool is_level_3 = first->op == LQ_OP_PING && first->owner == LQ_PROBE_3_NONCE;
+    if (first->op == LQ_OP_ACQUIRE || first->op == LQ_OP_SHARE) {
+        lq_session_put_busy(session, first, LQ_REASON_NONE);
+    }
+    lq_session_end(session, is_level_3 ? LQ_WIRE_CONNECTION_QUOTA : 0);
+}
+
+size_t lq_hub_top_identities(const struct lq_hub *hub,
+                             const struct lq_ranked *ret_top[LQ_RANKING_TOP_MAX], size_t max)
+{
+    return lq_ranking_top(&hub->identities.ranking, ret_top, max);
+}
+
+/* ---- Acquires that are refused at a limit. */
+
+void lq_session_put_busy(struct lq_session *session, const struct lq_frame *acquire, uint64_t cause)
+{
+    if (cause == LQ_REASON_LOCK_QUOTA) {
+        report_refusal(session, LQ_QUOTA_LOCKS);
+    }
+    if (session->supports_level_3 && lq_reason_is_limit(cause)) {
+        lq_session_refuse_frame(session, acquire, (enum lq_wire_reason)cause);
+    } else {
+        lq_session_put(session, &(struct lq_frame){.op = LQ_OP_BUSY,
+                                                   .owner = acquire->owner,
+                                                   .key = acquire->key,
+                                                   .key_len = acquire->key_len});
+    }
+}

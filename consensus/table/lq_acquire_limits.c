@@ -1,0 +1,52 @@
+/* Checks an acquire against the lock quota and the limits of the table, which the leader supplies
+ * with the command. */
+#include "lq_acquire_limits.h"
+
+/* Returns true if the state can grow by `bytes`, plus the grantee's name if that is new. */
+static bool has_room(const struct lq_apply *apply, const struct lq_grantee *grantee, uint64_t bytes)
+{
+    return apply->table->state_bytes + bytes + lq_name_added_bytes(apply->table, grantee->name) <=
+           apply->stamp->limits.state_bytes;
+}
+
+static bool is_at_quota(const struct lq_apply *apply, const struct lq_grantee *grantee)
+{
+    const struct lq_quota *quota = &apply->stamp->limits.lock_quota;
+    const struct lq_ranked *locks;
+    if (grantee->name == 0 || !lq_quota_is_set(quota)) {
+        return false;
+    }
+    locks = &lq_name_of(apply->table, grantee->name)->usage->locks;
+    return lq_quota_is_reached(quota, locks->name, locks->name_len, locks->count);
+}
+
+enum lq_wire_reason lq_limit_on_holder(const struct lq_apply *apply, const struct lq_lock *lock,
+                                       const struct lq_grantee *grantee)
+{
+    uint64_t bytes = (lock == NULL ? LQ_LOCK_BYTES + (uint64_t)apply->command->key_len : 0) +
+                     (lock == NULL && grantee->limit == 1 ? 0 : LQ_SHARER_BYTES);
+    if (is_at_quota(apply, grantee)) {
+        return LQ_REASON_LOCK_QUOTA;
+    }
+    if (lock == NULL && apply->table->locks.count >= apply->stamp->limits.keys) {
+        return LQ_REASON_MAX_KEYS;
+    }
+    return has_room(apply, grantee, bytes) ? LQ_REASON_NONE : LQ_REASON_MAX_STATE_BYTES;
+}
+
+enum lq_wire_reason lq_limit_on_waiter(const struct lq_apply *apply, const struct lq_lock *lock,
+                                       const struct lq_grantee *grantee)
+{
+    const struct lq_table_limits *limits = &apply->stamp->limits;
+    if (is_at_quota(apply, grantee)) {
+        return LQ_REASON_LOCK_QUOTA;
+    }
+    if ((lock->queue == NULL ? 0 : lock->queue->count) >= limits->waiters_per_key) {
+        return LQ_REASON_MAX_WAITERS_PER_KEY;
+    }
+    if (apply->table->waiters.count >= limits->waiters) {
+        return LQ_REASON_MAX_WAITERS;
+    }
+    return has_room(apply, grantee, lq_waiter_bytes(lock->key_len)) ? LQ_REASON_NONE
+                                                                    : LQ_REASON_MAX_STATE_BYTES;
+}
