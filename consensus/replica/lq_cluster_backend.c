@@ -198,6 +198,10 @@ static bool backend_take(struct lq_backend *backend, struct lq_answer *ret_answe
         proposer->n_taken = proposer->n_answers = 0;
         return false;
     }
+    if (proposer->n_answers - proposer->n_taken > LQ_REQUEST_PREFETCH_AHEAD) {
+        lq_request_prefetch(
+            proposer->answers[proposer->n_taken + LQ_REQUEST_PREFETCH_AHEAD].request);
+    }
     *ret_answer = proposer->answers[proposer->n_taken++];
     return true;
 }

@@ -57,7 +57,7 @@ static void drop_outbox(struct lq_proposer *proposer)
 static uint64_t hash_request(const struct lq_map_node *node, const void *context)
 {
     (void)context;
-    return lq_map_hash_u64(LQ_CONTAINER(node, const struct lq_request, by_seq)->seq);
+    return LQ_CONTAINER(node, const struct lq_request, by_seq)->seq;
 }
 
 static uint64_t hash_token(const struct lq_map_node *node, const void *context)

@@ -51,9 +51,11 @@ void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *reques
 
 /* ---- Submitted requests, which have a sequence number. */
 
+/* A sequence number is its own hash in `by_seq`. Consecutive requests thus never collide, and their
+ * buckets are adjacent in memory. */
 static struct lq_request *find(struct lq_proposer *proposer, uint64_t seq)
 {
-    struct lq_map_node *node = lq_map_chain(&proposer->by_seq, lq_map_hash_u64(seq));
+    struct lq_map_node *node = lq_map_chain(&proposer->by_seq, seq);
     for (; node != NULL; node = node->next) {
         struct lq_request *request = LQ_CONTAINER(node, struct lq_request, by_seq);
         if (request->seq == seq) {
@@ -61,6 +63,16 @@ static struct lq_request *find(struct lq_proposer *proposer, uint64_t seq)
         }
     }
     return NULL;
+}
+
+/* Prefetches a request whose outcome is likely to arrive soon. A request usually leaves the CPU
+ * cache while its command is being committed. */
+static void prefetch_request(const struct lq_proposer *proposer, uint64_t seq)
+{
+    const struct lq_map_node *node = lq_map_chain(&proposer->by_seq, seq);
+    if (node != NULL) {
+        lq_request_prefetch(LQ_CONTAINER(node, const struct lq_request, by_seq));
+    }
 }
 
 void lq_proposer_list_by_token(struct lq_proposer *proposer, struct lq_request *request)
@@ -107,7 +119,7 @@ static void mark_followed(struct lq_proposer *proposer, const struct lq_request 
 static void list_by_seq(struct lq_proposer *proposer, struct lq_request *request, uint64_t seq)
 {
     request->seq = seq;
-    lq_map_insert(&proposer->by_seq, &request->by_seq, lq_map_hash_u64(seq));
+    lq_map_insert(&proposer->by_seq, &request->by_seq, seq);
 }
 
 /* Gives the final response to a request that has a sequence number. */
@@ -311,6 +323,7 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
 void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
     struct lq_request *request = find(&replica->proposer, outcome->seq);
+    prefetch_request(&replica->proposer, outcome->seq + LQ_REQUEST_PREFETCH_AHEAD);
     if (request == NULL || !is_outcome_of(request, outcome->kind)) {
         return; /* a duplicate outcome, or the outcome of a cancel */
     }

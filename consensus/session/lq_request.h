@@ -12,6 +12,7 @@
 #include "lq_frame.h"
 #include "lq_list.h"
 #include "lq_map.h"
+#include "lq_mem.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -114,6 +115,16 @@ static inline bool lq_request_is_change(const struct lq_request *request)
 static inline uint8_t lq_request_renewal_type(const struct lq_request *request)
 {
     return request->frame_op == LQ_OP_EXTEND_ONLY ? LQ_COMMAND_EXTEND_ONLY : LQ_COMMAND_RENEW;
+}
+
+/* Code that processes requests in order prefetches the one that is this many places ahead. */
+#define LQ_REQUEST_PREFETCH_AHEAD 6
+
+/* Prefetches a request and the start of its key. */
+__attribute__((always_inline)) static inline void
+lq_request_prefetch(const struct lq_request *request)
+{
+    lq_mem_prefetch(request, sizeof *request + LQ_CACHE_LINE / 2);
 }
 
 /* Builds the command for `request`, which must not be a cancel. The command borrows the request's

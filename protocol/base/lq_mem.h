@@ -30,4 +30,14 @@ void lq_mem_consolidate(void);
  * hot path does not allocate. */
 uint64_t lq_mem_allocations(void);
 
+#define LQ_CACHE_LINE ((size_t)64)
+
+/* Starts to load `len` bytes at `memory` into the CPU cache. The memory need not be valid. */
+__attribute__((always_inline)) static inline void lq_mem_prefetch(const void *memory, size_t len)
+{
+    for (size_t at = 0; at < len + LQ_CACHE_LINE - 1; at += LQ_CACHE_LINE) {
+        __builtin_prefetch((const void *)((uintptr_t)memory + at));
+    }
+}
+
 #endif
