@@ -6,13 +6,13 @@
 #include <stddef.h>
 
 struct lq_pool {
-    void *idle; /* free list; each idle block starts with a pointer to the next */
+    void **idle; /* a stack with room for `keep` blocks; NULL until a block is returned */
     size_t n_idle;
     size_t keep;
     size_t size; /* block size in bytes */
 };
 
-/* Initializes an empty pool. `size` must be at least the size of a pointer. */
+/* Initializes an empty pool. */
 void lq_pool_init(struct lq_pool *pool, size_t size, size_t keep);
 
 /* Frees the idle blocks. The caller must first return all blocks that are in use. */
