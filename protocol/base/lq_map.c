@@ -11,8 +11,10 @@
 
 #define BUCKETS_MIN ((size_t)16)
 
-/* A map does not shrink below this size, because the next batch of requests would grow it again. */
-#define BUCKETS_KEPT ((size_t)2048)
+/* A map with up to this many buckets (256 KiB) trades memory for speed. It stays sparse, so that
+ * most lookups touch no other node. It never shrinks, because the next batch of requests would grow
+ * it again. */
+#define BUCKETS_SMALL ((size_t)32768)
 
 void lq_map_init(struct lq_map *map, lq_map_hash_fn *hash, const void *context)
 {
@@ -79,13 +81,18 @@ static void move_bucket(struct lq_map *map)
     }
 }
 
-static bool is_too_empty(const struct lq_map *map)
+static bool is_too_full(const struct lq_map *map)
 {
-    return map->n_buckets > BUCKETS_KEPT && map->count < map->n_buckets / 8;
+    return map->count > (map->n_buckets < BUCKETS_SMALL ? map->n_buckets / 4 : map->n_buckets);
 }
 
-/* Continues or starts a resize. The map doubles when the load factor exceeds 1, and halves when it
- * falls below 1/8. */
+static bool is_too_empty(const struct lq_map *map)
+{
+    return map->n_buckets > BUCKETS_SMALL && map->count < map->n_buckets / 8;
+}
+
+/* Continues or starts a resize. The map doubles when the load factor exceeds 1 (1/4 while it is
+ * small), and halves when it falls below 1/8. */
 static void step(struct lq_map *map)
 {
     if (map->count >= map->n_min / 2) {
@@ -93,7 +100,7 @@ static void step(struct lq_map *map)
         map->n_min = BUCKETS_MIN;
     }
     if (map->old == NULL) {
-        if (map->count > map->n_buckets) {
+        if (is_too_full(map)) {
             resize(map, 2 * map->n_buckets);
         } else if (map->n_buckets > map->n_min && is_too_empty(map)) {
             resize(map, map->n_buckets / 2);
@@ -112,8 +119,7 @@ static void step(struct lq_map *map)
 /* Skips the call to step() in the common case that no resize is needed. */
 static void step_if_due(struct lq_map *map)
 {
-    if (map->old != NULL || map->count > map->n_buckets || is_too_empty(map) ||
-        map->n_min != BUCKETS_MIN) {
+    if (map->old != NULL || is_too_full(map) || is_too_empty(map) || map->n_min != BUCKETS_MIN) {
         step(map);
     }
 }

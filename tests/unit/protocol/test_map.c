@@ -243,19 +243,19 @@ START_TEST(shrinks_after_removals)
     struct checked_map checked;
     size_t most;
     checked_init(&checked, hash_well);
-    for (size_t i = 0; i < 20000; i++) {
+    for (size_t i = 0; i < 80000; i++) {
         checked_insert(&checked, i);
     }
     most = checked.map.n_buckets;
-    LQ_FAST_ASSERT(most >= 16384);
+    LQ_FAST_ASSERT(most >= 65536);
     while (checked.n > 10) {
         checked_remove(&checked, checked.n - 1);
     }
-    for (size_t i = 0; i < 40000; i++) { /* extra operations let the pending resizes finish */
+    for (size_t i = 0; i < 160000; i++) { /* extra operations let the pending resizes finish */
         checked_insert(&checked, i);
         checked_remove(&checked, checked.n - 1);
     }
-    LQ_FAST_ASSERT(checked.map.n_buckets == 2048);
+    LQ_FAST_ASSERT(checked.map.n_buckets == 32768);
     LQ_FAST_ASSERT(checked.map.old == NULL);
     check_all(&checked);
     checked_done(&checked);
@@ -267,10 +267,10 @@ START_TEST(reserving_avoids_resizes)
     struct checked_map checked;
     size_t reserved;
     checked_init(&checked, hash_well);
-    lq_map_reserve(&checked.map, 20000);
+    lq_map_reserve(&checked.map, 80000);
     reserved = checked.map.n_buckets;
-    LQ_FAST_ASSERT(reserved >= 20000 && reserved < 40000);
-    for (size_t i = 0; i < 20000; i++) {
+    LQ_FAST_ASSERT(reserved >= 80000 && reserved < 160000);
+    for (size_t i = 0; i < 80000; i++) {
         checked_insert(&checked, i);
         LQ_FAST_ASSERT(checked.map.n_buckets == reserved && checked.map.old == NULL);
     }
@@ -278,11 +278,11 @@ START_TEST(reserving_avoids_resizes)
     while (checked.n > 10) {
         checked_remove(&checked, checked.n - 1);
     }
-    for (size_t i = 0; i < 40000; i++) {
+    for (size_t i = 0; i < 160000; i++) {
         checked_insert(&checked, i);
         checked_remove(&checked, checked.n - 1);
     }
-    LQ_FAST_ASSERT(checked.map.n_buckets == 2048);
+    LQ_FAST_ASSERT(checked.map.n_buckets == 32768);
     checked_done(&checked);
 }
 END_TEST
