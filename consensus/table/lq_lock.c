@@ -125,18 +125,59 @@ static void vacate(struct lq_table *table, struct lq_lock *lock)
 
 /* ---- Locks. */
 
-/* Returns the allocation size of a lock. It is at least the size of the structure, whose padding
- * may extend past a short key. */
-static size_t lock_size(size_t key_len)
+/* Difference in size between two classes of locks. It is finer than the granularity of malloc, so
+ * rounding a lock up to its class costs no memory. */
+#define CLASS_BYTES 8
+
+/* Number of freed locks that each pool keeps for reuse: those of a few log entries. Sanitized
+ * builds keep none, so that any use after free is detected. */
+#ifdef LOQUET_FREES_ALL
+#define KEEP_LOCKS 0
+#else
+#define KEEP_LOCKS 4096
+#endif
+
+/* Returns the size class of a lock. Class 0 is the structure itself, and each further class adds
+ * CLASS_BYTES for the key. */
+static size_t class_of(size_t key_len)
 {
     size_t size = offsetof(struct lq_lock, key) + key_len;
-    return size < sizeof(struct lq_lock) ? sizeof(struct lq_lock) : size;
+    return (size + CLASS_BYTES - 1 - sizeof(struct lq_lock)) / CLASS_BYTES;
+}
+
+static size_t class_size(size_t size_class)
+{
+    return sizeof(struct lq_lock) + size_class * CLASS_BYTES;
+}
+
+void lq_lock_pools_init(struct lq_table *table)
+{
+    for (size_t i = 0; i < LQ_LOCK_POOLS; i++) {
+        lq_pool_init(&table->lock_pools[i], class_size(i), KEEP_LOCKS);
+    }
+}
+
+static struct lq_lock *allocate_lock(struct lq_table *table, size_t key_len)
+{
+    size_t size_class = class_of(key_len);
+    return size_class < LQ_LOCK_POOLS ? lq_pool_get(&table->lock_pools[size_class])
+                                      : lq_malloc(class_size(size_class));
+}
+
+static void free_lock(struct lq_table *table, struct lq_lock *lock)
+{
+    size_t size_class = class_of(lock->key_len);
+    if (size_class < LQ_LOCK_POOLS) {
+        lq_pool_put(&table->lock_pools[size_class], lock);
+    } else {
+        lq_free(lock);
+    }
 }
 
 struct lq_lock *lq_lock_new(struct lq_table *table, const uint8_t *key, uint16_t key_len,
                             uint64_t key_hash)
 {
-    struct lq_lock *lock = lq_malloc(lock_size(key_len));
+    struct lq_lock *lock = allocate_lock(table, key_len);
     *lock = (struct lq_lock){.key_len = key_len};
     lq_deadline_init(&lock->grant.lease);
     lq_list_init(&lock->in_order);
@@ -152,7 +193,7 @@ static void delete_lock(struct lq_table *table, struct lq_lock *lock)
     vacate(table, lock);
     table->state_bytes -= lock_bytes(lock);
     lq_map_remove(&table->locks, &lock->by_key);
-    lq_free(lock);
+    free_lock(table, lock);
 }
 
 void lq_lock_create_and_grant(struct lq_apply *apply, const struct lq_grantee *grantee)

@@ -39,6 +39,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     lq_map_init(&table->by_token, lq_sharer_hash_token, table);
     lq_map_init(&table->by_command, lq_sharer_hash_command, table);
     lq_names_init(table);
+    lq_lock_pools_init(table);
     lq_deadlines_init(&table->leases);
     lq_heap_init(&table->contended);
     lq_list_init(&table->in_order);

@@ -57,6 +57,9 @@ static void free_remainder(struct lq_table *table)
     while ((member = lq_list_take(&table->origins)) != NULL) {
         lq_free(LQ_CONTAINER(member, struct lq_origin, in_table));
     }
+    for (size_t i = 0; i < LQ_LOCK_POOLS; i++) {
+        lq_pool_done(&table->lock_pools[i]);
+    }
     lq_names_done(&table->names);
     lq_map_done(&table->waiters);
     lq_map_done(&table->by_token);

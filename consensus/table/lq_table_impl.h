@@ -8,6 +8,7 @@
 #include "lq_identity_usage_impl.h"
 #include "lq_list.h"
 #include "lq_map.h"
+#include "lq_pool.h"
 #include "lq_table.h"
 #include "lq_tree.h"
 
@@ -158,6 +159,9 @@ struct lq_origin {
     uint64_t n_waiters;
 };
 
+/* Number of size classes of locks that are pooled. They cover keys of up to 128 bytes. */
+#define LQ_LOCK_POOLS 17
+
 struct lq_table {
     uint8_t secret[16];
     struct lq_map locks;    /* struct lq_lock, by key */
@@ -167,7 +171,8 @@ struct lq_table {
      * standalone server does not use this map. */
     struct lq_map by_command;
     struct lq_names names;
-    struct lq_deadlines leases; /* the lease of every struct lq_grant */
+    struct lq_pool lock_pools[LQ_LOCK_POOLS]; /* a lock from a pool may also be freed by lq_free */
+    struct lq_deadlines leases;               /* the lease of every struct lq_grant */
     struct lq_heap contended; /* every wait queue, keyed by the earliest lease expiry of its lock */
     struct lq_list in_order;  /* every struct lq_lock, sorted by lq_lock_token */
     struct lq_list origins;   /* struct lq_origin, sorted by node id */
@@ -268,6 +273,8 @@ static inline const struct lq_name *lq_name_of(const struct lq_table *table, uin
 }
 
 /* ---- lq_lock.c: locks and their holders. */
+
+void lq_lock_pools_init(struct lq_table *table);
 
 uint64_t lq_lock_hash(const struct lq_map_node *node, const void *table);
 

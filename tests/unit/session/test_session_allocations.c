@@ -1,6 +1,6 @@
-/* Counts the allocations of a warmed-up server. A new key takes one allocation. A waiting acquire
- * takes one or two: for the waiter, and for its key's queue. Other requests allocate nothing. The
- * fixture's own allocations are not counted. */
+/* Counts the allocations of a warmed-up server. A waiting acquire takes one or two allocations: for
+ * the waiter, and for its key's queue. Other requests allocate nothing. The fixture's own
+ * allocations are not counted. */
 #include "lq_mem.h"
 #include "lq_test.h"
 #include "support/session_frame_notation.h"
@@ -75,14 +75,18 @@ static void send_pairs(struct lq_rig_client *client, unsigned i, unsigned round)
     }
 }
 
-START_TEST(acquire_and_release_allocate_only_the_key)
+START_TEST(acquire_and_release_reuse_memory)
 {
     struct lq_hub_counters counters;
     uint64_t allocations = count_allocations(send_pairs, &counters);
     ck_assert_uint_eq(counters.granted, ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_eq(counters.requests, 2 * counters.granted);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
+#ifdef LOQUET_FREES_ALL /* sanitized builds do not pool locks */
     ck_assert_uint_eq(allocations, counters.granted);
+#else
+    ck_assert_uint_eq(allocations, 0);
+#endif
 }
 END_TEST
 
@@ -198,7 +202,7 @@ static Suite *session_memory_suite(void)
     TCase *tcase = tcase_create("memory");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, acquire_and_release_allocate_only_the_key);
+    tcase_add_test(tcase, acquire_and_release_reuse_memory);
     tcase_add_test(tcase, other_requests_allocate_nothing);
     tcase_add_test(tcase, a_waiter_allocates_twice_at_most);
     tcase_add_test(tcase, a_cancelled_waiter_allocates_twice_at_most);
