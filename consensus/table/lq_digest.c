@@ -11,6 +11,8 @@
 #include "lq_cursor.h"
 #include "lq_table_impl.h"
 
+/* Inlining specializes XXH3 for the constant input lengths below. */
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* Domain separation tags, which keep different kinds of object from having the same hash input. */
@@ -25,21 +27,19 @@ enum domain {
 
 #define FIELDS_MAX 96
 
-struct hasher {
-    uint8_t bytes[FIELDS_MAX];
-    struct lq_writer writer;
-};
-
-static void begin(struct hasher *hasher, enum domain domain)
+/* Starts a hash input in `bytes`. The writer is kept apart from its buffer, so that the compiler can
+ * keep it in registers. */
+static struct lq_writer begin(uint8_t bytes[FIELDS_MAX], enum domain domain)
 {
-    hasher->writer = lq_writer_of(hasher->bytes, sizeof hasher->bytes);
-    lq_write_u8(&hasher->writer, (uint8_t)domain);
+    struct lq_writer writer = lq_writer_of(bytes, FIELDS_MAX);
+    lq_write_u8(&writer, (uint8_t)domain);
+    return writer;
 }
 
-static uint64_t end(const struct hasher *hasher)
+static uint64_t end(const uint8_t bytes[FIELDS_MAX], const struct lq_writer *writer)
 {
-    LQ_CHECK(!hasher->writer.failed);
-    return XXH3_64bits(hasher->bytes, sizeof hasher->bytes - hasher->writer.left);
+    LQ_CHECK(!writer->failed);
+    return XXH3_64bits(bytes, FIELDS_MAX - writer->left);
 }
 
 /* Returns the hash of a client name, or 0 if there is no name. */
@@ -69,37 +69,37 @@ static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, 
 
 /* The fields that feature level 2 added are hashed only if they are set, so existing grants keep
  * their hashes when the feature level is raised. */
-uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant)
+__attribute__((flatten)) uint64_t lq_digest_grant(const struct lq_table *table,
+                                                  const struct lq_grant *grant)
 {
     const struct lq_lock *lock = lq_grant_lock(grant);
-    struct hasher hasher;
-    struct lq_writer *writer = &hasher.writer;
-    begin(&hasher, DOMAIN_LOCK);
-    lq_write_u64(writer, XXH3_64bits(lock->key, lock->key_len));
-    lq_write_u64(writer, grant->token);
-    lq_write_u64(writer, grant->owner);
-    lq_write_u64(writer, grant->lease.end_ms);
-    write_length(writer, grant->length);
-    lq_write_u32(writer, grant->node);
-    lq_write_u64(writer, grant->incarnation);
-    lq_write_u64(writer, grant->seq);
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_LOCK);
+    lq_write_u64(&writer, XXH3_64bits(lock->key, lock->key_len));
+    lq_write_u64(&writer, grant->token);
+    lq_write_u64(&writer, grant->owner);
+    lq_write_u64(&writer, grant->lease.end_ms);
+    write_length(&writer, grant->length);
+    lq_write_u32(&writer, grant->node);
+    lq_write_u64(&writer, grant->incarnation);
+    lq_write_u64(&writer, grant->seq);
     if (grant->granted_ms != LQ_NEVER || grant->length > LQ_SECONDS_MAX) {
-        lq_write_u64(writer, mix_new_fields(table, grant->granted_ms, lq_grant_name(grant),
-                                            grant->length, grant->limit));
+        lq_write_u64(&writer, mix_new_fields(table, grant->granted_ms, lq_grant_name(grant),
+                                             grant->length, grant->limit));
     }
-    return end(&hasher);
+    return end(bytes, &writer);
 }
 
 uint64_t lq_digest_shared_lock(const struct lq_lock *lock)
 {
-    struct hasher hasher;
-    begin(&hasher, DOMAIN_SHARED_LOCK);
-    lq_write_u64(&hasher.writer, XXH3_64bits(lock->key, lock->key_len));
-    lq_write_u64(&hasher.writer, lock->shared->token);
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_SHARED_LOCK);
+    lq_write_u64(&writer, XXH3_64bits(lock->key, lock->key_len));
+    lq_write_u64(&writer, lock->shared->token);
     if (lock->shared->ended_ms != 0) {
-        lq_write_u64(&hasher.writer, lock->shared->ended_ms);
+        lq_write_u64(&writer, lock->shared->ended_ms);
     }
-    return end(&hasher);
+    return end(bytes, &writer);
 }
 
 static void write_identity(struct lq_writer *writer, const struct lq_waiter *waiter)
@@ -111,48 +111,47 @@ static void write_identity(struct lq_writer *writer, const struct lq_waiter *wai
 
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter)
 {
-    struct hasher hasher;
-    struct lq_writer *writer = &hasher.writer;
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_WAITER);
     const struct lq_list *before = waiter->in_queue.prev;
-    begin(&hasher, DOMAIN_WAITER);
-    lq_write_u64(writer, XXH3_64bits(waiter->lock->key, waiter->lock->key_len));
-    write_identity(writer, waiter);
-    lq_write_u64(writer, waiter->owner);
-    write_length(writer, waiter->length);
+    lq_write_u64(&writer, XXH3_64bits(waiter->lock->key, waiter->lock->key_len));
+    write_identity(&writer, waiter);
+    lq_write_u64(&writer, waiter->owner);
+    write_length(&writer, waiter->length);
     if (before != &waiter->lock->queue->waiters) {
-        write_identity(writer, LQ_CONTAINER(before, const struct lq_waiter, in_queue));
+        write_identity(&writer, LQ_CONTAINER(before, const struct lq_waiter, in_queue));
     }
     if (waiter->queued_ms != LQ_NEVER || waiter->wait_ms != 0 || waiter->name != 0 ||
         waiter->limit != 1 || waiter->length > LQ_SECONDS_MAX) {
-        lq_write_u32(writer, waiter->wait_ms);
-        lq_write_u64(writer, mix_new_fields(table, waiter->queued_ms, waiter->name, waiter->length,
-                                            waiter->limit));
+        lq_write_u32(&writer, waiter->wait_ms);
+        lq_write_u64(&writer, mix_new_fields(table, waiter->queued_ms, waiter->name, waiter->length,
+                                             waiter->limit));
     }
-    return end(&hasher);
+    return end(bytes, &writer);
 }
 
 static uint64_t hash_origin(const struct lq_origin *origin)
 {
-    struct hasher hasher;
-    begin(&hasher, DOMAIN_ORIGIN);
-    lq_write_u32(&hasher.writer, origin->id.node);
-    lq_write_u64(&hasher.writer, origin->id.incarnation);
-    lq_write_u8(&hasher.writer, origin->is_open ? 1 : 0);
-    lq_write_u64(&hasher.writer, origin->last_seq);
-    return end(&hasher);
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_ORIGIN);
+    lq_write_u32(&writer, origin->id.node);
+    lq_write_u64(&writer, origin->id.incarnation);
+    lq_write_u8(&writer, origin->is_open ? 1 : 0);
+    lq_write_u64(&writer, origin->last_seq);
+    return end(bytes, &writer);
 }
 
 static uint64_t hash_instance(const struct lq_instance *instance)
 {
-    struct hasher hasher;
-    begin(&hasher, DOMAIN_INSTANCE);
-    lq_write_u64(&hasher.writer, instance->id);
-    lq_write_u64(&hasher.writer, instance->max_lease_ms);
-    lq_write_u64(&hasher.writer, instance->quarantine_ms);
-    lq_write_u64(&hasher.writer, instance->quarantine_since_ms);
-    lq_write_u8(&hasher.writer, lq_instance_flags(instance));
-    lq_write_u64(&hasher.writer, XXH3_64bits(instance->former_members, instance->former_len));
-    return end(&hasher);
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_INSTANCE);
+    lq_write_u64(&writer, instance->id);
+    lq_write_u64(&writer, instance->max_lease_ms);
+    lq_write_u64(&writer, instance->quarantine_ms);
+    lq_write_u64(&writer, instance->quarantine_since_ms);
+    lq_write_u8(&writer, lq_instance_flags(instance));
+    lq_write_u64(&writer, XXH3_64bits(instance->former_members, instance->former_len));
+    return end(bytes, &writer);
 }
 
 /* Returns the final digest. It is a hash of three inputs: `sum` (the sum of the lock and waiter
@@ -160,25 +159,25 @@ static uint64_t hash_instance(const struct lq_instance *instance)
  */
 static uint64_t finish(const struct lq_table *table, uint64_t sum)
 {
-    struct hasher hasher;
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_TABLE);
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         sum += hash_origin(LQ_CONTAINER(at, const struct lq_origin, in_table));
     }
     if (table->level >= 3) {
         sum += hash_instance(&table->instance);
     }
-    begin(&hasher, DOMAIN_TABLE);
-    lq_write_u64(&hasher.writer, sum);
-    lq_write_u64(&hasher.writer, table->last_token);
-    lq_write_u64(&hasher.writer, table->time_ms);
-    lq_write_u64(&hasher.writer, table->locks.count);
-    lq_write_u64(&hasher.writer, table->waiters.count);
-    lq_write_u64(&hasher.writer, table->state_bytes);
+    lq_write_u64(&writer, sum);
+    lq_write_u64(&writer, table->last_token);
+    lq_write_u64(&writer, table->time_ms);
+    lq_write_u64(&writer, table->locks.count);
+    lq_write_u64(&writer, table->waiters.count);
+    lq_write_u64(&writer, table->state_bytes);
     if (table->level > 1) {
-        lq_write_u8(&hasher.writer, table->level);
-        lq_write_u64(&hasher.writer, table->by_token.count);
+        lq_write_u8(&writer, table->level);
+        lq_write_u64(&writer, table->by_token.count);
     }
-    return end(&hasher);
+    return end(bytes, &writer);
 }
 
 uint64_t lq_table_digest(const struct lq_table *table)
