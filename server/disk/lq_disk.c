@@ -14,6 +14,7 @@
 #include "lq_mem.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
@@ -262,7 +263,9 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir)
     disk->dir = dir;
     disk->journal.fd = disk->spare.fd = disk->reading.fd = -1;
     disk->parts[0].fd = disk->parts[1].fd = -1;
-    disk->zeros = lq_calloc(1, LQ_DISK_CHUNK);
+    disk->zeros = aligned_alloc(LQ_DISK_BLOCK, LQ_DISK_CHUNK);
+    LQ_CHECK(disk->zeros != NULL);
+    memset(disk->zeros, 0, LQ_DISK_CHUNK);
     lq_list_init(&disk->finished);
     lq_list_init(&disk->free);
     lq_list_init(&disk->failure.in_queue);
@@ -299,7 +302,7 @@ static void on_closed(uv_handle_t *handle)
         lq_free(disk->taken);
     }
     LQ_CHECK(pthread_mutex_destroy(&disk->mutex) == 0);
-    lq_free(disk->zeros);
+    free(disk->zeros);
     lq_free(disk);
 }
 

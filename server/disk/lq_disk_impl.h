@@ -20,6 +20,9 @@
  * journal write for long. */
 #define LQ_DISK_CHUNK ((size_t)256 << 10)
 
+/* Alignment of the buffers, offsets and lengths of direct writes. */
+#define LQ_DISK_BLOCK ((size_t)4096)
+
 /* Names of the spare file (the preallocated next segment) while it is being filled, and once it is
  * complete. */
 #define LQ_DISK_SPARE_FILLING "spare-making.tmp"
@@ -78,6 +81,7 @@ struct lq_disk_journal {
 struct lq_disk_spare {
     int fd;             /* open while the file is being filled; otherwise -1 */
     uint64_t len, done; /* target size and bytes written so far */
+    bool is_direct;     /* `fd` has O_DIRECT */
     bool is_ready;
 };
 
@@ -103,8 +107,9 @@ struct lq_disk {
         int fd; /* the snapshot file that was read most recently, or -1 */
         struct lq_snapshot_name name;
     } reading;
-    uint8_t *zeros;                      /* a buffer of LQ_DISK_CHUNK zero bytes */
+    uint8_t *zeros;                      /* LQ_DISK_CHUNK zero bytes, aligned for direct writes */
     _Atomic uint64_t wanted_spare_bytes; /* size of the spare file to preallocate, or 0 */
+    atomic_bool is_journal_direct;       /* journal writes bypass the page cache */
     atomic_bool is_stopping, has_failed;
 
     pthread_mutex_t mutex; /* guards the next three fields */

@@ -50,14 +50,29 @@ static int complete(struct lq_disk *disk)
     return error;
 }
 
+/* Bypasses the page cache for the spare file if the journal will do so too. Cached pages would only
+ * be dropped again. This is just an optimization, so errors are ignored. */
+static void set_direct(struct lq_disk_spare *spare, bool is_direct)
+{
+    spare->is_direct = fcntl(spare->fd, F_SETFL, is_direct ? O_DIRECT : 0) == 0 && is_direct;
+}
+
 /* Writes one chunk of zeros, and completes the file after the last chunk. */
 static int grow(struct lq_disk *disk)
 {
     struct lq_disk_spare *spare = &disk->spare;
     uint64_t left = spare->len - spare->done;
     size_t len = left < LQ_DISK_CHUNK ? (size_t)left : LQ_DISK_CHUNK;
-    int error = lq_file_write(spare->fd, disk->zeros, len, spare->done);
-    if (error == 0) {
+    int error;
+    if (spare->done == 0 && disk->is_journal_direct) {
+        set_direct(spare, true);
+    }
+    error = lq_file_write(spare->fd, disk->zeros, len, spare->done);
+    if (error == EINVAL && spare->is_direct) { /* the write is not aligned for this device */
+        set_direct(spare, false);
+        error = lq_file_write(spare->fd, disk->zeros, len, spare->done);
+    }
+    if (error == 0 && !spare->is_direct) { /* dirty pages must not pile up */
         error = lq_file_sync_data(spare->fd);
     }
     spare->done += len;

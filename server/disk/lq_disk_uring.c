@@ -24,7 +24,7 @@
 #include <string.h>
 #include <sys/file.h>
 
-#define BLOCK     ((size_t)4096)
+#define BLOCK     LQ_DISK_BLOCK
 #define WRITE_MAX ((size_t)1 << 20)
 
 struct lq_disk_uring {
@@ -96,10 +96,12 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end)
 
 /* ---- Called on the event loop. */
 
-static bool is_usable(struct lq_disk_uring *ring)
+static bool is_usable(struct lq_disk *disk)
 {
+    struct lq_disk_uring *ring = disk->ring;
     if (ring->unusable != NULL && !ring->is_given_up) {
         ring->is_given_up = true;
+        disk->is_journal_direct = false;
         lq_file_close(&ring->fd);
         log_fallback(ring->unusable, ring->error);
     }
@@ -113,7 +115,7 @@ bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
     size_t head = write->offset % BLOCK, len = (head + write->len + BLOCK - 1) / BLOCK * BLOCK;
     struct io_uring_sqe *entry;
     int n;
-    if (!is_usable(ring) || write->number != ring->number || write->offset != ring->end ||
+    if (!is_usable(disk) || write->number != ring->number || write->offset != ring->end ||
         len > WRITE_MAX || write->offset - head + len >= disk->journal.bytes) {
         return false;
     }
@@ -141,6 +143,7 @@ static void finish_write(struct lq_disk *disk, struct lq_disk_op *op)
 {
     struct lq_disk_uring *ring = disk->ring;
     ring->end += op->effect.write.len;
+    disk->is_journal_direct = true;
     if (ring->len > BLOCK) {
         memcpy(ring->blocks, ring->blocks + ring->len - BLOCK, ring->end % BLOCK);
     }
