@@ -1,19 +1,16 @@
 /* Prefetches the memory that a batch of commands will access. When the table is larger than the CPU
  * cache, each command would otherwise stall several times: on its hash bucket, on the lock, and on
  * the lock's list neighbors. */
+#include "lq_mem.h"
 #include "lq_table_impl.h"
-
-/* Cache line size. A lock with its key spans two or three lines. */
-#define LINE 64
 
 static void fetch_lock(const struct lq_table *table, uint64_t key_hash)
 {
     const struct lq_map_node *node = *lq_map_bucket(&table->locks, key_hash);
     if (node != NULL) {
-        const char *lock = (const char *)LQ_CONTAINER(node, const struct lq_lock, by_key);
-        __builtin_prefetch(lock);
-        __builtin_prefetch(lock + LINE);
-        __builtin_prefetch(lock + 2 * LINE);
+        /* Include the start of the key. */
+        lq_mem_prefetch(LQ_CONTAINER(node, const struct lq_lock, by_key),
+                        sizeof(struct lq_lock) + LQ_CACHE_LINE / 2);
     }
 }
 
