@@ -49,6 +49,7 @@ struct lq_request {
 
     /* ---- Owned by the hub, which manages all client sessions. */
     bool is_open;      /* a waiting acquire that can be canceled; listed in `by_owner` */
+    bool is_unindexed; /* `same_owner` is in hub->unindexed, and `by_owner` is not in use yet */
     bool is_cancelled; /* a cancel is in progress */
     /* if the cancel succeeds, send no TIMEOUT response, because an ERROR frame follows */
     bool is_silent;

@@ -13,7 +13,7 @@ static struct lq_caller *caller_of(const struct lq_session *session)
     return session->hub->backend->level > 1 ? session->caller : NULL;
 }
 
-static enum lq_admission_kind kind_of(const struct lq_hub *hub, const struct lq_request *request)
+static enum lq_admission_kind kind_of(struct lq_hub *hub, const struct lq_request *request)
 {
     switch (request->op) {
     case LQ_OP_RELEASE:

@@ -50,6 +50,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     lq_admission_group_init(&hub->orphan_group);
     lq_admission_queue_init(&hub->orphan_queue, &hub->orphan_group);
     lq_list_init(&hub->stalled);
+    lq_list_init(&hub->unindexed);
     lq_map_init(&hub->by_owner, lq_request_owner_hash, hub);
     lq_deadlines_init(&hub->waits);
     lq_heap_init(&hub->stalls);

@@ -100,6 +100,8 @@ struct lq_hub {
      * bytes of client name. */
     uint64_t input_work;
     struct lq_map by_owner;
+    struct lq_list unindexed; /* waiting acquires that are not in `by_owner` yet, oldest first */
+    size_t n_unindexed;
     struct lq_deadlines waits;
     /* newly stalled sessions, whose abort timeout is not running yet */
     struct lq_list stalled;
@@ -136,8 +138,7 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request);
 uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
 
 /* Returns the waiting acquire that the CANCEL request `cancel` names, or NULL. */
-struct lq_request *lq_requests_find_waiting(const struct lq_hub *hub,
-                                            const struct lq_request *cancel);
+struct lq_request *lq_requests_find_waiting(struct lq_hub *hub, const struct lq_request *cancel);
 
 /* Passes an admitted request to the backend, and collects the answers. May free `request`. */
 void lq_requests_execute(struct lq_hub *hub, struct lq_request *request);
