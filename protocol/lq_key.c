@@ -6,6 +6,9 @@
 #include <string.h>
 #include <unistr.h>
 
+/* A 64-bit word in which every byte has the value `byte`. */
+#define EACH_BYTE(byte) (UINT64_C(0x0101010101010101) * (byte))
+
 /* Returns the length of the leading ASCII run. Most keys are pure ASCII, so this fast path checks
  * eight bytes at a time. */
 static size_t ascii_prefix(const uint8_t *bytes, size_t len)
@@ -14,7 +17,7 @@ static size_t ascii_prefix(const uint8_t *bytes, size_t len)
     while (len - at >= sizeof(uint64_t)) {
         uint64_t word;
         memcpy(&word, bytes + at, sizeof word);
-        if ((word & UINT64_C(0x8080808080808080)) != 0) {
+        if ((word & EACH_BYTE(0x80)) != 0) {
             break;
         }
         at += sizeof word;
@@ -31,8 +34,25 @@ bool lq_key_is_utf8(const uint8_t *bytes, size_t len)
     return ascii == len || u8_check(bytes + ascii, len - ascii) == NULL;
 }
 
+/* Returns true if the key is certainly ASCII without a line feed. Subtracting '\n' + 1 from all
+ * bytes of a word sets a high bit if any of them is smaller than that. */
+static bool is_plain(const uint8_t *bytes, size_t len)
+{
+    uint64_t word, seen = 0;
+    if (len < sizeof word) {
+        return false;
+    }
+    for (size_t at = 0; at < len; at += sizeof word) {
+        /* the last word may overlap the previous one */
+        memcpy(&word, bytes + (at < len - sizeof word ? at : len - sizeof word), sizeof word);
+        seen |= word | (word - EACH_BYTE('\n' + 1));
+    }
+    return (seen & EACH_BYTE(0x80)) == 0;
+}
+
 bool lq_key_is_valid(const uint8_t *bytes, size_t len)
 {
-    return len >= 1 && len <= LQ_KEY_MAX && memchr(bytes, '\n', len) == NULL &&
-           lq_key_is_utf8(bytes, len);
+    return len >= 1 && len <= LQ_KEY_MAX &&
+           (is_plain(bytes, len) ||
+            (memchr(bytes, '\n', len) == NULL && lq_key_is_utf8(bytes, len)));
 }
