@@ -94,7 +94,8 @@ bool lq_table_free_part(struct lq_table *table, uint64_t budget)
         struct lq_lock *lock = lq_lock_of_link(table->in_order.next);
         budget = free_waiters(lock, free_sharers(lock, budget));
         if (budget > 0) {
-            free_lock(lq_lock_of_link(lq_list_take(&table->in_order)));
+            lq_list_remove(&lock->in_order);
+            free_lock(lock);
             budget--;
         }
     }
