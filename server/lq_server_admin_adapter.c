@@ -36,6 +36,7 @@ static const struct lq_node_view *get_view(void *context)
     view->monitor = &server->monitor;
     view->sessions = server->hub;
     view->limits = lq_config_limits(server->config);
+    view->connection_quota = lq_config_quota(&server->config->connection_quota);
     view->table = lq_table_counts(view->locks);
     view->hub = lq_hub_counters(server->hub);
     view->connections = server->n_conns;

@@ -4,7 +4,7 @@ add_library(lq_cli_core STATIC
     lq_latency_histogram.c lq_number.c admin/lq_cluster_health.c admin/lq_init_preflight.c admin/lq_locks_parser.c
     admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c backup/lq_backup_verify.c
     output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_lock_tables.c output/lq_loss_reason.c
-    output/lq_release_preview.c output/lq_safe_text.c output/lq_top_view.c run/lq_min_hold.c)
+    output/lq_release_preview.c output/lq_safe_text.c output/lq_top_view.c run/lq_min_hold.c admin/lq_limit_report.c)
 target_include_directories(lq_cli_core PUBLIC . admin backup output run)
 target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSON PRIVATE lq_unistring PkgConfig::LZ4 PkgConfig::XXHASH)
 

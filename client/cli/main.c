@@ -181,7 +181,10 @@ const struct lq_cli_command lq_cli_commands[] = {
          "Queries each admin address. Exits with 0 if all members responded, belong to one\n"
          "cluster, are ready and have a leader. Otherwise it lists the problems and exits\n"
          "with 77, or with 69 if no node responded. With TLS it also reports certificate\n"
-         "expiry, nodes that still accept plaintext, and failed certificate or ACL reloads.\n",
+         "expiry, nodes that still accept plaintext, and failed certificate or ACL reloads.\n"
+         "\n"
+         "It also shows how full each limit and quota is, and the largest users. A limit\n"
+         "that is 80% full gets a warning, which does not change the exit code.\n",
      .options = ADMIN,
      .run = lq_cmd_status},
     {.name = "member",

@@ -60,6 +60,14 @@ size_t lq_hub_top_identities(const struct lq_hub *hub,
     return lq_ranking_top(&hub->identities.ranking, ret_top, max);
 }
 
+uint64_t lq_hub_identity_connections(struct lq_hub *hub, const uint8_t *identity, size_t len)
+{
+    struct lq_client_identity *record = lq_client_identity_hold(&hub->identities, identity, len);
+    uint64_t count = record->connections.count;
+    lq_client_identity_drop(&hub->identities, record);
+    return count;
+}
+
 /* ---- Acquires that are refused at a limit. */
 
 void lq_session_put_busy(struct lq_session *session, const struct lq_frame *acquire, uint64_t cause)

@@ -18,4 +18,7 @@ bool lq_session_check_quota(struct lq_session *session);
 size_t lq_hub_top_identities(const struct lq_hub *hub,
                              const struct lq_ranked *ret_top[LQ_RANKING_TOP_MAX], size_t max);
 
+/* Returns the number of open connections of one identity, not counting excess ones. */
+uint64_t lq_hub_identity_connections(struct lq_hub *hub, const uint8_t *identity, size_t len);
+
 #endif

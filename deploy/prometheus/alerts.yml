@@ -223,8 +223,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} uses more than 80% of its max_keys'
           description: >-
-            At the limit, acquires of new keys fail with "busy". `loquet locks` lists the oldest locks first; look for a
-            client that never releases its locks. If all locks are needed, raise `max_keys` on every node.
+            At the limit, acquires of new keys fail with "busy". `loquet status` names the largest users. If one leaks
+            locks, stop it and run `loquet force-release --holder`. Otherwise raise `max_keys` on every node.
 
       - alert: LoquetManyWaiters
         expr: loquet_waiters / loquet_waiters_limit > 0.8
@@ -254,8 +254,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} uses more than 80% of its connection limit'
           description: >-
-            At the limit, new clients are not served. Run `ss -tn` on that machine to see where the connections come
-            from; a process needs only one connection for all its locks. Otherwise raise `max_connections` and the open
+            At the limit, new clients are not served. `loquet status` shows which clients have the most
+            connections; a process needs only one connection for all its locks. Otherwise raise `max_connections` and the open
             file limit.
 
   - name: loquet-clients

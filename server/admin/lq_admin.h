@@ -123,6 +123,7 @@ struct lq_node_view {
     struct lq_node_stats record;
     struct lq_loop_stats turns;
     struct lq_table_limits limits;
+    struct lq_quota connection_quota;
     struct lq_table *locks;
     const struct lq_monitor *monitor;
     struct lq_hub *sessions;

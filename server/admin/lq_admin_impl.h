@@ -21,6 +21,7 @@
  *   lq_admin_locks.c, lq_admin_history.c, lq_admin_live_stats.c
  *                                 lock inspection
  *   lq_admin_force_release.c      forced release (in bulk: see lq_admin_grants.h)
+ *   lq_admin_limits.c             usage of the limits and quotas, for the status and metrics
  *   lq_admin_snapshot.c           snapshot download
  *   lq_admin_metrics.c            Prometheus metrics */
 #ifndef LQ_ADMIN_IMPL_H

@@ -1,5 +1,5 @@
 /* GET /metrics, in the order of docs/metrics.md. No metric requires a scan of the lock table. */
-#include "lq_admin_impl.h"
+#include "lq_admin_limits.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
 
@@ -232,6 +232,7 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
     expose_server(&out, view);
     expose_process(&out, view);
     expose_table(&out, view);
+    lq_admin_expose_usage(&out, view);
     expose_locks(&out, &view->monitor->counts);
     expose_clients(&out, &view->hub);
     if (view->security != NULL) {

@@ -2,11 +2,29 @@
  * response must be complete and within limits. The first byte selects the HTTP status, and the rest
  * is the body. */
 #include "lq_check.h"
+#include "lq_limit_report.h"
 #include "lq_status_parser.h"
+
+#include <stdlib.h>
+#include <string.h>
 
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
+
+static void try_limits(const struct lq_health_node *node)
+{
+    struct lq_health health = {.notes = json_array()};
+    char *text = NULL;
+    size_t len = 0;
+    FILE *stream = open_memstream(&text, &len);
+    LQ_CHECK(stream != NULL);
+    lq_limit_report_add(&health, node, 1);
+    lq_limit_report_print(stream, node, 1);
+    LQ_CHECK(fclose(stream) == 0 && strchr(text, '\x1b') == NULL);
+    free(text);
+    json_decref(health.notes);
+}
 
 static void try_status(const json_t *json)
 {
@@ -17,6 +35,7 @@ static void try_status(const json_t *json)
         LQ_CHECK(status.role != NULL && status.cluster_id != NULL && status.name != NULL);
         LQ_CHECK(status.is_ready || status.not_ready != NULL);
         (void)lq_reply_is_leader(&status);
+        try_limits(&(struct lq_health_node){.json = json, .status = status});
     }
 }
 

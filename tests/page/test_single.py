@@ -195,6 +195,22 @@ class Manners(SingleCase):
             self.assertTrue(names and all(name for _, name in names), names)
         self.assertEqual(len(grounds), 2)
 
+    def test_nearly_full_limits_name_their_users(self):
+        self.open(self.node)
+        self.see("#limits li", "Keys", "0%", "1 of 4,000,000")
+        self.assertEqual(self.texts("#nearly-full p"), [])
+        self.assertNotIn("quota", self.texts("#limits")[0])
+        node = self.single("--max-keys=4", "--lock-quota=5")
+        leaky = self.client(node, "leaky")
+        tokens = [self.hold(leaky, f"leaky/{i}") for i in range(4)]
+        self.open(node)
+        self.see_all("#nearly-full p", ["max_keys is 100% full. Most locks: 127.0.0.1 (4).", "127.0.0.1 uses 80% of its lock_quota."])
+        self.see("#limits li", "Lock quota", "80%", "4 of 5, by 127.0.0.1")
+        self.see("#users", "Locks held or awaited", "Connections to this server", "127.0.0.1")
+        self.assert_readable()
+        leaky.release(b"leaky/0", tokens[0])
+        self.see_all("#nearly-full p", [])
+
     def test_contrast_width_and_names_of_controls(self):
         self.hold(self.client(self.node, "n" * 60), "k" * 1024)
         self.open(self.node)

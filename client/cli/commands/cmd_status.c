@@ -1,5 +1,6 @@
 /* `loquet status` prints the status of each node and the health of the cluster. */
 #include "lq_columns.h"
+#include "lq_limit_report.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
 #include "lq_status_poll.h"
@@ -85,6 +86,7 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
         fill_row(&view->nodes[i], &rows[i]);
     }
     lq_columns_print(stdout, columns, N_COLUMNS, rows, view->n);
+    lq_limit_report_print(stdout, view->nodes, view->n);
     /* The list of problems starts with the nodes that returned no status. Skip those entries,
      * because the table already shows these nodes. */
     print_lines(health->problems, view->n - health->n_answered);
@@ -157,6 +159,7 @@ enum lq_exit lq_cmd_status(const struct lq_cli *cli)
         return LQ_EXIT_USAGE;
     }
     lq_status_poll_run(&view, &admins);
+    lq_limit_report_add(&view.health, view.nodes, view.n);
     code = code_of(&view);
     written = cli->json ? print_json(cli, &view) : print_text(&view);
     lq_status_poll_done(&view);

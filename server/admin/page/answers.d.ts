@@ -4,9 +4,12 @@ interface AsOf { index: number; wall_ms: number; role: string }
 
 interface Member { node: number; address: string; role: string; leader: boolean }
 interface Peer { node: number; up: boolean; reason: string; changed_ago_ms: number | null }
+interface Usage { used: number; limit: number | null; identity?: string | null }
 interface Status {
   version: string; name: string; role: string; uptime_ms: number; connections: number;
   ready: boolean; not_ready: string; stopping: boolean;
+  limits: Record<"max_keys" | "max_waiters" | "max_state_bytes" | "max_connections" | "lock_quota" | "connection_quota", Usage | null>;
+  largest_users: { locks: Usage[]; connections: Usage[] } | null;
   // A single server has none of these.
   node?: number; term?: number; members?: Member[]; peers?: Peer[];
   creation?: { state: string } | null; quarantine?: { active: boolean };

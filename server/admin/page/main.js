@@ -7,6 +7,7 @@ import { showActivity } from "./activity.js";
 import { Feed, complaint, get } from "./api.js";
 import { byId, render, replace } from "./dom.js";
 import { showHealth, showPause, showSilence } from "./health.js";
+import { showLimits } from "./limits.js";
 import { overview } from "./listing.js";
 import { lockView } from "./lock.js";
 import { showLeaders, showNodes } from "./nodes.js";
@@ -43,6 +44,7 @@ function takeStatus(answer) {
   }
   showHealth(answer.body);
   showNodes(answer.body);
+  showLimits(answer.body);
   activity.poll({});
   view.poll();
 }

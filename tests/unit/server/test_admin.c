@@ -111,6 +111,9 @@ static void fill(struct lq_node_view *view)
     view->hub = (struct lq_hub_counters){
         .requests = 32, .granted = 33, .timeouts = 34, .busy = 35, .errors = 36, .taken_back = 37};
     view->connections = 38;
+    view->max_connections = 49;
+    view->limits = (struct lq_table_limits){.keys = 46, .waiters = 47, .state_bytes = 48};
+    view->connection_quota.limit = 50;
     view->disk = (struct lq_disk_counters){
         .writes = 39, .bytes = 40, .last_us = 41, .longest_us = 42, .free_bytes = 43};
     view->turns.longest_us = 44;
@@ -148,6 +151,10 @@ START_TEST(status_reports_every_field)
         "'queues': {'outbox_bytes': 19, 'held_requests': 20, 'effect_bytes': 22}, "
         "'table': {'keys': 28, 'waiters': 29, 'state_bytes': 30, 'last_token': "
         "'9007199254740993', 'time_ms': 31, 'clock_ms': 18}, "
+        "'limits': {'max_keys': {'used': 28, 'limit': 46}, 'max_waiters': {'used': 29, "
+        "'limit': 47}, 'max_state_bytes': {'used': 30, 'limit': 48}, 'max_connections': {"
+        "'used': 38, 'limit': 49}, 'lock_quota': null, 'connection_quota': {'used': 0, "
+        "'limit': 50, 'identity': null}}, 'largest_users': {'locks': [], 'connections': []}, "
         "'requests': {'all': 32, 'granted': 33, 'timeouts': 34, 'busy': 35, 'errors': 36, "
         "'taken_back': 37}, 'disk': {'full': true, 'free_bytes': 43, 'writes': 39, "
         "'written_bytes': 40, 'last_write_us': 41, 'longest_write_us': 42}, 'peers': ["

@@ -1,5 +1,7 @@
 #include "admin_rig.h"
 
+#include "lq_local_backend.h"
+
 /* ---- The fake node. */
 
 static const struct lq_node_view *rig_view(void *context)
@@ -58,6 +60,11 @@ void rig_open_at(struct rig *rig, const char *address)
                                       .members = &rig->members,
                                       .replica = {.role = LQ_REPLICA_LEADER, .leader = 1},
                                       .is_ready = true};
+    rig->backend = lq_local_new(&(struct lq_local_options){.sweep_ms = 1, .first_token = 1}, 0);
+    rig->view.locks = lq_local_table(rig->backend);
+    rig->view.sessions = lq_hub_new(
+        &(struct lq_hub_options){.requests_max = 9, .unread_max = 999, .unread_total_max = 999},
+        rig->backend);
     lq_log_set_level(LQ_LOG_WARN);
     ck_assert_int_eq(uv_loop_init(&rig->loop), 0);
     rig->admin = lq_admin_start(&rig->loop, lq_listen_open(address, "--admin", LQ_ADMIN_CONNS_MAX),
@@ -77,6 +84,8 @@ void rig_close(struct rig *rig)
     lq_admin_stop(rig->admin);
     ck_assert_int_eq(uv_run(&rig->loop, UV_RUN_DEFAULT), 0);
     ck_assert_int_eq(uv_loop_close(&rig->loop), 0);
+    lq_hub_free(rig->view.sessions);
+    lq_local_free(rig->backend);
 }
 
 void rig_iterate(struct rig *rig)

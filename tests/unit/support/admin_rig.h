@@ -29,6 +29,7 @@ struct rig {
     uint16_t port;
     struct lq_members members;
     struct lq_node_view view;
+    struct lq_backend *backend; /* provides an empty lock table for `view` */
     /* The result that the fake node returns for changes, and the latest change it received. */
     enum lq_change_result result;
     unsigned n_changes;
