@@ -35,7 +35,8 @@ class Quotas:
         with lqwire.Connection(first.client) as c:
             c.ping()
             # The server waits only a second for the first frame, which a busy machine may miss.
-            wait_until("the failure is definite", lambda: self.release.run("acquire", "job", nodes=[first]).returncode == (69 if pings else 75))
+            definite = 69 if pings else 75
+            wait_until("the failure is definite", lambda: self.release.run("acquire", "job", nodes=[first]).returncode == definite)
             self.assertEqual(first.status()["table"]["keys"], 0)
             if pings:
                 done = self.release.run("run", "--wait", "30", "job", "--", "true", nodes=self.nodes()[:2])

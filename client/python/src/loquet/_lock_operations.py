@@ -48,7 +48,7 @@ class Engine:
         return await self._accept_grant(params, await self._request_grant(params))
 
     async def _request_grant(self, params: AcquireParams) -> Request:
-        """Sends the acquire, retrying where that is safe. Returns a request whose response is a grant (A), timeout (T) or busy (B, or F)."""
+        """Sends the acquire, retrying where that is safe. Returns a request whose response is a grant, timeout or busy (A, T, B or F)."""
         # One deadline covers the whole call. Without a wait, the single attempt gets the default timeout (the "one
         # deadline" and "one attempt without a wait" rules).
         deadline = now() + (params.wait_ms / 1000 or limits.REQUEST_TIMEOUT)
