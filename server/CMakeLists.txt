@@ -2,6 +2,7 @@
 # tests can link parts of it: the shared base; then TLS, disk, peers and the admin API; the node that combines them; the server.
 add_library(lq_base STATIC
     lq_clock.c lq_log.c lq_address.c lq_clock_drift.c lq_loop_stats.c lq_stream.c lq_listen_socket.c lq_log_rate_limit.c
+    lq_eviction.c lq_eviction_log.c
     lq_thread.c lq_privileges.c config/lq_config.c config/lq_config_cluster.c config/lq_config_env.c
     config/lq_config_file.c config/lq_option_parse.c config/lq_option_quota.c config/lq_option_table.c)
 target_include_directories(lq_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/config)
