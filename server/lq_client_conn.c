@@ -53,6 +53,7 @@ void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
     server->n_conns++;
     server->n_plain_conns += stream.tls == NULL;
     conn->session = lq_session_new(server->hub, conn);
+    lq_listener_on_open(&server->listener, conn);
     identify_client(conn);
     if (!lq_server_check_quota(server, conn)) {
         return;
@@ -88,7 +89,7 @@ void lq_client_conn_close(struct lq_client_conn *conn)
     server->n_calls++;
     uv_close((uv_handle_t *)&conn->poll, on_closed);
     conn->stream.ops->close(&conn->stream);
-    lq_listener_resume(&server->listener);
+    lq_listener_on_close(&server->listener, conn);
 }
 
 /* ---- Poll events. */
@@ -198,6 +199,9 @@ static bool read_once(struct lq_client_conn *conn)
     switch (conn->stream.ops->read(&conn->stream, server->buffer, sizeof server->buffer, &len)) {
     case LQ_STREAM_OK:
         conn->is_unacked = false;
+        if (lq_eviction_is_member(&conn->in_unproven)) {
+            lq_listener_on_input(&server->listener, conn, server->buffer, len);
+        }
         lq_session_input(conn->session, server->buffer, len);
         break;
     case LQ_STREAM_BLOCKED:

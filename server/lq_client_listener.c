@@ -1,7 +1,11 @@
 /* Accepts client connections. At the connection limit, or when the process runs out of file
- * descriptors, new connections wait in the kernel's backlog instead of being rejected. */
+ * descriptors, new connections wait in the kernel's backlog instead of being rejected.
+ *
+ * A waiting connection replaces one that has neither presented a certificate nor sent a valid frame
+ * (lq_eviction.h). Other connections are never evicted. */
 #include "lq_check.h"
 #include "lq_clock.h"
+#include "lq_frame.h"
 #include "lq_listen_socket.h"
 #include "lq_log.h"
 #include "lq_server_impl.h"
@@ -52,10 +56,111 @@ static bool may_warn(struct lq_listener *listener)
     return true;
 }
 
+/* ---- Eviction. */
+
+void lq_listener_on_open(struct lq_listener *listener, struct lq_client_conn *conn)
+{
+    char address[LQ_STREAM_ADDRESS];
+    lq_buffer_init(&conn->first_frame);
+    if (lq_tls_identity(&conn->stream) == NULL) {
+        lq_stream_address(conn->stream.fd, address);
+        lq_eviction_add(&listener->unproven, &conn->in_unproven, address,
+                        conn->stream.tls != NULL
+                            ? lq_clock_ms()
+                            : lq_stream_last_send_ms(&conn->stream, lq_clock_ms()));
+    }
+}
+
+void lq_listener_on_input(struct lq_listener *listener, struct lq_client_conn *conn,
+                          const uint8_t *bytes, size_t len)
+{
+    struct lq_buffer *first = &conn->first_frame;
+    struct lq_frame frame;
+    size_t used;
+    lq_buffer_add(first, bytes, lq_earlier(len, LQ_FRAME_MAX - first->len));
+    if (lq_request_decode(first->bytes, first->len, &frame, &used) == LQ_DECODED_FRAME) {
+        lq_eviction_authenticated(&listener->unproven, &conn->in_unproven);
+        lq_buffer_done(first);
+    }
+}
+
+void lq_listener_on_close(struct lq_listener *listener, struct lq_client_conn *conn)
+{
+    lq_eviction_remove(&listener->unproven, &conn->in_unproven);
+    lq_buffer_done(&conn->first_frame);
+    lq_listener_resume(listener);
+}
+
+/* Evicts one unproven connection. Returns false if none has used up its grace period. */
+static bool evict(struct lq_listener *listener)
+{
+    uint64_t now_ms = lq_clock_ms();
+    struct lq_evictable *victim = lq_eviction_victim(&listener->unproven);
+    struct lq_client_conn *conn;
+    char address[LQ_STREAM_ADDRESS];
+    if (lq_eviction_due_ms(&listener->unproven, now_ms) > now_ms) {
+        return false;
+    }
+    conn = LQ_CONTAINER(victim, struct lq_client_conn, in_unproven);
+    lq_stream_address(conn->stream.fd, address);
+    lq_eviction_log_record(&listener->evictions, address);
+    lq_eviction_evict(&listener->unproven, victim, now_ms);
+    lq_client_conn_close(conn);
+    return true;
+}
+
+/* Stops accepting until a connection closes, but at most until `retry_at_ms`. Meanwhile the
+ * handshaker evicts connections for those in the backlog. */
+static void wait_for_room(struct lq_listener *listener, uint64_t retry_at_ms)
+{
+    uint64_t now_ms = lq_clock_ms();
+    if (listener->handshaker != NULL) {
+        lq_handshaker_make_room(listener->handshaker, lq_later(lq_listen_waiting(listener->fd), 1));
+    }
+    pause_accepting(listener);
+    if (retry_at_ms != LQ_NEVER) {
+        LQ_CHECK(uv_timer_start(&listener->retry, on_retry,
+                                lq_later(retry_at_ms, now_ms + 1) - now_ms, 0) == 0);
+    }
+}
+
+/* Returns whether a connection can be accepted, if necessary after an eviction. `is_waiting` is true
+ * if the backlog is known not to be empty. */
+static bool make_room(struct lq_listener *listener, bool is_waiting)
+{
+    struct lq_server *server = listener->server;
+    size_t n_handshakes = lq_handshaker_count(listener->handshaker);
+    if (n_handshakes < LQ_CLIENT_HANDSHAKES_MAX &&
+        server->n_conns + n_handshakes < server->max_conns) {
+        return true;
+    }
+    if (!is_waiting && lq_listen_waiting(listener->fd) == 0) {
+        return false;
+    }
+    if (n_handshakes >= LQ_CLIENT_HANDSHAKES_MAX) {
+        wait_for_room(listener, LQ_NEVER);
+        return false;
+    }
+    if (evict(listener)) {
+        return true;
+    }
+    if (may_warn(listener)) {
+        lq_server_log_full(server);
+    }
+    wait_for_room(listener, lq_eviction_due_ms(&listener->unproven, lq_clock_ms()));
+    return false;
+}
+
+/* ---- Accepting. */
+
 static void on_accept_failed(struct lq_listener *listener, int error)
 {
     if (!lq_listen_is_exhausted(error)) {
         return; /* the connection died in the backlog */
+    }
+    /* Without a free descriptor, accept fails even if the backlog is empty. */
+    if (error == EMFILE && lq_listen_waiting(listener->fd) > 0 && evict(listener)) {
+        return;
     }
     if (may_warn(listener)) {
         lq_log(LQ_LOG_WARN, "cannot accept connections for now", LQ_TEXT("reason", strerror(error)),
@@ -63,19 +168,9 @@ static void on_accept_failed(struct lq_listener *listener, int error)
     }
     pause_accepting(listener);
     LQ_CHECK(uv_timer_start(&listener->retry, on_retry, RETRY_MS, 0) == 0);
-}
-
-static bool is_full(struct lq_listener *listener)
-{
-    struct lq_server *server = listener->server;
-    if (server->n_conns + lq_handshaker_count(listener->handshaker) < server->max_conns) {
-        return false;
+    if (listener->handshaker != NULL) {
+        lq_handshaker_make_room(listener->handshaker, lq_listen_waiting(listener->fd));
     }
-    if (may_warn(listener)) {
-        lq_server_log_full(server);
-    }
-    pause_accepting(listener);
-    return true;
 }
 
 static void admit(struct lq_listener *listener, int fd)
@@ -109,7 +204,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     for (int i = 0; i < ACCEPTS; i++) {
         int fd;
         lq_server_flush_if_full(listener->server);
-        if (listener->fd < 0 || is_full(listener)) {
+        if (listener->fd < 0 || !make_room(listener, i == 0)) {
             return;
         }
         fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -129,8 +224,8 @@ bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, c
 {
     listener->server = server;
     if (server->security != NULL) {
-        listener->handshaker = lq_handshaker_start(server->security, LQ_PORT_CLIENT, SIZE_MAX,
-                                                   on_handshake_done, listener);
+        listener->handshaker = lq_handshaker_start(
+            server->security, LQ_PORT_CLIENT, &listener->evictions, on_handshake_done, listener);
         if (listener->handshaker == NULL) {
             return false;
         }

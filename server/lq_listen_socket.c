@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -206,6 +207,14 @@ void lq_listen_log(int fd, const char *msg)
         lq_address_format((struct sockaddr *)&address, len, text);
     }
     lq_log(LQ_LOG_INFO, msg, LQ_TEXT("address", text));
+}
+
+unsigned lq_listen_waiting(int fd)
+{
+    struct tcp_info info = {0};
+    socklen_t len = sizeof info;
+    /* For a listening socket, Linux reports the length of the accept queue in this field. */
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 ? info.tcpi_unacked : 0;
 }
 
 bool lq_listen_is_exhausted(int error)

@@ -19,6 +19,9 @@ bool lq_listen_bind(const char *address, const char *setting);
 /* Logs `msg` with the address that `fd` is bound to. */
 void lq_listen_log(int fd, const char *msg);
 
+/* Returns the number of connections in the listen backlog of `fd`, or 0 if it is unknown. */
+unsigned lq_listen_waiting(int fd);
+
 /* Returns true if accept failed with `error` because a resource is exhausted, so that an immediate
  * retry would fail too. Any other error concerns a single connection that died in the backlog. */
 bool lq_listen_is_exhausted(int error);

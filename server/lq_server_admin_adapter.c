@@ -1,10 +1,14 @@
 /* Connects the server to the admin API: starts the API and provides its status view and its cluster
  * operations. The systemd status is built from the same view. */
+#include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_feature_level.h"
 #include "lq_listen_socket.h"
 #include "lq_local_backend.h"
 #include "lq_server_impl.h"
+
+#include <sys/resource.h>
+#include <sys/socket.h>
 
 static void fill_standalone_view(const struct lq_server *server, struct lq_node_view *ret_view)
 {
@@ -43,6 +47,11 @@ static const struct lq_node_view *get_view(void *context)
     view->plain_connections = server->n_plain_conns;
     view->security = server->security;
     view->max_connections = server->max_conns;
+    view->evictions[LQ_PORT_CLIENT] = server->listener.evictions.count;
+    view->evictions[LQ_PORT_PEER] = server->node == NULL || lq_node_has_failed(server->node)
+                                        ? 0
+                                        : lq_links_evictions(lq_node_links(server->node));
+    view->evictions[LQ_PORT_ADMIN] = server->admin == NULL ? 0 : lq_admin_evictions(server->admin);
     view->turns = server->turns;
     lq_server_wake(server); /* the admin request may queue work, so schedule an iteration */
     return view;
@@ -89,12 +98,20 @@ static int snapshot(void *context, uint64_t index, struct lq_snapshot_reader *re
 
 /* ---- Startup. */
 
+size_t lq_server_admin_conns_max(void)
+{
+    struct rlimit limit;
+    LQ_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
+    return (size_t)lq_earlier(limit.rlim_max / 8 + 1, LQ_ADMIN_CONNS_MAX);
+}
+
 bool lq_server_start_admin(struct lq_server *server)
 {
     const char *address = server->config->admin;
     bool is_needed = lq_config_is_given(server->config, "admin");
     struct lq_admin_user user = {.context = server,
                                  .security = server->security,
+                                 .conns_max = lq_server_admin_conns_max(),
                                  .view = get_view,
                                  .change = change,
                                  .replace = replace,
@@ -106,8 +123,8 @@ bool lq_server_start_admin(struct lq_server *server)
     if (address[0] == '\0') {
         return true;
     }
-    fd = is_needed ? lq_listen_open(address, "--admin", LQ_ADMIN_CONNS_MAX)
-                   : lq_listen_try(address, "--admin", LQ_ADMIN_CONNS_MAX);
+    fd = is_needed ? lq_listen_open(address, "--admin", SOMAXCONN)
+                   : lq_listen_try(address, "--admin", SOMAXCONN);
     if (fd >= 0) {
         server->admin = lq_admin_start(&server->loop, fd, address, &user);
     }

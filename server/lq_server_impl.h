@@ -3,6 +3,7 @@
 #define LQ_SERVER_IMPL_H
 
 #include "lq_clock_drift.h"
+#include "lq_eviction.h"
 #include "lq_handshaker.h"
 #include "lq_limits.h"
 #include "lq_list.h"
@@ -23,9 +24,12 @@ struct lq_listener {
     struct lq_server *server;
     uv_poll_t poll;
     struct lq_handshaker *handshaker; /* NULL without TLS */
-    uv_timer_t retry;                 /* resumes accepting after file descriptors ran out */
-    uint64_t next_warn_ms;            /* earliest time for the next rate-limited warning */
-    int fd;                           /* -1 when not listening */
+    /* connections without a certificate that have not sent a valid frame yet */
+    struct lq_eviction_set unproven;
+    struct lq_eviction_log evictions;
+    uv_timer_t retry; /* resumes accepting after descriptors ran out, or when an eviction is due */
+    uint64_t next_warn_ms; /* earliest time for the next rate-limited warning */
+    int fd;                /* -1 when not listening */
     /* the listener has stopped accepting, because the server has too many connections or no free
      * descriptors */
     bool is_paused;
@@ -99,9 +103,11 @@ struct lq_client_conn {
     struct lq_list in_conns;
     struct lq_list in_lingering;
     struct lq_list in_watched;
-    bool is_blocked;           /* output is pending because the client is not reading */
-    bool is_unacked;           /* output was written, and no data or TCP ACK has arrived since */
-    uint64_t unacked_since_ms; /* loop time at which `is_unacked` was set */
+    struct lq_evictable in_unproven;
+    struct lq_buffer first_frame; /* while in `unproven`: the input so far, if it is incomplete */
+    bool is_blocked;              /* output is pending because the client is not reading */
+    bool is_unacked;              /* output was written, and no data or TCP ACK has arrived since */
+    uint64_t unacked_since_ms;    /* loop time at which `is_unacked` was set */
     /* Event loop time of the last liveness check. Before the first check, the time at which the
      * connection was added to `server->watched`. */
     uint64_t checked_at_ms;
@@ -116,6 +122,13 @@ bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, c
 void lq_listener_resume(struct lq_listener *listener);
 
 void lq_listener_stop(struct lq_listener *listener);
+
+/* These functions track whether a connection may be evicted. They are called when it opens, with its
+ * input while it is in `unproven`, and when it closes. */
+void lq_listener_on_open(struct lq_listener *listener, struct lq_client_conn *conn);
+void lq_listener_on_input(struct lq_listener *listener, struct lq_client_conn *conn,
+                          const uint8_t *bytes, size_t len);
+void lq_listener_on_close(struct lq_listener *listener, struct lq_client_conn *conn);
 
 /* ---- lq_client_conn.c */
 
@@ -170,6 +183,9 @@ void lq_server_denied(void *connection, const struct lq_need *need);
 /* Starts the admin API. Logs an error and returns false if an explicitly configured address is
  * unusable. */
 bool lq_server_start_admin(struct lq_server *server);
+
+/* Returns the limit on admin connections; see LQ_ADMIN_CONNS_MAX. */
+size_t lq_server_admin_conns_max(void);
 
 /* Reports readiness to the service manager, if there is one. */
 void lq_server_start_notify(struct lq_server *server);

@@ -150,6 +150,7 @@ static void free_server(struct lq_server *server)
         lq_security_done(server->security);
         lq_free(server->security);
     }
+    lq_eviction_done(&server->listener.unproven);
     lq_monitor_done(&server->monitor);
     lq_free(server);
 #else
@@ -162,14 +163,18 @@ static struct lq_server *new_server(const struct lq_config *config)
     struct lq_server *server = lq_calloc(1, sizeof *server);
     uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
     /* Reserve descriptors for pending TLS handshakes on the peer and admin ports, and three for
-     * each admin TLS connection. */
+     * each admin TLS connection. A full port thus never takes descriptors from another port. */
     if (config->cert[0] != '\0') {
-        reserved += 2 * lq_server_handshakes_max() + (uint64_t)3 * LQ_ADMIN_CONNS_MAX;
+        reserved += 2 * lq_server_handshakes_max() + 3 * lq_server_admin_conns_max();
+    } else if (config->node_id == 0) {
+        reserved += lq_server_admin_conns_max();
     }
     lq_list_init(&server->conns);
     lq_list_init(&server->lingering);
     lq_list_init(&server->watched);
     server->listener.fd = -1;
+    server->listener.evictions.port = lq_port_name(LQ_PORT_CLIENT);
+    lq_eviction_init(&server->listener.unproven, LQ_GRACE_MS, lq_clock_wall_us());
     server->stop_at_ms = LQ_NEVER;
     server->max_conns = raise_descriptor_limit(config->max_connections, reserved);
     server->config = config;

@@ -142,6 +142,15 @@ bool lq_stream_is_unresponsive(const struct lq_stream *stream)
     return info.tcpi_last_ack_recv > SILENCE_MS && (info.tcpi_probes >= 2 || info.tcpi_unacked > 0);
 }
 
+uint64_t lq_stream_last_send_ms(const struct lq_stream *stream, uint64_t now_ms)
+{
+    struct tcp_info info;
+    if (!read_info(stream, &info) || info.tcpi_last_data_sent > now_ms) {
+        return now_ms;
+    }
+    return now_ms - info.tcpi_last_data_sent;
+}
+
 bool lq_stream_is_all_acknowledged(const struct lq_stream *stream)
 {
     int n_left = 0;

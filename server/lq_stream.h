@@ -54,6 +54,10 @@ struct lq_stream lq_stream_tcp(int fd);
 /* Formats the peer's IP address, without the port. The result is empty if the peer is gone. */
 void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS]);
 
+/* Returns the time at which this side last sent data or, if it has sent none, at which the kernel
+ * established the connection. Time in the listen backlog thus counts toward a connection's age. */
+uint64_t lq_stream_last_send_ms(const struct lq_stream *stream, uint64_t now_ms);
+
 /* Returns true if the peer's TCP stack has acknowledged all output. */
 bool lq_stream_is_all_acknowledged(const struct lq_stream *stream);
 

@@ -212,9 +212,24 @@
 #define LQ_ALERT_GAP_MS  20
 #define LQ_ALERT_LATE_MS 4000
 
-/* Maximum number of concurrent handshakes on the peer port, and likewise on the admin port. It is
- * reduced to 1/16 of the file descriptor limit if that is lower. Handshakes on the client port
- * count toward the connection limit instead. */
+/* Maximum number of connections that wait for or perform a handshake on the peer port, and likewise
+ * on the admin port. It is reduced to 1/16 of the file descriptor limit if that is lower. */
 #define LQ_HANDSHAKES_MAX 1024
+
+/* Like LQ_HANDSHAKES_MAX, for the client port, where these connections also count toward the
+ * connection limit. No more handshakes than this can complete within LQ_HANDSHAKE_MS. */
+#define LQ_CLIENT_HANDSHAKES_MAX 8192
+
+/* Maximum number of handshakes that each port performs at once. Each takes up to 100 KB. */
+#define LQ_ACTIVE_HANDSHAKES_MAX 256
+
+/* ---- Eviction of unauthenticated connections (server/lq_eviction.h). */
+
+/* The longest grace period for a TLS handshake or a client's first frame. */
+#define LQ_GRACE_MS 1000
+
+/* The longest grace period for an HTTP request or a peer's HELLO. It is well below the timeouts of
+ * health probes and peers, which may have to wait this long. */
+#define LQ_SHORT_GRACE_MS 250
 
 #endif

@@ -6,7 +6,7 @@
  *
  *   accepted -> request -> response -> request -> ... -> closed by the client
  *                  \          \
- *                   timed out: the socket is shut down; libmicrohttpd closes it in its next run
+ *                   timed out or evicted: the socket is shut down, then libmicrohttpd closes it
  *
  * libmicrohttpd's own timeout counts from the latest byte, so a client could hold a slot by
  * trickling bytes. The timeout here counts from the latest completed response instead. */
@@ -28,7 +28,8 @@
 /* Returns the time at which the oldest connection times out. */
 static uint64_t next_timeout_ms(const struct lq_admin *admin)
 {
-    bool is_full = admin->n_conns >= LQ_ADMIN_CONNS_MAX;
+    bool is_full =
+        admin->n_conns - admin->n_closing >= admin->user.conns_max && admin->evictable.count == 0;
     if (lq_list_is_empty(&admin->conns)) {
         return LQ_NEVER;
     }
@@ -39,17 +40,17 @@ static uint64_t next_timeout_ms(const struct lq_admin *admin)
 static void close_timed_out(struct lq_admin *admin, uint64_t now_ms)
 {
     while (next_timeout_ms(admin) <= now_ms) {
-        struct lq_admin_conn *conn =
-            LQ_CONTAINER(admin->conns.next, struct lq_admin_conn, in_conns);
-        lq_list_remove(&conn->in_conns);
-        (void)shutdown(conn->fd, SHUT_RDWR); /* the client may have closed already */
-        if (conn->tunnel != NULL) {
-            lq_admin_tunnel_close(conn->tunnel);
-        }
+        lq_admin_conn_shut_down(admin,
+                                LQ_CONTAINER(admin->conns.next, struct lq_admin_conn, in_conns));
     }
 }
 
 static void on_timer(uv_timer_t *timer);
+
+static void on_idle(uv_idle_t *idle)
+{
+    lq_admin_run(LQ_CONTAINER(idle, struct lq_admin, idle));
+}
 
 static void arm(struct lq_admin *admin, uint64_t now_ms)
 {
@@ -59,15 +60,19 @@ static void arm(struct lq_admin *admin, uint64_t now_ms)
         at_ms = lq_earlier(at_ms, now_ms + wait_ms);
     }
     if (admin->n_jobs > 0 || admin->n_downloads > 0) {
-        /* With a delay of 0, libuv would fire the timer again before serving any client. */
         at_ms = now_ms + 1;
+    } else if (admin->may_be_stuck) {
+        at_ms = lq_earlier(at_ms, now_ms + 1);
     }
-    if (at_ms == LQ_NEVER) {
-        LQ_CHECK(uv_timer_stop(&admin->timer) == 0);
-        return;
+    LQ_CHECK(uv_idle_stop(&admin->idle) == 0);
+    LQ_CHECK(uv_timer_stop(&admin->timer) == 0);
+    if (at_ms <= now_ms) {
+        /* libuv would fire a timer with a delay of 0 again and again, without serving any client. */
+        LQ_CHECK(uv_idle_start(&admin->idle, on_idle) == 0);
+    } else if (at_ms != LQ_NEVER) {
+        uv_update_time(admin->loop);
+        LQ_CHECK(uv_timer_start(&admin->timer, on_timer, at_ms - now_ms, 0) == 0);
     }
-    uv_update_time(admin->loop);
-    LQ_CHECK(uv_timer_start(&admin->timer, on_timer, at_ms <= now_ms ? 0 : at_ms - now_ms, 0) == 0);
 }
 
 void lq_admin_run(struct lq_admin *admin)
@@ -102,6 +107,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct lq_admin *admin = handle->data;
     if (--admin->n_open == 0) {
+        lq_eviction_done(&admin->evictable);
         lq_free(admin);
     }
 }
@@ -123,6 +129,7 @@ void lq_admin_stop(struct lq_admin *admin)
     close_handle(admin, (uv_handle_t *)&admin->accepting);
     close_handle(admin, (uv_handle_t *)&admin->poll);
     close_handle(admin, (uv_handle_t *)&admin->timer);
+    close_handle(admin, (uv_handle_t *)&admin->idle);
     (void)close(admin->fd);
     admin->fd = -1;
     lq_admin_jobs_step(admin);
@@ -140,6 +147,7 @@ static void open_handles(struct lq_admin *admin)
     const union MHD_DaemonInfo *info = MHD_get_daemon_info(admin->daemon, MHD_DAEMON_INFO_EPOLL_FD);
     LQ_CHECK(info != NULL && info->epoll_fd >= 0);
     LQ_CHECK(uv_timer_init(admin->loop, &admin->timer) == 0);
+    LQ_CHECK(uv_idle_init(admin->loop, &admin->idle) == 0);
     LQ_CHECK(uv_poll_init(admin->loop, &admin->poll, info->epoll_fd) == 0);
     LQ_CHECK(uv_poll_start(&admin->poll, UV_READABLE, on_poll) == 0);
 }
@@ -168,6 +176,8 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
         lq_free(admin);
         return NULL;
     }
+    admin->evictions.port = lq_port_name(LQ_PORT_ADMIN);
+    lq_eviction_init(&admin->evictable, LQ_SHORT_GRACE_MS, lq_clock_wall_us());
     open_handles(admin);
     if (!lq_admin_listen_start(admin)) {
         lq_admin_stop(admin);

@@ -41,14 +41,15 @@
 #include "lq_session_hub.h"
 #include "lq_snapshot_reader.h"
 #include "lq_table.h"
+#include "lq_trust_store.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>
 
-/* Maximum concurrent connections. Further ones wait in the listen backlog. Monitoring and operators
- * need only a few. */
+/* Maximum concurrent connections. Monitoring and operators need only a few. The server
+ * reduces the limit to 1/8 of the file descriptor limit if that is lower. */
 #define LQ_ADMIN_CONNS_MAX 64
 
 /* This node's view of another member, or of a connected node that is not a member. */
@@ -118,6 +119,7 @@ struct lq_node_view {
     struct lq_table_counts table;
     struct lq_hub_counters hub;
     uint64_t connections, plain_connections, max_connections;
+    uint64_t evictions[LQ_PORTS];       /* unauthenticated connections evicted on each port */
     const struct lq_security *security; /* NULL without TLS */
     struct lq_disk_counters disk;
     struct lq_node_stats record;
@@ -146,6 +148,7 @@ enum lq_init_result {
 struct lq_admin_user {
     void *context;
     struct lq_security *security; /* NULL without TLS */
+    size_t conns_max;             /* the connection limit; 1 to LQ_ADMIN_CONNS_MAX */
     const struct lq_node_view *(*view)(void *context);
     enum lq_change_result (*change)(void *context, enum lq_change_kind kind, uint32_t node,
                                     const char *address);
@@ -164,6 +167,9 @@ struct lq_admin;
  * admin". Takes ownership of `fd` even on failure. Logs the error and returns NULL on failure. */
 struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
                                 const struct lq_admin_user *user);
+
+/* Returns the number of unauthenticated connections that were evicted. */
+uint64_t lq_admin_evictions(const struct lq_admin *admin);
 
 /* Closes connections whose certificate is no longer accepted. */
 void lq_admin_check_certificates(struct lq_admin *admin);

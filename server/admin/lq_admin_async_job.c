@@ -61,7 +61,7 @@ bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
     job->started_ms = lq_clock_ms();
     lq_list_append(&admin->jobs, &job->in_jobs);
     admin->n_jobs++;
-    lq_admin_http_suspend(connection);
+    lq_admin_http_suspend(admin, connection);
     return true;
 }
 

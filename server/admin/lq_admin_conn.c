@@ -3,12 +3,17 @@
  *   lq_admin_conn_add -> pending -> started -> closed
  *                           \-> dropped */
 #include "lq_admin_impl.h"
+#include "lq_admin_input_limits.h"
 #include "lq_clock.h"
 #include "lq_mem.h"
 
 #include <sys/socket.h>
 
 #define TLS_HANDSHAKE_RECORD 0x16
+
+/* libmicrohttpd needs up to this many runs to start or resume a connection, read a request that has
+ * already arrived, and write the response. */
+#define RUNS_BEFORE_EVICTION 3
 
 void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *conn)
 {
@@ -17,12 +22,35 @@ void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *conn)
     lq_list_append(&admin->conns, &conn->in_conns);
 }
 
+void lq_admin_conn_allow_eviction(struct lq_admin *admin, struct lq_admin_conn *conn)
+{
+    if (!conn->is_protected && !conn->is_closing && !lq_eviction_is_member(&conn->in_evictable)) {
+        lq_eviction_add(&admin->evictable, &conn->in_evictable, conn->address, conn->opened_ms);
+        conn->evictable_run = admin->n_runs + RUNS_BEFORE_EVICTION;
+    }
+}
+
+void lq_admin_conn_shut_down(struct lq_admin *admin, struct lq_admin_conn *conn)
+{
+    admin->n_closing += !conn->is_closing;
+    conn->is_closing = true;
+    lq_list_remove(&conn->in_conns);
+    lq_eviction_remove(&admin->evictable, &conn->in_evictable);
+    (void)shutdown(conn->fd, SHUT_RDWR); /* the client may have closed already */
+    if (conn->tunnel != NULL) {
+        lq_admin_tunnel_flush(conn->tunnel);
+        lq_admin_tunnel_close(conn->tunnel);
+    }
+}
+
 static void free_conn(struct lq_admin *admin, struct lq_admin_conn *conn)
 {
     if (conn->tunnel != NULL) {
         lq_admin_tunnel_detach(conn->tunnel);
     }
     lq_list_remove(&conn->in_conns);
+    lq_eviction_remove(&admin->evictable, &conn->in_evictable);
+    admin->n_closing -= conn->is_closing;
     lq_free(conn);
     admin->n_conns--;
     lq_admin_listen_resume(admin);
@@ -115,6 +143,14 @@ void lq_admin_conns_run(struct lq_admin *admin)
     admin->is_running = true;
     (void)MHD_run(admin->daemon);
     admin->is_running = false;
+    admin->n_runs++;
+    admin->may_be_stuck = false;
+    for (struct lq_list *at = admin->conns.next, *next; at != &admin->conns; at = next) {
+        next = at->next;
+        if (lq_admin_limit_stuck(admin, LQ_CONTAINER(at, struct lq_admin_conn, in_conns))) {
+            admin->may_be_stuck = true;
+        }
+    }
     /* Free the records that are still in `admin->pending`. libmicrohttpd could not start these
      * connections, and has closed them without notifying us. */
     while ((dropped = lq_list_take(&admin->pending)) != NULL) {

@@ -3,6 +3,7 @@
  * either queues the response or starts a job (a deferred response). When the job is done, one
  * further call queues its response. */
 #include "lq_admin_impl.h"
+#include "lq_admin_input_limits.h"
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_log.h"
@@ -168,8 +169,9 @@ static struct lq_admin_response handle_request(struct lq_admin *admin,
 
 /* ---- Jobs: requests whose response is deferred. */
 
-void lq_admin_http_suspend(struct MHD_Connection *connection)
+void lq_admin_http_suspend(struct lq_admin *admin, struct MHD_Connection *connection)
 {
+    lq_eviction_remove(&admin->evictable, &conn_of(connection)->in_evictable);
     lq_list_remove(&conn_of(connection)->in_conns);
     MHD_suspend_connection(connection);
 }
@@ -177,6 +179,7 @@ void lq_admin_http_suspend(struct MHD_Connection *connection)
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection)
 {
     lq_admin_conn_refresh(admin, conn_of(connection));
+    lq_admin_conn_allow_eviction(admin, conn_of(connection));
     MHD_resume_connection(connection);
 }
 
@@ -191,6 +194,9 @@ static enum MHD_Result reply_for(struct MHD_Connection *connection, struct lq_ad
 {
     struct lq_admin_response response = job->response;
     if (response.json == NULL) {
+        struct lq_admin_conn *conn = conn_of(connection);
+        lq_eviction_remove(&job->admin->evictable, &conn->in_evictable);
+        conn->is_protected = conn->is_encrypted;
         return lq_admin_snapshot_reply(job);
     }
     json_incref(response.json);
@@ -199,26 +205,52 @@ static enum MHD_Result reply_for(struct MHD_Connection *connection, struct lq_ad
 
 /* ---- Requests. */
 
+/* Called with the URL of each request, before its query is parsed. Returns the initial request
+ * context. */
+static void *on_url(void *admin, const char *url, struct MHD_Connection *connection)
+{
+    struct lq_admin_conn *conn = conn_of(connection);
+    if (conn != NULL) {
+        conn->is_unanswered = true;
+        lq_admin_limit_url(admin, conn, url == NULL ? "" : url);
+    }
+    return NULL;
+}
+
 /* Handles the arrival of the headers. If Content-Length is far too large, rejects the request
  * without reading the body. */
-static enum MHD_Result begin(struct MHD_Connection *connection, void **ret_input)
+static enum MHD_Result begin(struct lq_admin *admin, struct MHD_Connection *connection,
+                             void **ret_input)
 {
+    struct lq_admin_conn *conn = conn_of(connection);
     const char *length = header_of(connection, MHD_HTTP_HEADER_CONTENT_LENGTH);
+    if (!lq_admin_limit_headers(admin, conn, connection)) {
+        return MHD_NO;
+    }
     if (length != NULL && strtoull(length, NULL, 10) > LQ_ADMIN_DISCARD_MAX) {
+        conn->is_unanswered = false;
         return reply(connection, too_long());
     }
+    conn->is_in_body = true;
+    conn->n_stuck_runs = 0;
     *ret_input = lq_calloc(1, sizeof(struct input));
     return MHD_YES;
 }
 
-static enum MHD_Result append_body(struct input *input, const char *bytes, size_t len)
+static enum MHD_Result append_body(struct lq_admin *admin, struct lq_admin_conn *conn,
+                                   struct input *input, struct lq_view piece)
 {
     if (input->len < LQ_ADMIN_BODY_MAX) {
         size_t room = LQ_ADMIN_BODY_MAX - input->len;
-        memcpy(input->body + input->len, bytes, len < room ? len : room);
+        memcpy(input->body + input->len, piece.bytes, piece.len < room ? piece.len : room);
     }
-    input->len += len;
-    return input->len <= LQ_ADMIN_DISCARD_MAX ? MHD_YES : MHD_NO;
+    input->len += piece.len;
+    conn->n_stuck_runs = 0;
+    if (input->len > LQ_ADMIN_DISCARD_MAX) {
+        lq_admin_reject_body(admin, conn);
+        return MHD_NO;
+    }
+    return MHD_YES;
 }
 
 /* libmicrohttpd dictates the parameter list. NOLINTNEXTLINE(readability-function-size) */
@@ -230,24 +262,28 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct input *input = *request_context;
     struct lq_admin_request request = {.user = &admin->user, .method = method, .path = path};
     struct lq_admin_response response;
-    const struct lq_admin_conn *conn = conn_of(connection);
+    struct lq_admin_conn *conn = conn_of(connection);
     (void)version;
-    if (conn == NULL || (conn->is_encrypted && conn->tunnel == NULL)) {
+    if (conn == NULL || conn->is_closing || (conn->is_encrypted && conn->tunnel == NULL)) {
         /* The connection was closed, possibly because the client is no longer authorized. Do not
          * process any request that is still buffered. */
         return MHD_NO;
     }
     if (input == NULL) {
-        return begin(connection, request_context);
+        return begin(admin, connection, request_context);
     }
     if (*bytes_left > 0) {
         size_t len = *bytes_left;
         *bytes_left = 0;
-        return append_body(input, bytes, len);
+        return append_body(admin, conn, input, (struct lq_view){(const uint8_t *)bytes, len});
     }
     if (input->job != NULL) {
         return reply_for(connection, input->job);
     }
+    if (!lq_admin_limit_headers(admin, conn, connection)) { /* now including trailers */
+        return MHD_NO;
+    }
+    conn->is_in_body = conn->is_unanswered = false;
     request.body = input->body;
     request.body_len = input->len;
     response = handle_request(admin, connection, &request);
@@ -275,9 +311,16 @@ static void on_completed(void *context, struct MHD_Connection *connection, void 
         lq_free(input);
     }
     *request_context = NULL;
+    if (conn != NULL) {
+        if (code == MHD_REQUEST_TERMINATED_WITH_ERROR && conn->is_unanswered) {
+            lq_admin_reject_unparsed(admin, conn);
+        }
+        conn->is_in_body = conn->is_unanswered = false;
+    }
     if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK && conn != NULL &&
         !lq_list_is_empty(&conn->in_conns)) {
         lq_admin_conn_refresh(admin, conn);
+        lq_admin_conn_allow_eviction(admin, conn);
     }
 }
 
@@ -288,5 +331,5 @@ struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin)
                             lq_admin_conn_notify, admin, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
                             admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_CONNS_MAX,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, LQ_ADMIN_CONN_BYTES,
-                            MHD_OPTION_END);
+                            MHD_OPTION_URI_LOG_CALLBACK, on_url, admin, MHD_OPTION_END);
 }

@@ -1,11 +1,12 @@
 /* Internal declarations of the admin API, private to server/admin.
  *
  *   lq_admin.c                    start and stop, event loop integration, timeouts
- *   lq_admin_listen.c             accepting connections
+ *   lq_admin_listen.c             accepting and evicting connections
  *   lq_admin_conn.c               tracking connections
  *   lq_admin_tls_tunnel.c         TLS termination in front of libmicrohttpd
  *   lq_admin_authorization.c      access control
  *   lq_admin_http.c               libmicrohttpd's request and response callbacks
+ *   lq_admin_input_limits.c       rejection of oversized requests
  *   lq_admin_host_header.c        validation of the Host header
  *   lq_admin_route.c              routing by method and path
  *   lq_admin_query_params.c       query parameters
@@ -29,6 +30,7 @@
 
 #include "lq_address.h"
 #include "lq_admin.h"
+#include "lq_eviction.h"
 #include "lq_force_release.h"
 #include "lq_handshaker.h"
 #include "lq_link_tiebreak_backoff.h"
@@ -45,7 +47,7 @@
 
 /* How long a connection may stay open without completing a request. The timeout keeps a slow or
  * idle client from occupying one of the limited connection slots. LQ_ADMIN_FULL_TIMEOUT_MS applies
- * instead while all slots are in use. */
+ * instead while all slots are in use and none can be evicted. */
 #define LQ_ADMIN_TIMEOUT_MS      10000
 #define LQ_ADMIN_FULL_TIMEOUT_MS 1000
 
@@ -57,11 +59,8 @@
  * TCP reset. */
 #define LQ_ADMIN_DISCARD_MAX 65536
 
-/* libmicrohttpd's memory per connection, for the headers and one chunk of the body. */
-#define LQ_ADMIN_CONN_BYTES ((size_t)16384)
-
 /* The maximum number of concurrent jobs (requests with a deferred response), and the time limit of
- * each job. The maximum is below LQ_ADMIN_CONNS_MAX, to leave connections for health probes. */
+ * each job. The maximum is below LQ_ADMIN_CONNS_MAX, to leave connections for health probes. It shrinks in proportion to a lower connection limit. */
 #define LQ_ADMIN_JOBS_MAX 48
 #define LQ_ADMIN_JOB_MS   8000
 
@@ -79,6 +78,16 @@ struct lq_admin_conn {
     char address[LQ_STREAM_ADDRESS];
     bool has_input; /* input has arrived, and its first byte was checked for the start of TLS */
     bool is_encrypted;
+    bool is_unanswered; /* a request line has arrived, and no response has been queued for it */
+    bool is_in_body;    /* the headers of a request have arrived, but not all of its body */
+    unsigned n_stuck_runs;
+    bool is_closing; /* the socket is shut down, and libmicrohttpd has yet to close it */
+    /* The connection is never evicted, because it has a certificate or because its tunnel may hold
+     * the end of a download. */
+    bool is_protected;
+    struct lq_evictable in_evictable;
+    uint64_t opened_ms;     /* the start of the grace period, which requests do not extend */
+    uint64_t evictable_run; /* the earliest value of lq_admin.n_runs that allows eviction */
     struct lq_admin_tunnel *tunnel;        /* if encrypted; NULL once the tunnel is closed */
     char names[LQ_CERTIFICATE_NAMES_SIZE]; /* names in the client certificate, or empty */
 };
@@ -90,11 +99,12 @@ struct lq_admin {
     struct MHD_Daemon *daemon;
     uv_poll_t poll;      /* polls libmicrohttpd's epoll descriptor */
     uv_timer_t timer;    /* fires at the earliest deadline of any kind */
+    uv_idle_t idle;      /* active while libmicrohttpd has work that needs no waiting */
     uv_poll_t accepting; /* polls the listening socket */
     int fd;              /* the listening socket; -1 once closed */
     /* the listening socket is polled; false when out of connection slots or descriptors */
     bool is_accepting;
-    uint64_t accept_again_ms; /* when to retry after running out of descriptors, or LQ_NEVER */
+    uint64_t accept_again_ms; /* when to retry without a free slot or descriptor, or LQ_NEVER */
     struct lq_handshaker *handshaker; /* the TLS handshake thread; NULL without TLS */
     struct lq_list tunnels;
     size_t n_tunnels;
@@ -102,6 +112,11 @@ struct lq_admin {
     /* connections that were handed to libmicrohttpd, which has not reported their start yet */
     struct lq_list pending;
     size_t n_conns; /* number of connections, including pending and timed-out ones */
+    size_t n_closing;
+    struct lq_eviction_set evictable; /* unprotected connections without a job or download */
+    struct lq_eviction_log evictions;
+    bool may_be_stuck; /* the latest run left the body of a request unread */
+    uint64_t n_runs;   /* calls of MHD_run */
     uint64_t timeout_ms;
     struct lq_list jobs; /* requests with a deferred response, in order of arrival */
     size_t n_jobs;
@@ -127,8 +142,7 @@ bool lq_admin_listen_start(struct lq_admin *admin);
 /* Resumes accepting after a connection slot has become free. */
 void lq_admin_listen_resume(struct lq_admin *admin);
 
-/* Starts serving connections whose TLS handshake has completed, until all connection slots are in
- * use. */
+/* Starts serving connections whose TLS handshake has completed, and evicts others if they need room. */
 void lq_admin_listen_admit(struct lq_admin *admin);
 
 /* ---- lq_admin_tls_tunnel.c */
@@ -143,6 +157,12 @@ void lq_admin_tunnel_detach(struct lq_admin_tunnel *tunnel);
 
 void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel);
 
+/* Sends the client as much pending output as it accepts without blocking. */
+void lq_admin_tunnel_flush(struct lq_admin_tunnel *tunnel);
+
+/* Evicts the oldest unprotected tunnel that is detached. Returns false if there is none. */
+bool lq_admin_tunnels_evict_detached(struct lq_admin *admin);
+
 /* Closes all tunnels, after sending each client as much pending output as it accepts without
  * blocking. */
 void lq_admin_tunnels_stop(struct lq_admin *admin);
@@ -151,6 +171,12 @@ void lq_admin_tunnels_stop(struct lq_admin *admin);
 
 /* Hands a socket to libmicrohttpd. On failure, the socket is closed and NULL is returned. */
 struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd);
+
+/* Allows the connection to be evicted, unless it is protected. */
+void lq_admin_conn_allow_eviction(struct lq_admin *admin, struct lq_admin_conn *conn);
+
+/* Shuts down a connection that is not suspended. libmicrohttpd closes it in its next run. */
+void lq_admin_conn_shut_down(struct lq_admin *admin, struct lq_admin_conn *conn);
 
 /* Lets libmicrohttpd read, dispatch and write whatever is ready. */
 void lq_admin_conns_run(struct lq_admin *admin);
@@ -175,7 +201,7 @@ struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
 
 /* The first function suspends a connection while its response is deferred. The second resumes the
  * connection, which takes effect in the next MHD_run. A suspended connection does not time out. */
-void lq_admin_http_suspend(struct MHD_Connection *connection);
+void lq_admin_http_suspend(struct lq_admin *admin, struct MHD_Connection *connection);
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection);
 
 /* Restarts the connection's timeout after the client has read part of a long response. */
@@ -328,7 +354,8 @@ struct lq_admin_response lq_admin_defer(const struct lq_admin_job *job);
 
 static inline bool lq_admin_has_room(const struct lq_admin *admin)
 {
-    return admin->fd >= 0 && admin->n_jobs < LQ_ADMIN_JOBS_MAX;
+    return admin->fd >= 0 &&
+           admin->n_jobs * LQ_ADMIN_CONNS_MAX < LQ_ADMIN_JOBS_MAX * admin->user.conns_max;
 }
 
 /* Suspends the connection until the job is done. The caller keeps ownership of the job. If no job

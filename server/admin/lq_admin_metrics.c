@@ -120,6 +120,15 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
     lq_expose_sample(out, hub->lost, "reason=\"lost\"");
 }
 
+static void expose_evictions(struct lq_prometheus_text *out, const struct lq_node_view *view)
+{
+    lq_expose(out, "counter", "loquet_evicted_connections_total",
+              "Unauthenticated connections closed to make room for new connections.");
+    for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= LQ_PORT_ADMIN; port++) {
+        lq_expose_sample(out, view->evictions[port], "port=\"%s\"", lq_port_name(port));
+    }
+}
+
 static void expose_security(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     const struct lq_security *security = view->security;
@@ -235,6 +244,7 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
     lq_admin_expose_usage(&out, view);
     expose_locks(&out, &view->monitor->counts);
     expose_clients(&out, &view->hub);
+    expose_evictions(&out, view);
     if (view->security != NULL) {
         expose_security(&out, view);
     }

@@ -8,6 +8,7 @@
  * remaining output in time. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
+#include "lq_clock.h"
 #include "lq_mem.h"
 
 #include <string.h>
@@ -30,6 +31,7 @@ struct lq_admin_tunnel {
     struct lq_list in_tunnels;
     struct lq_admin_conn *conn; /* NULL once libmicrohttpd has closed its end */
     uv_timer_t timer;           /* limits how long the tunnel outlives `conn` */
+    bool is_protected;          /* once detached: whether `conn` was protected from eviction */
     unsigned n_open;            /* open libuv handles */
     struct side client, daemon;
 };
@@ -152,6 +154,9 @@ static void attach(struct lq_admin_tunnel *tunnel, struct lq_admin_conn *conn)
     if (identity != NULL) {
         memcpy(conn->names, identity->names, strlen(identity->names) + 1);
     }
+    conn->is_protected = identity != NULL;
+    conn->opened_ms = lq_clock_ms();
+    lq_admin_conn_allow_eviction(tunnel->admin, conn);
 }
 
 void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream)
@@ -182,6 +187,7 @@ void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream)
 
 void lq_admin_tunnel_detach(struct lq_admin_tunnel *tunnel)
 {
+    tunnel->is_protected = tunnel->conn->is_protected;
     tunnel->conn = NULL;
     LQ_CHECK(uv_timer_start(&tunnel->timer, on_finished, tunnel->admin->timeout_ms, 0) == 0);
 }
@@ -199,12 +205,36 @@ void lq_admin_check_certificates(struct lq_admin *admin)
     lq_admin_run(admin);
 }
 
+void lq_admin_tunnel_flush(struct lq_admin_tunnel *tunnel)
+{
+    (void)relay(&tunnel->daemon, &tunnel->client);
+}
+
+bool lq_admin_tunnels_evict_detached(struct lq_admin *admin)
+{
+    for (struct lq_list *at = admin->tunnels.next; at != &admin->tunnels; at = at->next) {
+        struct lq_admin_tunnel *tunnel = LQ_CONTAINER(at, struct lq_admin_tunnel, in_tunnels);
+        char address[LQ_STREAM_ADDRESS];
+        if (tunnel->conn != NULL || tunnel->is_protected) {
+            continue;
+        }
+        lq_admin_tunnel_flush(tunnel);
+        if (!tunnel->daemon.has_ended) { /* otherwise the client has received all output */
+            lq_stream_address(tunnel->client.stream.fd, address);
+            lq_eviction_log_record(&admin->evictions, address);
+        }
+        lq_admin_tunnel_close(tunnel);
+        return true;
+    }
+    return false;
+}
+
 void lq_admin_tunnels_stop(struct lq_admin *admin)
 {
     while (!lq_list_is_empty(&admin->tunnels)) {
         struct lq_admin_tunnel *tunnel =
             LQ_CONTAINER(admin->tunnels.next, struct lq_admin_tunnel, in_tunnels);
-        (void)relay(&tunnel->daemon, &tunnel->client);
+        lq_admin_tunnel_flush(tunnel);
         lq_admin_tunnel_close(tunnel);
     }
 }

@@ -12,6 +12,7 @@
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
+#include "lq_limits.h"
 #include "lq_links_impl.h"
 #include "lq_log.h"
 #include "lq_mem.h"
@@ -54,6 +55,8 @@ struct lq_links *lq_links_new(uv_loop_t *loop, const struct lq_links_options *op
     lq_list_init(&links->peers);
     lq_list_init(&links->conns);
     LQ_CHECK(getrandom(&links->random, sizeof links->random, 0) == sizeof links->random);
+    lq_eviction_init(&links->anonymous, LQ_SHORT_GRACE_MS, lq_clock_wall_us());
+    links->evictions.port = lq_port_name(LQ_PORT_PEER);
     LQ_CHECK(uv_timer_init(loop, &links->timer) == 0);
     links->n_open = 1;
     return links;
@@ -74,6 +77,7 @@ void lq_links_release(struct lq_links *links)
     while (!lq_list_is_empty(&links->peers)) {
         free_peer(peer_of(links->peers.next));
     }
+    lq_eviction_done(&links->anonymous);
     lq_free(links);
 }
 

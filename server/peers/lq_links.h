@@ -134,6 +134,9 @@ struct lq_link_status {
 /* Returns the status of the link to `node`. An unknown node is reported as down. */
 struct lq_link_status lq_links_status(const struct lq_links *links, uint32_t node);
 
+/* Returns the number of unauthenticated connections that the peer port has evicted. */
+uint64_t lq_links_evictions(const struct lq_links *links);
+
 /* Closes all connections. No callbacks follow. The memory is freed in the next event loop
  * iteration, so the loop must run once more. */
 void lq_links_close(struct lq_links *links);

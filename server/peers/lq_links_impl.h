@@ -22,6 +22,7 @@
 
 #include "lq_address.h"
 #include "lq_buffer.h"
+#include "lq_eviction.h"
 #include "lq_handshaker.h"
 #include "lq_link_tiebreak_backoff.h"
 #include "lq_links.h"
@@ -37,7 +38,8 @@
 /* How long to wait for the peer's HELLO. A paused peer responds as soon as it resumes. */
 #define LQ_HELLO_TIMEOUT_MS 5000
 
-/* Maximum number of accepted connections that are not links. The oldest is closed to make room. */
+/* Maximum number of accepted connections that are not links. The limit applies separately to
+ * anonymous connections, and to those that have presented a certificate or a HELLO. */
 #define LQ_UNIDENTIFIED_MAX 64
 
 /* Interval between attempts to dial a peer whose release is too old to read the Raft log. The peer
@@ -87,6 +89,7 @@ enum lq_end {
 struct lq_conn {
     struct lq_links *links;
     struct lq_list in_conns;
+    struct lq_evictable in_anonymous;
     struct lq_links_peer *peer; /* set in CONNECTING, HELLO_SENT and UP; otherwise NULL */
     struct lq_stream stream;
     uv_poll_t poll;
@@ -217,6 +220,9 @@ struct lq_links {
     uv_timer_t timer;
     uint64_t timer_ms;                /* when the timer fires, or LQ_NEVER */
     struct lq_handshaker *handshaker; /* NULL without TLS */
+    /* incoming connections without a certificate, in state WAITING or LINGERING */
+    struct lq_eviction_set anonymous;
+    struct lq_eviction_log evictions;
     uv_poll_t port;
     int port_fd; /* the listening socket, or -1 */
     /* when to resume accepting connections; LQ_NEVER if accepting is not paused */

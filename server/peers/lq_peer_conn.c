@@ -84,6 +84,7 @@ void lq_conn_close(struct lq_conn *conn)
     detach(conn);
     count_held(conn, LQ_CONN_CLOSED);
     conn->state = LQ_CONN_CLOSED;
+    lq_eviction_remove(&conn->links->anonymous, &conn->in_anonymous);
     lq_list_remove(&conn->in_conns);
     uv_close((uv_handle_t *)&conn->poll, on_closed);
     conn->stream.ops->close(&conn->stream);
@@ -104,6 +105,22 @@ static void update_poll(struct lq_conn *conn)
     }
 }
 
+/* Keeps the connection in `links->anonymous` for as long as its state allows eviction. */
+static void update_anonymous(struct lq_conn *conn)
+{
+    char host[LQ_ADDRESS_TEXT_SIZE];
+    if (conn->is_dialled || lq_tls_identity(&conn->stream) != NULL ||
+        (conn->state != LQ_CONN_WAITING && conn->state != LQ_CONN_LINGERING)) {
+        lq_eviction_remove(&conn->links->anonymous, &conn->in_anonymous);
+    } else if (!lq_eviction_is_member(&conn->in_anonymous)) {
+        lq_conn_host(conn, host);
+        lq_eviction_add(&conn->links->anonymous, &conn->in_anonymous, host,
+                        conn->state == LQ_CONN_WAITING
+                            ? lq_stream_last_send_ms(&conn->stream, lq_clock_ms())
+                            : 0);
+    }
+}
+
 void lq_conn_move(struct lq_conn *conn, enum lq_conn_state state, uint64_t deadline_ms)
 {
     LQ_CHECK(conn->state != LQ_CONN_CLOSED);
@@ -111,6 +128,7 @@ void lq_conn_move(struct lq_conn *conn, enum lq_conn_state state, uint64_t deadl
     conn->state = state;
     conn->deadline_ms = deadline_ms;
     lq_links_wake_at(conn->links, deadline_ms);
+    update_anonymous(conn);
     update_poll(conn);
 }
 

@@ -1,8 +1,8 @@
 /* Accepts connections on the peer port.
  *
  * Until a connection has identified itself with a HELLO, it costs a descriptor and a few bytes. The
- * number of such connections is limited, and the oldest is evicted first. A real peer sends its
- * HELLO at once, so a flood of silent connections cannot lock it out. */
+ * number of such connections is limited, and new connections evict them (lq_eviction.h). They never
+ * displace a connection that has presented a certificate or a HELLO. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -21,7 +21,18 @@
 /* Pause after running out of descriptors. */
 #define RETRY_MS 100
 
+/* While the port is full, how often to check whether a connection has closed. */
+#define FULL_RETRY_MS 10
+
 static void on_ready(uv_poll_t *poll, int status, int events);
+
+/* Stops accepting until `at_ms`, or until the handshaker makes progress. */
+static void pause_accepting(struct lq_links *links, uint64_t at_ms)
+{
+    LQ_CHECK(uv_poll_stop(&links->port) == 0);
+    links->port_at_ms = at_ms;
+    lq_links_wake_at(links, at_ms);
+}
 
 static void on_accept_failed(struct lq_links *links, int error)
 {
@@ -32,9 +43,7 @@ static void on_accept_failed(struct lq_links *links, int error)
         lq_log(LQ_LOG_WARN, "cannot accept connections of peers for now",
                LQ_TEXT("reason", strerror(error)));
     }
-    LQ_CHECK(uv_poll_stop(&links->port) == 0);
-    links->port_at_ms = lq_clock_ms() + RETRY_MS;
-    lq_links_wake_at(links, links->port_at_ms);
+    pause_accepting(links, lq_clock_ms() + RETRY_MS);
 }
 
 void lq_peer_listener_resume(struct lq_links *links)
@@ -45,13 +54,21 @@ void lq_peer_listener_resume(struct lq_links *links)
     }
 }
 
-static void evict(struct lq_links *links)
+/* ---- Eviction. */
+
+uint64_t lq_links_evictions(const struct lq_links *links)
+{
+    return links->evictions.count;
+}
+
+/* Limits the connections that have presented a certificate or a HELLO but are not links. */
+static void dismiss_oldest_identified(struct lq_links *links)
 {
     struct lq_conn *oldest = NULL;
     unsigned n = 0;
     for (struct lq_list *at = links->conns.prev; at != &links->conns; at = at->prev) {
         struct lq_conn *conn = LQ_CONTAINER(at, struct lq_conn, in_conns);
-        if (conn->peer == NULL) {
+        if (conn->peer == NULL && !lq_eviction_is_member(&conn->in_anonymous)) {
             oldest = conn;
             n++;
         }
@@ -61,6 +78,55 @@ static void evict(struct lq_links *links)
     }
 }
 
+/* Evicts an anonymous connection, unless its HELLO has just arrived. Either way, the connection
+ * leaves `links->anonymous`. May call back into the node. */
+static void evict(struct lq_links *links)
+{
+    struct lq_evictable *victim = lq_eviction_victim(&links->anonymous);
+    struct lq_conn *conn = LQ_CONTAINER(victim, struct lq_conn, in_anonymous);
+    char host[LQ_ADDRESS_TEXT_SIZE];
+    if (conn->state == LQ_CONN_WAITING) {
+        lq_conn_read(conn);
+        lq_links_schedule(links);
+    }
+    if (lq_eviction_is_member(victim)) {
+        lq_conn_host(conn, host);
+        lq_eviction_log_record(&links->evictions, host);
+        lq_eviction_evict(&links->anonymous, victim, lq_clock_ms());
+        lq_conn_close(conn);
+    }
+}
+
+/* Returns whether a connection can be accepted, if necessary after an eviction. `is_waiting` is true
+ * if the backlog is known not to be empty. May call back into the node. */
+static bool make_room(struct lq_links *links, bool is_waiting)
+{
+    uint64_t now_ms = lq_clock_ms(), due_ms = lq_eviction_due_ms(&links->anonymous, now_ms);
+    size_t n_waiting;
+    if (links->handshaker != NULL
+            ? lq_handshaker_count(links->handshaker) < links->options.security->handshakes_max
+            : links->anonymous.count < LQ_UNIDENTIFIED_MAX) {
+        return true;
+    }
+    n_waiting = lq_later(lq_listen_waiting(links->port_fd), is_waiting);
+    if (n_waiting == 0) {
+        return false;
+    }
+    if (links->handshaker != NULL) {
+        lq_handshaker_make_room(links->handshaker, n_waiting);
+        pause_accepting(links, now_ms + RETRY_MS);
+        return false;
+    }
+    if (due_ms > now_ms) {
+        pause_accepting(links, lq_earlier(due_ms, now_ms + FULL_RETRY_MS));
+        return false;
+    }
+    evict(links);
+    return links->port_fd >= 0;
+}
+
+/* ---- Accepting. */
+
 static void admit(struct lq_links *links, struct lq_stream stream)
 {
     struct sockaddr_storage address;
@@ -69,16 +135,24 @@ static void admit(struct lq_links *links, struct lq_stream stream)
         stream.ops->close(&stream); /* the connection was reset in the listen backlog */
         return;
     }
-    evict(links);
+    dismiss_oldest_identified(links);
     (void)lq_conn_new(links, stream, LQ_CONN_WAITING, (struct sockaddr *)&address, len);
 }
 
+/* A plaintext connection needs no grace period here, because the handshaker has already waited for
+ * its first bytes. */
 static void on_handshakes(void *context)
 {
     struct lq_links *links = context;
     struct lq_stream stream;
-    while (lq_handshaker_take(links->handshaker, &stream)) {
+    while (links->handshaker != NULL && lq_handshaker_take(links->handshaker, &stream)) {
         admit(links, stream);
+        while (links->anonymous.count > LQ_UNIDENTIFIED_MAX) {
+            evict(links);
+        }
+    }
+    if (links->port_at_ms != LQ_NEVER) {
+        lq_peer_listener_resume(links);
     }
 }
 
@@ -90,7 +164,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
         on_accept_failed(links, ENOBUFS);
         return;
     }
-    for (int i = 0; i < ACCEPTS; i++) {
+    for (int i = 0; i < ACCEPTS && make_room(links, i == 0); i++) {
         int fd = accept4(links->port_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd < 0) {
             on_accept_failed(links, errno);
@@ -109,8 +183,8 @@ bool lq_links_listen(struct lq_links *links, const char *address)
     struct lq_security *security = links->options.security;
     LQ_CHECK(links->port_fd < 0);
     if (security != NULL) {
-        links->handshaker = lq_handshaker_start(security, LQ_PORT_PEER, security->handshakes_max,
-                                                on_handshakes, links);
+        links->handshaker =
+            lq_handshaker_start(security, LQ_PORT_PEER, &links->evictions, on_handshakes, links);
         if (links->handshaker == NULL) {
             return false;
         }

@@ -1,6 +1,8 @@
 /* Starts and stops a TLS handshake thread, and passes connections to and from it. */
 #include "lq_check.h"
+#include "lq_clock.h"
 #include "lq_handshaker_impl.h"
+#include "lq_limits.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_thread.h"
@@ -11,12 +13,16 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+/* Maximum number of evictions per call of lq_handshaker_make_room. */
+#define EVICTIONS_MAX 128
+
 static void free_conn(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     if (conn->stream.fd >= 0) {
         conn->stream.ops->close(&conn->stream);
     }
     lq_trust_store_drop(conn->trust);
+    lq_buffer_done(&conn->alert);
     lq_free(conn);
     handshaker->n_owned--;
 }
@@ -33,9 +39,21 @@ void lq_handshaker_add(struct lq_handshaker *handshaker, int fd)
     conn->stream = lq_stream_of(fd);
     conn->trust = lq_trust_store_hold(handshaker->security->trust);
     conn->epoll_fd = -1;
+    lq_buffer_init(&conn->alert);
     handshaker->n_owned++;
     LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
     lq_list_append(&handshaker->added, &conn->in_list);
+    handshaker->shared_target = SIZE_MAX;
+    LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
+    LQ_CHECK(eventfd_write(handshaker->wakeup_fd, 1) == 0);
+}
+
+void lq_handshaker_make_room(struct lq_handshaker *handshaker, size_t n)
+{
+    size_t n_pending = handshaker->n_owned - handshaker->n_ready;
+    n = lq_earlier(n, EVICTIONS_MAX);
+    LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
+    handshaker->shared_target = n_pending > n ? n_pending - n : 0;
     LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
     LQ_CHECK(eventfd_write(handshaker->wakeup_fd, 1) == 0);
 }
@@ -54,8 +72,14 @@ static void on_returned(uv_async_t *async)
             lq_security_refused(handshaker->security, handshaker->port, conn->address,
                                 conn->fault.names, conn->fault.why);
         }
+        if (conn->is_evicted) {
+            lq_eviction_log_record(handshaker->evictions, conn->address);
+        }
         if (conn->stream.fd >= 0) {
-            lq_list_append(&handshaker->ready, &conn->in_list);
+            bool is_anonymous = lq_tls_identity(&conn->stream) == NULL;
+            lq_list_append(is_anonymous ? &handshaker->anonymous : &handshaker->authenticated,
+                           &conn->in_list);
+            handshaker->n_ready++;
         } else {
             free_conn(handshaker, conn);
         }
@@ -67,9 +91,14 @@ static void on_returned(uv_async_t *async)
  * handshake. */
 bool lq_handshaker_take(struct lq_handshaker *handshaker, struct lq_stream *ret_stream)
 {
-    struct lq_pending_conn *conn;
     bool is_taken = false;
-    while (!is_taken && (conn = pop_conn(&handshaker->ready)) != NULL) {
+    while (!is_taken && handshaker->n_ready > 0) {
+        struct lq_pending_conn *conn = pop_conn(&handshaker->authenticated);
+        if (conn == NULL) {
+            conn = pop_conn(&handshaker->anonymous);
+        }
+        LQ_CHECK(conn != NULL);
+        handshaker->n_ready--;
         is_taken =
             lq_security_recheck(handshaker->security, handshaker->port, &conn->stream) == NULL;
         if (is_taken) {
@@ -86,6 +115,11 @@ size_t lq_handshaker_count(const struct lq_handshaker *handshaker)
     return handshaker == NULL ? 0 : handshaker->n_owned;
 }
 
+size_t lq_handshaker_ready(const struct lq_handshaker *handshaker)
+{
+    return handshaker == NULL ? 0 : handshaker->n_ready;
+}
+
 /* ---- Starting and stopping. */
 
 static void on_closed(uv_handle_t *handle)
@@ -94,6 +128,9 @@ static void on_closed(uv_handle_t *handle)
     (void)close(handshaker->wakeup_fd);
     (void)close(handshaker->new_epoll);
     (void)close(handshaker->active_epoll);
+    lq_eviction_done(&handshaker->unfinished);
+    lq_eviction_done(&handshaker->queued);
+    lq_eviction_done(&handshaker->active);
     (void)pthread_mutex_destroy(&handshaker->mutex);
     lq_free(handshaker);
 }
@@ -111,19 +148,24 @@ static int start_thread(struct lq_handshaker *handshaker)
 }
 
 struct lq_handshaker *lq_handshaker_start(struct lq_security *security, enum lq_port_kind port,
-                                          size_t max, void (*on_progress)(void *context),
-                                          void *context)
+                                          struct lq_eviction_log *evictions,
+                                          void (*on_progress)(void *context), void *context)
 {
     struct lq_handshaker *handshaker = lq_malloc(sizeof *handshaker);
     int error;
     *handshaker = (struct lq_handshaker){.port = port,
-                                         .max = max,
+                                         .shared_target = SIZE_MAX,
+                                         .evictions = evictions,
                                          .security = security,
                                          .on_progress = on_progress,
                                          .context = context};
     lq_list_init(&handshaker->added);
     lq_list_init(&handshaker->returned);
-    lq_list_init(&handshaker->ready);
+    lq_list_init(&handshaker->authenticated);
+    lq_list_init(&handshaker->anonymous);
+    lq_eviction_init(&handshaker->unfinished, LQ_GRACE_MS, lq_clock_wall_us());
+    lq_eviction_init(&handshaker->queued, LQ_GRACE_MS, lq_clock_wall_us());
+    lq_eviction_init(&handshaker->active, LQ_GRACE_MS, lq_clock_wall_us());
     for (int i = 0; i < LQ_PENDING_STATES; i++) {
         lq_list_init(&handshaker->pending[i]);
     }
@@ -150,12 +192,13 @@ void lq_handshaker_stop(struct lq_handshaker *handshaker)
     LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
     LQ_CHECK(eventfd_write(handshaker->wakeup_fd, 1) == 0);
     LQ_CHECK(pthread_join(handshaker->thread, NULL) == 0);
-    lq_list_splice(&handshaker->ready, &handshaker->added);
-    lq_list_splice(&handshaker->ready, &handshaker->returned);
+    lq_list_splice(&handshaker->returned, &handshaker->added);
+    lq_list_splice(&handshaker->returned, &handshaker->authenticated);
+    lq_list_splice(&handshaker->returned, &handshaker->anonymous);
     for (int i = 0; i < LQ_PENDING_STATES; i++) {
-        lq_list_splice(&handshaker->ready, &handshaker->pending[i]);
+        lq_list_splice(&handshaker->returned, &handshaker->pending[i]);
     }
-    while ((conn = pop_conn(&handshaker->ready)) != NULL) {
+    while ((conn = pop_conn(&handshaker->returned)) != NULL) {
         free_conn(handshaker, conn);
     }
     uv_close((uv_handle_t *)&handshaker->async, on_closed);

@@ -7,6 +7,7 @@
 #ifndef LQ_HANDSHAKER_H
 #define LQ_HANDSHAKER_H
 
+#include "lq_eviction_log.h"
 #include "lq_tls_shared_state.h"
 
 struct lq_handshaker;
@@ -15,22 +16,28 @@ struct lq_handshaker;
  * available.
  *
  * The event loop calls `on_progress` when a connection is ready for lq_handshaker_take, or when
- * lq_handshaker_count has decreased. If a connection is added while `max` are pending, the oldest
- * is closed to make room. */
+ * lq_handshaker_count has decreased. Evicted connections are recorded in `evictions`. */
 struct lq_handshaker *lq_handshaker_start(struct lq_security *security, enum lq_port_kind port,
-                                          size_t max, void (*on_progress)(void *context),
-                                          void *context);
+                                          struct lq_eviction_log *evictions,
+                                          void (*on_progress)(void *context), void *context);
 
-/* Takes ownership of a newly accepted socket. */
+/* Takes ownership of a newly accepted socket. The caller limits lq_handshaker_count. */
 void lq_handshaker_add(struct lq_handshaker *handshaker, int fd);
+
+/* Asks the thread to evict up to `n` connections once their grace period has ended. The request
+ * lasts until the next call of this function or of lq_handshaker_add. */
+void lq_handshaker_make_room(struct lq_handshaker *handshaker, size_t n);
 
 /* Passes the next ready connection to the caller, or returns false if there is none. The stream is
  * plain if the client did not start with a TLS handshake, or sent nothing before the timeout. The
- * caller decides whether to allow that. */
+ * caller decides whether to allow that. Connections with a client certificate come first. */
 bool lq_handshaker_take(struct lq_handshaker *handshaker, struct lq_stream *ret_stream);
 
 /* Returns the number of connections that were added and not yet taken or closed. Accepts NULL. */
 size_t lq_handshaker_count(const struct lq_handshaker *handshaker);
+
+/* Returns how many of those connections are ready for lq_handshaker_take. Accepts NULL. */
+size_t lq_handshaker_ready(const struct lq_handshaker *handshaker);
 
 /* Stops the thread and closes all its connections. The memory is freed from the event loop. Accepts
  * NULL. */

@@ -3,6 +3,7 @@
 #ifndef LQ_HANDSHAKER_IMPL_H
 #define LQ_HANDSHAKER_IMPL_H
 
+#include "lq_eviction.h"
 #include "lq_handshaker.h"
 #include "lq_list.h"
 
@@ -29,7 +30,12 @@ struct lq_pending_conn {
     struct lq_trust_store *trust;
     enum lq_pending_state state;
     uint64_t deadline_ms;
-    int epoll_fd; /* the epoll descriptor that watches this connection, or -1 */
+    /* In state HANDSHAKING: the member of `unfinished`, and of either `queued` or `active`. */
+    struct lq_evictable in_unfinished, in_stage;
+    bool is_queued; /* a handshake has arrived, but the thread has not started on it */
+    bool is_evicted;
+    struct lq_buffer alert; /* in state REFUSED: the TLS alert to send */
+    int epoll_fd;           /* the epoll descriptor that watches this connection, or -1 */
     char address[LQ_STREAM_ADDRESS];
     /* why the connection failed; `fault.why` is empty if there is nothing to log */
     struct lq_tls_fault fault;
@@ -37,13 +43,14 @@ struct lq_pending_conn {
 
 struct lq_handshaker {
     enum lq_port_kind port;
-    size_t max;
     int wakeup_fd; /* an eventfd that wakes the thread */
     uv_async_t async;
 
     /* Shared by both threads, and guarded by `mutex`. */
     pthread_mutex_t mutex;
     struct lq_list added, returned;
+    /* the thread evicts connections until it has at most this many; SIZE_MAX if there is room */
+    size_t shared_target;
     bool is_stopping;
 
     /* Used only by the event loop. */
@@ -51,16 +58,20 @@ struct lq_handshaker {
     void (*on_progress)(void *context);
     void *context;
     pthread_t thread;
-    struct lq_list ready;
-    size_t n_owned;
+    struct lq_eviction_log *evictions;
+    struct lq_list authenticated, anonymous; /* ready connections with and without a certificate */
+    size_t n_owned, n_ready;
 
     /* Used only by the handshaker thread. */
-    /* `new_epoll` watches connections until their first byte arrives, and `active_epoll` afterward
-     */
+    /* `new_epoll` watches connections until their handshake starts, and `active_epoll` afterward */
     int new_epoll, active_epoll;
     struct lq_list pending[LQ_PENDING_STATES]; /* one list per state, sorted by deadline */
     size_t n_pending;
-    uint64_t alert_at_ms; /* when the most recently scheduled TLS alert is due */
+    size_t target;                     /* the thread's copy of `shared_target` */
+    struct lq_eviction_set unfinished; /* all in state HANDSHAKING; decides grace periods */
+    struct lq_eviction_set queued;     /* those that wait for their handshake to start */
+    struct lq_eviction_set active;     /* those that have a TLS session */
+    uint64_t alert_at_ms;              /* when the most recently scheduled TLS alert is due */
 };
 
 /* The thread's main function. Returns once `is_stopping` is set and `wakeup_fd` is signaled. */

@@ -4,6 +4,10 @@
  *      |----- handshake failed --> REFUSED --- alert due --> ALERTED --+
  *      +----- disconnected, timed out or evicted ----------------------+--> closed
  *
+ * In state HANDSHAKING, a connection is first silent, then queued, and then active. Only an active
+ * connection has a TLS session, so LQ_ACTIVE_HANDSHAKES_MAX bounds the memory. The queue is served
+ * round-robin by source address.
+ *
  * Handshakes in progress take priority over new connections. When many clients connect at once,
  * they thus finish one after another, instead of all finishing near the end.
  *
@@ -25,6 +29,9 @@
  * thread starts one new handshake. */
 #define ACTIVE_PER_NEW 8
 
+/* Maximum number of events per call of epoll_wait. */
+#define EVENTS_MAX 64
+
 static void move(struct lq_handshaker *handshaker, struct lq_pending_conn *conn,
                  enum lq_pending_state state, uint64_t deadline_ms)
 {
@@ -42,10 +49,18 @@ static void unwatch(struct lq_pending_conn *conn)
     }
 }
 
+static void leave_sets(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
+{
+    lq_eviction_remove(&handshaker->unfinished, &conn->in_unfinished);
+    lq_eviction_remove(conn->is_queued ? &handshaker->queued : &handshaker->active,
+                       &conn->in_stage);
+}
+
 /* Returns the connection to the event loop, which owns it from now on. */
 static void hand_back(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     unwatch(conn);
+    leave_sets(handshaker, conn);
     lq_list_remove(&conn->in_list);
     handshaker->n_pending--;
     LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
@@ -61,16 +76,18 @@ static void drop(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
     hand_back(handshaker, conn);
 }
 
-static void watch(struct lq_handshaker *handshaker, struct lq_pending_conn *conn, int epoll_fd,
+/* Polls the connection for `events`. If that fails, drops the connection and returns false. */
+static bool watch(struct lq_handshaker *handshaker, struct lq_pending_conn *conn, int epoll_fd,
                   uint32_t events)
 {
     struct epoll_event event = {.events = events, .data.ptr = conn};
     unwatch(conn);
-    if (epoll_ctl(epoll_fd, EPOLL_CTL_ADD, conn->stream.fd, &event) == 0) {
-        conn->epoll_fd = epoll_fd;
-    } else {
+    if (epoll_ctl(epoll_fd, EPOLL_CTL_ADD, conn->stream.fd, &event) != 0) {
         drop(handshaker, conn);
+        return false;
     }
+    conn->epoll_fd = epoll_fd;
+    return true;
 }
 
 /* ---- Advancing handshakes when their sockets are ready. */
@@ -81,22 +98,34 @@ static void refuse(struct lq_handshaker *handshaker, struct lq_pending_conn *con
     handshaker->alert_at_ms =
         next_ms < now_ms ? now_ms : lq_earlier(next_ms, now_ms + LQ_ALERT_LATE_MS);
     conn->fault = *lq_tls_fault(&conn->stream);
+    lq_tls_abandon(&conn->stream, &conn->alert);
+    leave_sets(handshaker, conn);
     move(handshaker, conn, LQ_PENDING_REFUSED, handshaker->alert_at_ms);
     unwatch(conn);
 }
 
-static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
+static void send_alert(struct lq_pending_conn *conn)
+{
+    if (conn->alert.len > 0) {
+        (void)send(conn->stream.fd, conn->alert.bytes, conn->alert.len, MSG_NOSIGNAL);
+    }
+    (void)shutdown(conn->stream.fd, SHUT_WR);
+}
+
+/* Returns true if the handshake is still in progress. Otherwise `conn` must no longer be used. */
+static bool advance(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     switch (lq_tls_handshake_step(&conn->stream)) {
     case LQ_HANDSHAKE_DONE:
+        if (lq_tls_identity(&conn->stream) != NULL || conn->trust->clients.n == 0) {
+            lq_eviction_authenticated(&handshaker->unfinished, &conn->in_unfinished);
+        }
         hand_back(handshaker, conn);
         break;
     case LQ_HANDSHAKE_WANT_READ:
-        watch(handshaker, conn, handshaker->active_epoll, EPOLLIN);
-        break;
+        return watch(handshaker, conn, handshaker->active_epoll, EPOLLIN);
     case LQ_HANDSHAKE_WANT_WRITE:
-        watch(handshaker, conn, handshaker->active_epoll, EPOLLOUT);
-        break;
+        return watch(handshaker, conn, handshaker->active_epoll, EPOLLOUT);
     case LQ_HANDSHAKE_FAILED:
         refuse(handshaker, conn);
         break;
@@ -107,22 +136,41 @@ static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *co
         drop(handshaker, conn);
         break;
     }
+    return false;
 }
 
-static void begin(struct lq_handshaker *handshaker, struct lq_pending_conn *conn, uint32_t events)
+/* Checks the first byte of a silent connection, and queues the connection if it uses TLS. */
+static void classify(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     uint8_t first = 0;
     ssize_t n = recv(conn->stream.fd, &first, 1, MSG_PEEK);
     if (n < 0 && errno == EAGAIN) {
+        (void)watch(handshaker, conn, handshaker->new_epoll, EPOLLIN);
+    } else if (n != 1) {
+        drop(handshaker, conn);
+    } else if (first != LQ_TLS_FIRST_BYTE) {
+        hand_back(handshaker, conn);
+    } else if (watch(handshaker, conn, handshaker->new_epoll, EPOLLRDHUP)) {
+        conn->is_queued = true;
+        lq_eviction_add(&handshaker->queued, &conn->in_stage, conn->address, 0);
+    }
+}
+
+/* Starts the handshake of a connection that was taken from the queue. The grace period restarts only
+ * if the server has responded, so an incomplete ClientHello gains no time. */
+static void start(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
+{
+    struct pollfd hangup = {.fd = conn->stream.fd, .events = POLLRDHUP};
+    conn->is_queued = false;
+    if (poll(&hangup, 1, 0) > 0) {
+        drop(handshaker, conn); /* the client has disconnected, so skip the cryptography */
         return;
     }
-    if (n == 1 && first != LQ_TLS_FIRST_BYTE) {
-        hand_back(handshaker, conn);
-    } else if (n != 1 || (events & EPOLLRDHUP) != 0) {
-        drop(handshaker, conn); /* the client has disconnected, so skip the cryptography */
-    } else {
-        lq_tls_accept(&conn->stream, conn->trust, handshaker->port);
-        advance(handshaker, conn);
+    lq_tls_accept(&conn->stream, conn->trust, handshaker->port);
+    if (advance(handshaker, conn)) {
+        lq_eviction_add(&handshaker->active, &conn->in_stage, conn->address, 0);
+        lq_eviction_restart(&handshaker->unfinished, &conn->in_unfinished,
+                            lq_stream_last_send_ms(&conn->stream, lq_clock_ms()));
     }
 }
 
@@ -137,21 +185,23 @@ static void drain(struct lq_handshaker *handshaker, struct lq_pending_conn *conn
 
 static void serve(struct lq_handshaker *handshaker, int epoll_fd, int max)
 {
-    struct epoll_event events[ACTIVE_PER_NEW];
+    struct epoll_event events[EVENTS_MAX];
     int n = epoll_wait(epoll_fd, events, max, 0);
     for (int i = 0; i < n; i++) {
         struct lq_pending_conn *conn = events[i].data.ptr;
         if (conn->state == LQ_PENDING_ALERTED) {
             drain(handshaker, conn);
+        } else if (conn->is_queued) {
+            drop(handshaker, conn); /* a queued connection is polled only for a disconnect */
         } else if (conn->stream.tls == NULL) {
-            begin(handshaker, conn, events[i].events);
+            classify(handshaker, conn);
         } else {
-            advance(handshaker, conn);
+            (void)advance(handshaker, conn);
         }
     }
 }
 
-/* ---- Timeouts and eviction. */
+/* ---- Timeouts. */
 
 static struct lq_pending_conn *first_in(const struct lq_handshaker *handshaker, int state)
 {
@@ -180,9 +230,9 @@ static void expire(struct lq_handshaker *handshaker, struct lq_pending_conn *con
         drop(handshaker, conn);
         break;
     case LQ_PENDING_REFUSED:
-        lq_tls_refuse(&conn->stream);
+        send_alert(conn);
         move(handshaker, conn, LQ_PENDING_ALERTED, now_ms + LQ_LINGER_MS);
-        watch(handshaker, conn, handshaker->active_epoll, EPOLLIN);
+        (void)watch(handshaker, conn, handshaker->active_epoll, EPOLLIN);
         break;
     case LQ_PENDING_ALERTED:
         drop(handshaker, conn);
@@ -190,8 +240,8 @@ static void expire(struct lq_handshaker *handshaker, struct lq_pending_conn *con
     }
 }
 
-/* Handles connections whose deadline has passed. Returns the poll timeout in ms, or -1. */
-static int expire_due(struct lq_handshaker *handshaker)
+/* Handles connections whose deadline has passed. Returns the next deadline, or LQ_NEVER. */
+static uint64_t expire_due(struct lq_handshaker *handshaker)
 {
     uint64_t now_ms = lq_clock_ms(), next_ms = LQ_NEVER;
     for (int state = LQ_PENDING_STATES - 1; state >= 0; state--) {
@@ -201,26 +251,86 @@ static int expire_due(struct lq_handshaker *handshaker)
         }
         next_ms = conn == NULL ? next_ms : lq_earlier(next_ms, conn->deadline_ms);
     }
-    return next_ms == LQ_NEVER ? -1 : (int)(next_ms - now_ms);
+    return next_ms;
 }
 
-static void make_room(struct lq_handshaker *handshaker)
+/* ---- Eviction. The functions that return a time must be called again at that time. */
+
+static void evict(struct lq_handshaker *handshaker, struct lq_pending_conn *conn, uint64_t now_ms)
 {
-    for (int state = 0; state < LQ_PENDING_STATES && handshaker->n_pending >= handshaker->max;
-         state++) {
-        struct lq_pending_conn *conn = first_in(handshaker, state);
+    lq_eviction_evict(&handshaker->unfinished, &conn->in_unfinished, now_ms);
+    if (conn->stream.tls != NULL) {
+        lq_eviction_evict(&handshaker->active, &conn->in_stage, now_ms);
+    }
+    conn->is_evicted = true;
+    drop(handshaker, conn);
+}
+
+/* Starts one queued handshake. If too many are active, first evicts one whose client has stalled.
+ *
+ * While clients stall, the queue is served from both ends. A legitimate client thus rarely waits for
+ * all the stalled connections from its own address, and newer connections cannot starve it. */
+static uint64_t start_next(struct lq_handshaker *handshaker, uint64_t now_ms)
+{
+    struct lq_eviction_set *active = &handshaker->active;
+    struct lq_evictable *next;
+    if (handshaker->queued.count == 0) {
+        return LQ_NEVER;
+    }
+    if (active->count >= LQ_ACTIVE_HANDSHAKES_MAX) {
+        struct lq_pending_conn *victim =
+            LQ_CONTAINER(lq_eviction_victim(active), struct lq_pending_conn, in_stage);
+        uint64_t due_ms =
+            lq_eviction_grace_end_ms(&handshaker->unfinished, &victim->in_unfinished, now_ms);
+        if (due_ms > now_ms) {
+            return due_ms;
+        }
+        evict(handshaker, victim, now_ms);
+    }
+    next = lq_eviction_take_next(&handshaker->queued, lq_eviction_is_flooded(active, now_ms));
+    start(handshaker, LQ_CONTAINER(next, struct lq_pending_conn, in_stage));
+    return now_ms;
+}
+
+/* Closes one connection whose handshake has failed. Returns false if there is none. */
+static bool drop_refused(struct lq_handshaker *handshaker)
+{
+    struct lq_pending_conn *conn = first_in(handshaker, LQ_PENDING_ALERTED);
+    if (conn == NULL) {
+        conn = first_in(handshaker, LQ_PENDING_REFUSED);
         if (conn == NULL) {
+            return false;
+        }
+        send_alert(conn);
+    }
+    drop(handshaker, conn);
+    return true;
+}
+
+/* Closes as many connections as the event loop has requested. A queued connection is waiting for the
+ * server, so it is evicted only while other clients stall their handshakes. */
+static uint64_t make_room(struct lq_handshaker *handshaker, uint64_t now_ms)
+{
+    while (handshaker->n_pending > handshaker->target) {
+        uint64_t due_ms = lq_eviction_due_ms(&handshaker->unfinished, now_ms);
+        struct lq_pending_conn *conn;
+        if (drop_refused(handshaker)) {
             continue;
         }
-        if (state == LQ_PENDING_REFUSED) {
-            lq_tls_refuse(&conn->stream);
-        } else if (state == LQ_PENDING_HANDSHAKING) {
-            (void)lq_tls_fail(&conn->fault, 0, "evicted as the oldest of %zu pending handshakes",
-                              handshaker->max);
+        if (due_ms > now_ms) {
+            return due_ms;
         }
-        drop(handshaker, conn);
+        conn = LQ_CONTAINER(lq_eviction_victim(&handshaker->unfinished), struct lq_pending_conn,
+                            in_unfinished);
+        if (conn->is_queued && !lq_eviction_is_flooded(&handshaker->active, now_ms)) {
+            break;
+        }
+        evict(handshaker, conn, now_ms);
     }
+    return LQ_NEVER;
 }
+
+/* ---- The thread's loop. */
 
 /* Picks up the connections that the loop has added. Returns false if the handshaker is stopping. */
 static bool accept_added(struct lq_handshaker *handshaker)
@@ -232,16 +342,19 @@ static bool accept_added(struct lq_handshaker *handshaker)
     lq_list_init(&added);
     LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
     lq_list_splice(&added, &handshaker->added);
+    handshaker->target = handshaker->shared_target;
     is_stopping = handshaker->is_stopping;
     LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
     while ((member = lq_list_take(&added)) != NULL) {
         struct lq_pending_conn *conn = LQ_CONTAINER(member, struct lq_pending_conn, in_list);
-        make_room(handshaker);
+        uint64_t now_ms = lq_clock_ms();
         handshaker->n_pending++;
         conn->stream = lq_stream_tcp(conn->stream.fd);
         lq_stream_address(conn->stream.fd, conn->address);
-        move(handshaker, conn, LQ_PENDING_HANDSHAKING, lq_clock_ms() + LQ_HANDSHAKE_MS);
-        watch(handshaker, conn, handshaker->new_epoll, EPOLLIN | EPOLLRDHUP);
+        move(handshaker, conn, LQ_PENDING_HANDSHAKING, now_ms + LQ_HANDSHAKE_MS);
+        lq_eviction_add(&handshaker->unfinished, &conn->in_unfinished, conn->address,
+                        lq_stream_last_send_ms(&conn->stream, now_ms));
+        classify(handshaker, conn);
     }
     return !is_stopping;
 }
@@ -254,9 +367,16 @@ void *lq_handshaker_run(void *context)
                               {handshaker->new_epoll, POLLIN, 0}};
     (void)pthread_setname_np(pthread_self(), "lq-gate");
     while (accept_added(handshaker)) {
+        uint64_t now_ms = lq_clock_ms(), next_ms;
         serve(handshaker, handshaker->active_epoll, ACTIVE_PER_NEW);
-        serve(handshaker, handshaker->new_epoll, 1);
-        (void)poll(polled, 3, expire_due(handshaker));
+        serve(handshaker, handshaker->new_epoll, EVENTS_MAX);
+        next_ms = make_room(handshaker, now_ms);
+        next_ms = lq_earlier(next_ms, expire_due(handshaker));
+        /* This comes last. A new handshake can change the deadlines above, and the result then
+         * repeats the loop at once. */
+        next_ms = lq_earlier(next_ms, start_next(handshaker, now_ms));
+        now_ms = lq_clock_ms();
+        (void)poll(polled, 3, next_ms == LQ_NEVER ? -1 : (int)(lq_later(next_ms, now_ms) - now_ms));
     }
     return NULL;
 }

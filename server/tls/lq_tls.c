@@ -227,9 +227,8 @@ static void tls_shutdown(struct lq_stream *stream)
     (void)shutdown(stream->fd, SHUT_WR);
 }
 
-static void tls_close(struct lq_stream *stream)
+static void free_tls(struct lq_tls *tls)
 {
-    struct lq_tls *tls = stream->tls;
     gnutls_deinit(tls->session);
     lq_trust_store_drop(tls->trust);
     lq_buffer_done(&tls->in);
@@ -238,8 +237,25 @@ static void tls_close(struct lq_stream *stream)
     lq_free(tls->identity);
     lq_free(tls->fault);
     lq_free(tls);
+}
+
+static void tls_close(struct lq_stream *stream)
+{
+    free_tls(stream->tls);
     (void)close(stream->fd);
     *stream = (struct lq_stream){.fd = -1};
+}
+
+void lq_tls_abandon(struct lq_stream *stream, struct lq_buffer *ret_alert)
+{
+    struct lq_tls *tls = stream->tls;
+    if (tls->fault->alert != GNUTLS_A_CLOSE_NOTIFY) {
+        (void)gnutls_alert_send(tls->session, GNUTLS_AL_FATAL, tls->fault->alert);
+    }
+    *ret_alert = tls->out;
+    lq_buffer_init(&tls->out);
+    free_tls(tls);
+    *stream = lq_stream_of(stream->fd);
 }
 
 struct lq_tls *lq_tls_wrap(struct lq_stream *stream, struct lq_trust_store *trust, unsigned flags)

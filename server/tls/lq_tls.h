@@ -3,6 +3,7 @@
 #ifndef LQ_TLS_H
 #define LQ_TLS_H
 
+#include "lq_buffer.h"
 #include "lq_stream.h"
 #include "lq_trust_store.h"
 
@@ -31,6 +32,10 @@ const struct lq_tls_fault *lq_tls_fault(const struct lq_stream *stream);
 
 /* Sends the alert for a FAILED handshake, and shuts down the write side. */
 void lq_tls_refuse(struct lq_stream *stream);
+
+/* Frees the TLS state of a FAILED handshake, which makes the stream plain again. Stores the alert
+ * that lq_tls_refuse would have sent in `ret_alert`, which the caller must free. */
+void lq_tls_abandon(struct lq_stream *stream, struct lq_buffer *ret_alert);
 
 /* Returns the peer's verified identity, which lives as long as the stream. Returns NULL if the
  * stream is plain, no certificate was requested, or an admin client presented none. */

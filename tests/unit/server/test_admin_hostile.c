@@ -327,16 +327,18 @@ START_TEST(idle_clients_cannot_hold_all_slots)
     static struct client idle[LQ_ADMIN_CONNS_MAX];
     struct rig rig;
     struct client client;
-    uint64_t began_ms = lq_clock_ms();
     rig_open(&rig);
+    rig.admin->timeout_ms = 3600000;
     for (size_t i = 0; i < LQ_ADMIN_CONNS_MAX; i++) {
         client_open(&rig, &idle[i]);
         rig_iterate(&rig);
     }
     ck_assert_int_eq(get(&rig, &client, "/livez"), 200);
-    ck_assert_uint_lt(lq_clock_ms() - began_ms, LQ_ADMIN_TIMEOUT_MS / 2);
-    ck_assert_uint_ge(lq_clock_ms() - began_ms, LQ_ADMIN_FULL_TIMEOUT_MS);
+    ck_assert_uint_eq(lq_admin_evictions(rig.admin), 1);
+    client_await_end(&rig, &idle[0]);
     for (size_t i = 0; i < LQ_ADMIN_CONNS_MAX; i++) {
+        client_read(&idle[i]);
+        ck_assert_int_eq(idle[i].is_ended, i == 0);
         client_close(&idle[i]);
     }
     rig_close(&rig);

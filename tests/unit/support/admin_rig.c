@@ -44,6 +44,7 @@ static enum lq_change_result rig_raise(void *context)
 void rig_open_at(struct rig *rig, const char *address)
 {
     struct lq_admin_user user = {.context = rig,
+                                 .conns_max = LQ_ADMIN_CONNS_MAX,
                                  .view = rig_view,
                                  .change = rig_change,
                                  .replace = rig_replace,
@@ -67,8 +68,8 @@ void rig_open_at(struct rig *rig, const char *address)
         rig->backend);
     lq_log_set_level(LQ_LOG_WARN);
     ck_assert_int_eq(uv_loop_init(&rig->loop), 0);
-    rig->admin = lq_admin_start(&rig->loop, lq_listen_open(address, "--admin", LQ_ADMIN_CONNS_MAX),
-                                address, &user);
+    rig->admin =
+        lq_admin_start(&rig->loop, lq_listen_open(address, "--admin", SOMAXCONN), address, &user);
     ck_assert_ptr_nonnull(rig->admin);
     ck_assert_int_eq(getsockname(rig->admin->fd, (struct sockaddr *)&bound, &len), 0);
     rig->port = ntohs(bound.sin6_port); /* sockaddr_in has the port at the same offset */
