@@ -152,6 +152,11 @@ static void race_expiry(struct sim_client *client)
     sim_client_race_expiry(client, cold_key(client));
 }
 
+static void outwait_readers(struct sim_client *client)
+{
+    sim_client_outwait_readers(client, cold_key(client), 2 + below(client, 7));
+}
+
 static void cancel(struct sim_client *client)
 {
     struct sim_link *link = client->link;
@@ -232,10 +237,10 @@ static const struct {
     unsigned weight;
     void (*act)(struct sim_client *client);
 } actions[] = {
-    {380, acquire_hot},    {230, acquire_cold}, {10, race_expiry}, {20, herd},
-    {60, acquire_briefly}, {20, burst},         {60, cancel},      {40, ping},
-    {40, query_who},       {40, use_old_token}, {30, close_hard},  {15, half_close},
-    {15, stop_reading},    {4, send_garbage},
+    {380, acquire_hot},    {230, acquire_cold}, {10, race_expiry},    {20, herd},
+    {60, acquire_briefly}, {20, burst},         {60, cancel},         {40, ping},
+    {40, query_who},       {40, use_old_token}, {30, close_hard},     {15, half_close},
+    {15, stop_reading},    {4, send_garbage},   {8, outwait_readers},
 };
 
 static unsigned total_weight(void)

@@ -115,6 +115,10 @@ void sim_client_acquire_briefly(struct sim_client *client, uint32_t key);
  * milliseconds of that lease's expiry. */
 void sim_client_race_expiry(struct sim_client *client, uint32_t key);
 
+/* Queues `n` readers whose leases end at the same time, followed by waiters. The waiters are granted
+ * before all of the readers have been removed. */
+void sim_client_outwait_readers(struct sim_client *client, uint32_t key, uint64_t n);
+
 /* Queues a renewal of `hold`. Returns false if the connection does not support the needed frame. */
 bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 

@@ -142,6 +142,27 @@ void sim_client_race_expiry(struct sim_client *client, uint32_t key)
     }
 }
 
+void sim_client_outwait_readers(struct sim_client *client, uint32_t key, uint64_t n)
+{
+    struct sim_pending request = {.op = LQ_OP_ACQUIRE,
+                                  .frame_op = LQ_OP_SHARE,
+                                  .has_short_lease = true,
+                                  .limit = UINT16_MAX,
+                                  .lease_ms = LQ_LEASE_MIN_MS,
+                                  .key = key};
+    if (!sim_client_uses_level_2(client, client->link)) {
+        return;
+    }
+    for (uint64_t i = 0; i < n + 2; i++) {
+        if (i >= n) {
+            request.limit = (uint16_t)(1 + below(client, 2));
+            request.wait_ms = 3 * LQ_LEASE_MIN_MS;
+        }
+        request.owner = ++client->clients->last_owner;
+        sim_link_request(client->link, &request);
+    }
+}
+
 /* Builds a RENEW or EXTEND request that never asks for a shorter lease than before. A renewal from
  * a lost connection may be delayed and commit after a later one. If it were shorter, it would cut
  * the lease that the client relies on. */
