@@ -12,16 +12,21 @@ static struct lq_lock *lock_of(const struct lq_table *table, const uint8_t *key,
 
 static struct lq_holder count_of(const struct lq_lock *lock)
 {
-    return (struct lq_holder){
-        .n_holders = lock->is_shared ? (uint16_t)lock->shared->count : 1,
-        .limit = lock->is_shared ? lock->shared->limit : 1,
-        .n_waiters = lock->queue == NULL ? 0 : (uint32_t)lock->queue->count};
+    return (struct lq_holder){.n_holders = lock->is_shared ? (uint16_t)lock->shared->count : 1,
+                              .limit = lock->is_shared ? lock->shared->limit : 1,
+                              .n_waiters = lock->queue == NULL ? 0 : (uint32_t)lock->queue->count};
 }
 
 struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_grant *grant)
 {
     const struct lq_name *name = lq_name_of(table, lq_grant_name(grant));
     struct lq_holder holder = count_of(lq_grant_lock(grant));
+    if (holder.n_holders == 0) {
+        /* Only a listing shows a lock whose holders have all ended. It looks like any expired lock.
+         */
+        holder.n_holders = 1;
+        holder.limit = grant->limit;
+    }
     holder.token = grant->token;
     holder.granted_ms = grant->granted_ms;
     holder.end_ms = grant->lease.end_ms;
