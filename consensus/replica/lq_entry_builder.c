@@ -78,12 +78,13 @@ static struct leader_segment leader_segment_of(const struct draft *draft)
                                        lead->entry.len + draft->replica->options.entry_bytes};
 }
 
-/* Returns whether the entry has room for `command`, which is an EXPIRE or ADMIT. Client commands
- * may have filled the entry so completely that no EXPIRE or ADMIT fits at all. This function then
- * reserves the next entry for those two kinds of command, so that they are not starved. */
+/* Returns whether the entry has room for `command`, which is an EXPIRE, ADMIT or ORIGIN_CLOSE.
+ * Client commands may have filled the entry so completely that none of these fits at all. This
+ * function then reserves the next entry for them, so that they are not starved. */
 static bool has_room(const struct leader_segment *segment, const struct lq_command *command)
 {
-    if (!fits(segment->draft, LQ_SEGMENT_HEADER + LQ_EXPIRE_BYTES(command->key_len))) {
+    size_t len = command->key_len == 0 ? LQ_COMMAND_BYTES(0) : LQ_EXPIRE_BYTES(command->key_len);
+    if (!fits(segment->draft, LQ_SEGMENT_HEADER + len)) {
         segment->lead->is_reserved = segment->lead->is_reserved || segment->at.position == 0;
         return false;
     }
@@ -184,13 +185,15 @@ static void add_expired(struct draft *draft)
 
 /* ---- Admitting waiters. */
 
-/* Returns whether the leader should propose an ADMIT command. Any single command grants a lock to
- * only a limited number of waiters. If more waiters could be granted the lock, an ADMIT continues
- * with them. A new ADMIT is proposed only after the previous ADMIT has been applied. */
+/* Any single command grants a lock to, or drops, only a limited number of waiters. ADMIT and
+ * ORIGIN_CLOSE commands continue with the rest, once the previous ones have been applied. */
 bool lq_lead_is_admitting(const struct lq_replica *replica)
 {
     struct lq_command admit;
-    return replica->applied >= replica->lead.admits_index && lq_table_admit(replica->table, &admit);
+    struct lq_origin_state closing;
+    return replica->applied >= replica->lead.admits_index &&
+           (lq_table_admit(replica->table, &admit) ||
+            lq_table_closing_origin(replica->table, &closing));
 }
 
 static void visit_admit(void *context, const struct lq_command *admit)
@@ -201,11 +204,24 @@ static void visit_admit(void *context, const struct lq_command *admit)
     }
 }
 
+static void add_drops(struct leader_segment *segment)
+{
+    struct lq_origin_state origin;
+    if (!lq_table_closing_origin(segment->draft->replica->table, &origin)) {
+        return;
+    }
+    for (uint64_t n = 0; n < lq_earlier(origin.n_waiters, LQ_ENTRY_DROPS); n += LQ_DROP_MAX) {
+        visit_admit(segment,
+                    &(struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = origin.id});
+    }
+}
+
 static void add_admits(struct draft *draft)
 {
     struct leader_segment segment = leader_segment_of(draft);
     if (lq_lead_is_admitting(draft->replica)) {
         (void)lq_table_admit_all(draft->replica->table, visit_admit, &segment);
+        add_drops(&segment);
         draft->has_admitted = segment.at.position != 0;
     }
 }

@@ -311,6 +311,16 @@ bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_act
 
 void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
+    struct lq_origin_state former;
+    if (lq_table_level(replica->table) >= 3 && lq_table_origin(replica->table, id.node, &former) &&
+        former.id.incarnation < id.incarnation && former.n_waiters > LQ_ENTRY_DROPS) {
+        /* ORIGIN_OPEN would drop these waiters all at once. The node will repeat its request. */
+        if (former.is_open) {
+            (void)queue_control(
+                replica, (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = former.id});
+        }
+        return;
+    }
     if (id.incarnation != 0 && !lq_levels_is_initial_raise_pending(replica) &&
         lq_quarantine_may_open_origins(replica) &&
         lq_members_find(&replica->replay.members, id.node) != NULL) {

@@ -35,9 +35,8 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica);
  * commands that the leader generates itself, such as EXPIRE. The entry may be empty. */
 void lq_lead_propose(struct lq_replica *replica);
 
-/* Returns whether the leader needs to log an ADMIT command. Each command may grant a lock to only a
- * limited number of waiters. If more waiters could have received the lock, an ADMIT grants it to
- * them. */
+/* Returns whether the leader needs to log commands for waiters that earlier commands left over:
+ * ADMIT for those that could be granted, or ORIGIN_CLOSE for those of a closed origin. */
 bool lq_lead_is_admitting(const struct lq_replica *replica);
 
 /* Returns whether an idle leader should now log an empty entry, just to record the current cluster

@@ -27,6 +27,9 @@
  * added an EXPIRE command. This is the number of slots for those tokens. */
 #define LQ_EXPIRED_SLOTS 256
 
+/* Maximum number of a closed origin's waiters that one log entry drops, in about 2 ms. */
+#define LQ_ENTRY_DROPS 4096
+
 /* Size of one chunk of a snapshot transfer. */
 #define LQ_CHUNK_BYTES (UINT32_C(128) << 10)
 

@@ -206,7 +206,8 @@ void lq_lock_create_and_grant(struct lq_apply *apply, const struct lq_grantee *g
 
 bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit)
 {
-    return lock->is_shared && lock->shared->count < limit && lock->shared->count < lock->shared->limit;
+    return lock->is_shared && lock->shared->count < limit &&
+           lock->shared->count < lock->shared->limit;
 }
 
 void lq_lock_add_sharer(struct lq_apply *apply, struct lq_lock *lock,
@@ -230,10 +231,12 @@ static bool may_enter(const struct lq_apply *apply, const struct lq_lock *lock)
 void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max)
 {
     struct lq_table *table = apply->table;
+    lq_queue_drop_closed(table, lock);
     for (; max > 0 && may_enter(apply, lock); max--) {
         struct lq_grantee first = lq_queue_take(table, lock);
         add_sharer(apply, lock, &first);
         table->extra_work++;
+        lq_queue_drop_closed(table, lock);
     }
     lq_queue_reindex(table, lock);
 }
@@ -241,6 +244,7 @@ void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max)
 void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant)
 {
     struct lq_table *table = apply->table;
+    lq_queue_drop_closed(table, lock);
     lq_monitor_ending(apply, grant);
     if (lock->is_shared && lq_shared_holders_stored(lock->shared) > 1) {
         lq_lock_will_change(table, lock);

@@ -94,11 +94,21 @@ void lq_origin_open(struct lq_apply *apply)
 
 void lq_origin_close(struct lq_apply *apply)
 {
-    struct lq_origin *origin = lq_origin_find_open(apply->table, apply->command->origin);
-    if (origin != NULL) {
-        close_origin(apply->table, origin);
-    }
+    struct lq_table *table = apply->table;
+    struct lq_origin_id id = apply->command->origin;
+    struct lq_origin *origin = lq_origin_of_node(table, id.node);
     emit(apply, LQ_OUTCOME_CLOSED);
+    if (origin == NULL || origin->id.incarnation != id.incarnation) {
+        return;
+    }
+    if (table->level < 3) {
+        close_origin(table, origin);
+        return;
+    }
+    origin->is_open = false;
+    for (int i = 0; i < LQ_DROP_MAX && origin->n_waiters > 0; i++) {
+        lq_waiter_drop(table, LQ_CONTAINER(origin->waiters.next, struct lq_waiter, in_origin));
+    }
 }
 
 /* ---- Queries. */
@@ -119,6 +129,18 @@ bool lq_table_origin(const struct lq_table *table, uint32_t node, struct lq_orig
     }
     *ret = state_of(origin);
     return true;
+}
+
+bool lq_table_closing_origin(const struct lq_table *table, struct lq_origin_state *ret)
+{
+    for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
+        const struct lq_origin *origin = LQ_CONTAINER(at, const struct lq_origin, in_table);
+        if (!origin->is_open && origin->n_waiters > 0) {
+            *ret = state_of(origin);
+            return true;
+        }
+    }
+    return false;
 }
 
 bool lq_table_next_origin(const struct lq_table *table, uint32_t after, struct lq_origin_state *ret)

@@ -27,8 +27,8 @@
  *   waiter    node u32 | seq u64 | owner u64 | lease_ms u32 | limit u16
  *             | queued_ms u64 | wait_ms u32 | name: len u8, bytes
  *
- * A waiter's incarnation is not stored: it is that of its node's origin, which must be open. A
- * lock's token is that of its exclusive holder, or of its first shared holder, which may since have
+ * A waiter's incarnation is not stored: it is that of its node's origin, which must be open below
+ * level 3. A lock's token is that of its exclusive holder, or of its first shared holder, which may since have
  * released it.
  *
  * From level 3 on, a shared lock may store holders that have ended (lq_shared_holders.c). Its

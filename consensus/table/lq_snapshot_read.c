@@ -268,9 +268,10 @@ static bool read_waiter(struct restore *restore, struct lq_lock *lock)
     if (fields.queued_ms != LQ_NEVER && fields.queued_ms > restore->table->time_ms) {
         return false;
     }
-    if (!read_name(restore, &fields.name) || origin == NULL || !origin->is_open ||
-        fields.seq == 0 || fields.seq > origin->last_seq || fields.length == 0 ||
-        fields.limit == 0 || lq_waiter_find(restore->table, origin, fields.seq) != NULL) {
+    if (!read_name(restore, &fields.name) || origin == NULL ||
+        (!origin->is_open && restore->table->level < 3) || fields.seq == 0 ||
+        fields.seq > origin->last_seq || fields.length == 0 || fields.limit == 0 ||
+        lq_waiter_find(restore->table, origin, fields.seq) != NULL) {
         return false;
     }
     waiter = lq_malloc(sizeof *waiter);
@@ -427,6 +428,30 @@ static void start_leases(struct restore *restore)
     }
 }
 
+static int by_seq(const void *a, const void *b)
+{
+    return compare((*(struct lq_waiter *const *)a)->seq, (*(struct lq_waiter *const *)b)->seq);
+}
+
+/* Restores the order of each origin's waiters, which determines the waiters that an ORIGIN_CLOSE
+ * drops. A snapshot lists them by lock instead. */
+static void sort_waiters(struct lq_table *table)
+{
+    struct lq_waiter **waiters = lq_calloc(table->waiters.count + 1, sizeof(struct lq_waiter *));
+    for (struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
+        struct lq_list *list = &LQ_CONTAINER(at, struct lq_origin, in_table)->waiters, *member;
+        size_t n = 0;
+        while ((member = lq_list_take(list)) != NULL) {
+            waiters[n++] = LQ_CONTAINER(member, struct lq_waiter, in_origin);
+        }
+        qsort(waiters, n, sizeof(struct lq_waiter *), by_seq);
+        for (size_t i = 0; i < n; i++) {
+            lq_list_append(list, &waiters[i]->in_origin);
+        }
+    }
+    lq_free(waiters);
+}
+
 struct lq_table *lq_snapshot_restore(const uint8_t *bytes, size_t len, const uint8_t secret[16])
 {
     struct restore restore = {.table = lq_table_new(secret, 1), .reader = lq_reader_of(bytes, len)};
@@ -434,6 +459,7 @@ struct lq_table *lq_snapshot_restore(const uint8_t *bytes, size_t len, const uin
     uint64_t digest = lq_read_u64(&restore.reader);
     if (is_read) {
         start_leases(&restore);
+        sort_waiters(restore.table);
         is_read = !restore.reader.failed && restore.reader.left == 0 &&
                   digest == lq_table_digest(restore.table);
     }

@@ -44,6 +44,11 @@ static inline uint64_t lq_waiter_bytes(size_t key_len)
 #define LQ_ADMIT_INLINE 8
 #define LQ_ADMIT_MAX    256
 
+/* From feature level 3 on, one ORIGIN_CLOSE drops at most this many waiters, oldest first. Further
+ * ORIGIN_CLOSE commands drop the rest, which are never granted. This value is part of the state
+ * machine. */
+#define LQ_DROP_MAX 8
+
 enum lq_outcome_kind {
     LQ_OUTCOME_GRANTED = 1, /* ACQUIRE: granted with `token`, at once or after waiting */
     /* ACQUIRE: waiting. GRANTED, CANCELLED or QUARANTINED follows, unless the waiter is dropped
@@ -306,6 +311,9 @@ struct lq_origin_state {
 /* Fills `ret` with the origin of `node` (its latest incarnation that was allowed to submit
  * commands). Returns false if the node has never had one. */
 bool lq_table_origin(const struct lq_table *table, uint32_t node, struct lq_origin_state *ret);
+
+/* Like lq_table_origin, for an origin that is closed but still has waiters (see LQ_DROP_MAX). */
+bool lq_table_closing_origin(const struct lq_table *table, struct lq_origin_state *ret);
 
 /* Iterates over the origins (each node's latest incarnation). Fills `ret` for the lowest node id
  * above `after`, or returns false if there is none. */

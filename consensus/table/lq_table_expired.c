@@ -95,14 +95,19 @@ struct batch {
     const struct lq_lock *charged[CHARGED_SLOTS];
 };
 
-/* Returns the most holders that the batch's first EXPIRE for `lock` can remove and add, not counting
- * one of each. Below feature level 3, that command removes all expired holders. */
+/* Returns the most holders and waiters that the batch's first EXPIRE for `lock` can remove and add,
+ * not counting one holder of each kind. Below feature level 3, that command removes all expired
+ * holders. From level 3 on, it may drop the waiters of a closed origin. */
 static size_t extra_cost(const struct batch *batch, const struct lq_lock *lock)
 {
     uint64_t n_granted = lock->queue == NULL ? 1 : lq_earlier(lock->queue->count, LQ_ADMIT_INLINE);
     uint64_t n_removed = lock->is_shared && batch->table->level < 3
                              ? lq_shared_holders_expired(lock->shared, batch->time_ms)
                              : 1;
+    struct lq_origin_state closing;
+    if (lock->queue != NULL && lq_table_closing_origin(batch->table, &closing)) {
+        n_removed += lq_earlier(lock->queue->count, closing.n_waiters);
+    }
     return (size_t)(n_granted - 1 + n_removed - 1);
 }
 

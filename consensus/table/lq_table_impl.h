@@ -74,8 +74,8 @@ struct lq_shared_holders {
     uint64_t token; /* token of the lock's first shared grant; sorts the lock in table->in_order */
     /* Holders whose lease ends at or before this time have ended. 0 if there are none. */
     uint64_t ended_ms;
-    uint32_t count; /* number of holders that have not ended */
-    uint16_t limit; /* the lowest limit among those holders; UINT16_MAX if there are none */
+    uint32_t count;         /* number of holders that have not ended */
+    uint16_t limit;         /* the lowest limit among those holders; UINT16_MAX if there are none */
     struct lq_list sharers; /* every struct lq_sharer, in ascending token order */
     struct lq_tree ends;    /* every struct lq_sharer; key: lease expiry, value: holder limit */
     struct lq_tree ages;    /* every struct lq_sharer; key: token, value: lease expiry */
@@ -101,8 +101,8 @@ struct lq_waiter {
     struct lq_list in_queue;
     struct lq_list in_origin;
     struct lq_lock *lock;
-    /* The node incarnation that submitted the acquire. That incarnation may still submit commands,
-     * because its waiters are removed as soon as it loses that right. */
+    /* The node incarnation that submitted the acquire. If that incarnation is closed, the waiter
+     * only awaits removal, and is never granted. */
     struct lq_origin *origin;
     uint64_t seq;
     uint64_t owner;
@@ -155,7 +155,7 @@ struct lq_origin {
     struct lq_origin_id id; /* the node's id and its latest incarnation */
     bool is_open;
     uint64_t last_seq;      /* sequence number of this origin's last applied command */
-    struct lq_list waiters; /* every struct lq_waiter that this node incarnation submitted */
+    struct lq_list waiters; /* every struct lq_waiter of this incarnation, by sequence number */
     uint64_t n_waiters;
 };
 
@@ -437,9 +437,16 @@ void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock);
 /* Removes a waiter from its queue and frees it. */
 void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter);
 
+/* Removes and frees a waiter whose origin is closing. */
+void lq_waiter_drop(struct lq_table *table, struct lq_waiter *waiter);
+
 /* Removes and frees a run of adjacent waiters. The run starts at `first`, and continues as long as
  * the waiters come from the same node. This is cheaper than removing them one by one. */
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first);
+
+/* Removes the waiters of closed origins from the head of the lock's queue, if it has one. The caller
+ * must call lq_queue_reindex afterward. */
+void lq_queue_drop_closed(struct lq_table *table, struct lq_lock *lock);
 
 /* ---- lq_table_queries.c */
 
@@ -468,7 +475,7 @@ void lq_snapshot_preserve(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_snapshot_preserve_sharer(struct lq_snapshot *snapshot, struct lq_sharer *sharer);
 void lq_snapshot_unlink_sharer(struct lq_snapshot *snapshot, struct lq_sharer *sharer);
 void lq_snapshot_unlink_waiters(struct lq_snapshot *snapshot, const struct lq_waiter *first,
- const struct lq_waiter *last);
+                                const struct lq_waiter *last);
 void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue);
 void lq_searches_forget(struct lq_table *table, struct lq_lock *lock);

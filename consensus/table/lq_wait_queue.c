@@ -154,26 +154,49 @@ static void remove_range(struct lq_table *table, struct lq_waiter *first, struct
     }
 }
 
-void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter)
+static void remove_one(struct lq_table *table, struct lq_waiter *waiter, enum lq_event_kind kind)
 {
     struct lq_lock *lock = waiter->lock;
-    lq_monitor_leaving(table, waiter, LQ_EVENT_CANCELLED);
+    lq_monitor_leaving(table, waiter, kind);
     remove_range(table, waiter, waiter);
     lq_queue_reindex(table, lock);
+}
+
+void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter)
+{
+    remove_one(table, waiter, LQ_EVENT_CANCELLED);
+}
+
+void lq_waiter_drop(struct lq_table *table, struct lq_waiter *waiter)
+{
+    remove_one(table, waiter, LQ_EVENT_DROPPED);
+    table->extra_work++;
+}
+
+static void drop_run(struct lq_table *table, struct lq_waiter *first)
+{
+    struct lq_waiter *last = first;
+    for (struct lq_waiter *at = first; at != NULL && at->origin == first->origin;
+         at = successor(at)) {
+        lq_monitor_leaving(table, at, LQ_EVENT_DROPPED);
+        table->extra_work++;
+        last = at;
+    }
+    remove_range(table, first, last);
 }
 
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first)
 {
     struct lq_lock *lock = first->lock;
-    struct lq_waiter *last = first, *next;
-    lq_monitor_leaving(table, first, LQ_EVENT_DROPPED);
-    while ((next = successor(last)) != NULL && next->origin == first->origin) {
-        lq_monitor_leaving(table, next, LQ_EVENT_DROPPED);
-        table->extra_work++;
-        last = next;
-    }
-    remove_range(table, first, last);
+    drop_run(table, first);
     lq_queue_reindex(table, lock);
+}
+
+void lq_queue_drop_closed(struct lq_table *table, struct lq_lock *lock)
+{
+    while (lock->queue != NULL && !first_of(lock->queue)->origin->is_open) {
+        drop_run(table, first_of(lock->queue));
+    }
 }
 
 struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock)

@@ -131,17 +131,15 @@ static bool is_same(struct lq_origin_id a, struct lq_origin_id b)
  * any of its waiters if `seq` is 0. Returns the lock that the waiter was queued on, or NULL if
  * there is no such waiter. */
 static struct sim_model_lock *drop_waiter(struct sim_model *model, struct lq_origin_id origin,
-                                          uint64_t seq)
+                                          uint64_t seq, enum sim_fact_kind kind)
 {
     for (uint32_t key = 0; key < SIM_KEYS; key++) {
         struct sim_model_lock *lock = &model->locks[key];
         for (size_t i = 0; i < lock->n_waiters; i++) {
             struct sim_model_waiter *waiter = &lock->waiters[i];
             if (is_same(waiter->origin, origin) && (seq == 0 || waiter->seq == seq)) {
-                sim_model_fact(model, (struct sim_fact){.kind = seq == 0 ? SIM_FACT_DROPPED
-                                                                         : SIM_FACT_CANCELLED,
-                                                        .key = key,
-                                                        .owner = waiter->owner});
+                sim_model_fact(model,
+                               (struct sim_fact){.kind = kind, .key = key, .owner = waiter->owner});
                 sim_model_remove(model, lock, i);
                 return lock;
             }
@@ -152,7 +150,7 @@ static struct sim_model_lock *drop_waiter(struct sim_model *model, struct lq_ori
 
 static void drop_waiters(struct sim_model *model, struct lq_origin_id origin)
 {
-    while (drop_waiter(model, origin, 0) != NULL) {
+    while (drop_waiter(model, origin, 0, SIM_FACT_DROPPED) != NULL) {
     }
 }
 
@@ -174,11 +172,31 @@ static bool origin_is_open(const struct sim_model *model, struct lq_origin_id id
     return node->is_open && node->incarnation == id.incarnation;
 }
 
+/* Returns the lowest sequence number among the waiters of `origin`, or 0 if it has none. */
+static uint64_t oldest_waiter(const struct sim_model *model, struct lq_origin_id origin)
+{
+    uint64_t seq = 0;
+    for (uint32_t key = 0; key < SIM_KEYS; key++) {
+        const struct sim_model_lock *lock = &model->locks[key];
+        for (size_t i = 0; i < lock->n_waiters; i++) {
+            if (is_same(lock->waiters[i].origin, origin) &&
+                (seq == 0 || lock->waiters[i].seq < seq)) {
+                seq = lock->waiters[i].seq;
+            }
+        }
+    }
+    return seq;
+}
+
 static void close_origin(struct sim_model *model, struct lq_origin_id id)
 {
+    uint64_t seq;
     if (origin_is_open(model, id)) {
-        drop_waiters(model, id);
         model->nodes[id.node].is_open = false;
+    }
+    for (int n = 0;
+         (n < LQ_DROP_MAX || !model->is_level_3) && (seq = oldest_waiter(model, id)) != 0; n++) {
+        (void)drop_waiter(model, id, seq, SIM_FACT_DROPPED);
     }
     sim_model_outcome(model, LQ_OUTCOME_CLOSED, id, 0);
 }
@@ -186,7 +204,9 @@ static void close_origin(struct sim_model *model, struct lq_origin_id id)
 static void cancel(struct sim_model *model, const struct lq_command *command)
 {
     struct sim_model_lock *lock =
-        command->target == 0 ? NULL : drop_waiter(model, command->origin, command->target);
+        command->target == 0
+            ? NULL
+            : drop_waiter(model, command->origin, command->target, SIM_FACT_CANCELLED);
     if (lock == NULL) {
         sim_model_outcome(model, LQ_OUTCOME_NOT_QUEUED, command->origin, command->seq);
         return;

@@ -209,12 +209,25 @@ bool sim_model_admits(const struct sim_model_lock *lock)
     return lock->n_waiters > 0 && sim_model_has_room(lock, lock->waiters[0].limit);
 }
 
+/* Drops the waiters of closed origins from the head of the queue. */
+static void drop_closed(struct sim_model *model, struct sim_model_lock *lock)
+{
+    while (lock->n_waiters > 0 && !model->nodes[lock->waiters[0].origin.node].is_open) {
+        sim_model_fact(model, (struct sim_fact){.kind = SIM_FACT_DROPPED,
+                                                .key = sim_model_key(model, lock),
+                                                .owner = lock->waiters[0].owner});
+        sim_model_remove(model, lock, 0);
+    }
+}
+
 void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int max)
 {
+    drop_closed(model, lock);
     for (; max > 0 && sim_model_admits(lock); max--) {
         struct sim_model_waiter head = lock->waiters[0];
         sim_model_remove(model, lock, 0);
         sim_model_grant(model, lock, &head);
+        drop_closed(model, lock);
     }
 }
 
