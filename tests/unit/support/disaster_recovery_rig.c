@@ -2,7 +2,8 @@
 #include "disaster_recovery_rig.h"
 
 const uint8_t secret[16] = {1, 2, 3};
-const struct lq_table_limits table_limits = {100, 100, 100, 1 << 20, 0};
+const struct lq_table_limits table_limits = {
+    .keys = 100, .waiters_per_key = 100, .waiters = 100, .state_bytes = 1 << 20};
 const struct lq_origin_id one = {1, UINT64_C(1) << 32 | 1};
 const struct lq_origin_id three = {NODE, BOOT << 32 | 2};
 
