@@ -205,7 +205,8 @@ class Failures(FakeNodeCase):
             self.addCleanup(may_respond.set)
             self.node.requests.clear()
             self.node.routes[RELEASE] = lambda query: may_respond.wait(60) and released(4, "5-0")
-            run = self.start("force-release", "--json", "--prefix", "k", "-y", preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL))
+            run = self.start("force-release", "--json", "--prefix", "k", "-y",
+                             preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL))
             self.until(lambda: self.node.asked(RELEASE), "the release has started")
             for number in signals:
                 run.send_signal(number)
@@ -218,6 +219,6 @@ class Failures(FakeNodeCase):
 
     def test_an_older_server(self):
         del self.node.routes[PREVIEW]
-        self.node.routes["/v1/locks"] = lambda query: (400, {"error": "invalid", "message": "holder: unknown parameter"})
+        self.node.routes["/v1/locks"] = lambda query: (400, {"error": "invalid", "message": "holder: there is no such parameter here"})
         for words in (("force-release", "-y", "--prefix", "k"), ("locks", "--holder", "a")):
             self.assertSays(self.loquet(*words), 69, "before 0.3.0", "Upgrade it")

@@ -1,6 +1,7 @@
 """Seeing locks and freeing one in a cluster: nodes agree with each other, and with what their clients were told."""
 
 import collections
+import concurrent.futures
 
 from clustercase import ClusterCase
 from load import Load, verdict
@@ -53,9 +54,15 @@ class NoMajority(SeeCase):
     def test_unknown_and_then_not_done(self):
         leader, others = self.cluster.wait_for_leader(), self.cluster.followers()
         first, second = (self.grant(self.to(leader), key, lease=200) for key in (b"a", b"b"))
+        bulk = "/v1/grants/release?prefix=a&up_to=%d" % second
         for node in others:
             node.freeze()
-        self.assertEqual(leader.force("a", first), (504, "unknown"))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            pending = pool.submit(leader.ask, "POST", bulk, {}, timeout=30)
+            self.assertEqual(leader.force("a", first), (504, "unknown"))
+            status, body = pending.result()
+        self.assertEqual((status, body["result"], body["released"], body["unknown"], body["next"]), (200, "stopped", 0, 1, "0-0"))
+        self.assertEqual(leader.ask("POST", bulk, {}, timeout=30)[0], 503)
         self.assertEqual(leader.force("b", second), (503, "unavailable"))
         self.assertFalse(leader.see("locks")["as_of"]["ready"])
         for node in others:

@@ -23,6 +23,9 @@
 #define GRACE_UNREADY_MS 1000
 #define CHECK_AGAIN_MS   3000
 
+/* The error message of release 0.2.0 for a listing by holder. */
+#define NO_HOLDER_FILTER "holder: there is no such parameter here"
+
 bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct lq_cli *cli)
 {
     struct lq_endpoints admins;
@@ -91,7 +94,7 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
         (query->key != NULL && !lq_locks_json_field_is(call->json, "key", query->key))) {
         lq_best_node_query_record_failure(source);
         if ((query->route == LQ_LOCKS_JSON_GRANTS && source->state == LQ_SOURCE_UNSUPPORTED) ||
-            lq_locks_json_field_is(call->json, "message", "holder: unknown parameter")) {
+            lq_locks_json_field_is(call->json, "message", NO_HOLDER_FILTER)) {
             set_state(source, LQ_SOURCE_UNSUPPORTED,
                       "runs a release before 0.3.0, which does not support --prefix, --holder or "
                       "--all-keys");
