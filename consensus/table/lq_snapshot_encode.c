@@ -116,7 +116,7 @@ static void write_waiter_2(const struct lq_table *table, const struct lq_waiter 
 }
 
 void lq_snapshot_encode_holder(const struct lq_table *table, const struct lq_grant *grant,
-                         struct lq_buffer *out)
+                               struct lq_buffer *out)
 {
     struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HOLDER_2 - 1);
     lq_write_u64(&writer, grant->token);
