@@ -69,9 +69,10 @@ class FileLimit(LoquetCase):
         self.start(64, 64)
         inside = self.connect()
         self.assertEqual(inside.ping(1), lqwire.pong(1))
-        crowd = self.connect_many(150)
-        for n, c in enumerate(crowd):
-            c.send(lqwire.ping_frame(n))
+        crowd = []
+        for n in range(150):
+            crowd.append(self.connect())
+            crowd[-1].send(lqwire.ping_frame(n))  # at once, because a silent connection could be evicted
         self.assertEqual(inside.ping(2), lqwire.pong(2))
         before = self.server.cpu_seconds()
         sleep_until(time.monotonic() + 1)
