@@ -36,9 +36,9 @@ class QuotaCase(SecureCase):
 
 class Locks(QuotaCase):
     def acquire_many(self, server, files, count):
-        """Acquires new keys, and returns how many were granted. The others must be busy."""
+        """Acquires new keys, and returns how many were granted. The others must be busy. The wait outlasts an election."""
         c = self.to(server, files)
-        c.send(b"".join(lqwire.acquire_frame(self.key(), owner, lease=255) for owner in range(count)))
+        c.send(b"".join(lqwire.acquire_frame(self.key(), owner, wait=30, lease=255) for owner in range(count)))
         ops = [answer.op for answer in c.receive_many(count)]
         self.assertEqual(set(ops) - {"A", "B"}, set())
         return ops.count("A")
@@ -48,11 +48,11 @@ class Locks(QuotaCase):
         self.assertRefusals(server, "locks", 210)
         self.assertLogged(server, OVER_LOCKS, "", identity="leaky")
         self.assertEqual(self.acquire_many(server, self.worker, 160), 150)
-        self.assertEqual(self.loquet(server, self.ops, "acquire", "restart").returncode, 0)
+        self.assertEqual(self.loquet(server, self.ops, "acquire", "--wait=30", "restart").returncode, 0)
         c = self.to(server, self.leaky)
         c.probe_level_3()
-        self.assertEqual(c.share(b"more", 1), lqwire.not_done("S", LOCK_QUOTA, 1, b"more"))
-        done = self.loquet(server, self.leaky, "acquire", "more")
+        self.assertEqual(c.share(b"more", 1, wait_ms=30000), lqwire.not_done("S", LOCK_QUOTA, 1, b"more"))
+        done = self.loquet(server, self.leaky, "acquire", "--wait=30", "more")
         self.assertEqual(done.returncode, 75, done.stderr)
         self.assertIn("has reached its lock quota", done.stderr)
 
