@@ -116,6 +116,7 @@ static void submit_in_turns(struct lq_hub *hub)
         if (item == NULL) {
             return;
         }
+        hub->counters.overloaded++;
         submit(hub, LQ_CONTAINER(item, struct lq_request, queued));
     }
 }

@@ -262,11 +262,6 @@ uint64_t lq_hub_n_sessions(const struct lq_hub *hub)
     return hub->n_sessions;
 }
 
-uint64_t lq_hub_n_queued(const struct lq_hub *hub)
-{
-    return hub->admission.n;
-}
-
 bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce)
 {
     const struct lq_list *at = hub->sessions.prev;

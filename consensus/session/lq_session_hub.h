@@ -41,6 +41,7 @@ struct lq_hub_options {
 /* Statistics since the hub was created. */
 struct lq_hub_counters {
     uint64_t requests;   /* frames decoded, of any kind */
+    uint64_t overloaded; /* requests that were admitted in turns, because others were queued too */
     uint64_t granted;    /* grant responses */
     uint64_t timeouts;   /* TIMEOUT responses */
     uint64_t busy;       /* BUSY responses, plus FAILED responses to an acquire */
@@ -99,9 +100,6 @@ bool lq_hub_is_empty(const struct lq_hub *hub);
 
 /* Returns the number of sessions whose connection is still open. */
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub);
-
-/* Returns the number of requests that await admission. */
-uint64_t lq_hub_n_queued(const struct lq_hub *hub);
 
 /* Returns true if the latest PING on some open session carried `nonce`. Only the newest
  * LQ_ITERATION_SEARCHED sessions are searched. */

@@ -102,6 +102,8 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
                       "Acquire requests at this server that timed out because the key was held.");
     lq_expose_counter(out, "loquet_busy_total", hub->busy,
                       "Acquire requests at this server that were refused as busy.");
+    lq_expose_counter(out, "loquet_overload_requests_total", hub->overloaded,
+                      "Requests that were admitted while more were queued than could be executed.");
     lq_expose(out, "counter", "loquet_quota_refusals_total",
               "Acquire requests and connections at this server that exceeded a quota.");
     lq_expose_sample(out, hub->over_quota[LQ_QUOTA_LOCKS], "quota=\"locks\"");

@@ -54,7 +54,7 @@ START_TEST(a_flood_waits_in_its_socket_while_others_are_served)
     flood(b, 50000);
     ck_assert(!lq_session_wants_input(b->session));
     ck_assert_uint_le(lq_hub_counters(rig->hub).requests, GRANTS_PER_MS + LQ_READ_AHEAD_MAX);
-    ck_assert_uint_ge(lq_hub_n_queued(rig->hub), LQ_READ_AHEAD_MAX / 2);
+    ck_assert_uint_eq(lq_hub_counters(rig->hub).overloaded, GRANTS_PER_MS - 1);
     lq_rig_send_text(a, "K 9 1 k");
     lq_rig_send_text(c, "A 0 5 7 quiet");
     lq_rig_run_until_idle(rig);
