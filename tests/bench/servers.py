@@ -33,6 +33,7 @@ def started(mode: str, options: Sequence[str] = (), program: Optional[str] = Non
     def prepare(server: Server) -> None:
         server.program = program or clusters.find_loquetd()
         server.tls = tls
+        server.unknown_options = [lqcluster.NO_CREATE_DELAY] if program else []  # `program` may be an earlier release
 
     if mode == "single":
         server = Server(*options) if tls is None else lqadmin.Single(*options)
