@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define SEPARATORS ", \t\r\n"
+#define DIGITS     "0123456789"
 #define LIMIT_MAX  1000000000
 
 /* Buffer size for an item: the longest identity, `=`, the longest limit and a NUL. */
@@ -32,7 +33,7 @@ struct lq_quota lq_config_quota(const struct lq_config_quota *option)
 static bool parse_limit(const struct parser *parser, const char *item, const char *text,
                         uint32_t *ret_limit)
 {
-    bool is_number = text[0] != '\0' && text[strspn(text, "0123456789")] == '\0';
+    bool is_number = text[0] != '\0' && text[strspn(text, DIGITS)] == '\0';
     unsigned long long limit = is_number ? strtoull(text, NULL, 10) : 0;
     /* 0 is rejected because it could mean "none" as well as "unlimited". */
     if (strcmp(text, "unlimited") != 0 && (limit == 0 || limit > LIMIT_MAX)) {
@@ -55,13 +56,27 @@ static bool is_address_with(const char *text, int family, const char *suffixes)
     return text[len] != '\0' && inet_pton(family, host, &address) == 1;
 }
 
+/* Returns true if `text` starts with a limit and a semicolon. */
+static bool is_limit_with_semicolon(const char *text)
+{
+    size_t len = strspn(text, DIGITS);
+    return (len > 0 && text[len] == ';') || strncmp(text, "unlimited;", strlen("unlimited;")) == 0;
+}
+
 /* Returns why no client can have the identity `text`, or NULL if a client can. */
 static const char *identity_fault(const char *text)
 {
     uint8_t name[LQ_NAME_MAX];
+    const char *equals = strchr(text, '=');
     size_t len = strlen(text);
     if (len == 0) {
         return "it is empty";
+    }
+    if (is_limit_with_semicolon(text) || (equals != NULL && is_limit_with_semicolon(equals + 1))) {
+        return "separate the items with commas, not semicolons";
+    }
+    if (text[0] == '"' || text[0] == '\'') {
+        return "write it without quotes";
     }
     if (text[len - 1] == '*') {
         return "patterns are not supported; name each identity";
@@ -147,6 +162,36 @@ static bool parse_item(struct parser *parser, const char *text, size_t len)
     return true;
 }
 
+/* Rejects a thousands separator, as in "batch=2,500", which would otherwise give `batch` a quota of 2
+ * and all others 500. `item` has `len` bytes and is followed by the rest of the value. */
+static bool check_grouping(const struct parser *parser, const char *item, size_t len)
+{
+    const char *equals = memrchr(item, '=', len), *end = item + len;
+    size_t n_digits = equals == NULL ? 0 : strspn(equals + 1, DIGITS);
+    if (n_digits == 0 || n_digits > 3 || (*end != ',' && *end != ' ') ||
+        strspn(end + 1, DIGITS) != 3 || strcspn(end + 1, SEPARATORS) != 3) {
+        return true;
+    }
+    return lq_config_fail(parser->error,
+                          "%s: '%.*s' looks like one number: omit the thousands separator, or put "
+                          "the default first",
+                          parser->where, (int)n_digits + 4, equals + 1);
+}
+
+/* Rejects "default=LIMIT" in place of a default, which would leave all clients unlimited. */
+static bool check_default(const struct parser *parser)
+{
+    struct lq_quota quota = lq_config_quota(&parser->result);
+    if (parser->has_default ||
+        lq_quota_find(&quota, (const uint8_t *)"default", strlen("default")) == NULL) {
+        return true;
+    }
+    return lq_config_fail(parser->error,
+                          "%s: write the default without a name, as in 1000,batch=50000. If an "
+                          "identity is named 'default', also give a default, such as unlimited",
+                          parser->where);
+}
+
 bool lq_option_set_quota(struct lq_config_quota *field, const char *value, const char *where,
                          struct lq_config_error *ret_error)
 {
@@ -154,10 +199,13 @@ bool lq_option_set_quota(struct lq_config_quota *field, const char *value, const
     value += strspn(value, SEPARATORS);
     while (*value != '\0') {
         size_t len = strcspn(value, SEPARATORS);
-        if (!parse_item(&parser, value, len)) {
+        if (!parse_item(&parser, value, len) || !check_grouping(&parser, value, len)) {
             return false;
         }
         value += len + strspn(value + len, SEPARATORS);
+    }
+    if (!check_default(&parser)) {
+        return false;
     }
     *field = parser.result;
     return true;

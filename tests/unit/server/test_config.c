@@ -290,6 +290,25 @@ START_TEST(invalid_quotas)
 }
 END_TEST
 
+/* Each of these would be valid syntax for a quota that its author did not intend. */
+START_TEST(ambiguous_quotas)
+{
+    refuses(FLAGS("--lock-quota=batch=2,500"), "'2,500' looks like one number");
+    refuses(FLAGS("--lock-quota=a=1,batch=12 500,b=1"), "'12 500' looks like one number");
+    refuses(FLAGS("--lock-quota=1000;batch=5"), "not semicolons");
+    refuses(FLAGS("--lock-quota=ops=unlimited;batch=5"), "not semicolons");
+    refuses(FLAGS("--lock-quota='batch'=5"), "without quotes");
+    refuses(FLAGS("--lock-quota=default=1000,batch=5"), "write the default without a name");
+    ck_assert(read_flags(FLAGS("--lock-quota=a=2, 500,urn:b1;c=3,default=4")));
+    ck_assert_uint_eq(lock_quota_of("other"), 500);
+    ck_assert_uint_eq(lock_quota_of("urn:b1;c"), 3);
+    ck_assert_uint_eq(lock_quota_of("default"), 4);
+    ck_assert(read_flags(FLAGS("--lock-quota=a=2000,500")));
+    ck_assert(read_flags(FLAGS("--lock-quota=a=2,5000")));
+    ck_assert(read_flags(FLAGS("--lock-quota=500,127.0.0.1=2")));
+}
+END_TEST
+
 /* Reads a lock quota with `n` overrides, whose identities have `len` bytes. */
 static bool read_overrides(int n, int len)
 {
@@ -335,6 +354,7 @@ static Suite *suite_of_config(void)
     tcase_add_test(tcase, a_name_with_slashes);
     tcase_add_test(tcase, quotas);
     tcase_add_test(tcase, invalid_quotas);
+    tcase_add_test(tcase, ambiguous_quotas);
     tcase_add_test(tcase, overrides_are_bounded);
     suite_add_tcase(suite, tcase);
     return suite;
