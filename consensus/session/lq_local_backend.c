@@ -12,6 +12,8 @@
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_frame.h"
+#include "lq_holder_name.h"
+#include "lq_identity_usage.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_token_pace.h"
@@ -240,12 +242,24 @@ static bool is_too_long(const struct lq_local *local, const struct lq_request *r
     return max_ms != 0 && request->lease_ms > max_ms;
 }
 
+static bool is_at_quota(const struct lq_local *local, const struct lq_command *acquire)
+{
+    size_t len = lq_name_known_len(acquire->name, acquire->name_len);
+    return len > 0 &&
+           lq_quota_is_reached(&local->stamp.limits.lock_quota, acquire->name, len,
+                               lq_table_identity_locks(local->table, acquire->name, len));
+}
+
+/* An acquire that is held back counts as a waiter, toward both max_waiters and the lock quota. */
 static void hold_back(struct lq_local *local, struct lq_request *request)
 {
+    struct lq_command acquire = lq_request_command(request);
     if (is_too_long(local, request)) {
         answer(local, request, LQ_ANSWER_TOO_LONG, 0);
     } else if (request->wait_ms == 0) {
         answer(local, request, LQ_ANSWER_TIMEOUT, 0);
+    } else if (is_at_quota(local, &acquire)) {
+        answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_LOCK_QUOTA);
     } else if (local->n_held >= local->stamp.limits.waiters) {
         answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_MAX_WAITERS);
     } else {
@@ -253,15 +267,19 @@ static void hold_back(struct lq_local *local, struct lq_request *request)
         request->was_queued = true;
         lq_list_append(&local->held, &request->in_held);
         local->n_held++;
+        lq_table_count_waiter(local->table, acquire.name, acquire.name_len);
         answer(local, request, LQ_ANSWER_OPEN, 0);
     }
 }
 
 static struct lq_request *take_held(struct lq_local *local, struct lq_list *member)
 {
+    struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_held);
+    struct lq_command acquire = lq_request_command(request);
     lq_list_remove(member);
     local->n_held--;
-    return LQ_CONTAINER(member, struct lq_request, in_held);
+    lq_table_uncount_waiter(local->table, acquire.name, acquire.name_len);
+    return request;
 }
 
 /* Ends the quarantine once its time has elapsed. The acquires that were held back are applied

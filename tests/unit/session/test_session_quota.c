@@ -103,6 +103,25 @@ START_TEST(an_expired_lock_stops_counting_before_the_next_sweep)
 }
 END_TEST
 
+START_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_quota)
+{
+    struct lq_rig_client *greedy, *other;
+    options.local.limits.lock_quota = two;
+    options.local.limits.waiters = 3;
+    options.local.quarantine_s = 2;
+    rig = lq_rig_new(&options);
+    greedy = connect_as("web", true);
+    other = connect_as("other", true);
+    EXCHANGE(greedy, "A 1 9 1 a; A 9 9 2 b; A 9 9 3 c; A 0 9 4 d", "B 3 c; T 4 d");
+    EXCHANGE(other, "A 9 9 1 k", "");
+    lq_rig_advance(rig, 1100);
+    EXCHANGE(greedy, "A 9 9 5 e", "T 1 a");
+    lq_rig_advance(rig, 1000);
+    EXCHANGE(greedy, "A 0 9 6 f", "A 1 2 b; A 3 5 e; B 6 f");
+    EXCHANGE(other, "A 0 9 2 j", "A 2 1 k; A 4 2 j");
+}
+END_TEST
+
 /* Each row lowers one limit so that it refuses the last of these acquires. */
 static const struct {
     struct lq_table_limits limits;
@@ -193,6 +212,7 @@ static Suite *quota_suite(void)
     tcase_add_test(tcase, holders_and_waiters_of_all_connections_share_the_quota);
     tcase_add_test(tcase, overrides_lower_and_lift_the_lock_quota);
     tcase_add_test(tcase, an_expired_lock_stops_counting_before_the_next_sweep);
+    tcase_add_test(tcase, acquires_that_wait_for_a_quarantine_count_toward_the_quota);
     tcase_add_loop_test(tcase, only_a_level_3_client_learns_the_limit, 0,
                         (int)(sizeof causes / sizeof *causes));
     tcase_add_loop_test(tcase, an_excess_connection_executes_nothing, 0,
