@@ -65,6 +65,12 @@ static const char *long_fields_of(uint8_t type)
     }
 }
 
+/* Returns the layout for an encoded type byte, or NULL if the byte is invalid. */
+static const char *layout_of(uint8_t type)
+{
+    return (type & LONG) != 0 ? long_fields_of((uint8_t)(type & ~LONG)) : fields_of(type);
+}
+
 static bool is_seconds(uint32_t ms)
 {
     return ms % 1000 == 0 && ms <= LQ_SECONDS_MAX * 1000;
@@ -204,24 +210,23 @@ struct lq_segment_writer lq_segment_begin(struct lq_buffer *out, enum lq_segment
 void lq_segment_add(struct lq_buffer *out, struct lq_segment_writer *at,
                     const struct lq_command *command)
 {
-    uint8_t bytes[LQ_COMMAND_MAX], *header;
-    struct lq_writer writer = lq_writer_of(bytes, sizeof bytes);
-    bool is_long = needs_long_form(command);
-    const char *field = is_long ? long_fields_of(command->type) : fields_of(command->type);
-    size_t len;
-    LQ_CHECK(field != NULL && matches_kind(command->type, out->bytes[at->position]));
-    lq_write_u8(&writer, (uint8_t)(command->type | (is_long ? LONG : 0)));
+    size_t room = LQ_COMMAND_BYTES(command->key_len), len;
+    struct lq_writer writer = lq_writer_of(lq_buffer_extend(out, room), room);
+    uint8_t *header = out->bytes + at->position;
+    uint8_t type = (uint8_t)(command->type | (needs_long_form(command) ? LONG : 0));
+    const char *field = layout_of(type);
+    LQ_CHECK(field != NULL && matches_kind(command->type, header[0]));
+    lq_write_u8(&writer, type);
     for (; *field != '\0'; field++) {
         if (*field == 'n') {
-            write_name(&writer, out, at, out->len + (sizeof bytes - writer.left), command);
+            write_name(&writer, out, at, out->len - writer.left, command);
         } else {
             write_field(&writer, *field, command);
         }
     }
     LQ_CHECK(!writer.failed);
-    len = sizeof bytes - writer.left;
-    lq_buffer_add(out, bytes, len);
-    header = out->bytes + at->position;
+    len = room - writer.left;
+    out->len -= writer.left;
     set_u32(header + SEGMENT_COMMANDS_AT, get_u32(header + SEGMENT_COMMANDS_AT) + 1);
     set_u32(header + SEGMENT_LEN_AT, (uint32_t)(get_u32(header + SEGMENT_LEN_AT) + len));
     LQ_CHECK(at->position + LQ_SEGMENT_HEADER + get_u32(header + SEGMENT_LEN_AT) == out->len);
@@ -393,46 +398,65 @@ static void read_field(struct lq_reader *reader, char field, struct lq_command *
     }
 }
 
-static bool read_command(struct lq_commands *commands, struct lq_command *ret_command)
+/* Decodes the next command, whose type byte is `type`. */
+static bool read_command_as(uint8_t type, struct lq_commands *commands, struct lq_command *command)
 {
     const struct lq_segment *segment = &commands->segment;
     struct lq_reader reader =
         lq_reader_of(commands->reader.at, (size_t)(commands->end - commands->reader.at));
-    uint8_t type = lq_read_u8(&reader);
     bool is_long = (type & LONG) != 0;
-    struct lq_command command = {.type = (uint8_t)(type & ~LONG)};
-    const char *field = is_long ? long_fields_of(command.type) : fields_of(command.type);
-    if (reader.failed || field == NULL || !matches_kind(command.type, segment->kind)) {
+    const char *fields = layout_of(type);
+    *command = (struct lq_command){.type = (uint8_t)(type & ~LONG)};
+    if (fields == NULL || !matches_kind(command->type, segment->kind)) {
         return false;
     }
-    command.limit = command.type == LQ_COMMAND_ACQUIRE;
+    command->limit = command->type == LQ_COMMAND_ACQUIRE;
     if (segment->kind == LQ_SEGMENT_ORIGIN) {
-        command.origin = segment->origin;
-        command.seq = segment->first_seq + (segment->n_commands - commands->commands_left);
+        command->origin = segment->origin;
+        command->seq = segment->first_seq + (segment->n_commands - commands->commands_left);
     }
-    for (; *field != '\0'; field++) {
-        if (*field == 'n') {
-            read_name(commands, &reader, &command);
+    (void)lq_read_u8(&reader); /* the type */
+#pragma GCC unroll 6
+    for (size_t i = 0, n = strlen(fields); i < n; i++) {
+        if (fields[i] == 'n') {
+            read_name(commands, &reader, command);
         } else {
-            read_field(&reader, *field, &command);
+            read_field(&reader, fields[i], command);
         }
     }
-    if (reader.failed || (is_long && !needs_long_form(&command))) {
+    if (reader.failed || (is_long && !needs_long_form(command))) {
         /* Also reject a long form where the short form would do, so that each command has exactly
          * one valid encoding. */
         return false;
     }
-    if (command.type > LQ_COMMAND_ADMIT) {
+    if (command->type > LQ_COMMAND_ADMIT) {
         commands->level = 3;
-    } else if ((is_long || command.type > LQ_COMMAND_FORCE_RELEASE) && commands->level < 2) {
+    } else if ((is_long || command->type > LQ_COMMAND_FORCE_RELEASE) && commands->level < 2) {
         commands->level = 2;
     }
     (void)lq_read_bytes(&commands->reader, (size_t)(reader.at - commands->reader.at));
-    *ret_command = command;
     return true;
 }
 
-enum lq_commands_next lq_commands_next(struct lq_commands *commands, struct lq_command *ret_command)
+/* Every node decodes every command, so the decoder is specialized for the most frequent types. With a
+ * constant type, the compiler reduces the unrolled loop over its fields to straight-line code. */
+__attribute__((flatten)) static bool read_command(struct lq_commands *commands,
+                                                  struct lq_command *command)
+{
+    if (commands->reader.at == commands->end) {
+        return false;
+    }
+    switch (*commands->reader.at) {
+    case LONG | LQ_COMMAND_ACQUIRE:
+        return read_command_as(LONG | LQ_COMMAND_ACQUIRE, commands, command);
+    case LONG | LQ_COMMAND_RELEASE:
+        return read_command_as(LONG | LQ_COMMAND_RELEASE, commands, command);
+    default:
+        return read_command_as(*commands->reader.at, commands, command);
+    }
+}
+
+enum lq_commands_next lq_commands_next(struct lq_commands *commands, struct lq_command *command)
 {
     while (commands->commands_left == 0) {
         if (commands->reader.at != commands->end) {
@@ -446,7 +470,7 @@ enum lq_commands_next lq_commands_next(struct lq_commands *commands, struct lq_c
             return LQ_COMMANDS_BAD;
         }
     }
-    if (!read_command(commands, ret_command)) {
+    if (!read_command(commands, command)) {
         return LQ_COMMANDS_BAD;
     }
     commands->commands_left--;

@@ -140,8 +140,8 @@ bool lq_entry_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_
  * false if the header is invalid. */
 bool lq_segment_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_t len);
 
-/* Decodes the next command. The command's key points into the input bytes. */
-enum lq_commands_next lq_commands_next(struct lq_commands *commands,
-                                       struct lq_command *ret_command);
+/* Decodes the next command. The command's key points into the input bytes. `command` is valid
+ * only if the result is LQ_COMMANDS_ONE. */
+enum lq_commands_next lq_commands_next(struct lq_commands *commands, struct lq_command *command);
 
 #endif
