@@ -66,6 +66,7 @@ static const struct grammar response_grammar = {responses, sizeof responses / si
 
 static const struct layout *find(const struct grammar *grammar, uint8_t op)
 {
+#pragma GCC unroll 16
     for (size_t i = 0; i < grammar->n; i++) {
         if (grammar->layouts[i].op == op) {
             return &grammar->layouts[i];
@@ -240,19 +241,15 @@ static enum lq_wire_error check_body(enum body body, const uint8_t *bytes, size_
                : check_key(bytes + name_len, len - name_len);
 }
 
-static enum lq_decoded decode(const struct grammar *grammar, const uint8_t *bytes, size_t len,
+/* Decodes a frame of which at least the opcode has arrived. `layout` is NULL if that is unknown. */
+static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes, size_t len,
                               struct lq_frame *ret_frame, size_t *ret_used)
 {
-    const struct layout *layout;
     struct lq_reader reader = lq_reader_of(bytes, len);
     const uint8_t *body, *end;
     size_t room, max, name_len, body_len;
     enum lq_wire_error fault;
 
-    if (len == 0) {
-        return LQ_DECODED_MORE;
-    }
-    layout = find(grammar, bytes[0]);
     if (layout == NULL) {
         return bad(ret_frame, bytes[0], LQ_WIRE_UNKNOWN_OP);
     }
@@ -279,25 +276,26 @@ static enum lq_decoded decode(const struct grammar *grammar, const uint8_t *byte
                                    .key = body + name_len,
                                    .name = name_len > 0 ? body : NULL};
     ret_frame->op = lq_read_u8(&reader);
-    for (const char *field = layout->fields; *field != '\0'; field++) {
-        read_field(&reader, *field, ret_frame);
+#pragma GCC unroll 4
+    for (size_t i = 0, n = strlen(layout->fields); i < n; i++) {
+        read_field(&reader, layout->fields[i], ret_frame);
     }
     LQ_CHECK(!reader.failed && reader.at == body);
     *ret_used = layout->header_len + body_len + 1;
     return LQ_DECODED_FRAME;
 }
 
-static size_t encode(const struct grammar *grammar, const struct lq_frame *frame,
-                     uint8_t *ret_bytes, size_t cap)
+static size_t encode(const struct layout *layout, const struct lq_frame *frame, uint8_t *ret_bytes,
+                     size_t cap)
 {
-    const struct layout *layout = find(grammar, frame->op);
     struct lq_writer writer = lq_writer_of(ret_bytes, cap);
 
     LQ_CHECK(layout != NULL);
     LQ_CHECK(frame->key_len <= body_max(layout, 0));
     lq_write_u8(&writer, frame->op);
-    for (const char *field = layout->fields; *field != '\0'; field++) {
-        write_field(&writer, *field, frame);
+#pragma GCC unroll 4
+    for (size_t i = 0, n = strlen(layout->fields); i < n; i++) {
+        write_field(&writer, layout->fields[i], frame);
     }
     if (frame->name_len > 0) {
         lq_write_bytes(&writer, frame->name, frame->name_len);
@@ -307,26 +305,48 @@ static size_t encode(const struct grammar *grammar, const struct lq_frame *frame
     return writer.failed ? 0 : cap - writer.left;
 }
 
-enum lq_decoded lq_request_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
-                                  size_t *ret_used)
+/* The server's two functions are specialized for acquires and releases. With a constant layout, the
+ * compiler reduces the unrolled loop over its fields to straight-line code. */
+
+__attribute__((flatten)) enum lq_decoded
+lq_request_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame, size_t *ret_used)
 {
-    return decode(&request_grammar, bytes, len, ret_frame, ret_used);
+    if (len == 0) {
+        return LQ_DECODED_MORE;
+    }
+    switch (bytes[0]) {
+    case LQ_OP_ACQUIRE:
+        return decode(find(&request_grammar, LQ_OP_ACQUIRE), bytes, len, ret_frame, ret_used);
+    case LQ_OP_RELEASE:
+        return decode(find(&request_grammar, LQ_OP_RELEASE), bytes, len, ret_frame, ret_used);
+    default:
+        return decode(find(&request_grammar, bytes[0]), bytes, len, ret_frame, ret_used);
+    }
+}
+
+__attribute__((flatten)) size_t lq_response_encode(const struct lq_frame *frame, uint8_t *ret_bytes,
+                                                   size_t cap)
+{
+    switch (frame->op) {
+    case LQ_OP_ACQUIRE:
+        return encode(find(&response_grammar, LQ_OP_ACQUIRE), frame, ret_bytes, cap);
+    case LQ_OP_RELEASE:
+        return encode(find(&response_grammar, LQ_OP_RELEASE), frame, ret_bytes, cap);
+    default:
+        return encode(find(&response_grammar, frame->op), frame, ret_bytes, cap);
+    }
+}
+
+size_t lq_request_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap)
+{
+    return encode(find(&request_grammar, frame->op), frame, ret_bytes, cap);
 }
 
 enum lq_decoded lq_response_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
                                    size_t *ret_used)
 {
-    return decode(&response_grammar, bytes, len, ret_frame, ret_used);
-}
-
-size_t lq_request_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap)
-{
-    return encode(&request_grammar, frame, ret_bytes, cap);
-}
-
-size_t lq_response_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap)
-{
-    return encode(&response_grammar, frame, ret_bytes, cap);
+    return len == 0 ? LQ_DECODED_MORE
+                    : decode(find(&response_grammar, bytes[0]), bytes, len, ret_frame, ret_used);
 }
 
 const char *lq_wire_error_text(uint8_t code)
