@@ -217,13 +217,22 @@ void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *comm
 
 void lq_outcomes_grow(struct lq_outcomes *outcomes);
 
-/* Appends an outcome, growing the array if necessary. */
+/* Appends an outcome, growing the array if necessary. The fields are assigned one by one, because
+ * gcc would otherwise build the structure on the stack and stall the CPU by copying it at once. */
 static inline void lq_outcomes_add(struct lq_outcomes *outcomes, struct lq_outcome outcome)
 {
+    struct lq_outcome *item;
     if (outcomes->count == outcomes->cap) {
         lq_outcomes_grow(outcomes);
     }
-    outcomes->items[outcomes->count++] = outcome;
+    item = &outcomes->items[outcomes->count++];
+    item->kind = outcome.kind;
+    item->lease_ms = outcome.lease_ms;
+    item->origin.node = outcome.origin.node;
+    item->origin.incarnation = outcome.origin.incarnation;
+    item->seq = outcome.seq;
+    item->token = outcome.token;
+    item->stamp_ms = outcome.stamp_ms;
 }
 
 /* ---- lq_name_intern.c */
