@@ -16,7 +16,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* Large files are written and synced in chunks of this size, so that they do not delay the next
+/* Large files are written to the disk in chunks of this size, so that they do not delay the next
  * journal write for long. */
 #define LQ_DISK_CHUNK ((size_t)256 << 10)
 
