@@ -236,6 +236,15 @@ void lq_session_update_stall_timer(struct lq_session *session);
 /* Frees the session, in any state. */
 void lq_session_free(struct lq_session *session);
 
+/* ---- lq_session_input.c */
+
+/* Continues to decode the input that was held back, once the session has used up half of its
+ * read-ahead. */
+void lq_session_resume(struct lq_session *session);
+
+/* Discards the input that has not been decoded. */
+void lq_session_free_carry(struct lq_session *session);
+
 /* ---- lq_session_quota.c */
 
 /* These functions add the session to the connections of its identity, and remove it. Removing is
