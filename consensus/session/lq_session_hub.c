@@ -132,8 +132,9 @@ static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 static void progress_sessions(struct lq_hub *hub, uint64_t budget)
 {
     uint64_t n_queued_max = hub->admission.n + LQ_ITERATION_WORK;
+    uint64_t work_max = hub->input_work + LQ_ITERATION_WORK;
     struct lq_list *member;
-    while (budget > 0 && hub->admission.n < n_queued_max &&
+    while (budget > 0 && hub->admission.n < n_queued_max && hub->input_work < work_max &&
            (member = lq_list_take(&hub->progress)) != NULL) {
         budget = lq_session_progress(LQ_CONTAINER(member, struct lq_session, in_progress), budget);
     }

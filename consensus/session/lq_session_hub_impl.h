@@ -35,11 +35,13 @@ struct lq_session {
      * of feature level 2. */
     bool supports_failed;
     /* Decoding is paused. The next frame stays in the input buffer (`carry`) until the session is
-     * below its request limit and its read-ahead, or until earlier requests complete. */
+     * below its request limit and its read-ahead, until earlier requests complete, or until the
+     * session's next turn. */
     bool is_held_back;
-    bool is_broken;  /* see lq_session_broken */
-    bool is_counted; /* the session counts as a connection of its identity */
-    bool is_excess;  /* the session is over the connection quota */
+    bool is_broken;     /* see lq_session_broken */
+    bool is_counted;    /* the session counts as a connection of its identity */
+    bool is_excess;     /* the session is over the connection quota */
+    uint32_t turn_work; /* `input_work` of this turn's frames that were handled without queueing */
     struct lq_list in_hub;
     struct lq_list in_touched;
     /* Links the session into `hub->progress` while it has deferred work: closing (ENDING or GONE),

@@ -91,6 +91,32 @@ static uint64_t read_ahead_of(const struct lq_session *session)
     return has_spare ? share + session->queue.n + (LQ_READ_AHEAD_BROKEN - admission->n) : share;
 }
 
+/* Frames that are handled at once, such as pings and names, do not pass admission. They are limited
+ * to one turn at a time instead. A broken connection has only one more turn, so that is longer. */
+static bool has_used_turn(const struct lq_session *session)
+{
+    return session->turn_work >= (session->is_broken ? LQ_ITERATION_WORK : LQ_ADMISSION_TURN);
+}
+
+/* Like take_frame, but also returns false if the session must pause. */
+static bool take_in_turn(struct lq_session *session, const struct lq_frame *frame,
+                         uint64_t read_ahead)
+{
+    uint64_t work = session->hub->input_work;
+    uint32_t n_queued = session->queue.n;
+    if (has_used_turn(session)) {
+        lq_session_schedule_progress(session);
+        return false;
+    }
+    if (n_queued >= read_ahead || !take_frame(session, frame)) {
+        return false;
+    }
+    if (session->queue.n == n_queued) {
+        session->turn_work += (uint32_t)(session->hub->input_work - work);
+    }
+    return true;
+}
+
 /* Decodes and processes complete frames, and returns the number of bytes consumed. Input after a
  * frame that ends the session is discarded. */
 static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size_t len)
@@ -98,6 +124,9 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
     uint64_t read_ahead = read_ahead_of(session);
     size_t at = 0, used = 0;
     struct lq_frame frame;
+    if (!session->is_broken) {
+        session->turn_work = 0;
+    }
     while (at < len) {
         switch (lq_request_decode(bytes + at, len - at, &frame, &used)) {
         case LQ_DECODED_MORE:
@@ -106,7 +135,7 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
             end_on_bad_frame(session, frame.code);
             return len;
         case LQ_DECODED_FRAME:
-            if (session->queue.n >= read_ahead || !take_frame(session, &frame)) {
+            if (!take_in_turn(session, &frame, read_ahead)) {
                 session->is_held_back = true;
                 return at;
             }
@@ -178,7 +207,7 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
 void lq_session_resume(struct lq_session *session)
 {
     size_t len, used;
-    if (!session->is_held_back || session->n_pending >= session->hub->options.requests_max ||
+    if (!session->is_held_back ||
         (!session->is_broken && session->queue.n > read_ahead_of(session) / 2)) {
         return;
     }

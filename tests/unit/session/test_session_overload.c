@@ -155,6 +155,59 @@ START_TEST(a_new_acl_applies_to_queued_acquires)
 }
 END_TEST
 
+/* Neither pings nor names pass admission, so they need their own backpressure. */
+START_TEST(pings_and_names_are_processed_in_turns)
+{
+    enum { N_CLIENTS = 64, N_EACH = 800 };
+    uint64_t n_expected = lq_hub_counters(rig->hub).requests + N_CLIENTS * N_EACH;
+    uint8_t bytes[10 * N_EACH];
+    for (size_t i = 0; i < N_EACH; i++) {
+        memcpy(bytes + 10 * i, _i == 0 ? "Pnonce678\n" : "Imy-name1\n", 10);
+    }
+    for (int i = 0; i < N_CLIENTS; i++) {
+        struct lq_session *session = lq_rig_connect(rig)->session;
+        lq_session_input(session, bytes, sizeof bytes);
+        ck_assert(!lq_session_wants_input(session));
+    }
+    while (lq_rig_is_busy(rig)) {
+        uint64_t before = lq_hub_counters(rig->hub).requests;
+        lq_rig_iterate(rig);
+        ck_assert_uint_le(lq_hub_counters(rig->hub).requests - before, 2 * LQ_ITERATION_WORK);
+    }
+    ck_assert_uint_eq(lq_hub_counters(rig->hub).requests, n_expected);
+}
+END_TEST
+
+START_TEST(a_broken_connection_is_not_read_beyond_a_flood_of_pings)
+{
+    lq_session_broken(b->session);
+    for (int i = 0; i < 10 * LQ_ITERATION_WORK && lq_session_wants_input(b->session); i++) {
+        lq_session_input(b->session, (const uint8_t *)"Pnonce678\n", 10);
+    }
+    ck_assert_uint_eq(lq_hub_input_work(rig->hub), LQ_ITERATION_WORK);
+    lq_rig_break(b);
+}
+END_TEST
+
+/* The read-ahead pauses the connection just when it reaches its limit on pending requests. */
+START_TEST(a_connection_at_its_request_limit_resumes_after_a_pause)
+{
+    struct lq_rig_options options = lq_rig_defaults();
+    options.hub.requests_max = 1;
+    options.local.grants_per_ms = GRANTS_PER_MS;
+    lq_three_clients_teardown();
+    lq_three_clients_begin(&options);
+    lq_three_clients_hold();
+    lq_rig_send_text(b, "A 60 5 77 k");
+    for (int i = 0; i < 4 * LQ_READ_AHEAD_MAX; i++) {
+        lq_rig_send_text(b, "C 1 x");
+    }
+    lq_rig_send_text(b, "P 5; C 77 k");
+    lq_rig_advance(rig, 10);
+    LQ_RECEIVES(b, "P 5; T 77 k");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("session_overload");
@@ -171,6 +224,9 @@ int main(void)
     tcase_add_test(tcase, a_broken_connection_is_read_beyond_its_read_ahead);
     tcase_add_test(tcase, a_shutdown_responds_to_every_request_that_was_read);
     tcase_add_test(tcase, a_new_acl_applies_to_queued_acquires);
+    tcase_add_loop_test(tcase, pings_and_names_are_processed_in_turns, 0, 2);
+    tcase_add_test(tcase, a_broken_connection_is_not_read_beyond_a_flood_of_pings);
+    tcase_add_test(tcase, a_connection_at_its_request_limit_resumes_after_a_pause);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }
