@@ -13,20 +13,22 @@
 
 void lq_commit_window_init(struct lq_commit_window *window)
 {
-    *window = (struct lq_commit_window){.size = LQ_WINDOW_MIN, .period = UINT64_MAX};
+    *window = (struct lq_commit_window){
+        .size = LQ_WINDOW_MIN, .base_ms = UINT64_MAX, .period = UINT64_MAX};
 }
 
-/* Ends the probe once a command that was submitted after draining has been applied. */
+/* Ends the probe once a command that was submitted after draining has been applied. If light requests
+ * keep the pipeline from draining, the probe ends without a result. */
 static void probe(struct lq_commit_window *window, const struct lq_commit_sample *sample)
 {
     window->probe_ms = lq_earlier(window->probe_ms, sample->latency_ms);
-    if (!window->has_drained) {
-        window->has_drained = sample->n_in_flight <= LQ_WINDOW_MIN;
+    if (!window->has_drained && sample->n_in_flight <= LQ_WINDOW_MIN) {
+        window->has_drained = true;
         window->n_undrained = sample->n_in_flight;
     } else if (sample->n_applied <= window->n_undrained) {
         window->n_undrained -= sample->n_applied;
     } else {
-        window->base_ms = window->probe_ms;
+        window->base_ms = window->has_drained ? window->probe_ms : window->base_ms;
         window->is_probing = false;
     }
 }
@@ -47,6 +49,7 @@ void lq_commit_window_update(struct lq_commit_window *window, const struct lq_co
         window->period = period;
         window->is_probing = true;
         window->has_drained = false;
+        window->n_undrained = sample->n_applied + sample->n_in_flight;
         window->probe_ms = UINT64_MAX;
     }
     window->base_ms = lq_earlier(window->base_ms, sample->latency_ms);

@@ -23,7 +23,7 @@ struct lq_commit_window {
     uint64_t period;    /* cluster time of the last probe, divided by LQ_WINDOW_PROBE_MS */
     bool is_probing;
     bool has_drained;
-    uint64_t n_undrained; /* once `has_drained`: commands from before that remain */
+    uint64_t n_undrained; /* commands that remain from before the probe, or from before draining */
     uint64_t probe_ms;    /* the lowest latency during the probe */
 };
 

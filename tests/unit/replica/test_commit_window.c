@@ -19,6 +19,7 @@ struct batch {
 
 static struct model {
     uint64_t per_ms, latency_ms;
+    int64_t headroom; /* how far the requests may exceed the room */
     uint64_t now_ms;
     uint64_t work; /* the queue is busy until `work / per_ms` */
     struct batch batches[N_BATCHES];
@@ -77,7 +78,8 @@ static uint64_t run(unsigned n_nodes, uint64_t ms)
             apply(&model.batches[model.n_done++ % N_BATCHES]);
         }
         for (unsigned i = 0; i < n_nodes; i++) {
-            while (lq_commit_window_room(&model.nodes[i].window, model.nodes[i].n_in_flight) > 0) {
+            while (lq_commit_window_room(&model.nodes[i].window, model.nodes[i].n_in_flight) >
+                   -model.headroom) {
                 submit(i);
             }
         }
@@ -142,6 +144,17 @@ START_TEST(a_stall_does_not_open_the_window)
 }
 END_TEST
 
+/* Thousands of clients with one request each never let the pipeline drain. */
+START_TEST(light_requests_open_the_window_without_building_a_queue)
+{
+    begin(clusters[_i].per_ms, clusters[_i].latency_ms);
+    model.headroom = LQ_ADMISSION_HEADROOM;
+    (void)run(1, 10000);
+    ck_assert_uint_ge(run(1, 60000), 90);
+    ck_assert_uint_le(model.longest_ms, latency_max_ms(1) + LQ_ADMISSION_HEADROOM / model.per_ms);
+}
+END_TEST
+
 int main(void)
 {
     enum { N_CLUSTERS = sizeof clusters / sizeof *clusters };
@@ -153,6 +166,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_node_that_starts_late_gets_a_similar_share, 0, N_CLUSTERS);
     tcase_add_test(tcase, the_window_follows_a_change_of_latency);
     tcase_add_test(tcase, a_stall_does_not_open_the_window);
+    tcase_add_loop_test(tcase, light_requests_open_the_window_without_building_a_queue, 0,
+                        N_CLUSTERS);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }
