@@ -12,7 +12,7 @@
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
-#include "lq_replica_impl.h"
+#include "lq_proposer_impl.h"
 
 /* Interval between retries of an OPEN or CLOSE request. With OPEN, this node asks the leader for
  * permission to submit commands. With CLOSE, it gives up that permission at shutdown. */
@@ -63,7 +63,7 @@ static uint64_t hash_request(const struct lq_map_node *node, const void *context
 static uint64_t hash_token(const struct lq_map_node *node, const void *context)
 {
     (void)context;
-    return lq_map_hash_u64(LQ_CONTAINER(node, const struct lq_request, by_token)->token);
+    return lq_proposer_token_hash(LQ_CONTAINER(node, const struct lq_request, by_token));
 }
 
 void lq_proposer_init(struct lq_replica *replica)

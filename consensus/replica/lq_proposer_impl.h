@@ -31,6 +31,9 @@ void lq_proposer_submit_request(struct lq_replica *replica, struct lq_request *r
  * is a query, it cannot have changed anything, so the response says that it was not executed. */
 void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request);
 
+/* Returns the hash of a request in the index by token. It covers the token and the session. */
+uint64_t lq_proposer_token_hash(const struct lq_request *request);
+
 /* Adds a release or renewal to the index by token, or removes it. Later requests use the index to
  * find earlier ones for the same token. */
 void lq_proposer_list_by_token(struct lq_proposer *proposer, struct lq_request *request);

@@ -75,10 +75,15 @@ static void prefetch_request(const struct lq_proposer *proposer, uint64_t seq)
     }
 }
 
+uint64_t lq_proposer_token_hash(const struct lq_request *request)
+{
+    return lq_map_hash_u64(request->token ^ (uintptr_t)request->session);
+}
+
 void lq_proposer_list_by_token(struct lq_proposer *proposer, struct lq_request *request)
 {
     if (request->by_token.link == NULL) {
-        lq_map_insert(&proposer->by_token, &request->by_token, lq_map_hash_u64(request->token));
+        lq_map_insert(&proposer->by_token, &request->by_token, lq_proposer_token_hash(request));
     }
 }
 
@@ -93,7 +98,7 @@ bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
                                  const struct lq_request *request)
 {
     const struct lq_map_node *node =
-        lq_map_chain(&proposer->by_token, lq_map_hash_u64(request->token));
+        lq_map_chain(&proposer->by_token, lq_proposer_token_hash(request));
     for (; node != NULL; node = node->next) {
         const struct lq_request *before = LQ_CONTAINER(node, const struct lq_request, by_token);
         if (before->token == request->token && before->session == request->session) {
@@ -104,14 +109,22 @@ bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
 }
 
 /* Records that a newer request, `next`, follows any pending renewals with the same session and
- * token. Sets `is_followed` on each of those renewals. */
-static void mark_followed(struct lq_proposer *proposer, const struct lq_request *next)
+ * token. Sets `is_followed` on each of those renewals.
+ *
+ * A ready node has no further use for their index entries. It removes them, because a flood of
+ * renewals for one token would otherwise take quadratic time. */
+static void mark_followed(struct lq_replica *replica, const struct lq_request *next)
 {
-    struct lq_map_node *node = lq_map_chain(&proposer->by_token, lq_map_hash_u64(next->token));
-    for (; node != NULL; node = node->next) {
+    struct lq_map *index = &replica->proposer.by_token;
+    struct lq_map_node *node = lq_map_chain(index, lq_proposer_token_hash(next));
+    while (node != NULL) {
         struct lq_request *before = LQ_CONTAINER(node, struct lq_request, by_token);
-        if (before->token == next->token && before->session == next->session) {
-            before->is_followed = true;
+        bool is_match = before->token == next->token && before->session == next->session;
+        before->is_followed = before->is_followed || is_match;
+        node = node->next;
+        if (is_match && replica->backend.is_ready) {
+            lq_map_remove(index, &before->by_token);
+            node = lq_map_chain(index, lq_proposer_token_hash(next)); /* removal can move nodes */
         }
     }
 }
@@ -147,7 +160,7 @@ void lq_proposer_submit_request(struct lq_replica *replica, struct lq_request *r
     list_by_seq(&replica->proposer, request, seq);
     if (is_change) {
         lq_list_append(&replica->proposer.changes, &request->in_held);
-        mark_followed(&replica->proposer, request);
+        mark_followed(replica, request);
     }
     if (request->op == LQ_OP_RENEW || (is_change && !replica->backend.is_ready)) {
         lq_proposer_list_by_token(&replica->proposer, request);

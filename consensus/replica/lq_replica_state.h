@@ -217,8 +217,8 @@ struct lq_proposer {
     bool has_unsent_gaps; /* some unsent submissions precede sent ones */
     uint64_t outbox_bytes;
     struct lq_map by_seq; /* submitted requests that await their final response */
-    /* Pending renewal requests, indexed by fencing token. While this node is not ready to serve
-     * clients, the map also contains pending releases. */
+    /* The latest pending renewal of each session and fencing token. While this node is not ready to
+     * serve clients, the map contains all pending renewals and releases. */
     struct lq_map by_token;
     struct lq_list held; /* client requests that have not been submitted yet, oldest first */
     /* While this node is not ready to serve clients, it rejects some requests in `held`. Requests

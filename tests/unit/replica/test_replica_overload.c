@@ -151,6 +151,33 @@ START_TEST(a_renewal_passes_mass_cancellations)
 }
 END_TEST
 
+/* Each renewal searches its hash chain, so a long chain would take quadratic time. */
+START_TEST(renewals_of_one_token_do_not_form_a_hash_chain)
+{
+    const struct lq_map *index;
+    size_t longest = 0;
+    form(0);
+    index = &nodes.nodes[1].replica->proposer.by_token;
+    for (unsigned i = 0; i < 64; i++) {
+        struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
+        for (unsigned k = 0; k < 500; k++) {
+            lq_rig_send_text(client, "K 5 7 x");
+        }
+    }
+    lq_nodes_advance(&nodes, 4);
+    ck_assert_uint_gt(index->count, 0);
+    ck_assert_uint_le(index->count, 64);
+    for (size_t i = 0; i < index->n_buckets; i++) {
+        size_t n = 0;
+        for (const struct lq_map_node *at = lq_map_chain(index, i); at != NULL; at = at->next) {
+            n++;
+        }
+        longest = n > longest ? n : longest;
+    }
+    ck_assert_uint_le(longest, 32);
+}
+END_TEST
+
 START_TEST(the_leader_paces_the_grants_of_all_nodes)
 {
     enum { PER_MS = 5, N_EACH = 10000 };
@@ -197,6 +224,7 @@ int main(void)
     tcase_add_loop_test(tcase, an_outage_rejects_the_requests_behind_a_full_window, 0, 2);
     tcase_add_test(tcase, an_outage_holds_back_a_limited_number_of_acquires);
     tcase_add_test(tcase, a_renewal_passes_mass_cancellations);
+    tcase_add_test(tcase, renewals_of_one_token_do_not_form_a_hash_chain);
     tcase_add_test(tcase, the_leader_paces_the_grants_of_all_nodes);
     tcase_add_test(tcase, the_leader_serves_nodes_in_turn);
     suite_add_tcase(suite, tcase);
