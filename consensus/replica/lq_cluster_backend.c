@@ -9,7 +9,7 @@
 #define ITERATION_REQUESTS 2048
 
 /* While this node is not ready, it holds back up to this many requests before it starts to reject
- * the acquires of all clients. */
+ * the acquires of all clients. Releases and renewals are held back up to twice this number. */
 #define HELD_MAX 65536
 
 static struct lq_replica *replica_of(struct lq_backend *backend)
@@ -126,18 +126,19 @@ static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
  * two cases:
  * - Its client does not understand a FAILED response. BUSY is the last resort for an acquire.
  * - A leader may have seen an earlier request for the same token. The responses for one token must
- *   stay in order. */
+ *   stay in order. Closing the connection is the last resort. */
 static void reject_held(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
     for (int i = 0; i < ITERATION_REQUESTS && !lq_list_is_empty(&proposer->held); i++) {
         struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         bool is_change = lq_request_is_change(request);
-        bool is_excess = request->op == LQ_OP_ACQUIRE && proposer->n_held > HELD_MAX;
-        if ((lq_request_supports_failed(request) || is_excess) &&
-            (!is_change || !lq_proposer_has_predecessor(proposer, request))) {
+        bool is_excess = proposer->n_held > (is_change ? 2 * HELD_MAX : HELD_MAX);
+        bool must_follow = is_change && lq_proposer_has_predecessor(proposer, request);
+        if (is_excess || (lq_request_supports_failed(request) && !must_follow)) {
             unhold(replica, request);
-            lq_proposer_answer(replica, request, refusal_of(replica, request), 0);
+            lq_proposer_answer(replica, request,
+                               must_follow ? LQ_ANSWER_LOST : refusal_of(replica, request), 0);
             continue;
         }
         lq_list_remove(&request->in_held);

@@ -133,6 +133,25 @@ START_TEST(an_outage_holds_back_a_limited_number_of_acquires)
 }
 END_TEST
 
+/* The loop index selects whether the releases are all for one token. */
+START_TEST(an_outage_holds_back_a_limited_number_of_releases)
+{
+    enum { N_EACH = 20000 };
+    form(0);
+    lq_nodes_kill(&nodes, 2);
+    lq_nodes_kill(&nodes, 3);
+    lq_nodes_advance(&nodes, 3000);
+    for (unsigned i = 0; i < N_FLOODS; i++) {
+        struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
+        for (unsigned k = 0; k < N_EACH; k++) {
+            lq_rig_send_text(client, "R %u x", _i == 0 ? 1 : 1 + k);
+        }
+    }
+    lq_nodes_advance(&nodes, 10);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).held_requests, 2 * 65536);
+}
+END_TEST
+
 START_TEST(a_renewal_passes_mass_cancellations)
 {
     struct lq_rig_client *holder;
@@ -223,6 +242,7 @@ int main(void)
     tcase_add_test(tcase, a_flood_does_not_pile_up_during_an_election);
     tcase_add_loop_test(tcase, an_outage_rejects_the_requests_behind_a_full_window, 0, 2);
     tcase_add_test(tcase, an_outage_holds_back_a_limited_number_of_acquires);
+    tcase_add_loop_test(tcase, an_outage_holds_back_a_limited_number_of_releases, 0, 2);
     tcase_add_test(tcase, a_renewal_passes_mass_cancellations);
     tcase_add_test(tcase, renewals_of_one_token_do_not_form_a_hash_chain);
     tcase_add_test(tcase, the_leader_paces_the_grants_of_all_nodes);
