@@ -14,6 +14,7 @@
 #include "lq_leader_impl.h"
 
 #include "lq_check.h"
+#include "lq_drop_budget.h"
 #include "lq_expire_before_command.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
@@ -45,11 +46,12 @@ static size_t command_bytes(size_t key_len, size_t n_expires)
 struct draft {
     struct lq_replica *replica;
     struct lq_expiry expiry;
+    struct lq_drop_budget drops;
     size_t len_max;   /* hard limit on the entry's size (see entry_max) */
     size_t empty_len; /* size of the entry's header */
     size_t n_bulk;    /* holders that the EXPIREs ahead of client commands remove in bulk */
     bool has_expired, has_admitted;
-    /* a command could not be added, and must wait until all proposed entries are applied */
+    /* further commands must wait until this entry is applied */
     bool needs_barrier;
 };
 
@@ -103,11 +105,17 @@ static void add_leader_command(struct leader_segment *segment, const struct lq_c
 
 /* Adds the queued control commands. They come first in the entry and always fit, because there are
  * at most 2 * LQ_MEMBERS_MAX of them, of 13 bytes each. */
-static void add_controls(struct lq_lead *lead)
+static void add_controls(struct draft *draft)
 {
+    struct lq_lead *lead = &draft->replica->lead;
     struct leader_segment segment = {.lead = lead};
     for (size_t i = 0; i < lead->n_controls; i++) {
-        add_leader_command(&segment, &lead->controls[i]);
+        const struct lq_command *control = &lead->controls[i];
+        add_leader_command(&segment, control);
+        if (control->type == LQ_COMMAND_ORIGIN_CLOSE &&
+            lq_drop_budget_needs_barrier(draft->replica, control->origin.node)) {
+            draft->needs_barrier = true;
+        }
     }
     lead->n_controls = 0;
 }
@@ -258,7 +266,8 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
         draft->needs_barrier = true;
         return false;
     }
-    if (!fits(draft, command_bytes(command->key_len, expired.n)) || !charge_bulk(draft, &expired)) {
+    if (!fits(draft, command_bytes(command->key_len, expired.n)) || !charge_bulk(draft, &expired) ||
+        !lq_drop_budget_charge(&draft->drops, command, expired.n)) {
         return false;
     }
     for (size_t i = 0; i < expired.n; i++) {
@@ -284,7 +293,8 @@ static bool add_segment(struct draft *draft, struct lq_queued_segment *queued)
     struct lq_command command;
     struct lq_segment_writer at = {0};
     if (commands.commands_left == commands.segment.n_commands &&
-        lq_expiry_is_idle(&draft->expiry) && fits(draft, queued->len)) {
+        lq_expiry_is_idle(&draft->expiry) && lq_drop_budget_is_idle(&draft->drops) &&
+        fits(draft, queued->len)) {
         lq_buffer_add(entry, queued->bytes, queued->len);
         lq_entry_count_segment(entry);
         return true;
@@ -355,9 +365,13 @@ static void fill(struct draft *draft, uint64_t time_ms)
     draft->empty_len = lead->entry.len;
     /* Every command fits into an empty entry, even with the smallest journal segments. */
     LQ_CHECK(fits(draft, command_bytes(LQ_KEY_MAX, 1)));
+    add_controls(draft);
+    if (draft->needs_barrier || draft->replica->applied < lead->barrier_index) {
+        return;
+    }
     lead->is_reserved = false;
     memset(lead->expired, 0, sizeof lead->expired);
-    add_controls(lead);
+    lq_drop_budget_init(&draft->drops, draft->replica->table);
     if (LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST)) {
         add_expired(draft);
     }

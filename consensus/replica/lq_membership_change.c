@@ -1,5 +1,6 @@
 /* Membership changes and leadership transfers. They run one at a time, and each is idempotent. */
 #include "lq_check.h"
+#include "lq_drop_budget.h"
 #include "lq_replica_impl.h"
 
 /* A leadership transfer is abandoned after this many election timeouts. */
@@ -12,6 +13,19 @@
  * change is committed. */
 #define REMOVED_MS 500
 
+/* Makes the configuration that was just proposed a barrier if it removes a node with many waiters
+ * (lq_drop_budget.h). */
+static void set_barrier(struct lq_replica *replica, const struct lq_members *members)
+{
+    struct lq_origin_state origin = {0};
+    while (lq_table_next_origin(replica->table, origin.id.node, &origin)) {
+        if (lq_members_find(members, origin.id.node) == NULL &&
+            lq_drop_budget_needs_barrier(replica, origin.id.node)) {
+            replica->lead.barrier_index = lq_raftlog_last(&replica->log).index;
+        }
+    }
+}
+
 static bool submit(struct lq_replica *replica, const struct lq_members *members)
 {
     struct lq_buffer bytes;
@@ -20,6 +34,9 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
     lq_members_encode(members, &bytes);
     is_accepted = lq_engine_submit(replica->engine, LQ_ENTRY_MEMBERS, bytes.bytes, bytes.len);
     lq_buffer_done(&bytes);
+    if (is_accepted) {
+        set_barrier(replica, members);
+    }
     return is_accepted;
 }
 

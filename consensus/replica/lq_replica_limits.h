@@ -27,7 +27,8 @@
  * added an EXPIRE command. This is the number of slots for those tokens. */
 #define LQ_EXPIRED_SLOTS 256
 
-/* Maximum number of a closed origin's waiters that one log entry drops, in about 2 ms. */
+/* Maximum number of a closed origin's waiters that the ORIGIN_CLOSE commands of one log entry drop,
+ * in about 2 ms. The entry's client commands have a budget of the same size (lq_drop_budget.h). */
 #define LQ_ENTRY_DROPS 4096
 
 /* Size of one chunk of a snapshot transfer. */

@@ -263,7 +263,7 @@ struct lq_lead {
     /* index of the latest entry with ADMIT commands, which grant shared locks to waiters */
     uint64_t admits_index;
     /* The leader proposes nothing until the entry at this index is applied
-     * (lq_expire_before_command.h). */
+     * (lq_expire_before_command.h, lq_drop_budget.h). */
     uint64_t barrier_index;
     /* The next entry is reserved for the leader's own EXPIRE and ADMIT commands, because one of
      * them did not fit into the last entry. The reserved entry takes no client commands. */

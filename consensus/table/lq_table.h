@@ -282,6 +282,17 @@ size_t lq_table_admit_all(const struct lq_table *table,
                           void (*visit)(void *context, const struct lq_command *admit),
                           void *context);
 
+struct lq_queue_size {
+    uint64_t id; /* identifies the queue until the table next changes; 0 if there is no queue */
+    uint64_t n_waiters;
+};
+
+/* Returns the size of the wait queue that a client command refers to: the queue of its key, or for
+ * a CANCEL the queue of its target. If the target has not been applied yet, the queue is unknown.
+ * `id` is then 0, and `n_waiters` is the number of waiters in all queues. */
+struct lq_queue_size lq_table_queue_of(const struct lq_table *table,
+                                       const struct lq_command *command);
+
 /* Summary statistics of a table. */
 struct lq_table_counts {
     uint64_t keys;

@@ -158,6 +158,30 @@ size_t lq_table_admit_all(const struct lq_table *table,
     return n;
 }
 
+static struct lq_queue_size queue_size_of(const struct lq_lock *lock)
+{
+    if (lock == NULL || lock->queue == NULL) {
+        return (struct lq_queue_size){0};
+    }
+    return (struct lq_queue_size){.id = lq_lock_token(lock), .n_waiters = lock->queue->count};
+}
+
+struct lq_queue_size lq_table_queue_of(const struct lq_table *table,
+                                       const struct lq_command *command)
+{
+    const struct lq_origin *origin;
+    const struct lq_waiter *waiter;
+    if (command->type != LQ_COMMAND_CANCEL) {
+        return queue_size_of(lock_of(table, command->key, command->key_len));
+    }
+    origin = lq_origin_find_open(table, command->origin);
+    if (origin != NULL && command->target > origin->last_seq) {
+        return (struct lq_queue_size){.n_waiters = table->waiters.count};
+    }
+    waiter = origin == NULL ? NULL : lq_waiter_find(table, origin, command->target);
+    return queue_size_of(waiter == NULL ? NULL : waiter->lock);
+}
+
 enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
                                                struct lq_origin_id origin, uint64_t seq,
                                                const uint8_t *key, size_t key_len,

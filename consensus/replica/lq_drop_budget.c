@@ -1,0 +1,61 @@
+/* Charges client commands for the waiters of closed origins that they may drop. */
+#include "lq_drop_budget.h"
+
+#include "lq_replica_impl.h"
+
+void lq_drop_budget_init(struct lq_drop_budget *budget, const struct lq_table *table)
+{
+    struct lq_origin_state origin = {0};
+    *budget = (struct lq_drop_budget){.table = table};
+    while (lq_table_next_origin(table, origin.id.node, &origin)) {
+        budget->n_closed += origin.is_open ? 0 : origin.n_waiters;
+    }
+}
+
+static bool may_drop(const struct lq_command *command)
+{
+    return command->type == LQ_COMMAND_RELEASE || command->type == LQ_COMMAND_FORCE_RELEASE ||
+           command->type == LQ_COMMAND_CANCEL;
+}
+
+bool lq_drop_budget_charge(struct lq_drop_budget *budget, const struct lq_command *command,
+                           size_t n_expires)
+{
+    struct lq_queue_size queue;
+    uint64_t *slot, cost;
+    if (lq_drop_budget_is_idle(budget) || (n_expires == 0 && !may_drop(command))) {
+        return true;
+    }
+    queue = lq_table_queue_of(budget->table, command);
+    slot = &budget->charged[queue.id % LQ_DROP_BUDGET_SLOTS];
+    if (queue.n_waiters == 0 || (queue.id != 0 && *slot == queue.id)) {
+        return true;
+    }
+    cost = lq_earlier(queue.n_waiters, budget->n_closed);
+    if (budget->spent > 0 && budget->spent + cost > LQ_ENTRY_DROPS) {
+        return false;
+    }
+    budget->spent += cost;
+    *slot = queue.id;
+    return true;
+}
+
+bool lq_drop_budget_needs_barrier(const struct lq_replica *replica, uint32_t node)
+{
+    const struct lq_lead *lead = &replica->lead;
+    struct lq_origin_state origin;
+    uint64_t n_unapplied = 0; /* each of these commands may add a waiter */
+    /* Below feature level 3, closing an origin drops all of its waiters. */
+    if (lq_levels_in_log(replica) < 3 || !lq_table_origin(replica->table, node, &origin) ||
+        !origin.is_open) {
+        return false;
+    }
+    for (size_t i = 0; i < lead->n_cursors; i++) {
+        const struct lq_cursor *cursor = &lead->cursors[i];
+        if (cursor->id.node == node && cursor->id.incarnation == origin.id.incarnation &&
+            cursor->last_seq > origin.last_seq) {
+            n_unapplied = cursor->last_seq - origin.last_seq;
+        }
+    }
+    return origin.n_waiters + n_unapplied > LQ_ENTRY_DROPS;
+}
