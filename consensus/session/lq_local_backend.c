@@ -1,20 +1,14 @@
 /* The backend's `submit` function applies a request to the lock table immediately, and queues the
  * results for the session hub to take. The backend retains a request only if it is an acquire that
  * has to wait. When a release, an expiry or a cancel ends the wait, the request is found by its
- * sequence number.
- *
- * A restart loses all locks, but their holders may still be running. The server therefore starts
- * with a quarantine that lasts as long as the longest lease in use. During the quarantine, every
- * key is treated as held by an unknown client. Acquires that are willing to wait are set aside in
- * arrival order, and get no sequence number yet. They are applied when the quarantine ends. */
+ * sequence number. */
 #include "lq_local_backend.h"
 
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_frame.h"
-#include "lq_holder_name.h"
-#include "lq_identity_usage.h"
 #include "lq_limits.h"
+#include "lq_local_impl.h"
 #include "lq_mem.h"
 #include "lq_token_pace.h"
 
@@ -25,50 +19,9 @@
 /* In standalone mode, this process is the only origin (source of commands). */
 static const struct lq_origin_id self = {.node = 1, .incarnation = 1};
 
-enum request_state {
-    NUMBERED, /* the command has a sequence number and was applied */
-    HELD,     /* held back until the quarantine ends */
-};
-
-struct lq_local {
-    struct lq_backend backend;
-    struct lq_table *table;
-    struct lq_monitor *monitor; /* may be NULL */
-    struct lq_stamp stamp;
-    struct lq_outcomes outcomes; /* outcomes of the command being applied */
-    uint64_t last_seq;
-    uint64_t last_token; /* the token limit: no higher fencing token may be issued */
-    struct lq_token_pace pace;
-    struct lq_map by_seq; /* queued acquires, by sequence number */
-
-    struct lq_answer *answers; /* FIFO queue; the first `n_taken` have been consumed */
-    size_t n_answers, cap_answers, n_taken;
-
-    uint64_t start_ms;
-    uint64_t sweep_ms;
-    uint64_t next_sweep_ms;
-    bool is_sweeping; /* the sweep for expired locks continues in the next event loop iteration */
-
-    /* no lock is granted before this time; 0 if no quarantine is active */
-    uint64_t quarantine_end_ms;
-    struct lq_list held;
-    uint64_t n_held;
-};
-
 static struct lq_local *local_of(struct lq_backend *backend)
 {
     return LQ_CONTAINER(backend, struct lq_local, backend);
-}
-
-static void answer(struct lq_local *local, struct lq_request *request, enum lq_answer_kind kind,
-                   uint64_t token)
-{
-    if (local->n_answers == local->cap_answers) {
-        local->cap_answers = local->cap_answers == 0 ? 64 : 2 * local->cap_answers;
-        local->answers = lq_realloc(local->answers, local->cap_answers, sizeof *local->answers);
-    }
-    local->answers[local->n_answers++] =
-        (struct lq_answer){.request = request, .kind = kind, .token = token};
 }
 
 /* ---- Looking up queued acquires by sequence number. */
@@ -112,11 +65,11 @@ static void on_looked(struct lq_local *local, struct lq_request *request)
 {
     LQ_CHECK(request != NULL);
     if (request->has_invalid_lease) {
-        answer(local, request, LQ_ANSWER_TOO_LONG, 0);
+        lq_local_answer(local, request, LQ_ANSWER_TOO_LONG, 0);
         return;
     }
     lq_request_fill_holder(request, local->table);
-    answer(local, request, LQ_ANSWER_FOUND, 0);
+    lq_local_answer(local, request, LQ_ANSWER_FOUND, 0);
 }
 
 static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
@@ -124,40 +77,41 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
 {
     switch ((enum lq_outcome_kind)outcome->kind) {
     case LQ_OUTCOME_GRANTED:
-        answer(local, request_for(local, outcome, submitted), LQ_ANSWER_GRANTED, outcome->token);
+        lq_local_answer(local, request_for(local, outcome, submitted), LQ_ANSWER_GRANTED,
+                        outcome->token);
         break;
     case LQ_OUTCOME_QUEUED:
         LQ_CHECK(submitted != NULL);
         submitted->was_queued = true;
         lq_map_insert(&local->by_seq, &submitted->by_seq, lq_map_hash_u64(submitted->seq));
-        answer(local, submitted, LQ_ANSWER_OPEN, 0);
+        lq_local_answer(local, submitted, LQ_ANSWER_OPEN, 0);
         break;
     case LQ_OUTCOME_TIMEOUT:
-        answer(local, submitted, LQ_ANSWER_TIMEOUT, 0);
+        lq_local_answer(local, submitted, LQ_ANSWER_TIMEOUT, 0);
         break;
     case LQ_OUTCOME_BUSY:
-        answer(local, submitted, LQ_ANSWER_BUSY, outcome->cause);
+        lq_local_answer(local, submitted, LQ_ANSWER_BUSY, outcome->cause);
         break;
     case LQ_OUTCOME_RELEASED:
-        answer(local, submitted, LQ_ANSWER_RELEASED, 0);
+        lq_local_answer(local, submitted, LQ_ANSWER_RELEASED, 0);
         break;
     case LQ_OUTCOME_NOT_HELD:
-        answer(local, submitted, LQ_ANSWER_NOT_HELD, 0);
+        lq_local_answer(local, submitted, LQ_ANSWER_NOT_HELD, 0);
         break;
     case LQ_OUTCOME_RENEWED:
-        answer(local, submitted, LQ_ANSWER_RENEWED, 0);
+        lq_local_answer(local, submitted, LQ_ANSWER_RENEWED, 0);
         break;
     case LQ_OUTCOME_UNCHANGED:
-        answer(local, submitted, LQ_ANSWER_UNCHANGED, 0);
+        lq_local_answer(local, submitted, LQ_ANSWER_UNCHANGED, 0);
         break;
     case LQ_OUTCOME_CANCELLED:
-        answer(local, request_for(local, outcome, NULL), LQ_ANSWER_CANCELLED, 0);
+        lq_local_answer(local, request_for(local, outcome, NULL), LQ_ANSWER_CANCELLED, 0);
         break;
     case LQ_OUTCOME_WHO:
         on_looked(local, submitted);
         break;
     case LQ_OUTCOME_TOO_LONG:
-        answer(local, submitted, LQ_ANSWER_TOO_LONG, 0);
+        lq_local_answer(local, submitted, LQ_ANSWER_TOO_LONG, 0);
         break;
     case LQ_OUTCOME_NOT_QUEUED: /* the cancel came too late; the acquire already got its grant */
     case LQ_OUTCOME_EXPIRED:
@@ -210,92 +164,20 @@ static uint64_t tokens_of(const struct lq_local *local)
     return counts.last_token + counts.waiters;
 }
 
-static void execute(struct lq_local *local, struct lq_request *request)
+void lq_local_execute(struct lq_local *local, struct lq_request *request)
 {
     struct lq_command command = lq_request_command(request);
     if (request->op == LQ_OP_ACQUIRE && tokens_of(local) >= local->last_token) {
-        answer(local, request, LQ_ANSWER_BUSY, 0);
+        lq_local_answer(local, request, LQ_ANSWER_BUSY, 0);
         return;
     }
     if (!lq_request_is_change(request)) {
         expire_key(local, request);
     }
-    request->backend_state = NUMBERED;
+    request->backend_state = LQ_LOCAL_NUMBERED;
     command.origin = self;
     request->seq = command.seq = ++local->last_seq;
     (void)apply(local, &command, request);
-}
-
-/* ---- Quarantine. */
-
-static bool in_quarantine(const struct lq_local *local)
-{
-    return local->quarantine_end_ms != 0;
-}
-
-/* Returns true if the requested lease exceeds max_lease. The lock table checks this too, but only
- * when it applies the request. During a quarantine, the client would have to wait until the
- * quarantine ends to get that error. */
-static bool is_too_long(const struct lq_local *local, const struct lq_request *request)
-{
-    uint64_t max_ms = local->stamp.limits.lease_ms;
-    return max_ms != 0 && request->lease_ms > max_ms;
-}
-
-static bool is_at_quota(const struct lq_local *local, const struct lq_command *acquire)
-{
-    size_t len = lq_name_known_len(acquire->name, acquire->name_len);
-    return len > 0 &&
-           lq_quota_is_reached(&local->stamp.limits.lock_quota, acquire->name, len,
-                               lq_table_identity_locks(local->table, acquire->name, len));
-}
-
-/* An acquire that is held back counts as a waiter, toward both max_waiters and the lock quota. */
-static void hold_back(struct lq_local *local, struct lq_request *request)
-{
-    struct lq_command acquire = lq_request_command(request);
-    if (is_too_long(local, request)) {
-        answer(local, request, LQ_ANSWER_TOO_LONG, 0);
-    } else if (request->wait_ms == 0) {
-        answer(local, request, LQ_ANSWER_TIMEOUT, 0);
-    } else if (is_at_quota(local, &acquire)) {
-        answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_LOCK_QUOTA);
-    } else if (local->n_held >= local->stamp.limits.waiters) {
-        answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_MAX_WAITERS);
-    } else {
-        request->backend_state = HELD;
-        request->was_queued = true;
-        lq_list_append(&local->held, &request->in_held);
-        local->n_held++;
-        lq_table_count_waiter(local->table, acquire.name, acquire.name_len);
-        answer(local, request, LQ_ANSWER_OPEN, 0);
-    }
-}
-
-static struct lq_request *take_held(struct lq_local *local, struct lq_list *member)
-{
-    struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_held);
-    struct lq_command acquire = lq_request_command(request);
-    lq_list_remove(member);
-    local->n_held--;
-    lq_table_uncount_waiter(local->table, acquire.name, acquire.name_len);
-    return request;
-}
-
-/* Ends the quarantine once its time has elapsed. The acquires that were held back are applied
- * first, in arrival order and one batch per event loop iteration. The quarantine stays active until
- * all of them are applied, so that new acquires cannot overtake them. */
-static void end_quarantine(struct lq_local *local)
-{
-    if (!in_quarantine(local) || local->backend.now_ms < local->quarantine_end_ms) {
-        return;
-    }
-    for (int i = 0; i < LQ_ITERATION_EXPIRES && !lq_list_is_empty(&local->held); i++) {
-        execute(local, take_held(local, local->held.next));
-    }
-    if (lq_list_is_empty(&local->held)) {
-        local->quarantine_end_ms = 0;
-    }
 }
 
 /* ---- Expiry. */
@@ -369,7 +251,7 @@ static void local_begin(struct lq_backend *backend, uint64_t now_ms)
         local->is_sweeping = expire_due(local, LQ_LEASES_ALL);
     }
     admit(local);
-    end_quarantine(local);
+    lq_local_end_quarantine(local);
     update_pace(local);
 }
 
@@ -381,20 +263,21 @@ static int64_t local_room(const struct lq_backend *backend)
 static void local_submit(struct lq_backend *backend, struct lq_request *request)
 {
     struct lq_local *local = local_of(backend);
-    if (request->op == LQ_OP_ACQUIRE && in_quarantine(local)) {
-        hold_back(local, request);
-    } else if (request->op == LQ_OP_WHO && in_quarantine(local)) {
-        answer(local, request, LQ_ANSWER_QUARANTINED, 0);
+    if (request->op == LQ_OP_ACQUIRE && lq_local_in_quarantine(local)) {
+        lq_local_hold_back(local, request);
+    } else if (request->op == LQ_OP_WHO && lq_local_in_quarantine(local)) {
+        lq_local_answer(local, request, LQ_ANSWER_QUARANTINED, 0);
     } else {
-        execute(local, request);
+        lq_local_execute(local, request);
     }
 }
 
 static void local_cancel(struct lq_backend *backend, struct lq_request *request)
 {
     struct lq_local *local = local_of(backend);
-    if (request->backend_state == HELD) {
-        answer(local, take_held(local, &request->in_held), LQ_ANSWER_CANCELLED, 0);
+    if (request->backend_state == LQ_LOCAL_HELD) {
+        lq_local_answer(local, lq_local_take_held(local, &request->in_held), LQ_ANSWER_CANCELLED,
+                        0);
         return;
     }
     (void)apply(local,
