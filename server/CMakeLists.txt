@@ -1,10 +1,10 @@
 # The I/O layer around the core: libuv, sockets, files, clocks, configuration and logging. It is split into libraries so that
 # tests can link parts of it: the shared base; then TLS, disk, peers and the admin API; the node that combines them; the server.
 add_library(lq_base STATIC
-    lq_clock.c lq_log.c lq_address.c lq_clock_drift.c lq_loop_stats.c lq_stream.c lq_listen_socket.c lq_log_rate_limit.c
-    lq_eviction.c lq_eviction_log.c
-    lq_thread.c lq_privileges.c config/lq_config.c config/lq_config_cluster.c config/lq_config_env.c
-    config/lq_config_file.c config/lq_option_parse.c config/lq_option_quota.c config/lq_option_table.c)
+    lq_address.c lq_clock.c lq_clock_drift.c lq_eviction.c lq_eviction_log.c lq_listen_socket.c lq_log.c
+    lq_log_rate_limit.c lq_loop_stats.c lq_privileges.c lq_stream.c lq_thread.c config/lq_config.c
+    config/lq_config_cluster.c config/lq_config_env.c config/lq_config_file.c config/lq_option_parse.c
+    config/lq_option_quota.c config/lq_option_table.c)
 target_include_directories(lq_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/config)
 target_link_libraries(lq_base PUBLIC lq_replica PkgConfig::UV Threads::Threads PRIVATE PkgConfig::CONFIG PkgConfig::XXHASH)
 
@@ -18,8 +18,9 @@ add_subdirectory(peers)
 add_subdirectory(admin)
 add_subdirectory(node)
 
-add_library(lq_server STATIC lq_client_conn.c lq_client_listener.c lq_server.c lq_server_start.c lq_server_stop.c
-    lq_server_admin_adapter.c lq_server_tls_config.c lq_sd_notify.c lq_token_reserve.c lq_server_quota.c)
+add_library(lq_server STATIC
+    lq_client_conn.c lq_client_listener.c lq_sd_notify.c lq_server.c lq_server_admin_adapter.c lq_server_quota.c
+    lq_server_start.c lq_server_stop.c lq_server_tls_config.c lq_token_reserve.c)
 target_link_libraries(lq_server PUBLIC lq_node PRIVATE PkgConfig::SYSTEMD)
 
 add_executable(loquetd main.c)

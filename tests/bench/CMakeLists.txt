@@ -39,10 +39,10 @@ endif()
 
 find_package(OpenSSL 3 REQUIRED)
 add_executable(lq_bench
-    lq_bench.c options.c net.c conn.c tls.c load.c load_request_loop.c keys.c histogram.c latency_timeline.c cpu.c
-    report.c driver_loquet.c driver_redis.c driver_echo.c echo_server.c driver_etcd.c etcd_wire.c grpc.c protobuf.c
-    driver_durable_baseline.c durable_baseline.c durable_baseline_node.c durable_baseline_conn.c
-    durable_baseline_journal.c driver_zookeeper.c zookeeper_wire.c pacer.c)
+    conn.c cpu.c driver_durable_baseline.c driver_echo.c driver_etcd.c driver_loquet.c driver_redis.c driver_zookeeper.c
+    durable_baseline.c durable_baseline_conn.c durable_baseline_journal.c durable_baseline_node.c echo_server.c
+    etcd_wire.c grpc.c histogram.c keys.c latency_timeline.c load.c load_request_loop.c lq_bench.c net.c options.c
+    pacer.c protobuf.c report.c tls.c zookeeper_wire.c)
 target_compile_definitions(lq_bench PRIVATE _GNU_SOURCE)
 target_link_libraries(lq_bench PRIVATE PkgConfig::LQ_BENCH_HIREDIS PkgConfig::LQ_BENCH_JANSSON
     PkgConfig::LQ_BENCH_NGHTTP2 OpenSSL::SSL m)
@@ -58,10 +58,10 @@ add_test(NAME bench_drivers COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}
 add_test(NAME bench_reports COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_reports.py)
 set_tests_properties(bench_tool bench_drivers PROPERTIES ENVIRONMENT LQ_BENCH=$<TARGET_FILE:lq_bench> TIMEOUT 300)
 if(TARGET lq_test)
-    add_executable(test_histogram test_histogram.c histogram.c)
+    add_executable(test_histogram histogram.c test_histogram.c)
     target_link_libraries(test_histogram PRIVATE lq_test m)
     add_test(NAME bench_histogram COMMAND test_histogram)
-    add_executable(test_etcd_wire test_etcd_wire.c etcd_wire.c protobuf.c)
+    add_executable(test_etcd_wire etcd_wire.c protobuf.c test_etcd_wire.c)
     target_link_libraries(test_etcd_wire PRIVATE lq_test)
     add_test(NAME bench_etcd_wire COMMAND test_etcd_wire)
 endif()

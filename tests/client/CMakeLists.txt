@@ -36,7 +36,7 @@ if(NOT LOQUET_SANITIZE)
 endif()
 
 # The multithreaded workload for the fault injection in test_faults.py. It uses only the public headers.
-add_executable(lq_users threaded_workload_main.c threaded_workload_behaviors.c threaded_workload_history.c)
+add_executable(lq_users threaded_workload_behaviors.c threaded_workload_history.c threaded_workload_main.c)
 target_link_libraries(lq_users PRIVATE lq_strict loquet_client Threads::Threads)
 
 # The workload for test_reconnect_storm.py, in which many clients lose their node at once.
