@@ -62,25 +62,34 @@ void lq_eviction_done(struct lq_eviction_set *set)
 
 /* ---- Adding and removing members. */
 
-/* Returns the source for `address`, and creates it if necessary. */
-static struct lq_eviction_source *get_source(struct lq_eviction_set *set, const char *address)
+static struct lq_eviction_source *find_source(const struct lq_eviction_set *set,
+                                              const char *address)
 {
-    size_t len = strlen(address);
-    uint64_t hash = XXH3_64bits_withSeed(address, len, set->seed);
-    struct lq_eviction_source *source;
+    uint64_t hash = XXH3_64bits_withSeed(address, strlen(address), set->seed);
     for (struct lq_map_node *at = lq_map_chain(&set->sources, hash); at != NULL; at = at->next) {
-        source = LQ_CONTAINER(at, struct lq_eviction_source, in_sources);
+        struct lq_eviction_source *source = LQ_CONTAINER(at, struct lq_eviction_source, in_sources);
         if (strcmp(source->address, address) == 0) {
             return source;
         }
     }
+    return NULL;
+}
+
+/* Returns the source for `address`, and creates it if necessary. */
+static struct lq_eviction_source *get_source(struct lq_eviction_set *set, const char *address)
+{
+    size_t len = strlen(address);
+    struct lq_eviction_source *source = find_source(set, address);
+    if (source != NULL) {
+        return source;
+    }
     source = lq_calloc(1, sizeof *source + len + 1);
     memcpy(source->address, address, len + 1);
-    source->hash = hash;
+    source->hash = XXH3_64bits_withSeed(address, len, set->seed);
     source->by_size.place = LQ_HEAP_OUT;
     lq_list_init(&source->members);
     lq_list_append(&set->round_robin, &source->in_round_robin);
-    lq_map_insert(&set->sources, &source->in_sources, hash);
+    lq_map_insert(&set->sources, &source->in_sources, source->hash);
     lq_heap_insert(&set->by_size, &source->by_size, LQ_NEVER - 1);
     return source;
 }
@@ -180,17 +189,56 @@ void lq_eviction_evict(struct lq_eviction_set *set, struct lq_evictable *member,
     lq_eviction_remove(set, member);
 }
 
-struct lq_evictable *lq_eviction_take_next(struct lq_eviction_set *set, bool from_both_ends)
+const char *lq_eviction_address(const struct lq_evictable *member)
 {
-    struct lq_list *link = lq_list_take(&set->round_robin);
-    struct lq_eviction_source *source;
-    struct lq_evictable *member;
-    if (link == NULL) {
+    return member->source->address;
+}
+
+struct lq_evictable *lq_eviction_nth(const struct lq_eviction_set *set, const char *address,
+                                     size_t n)
+{
+    const struct lq_eviction_source *source = find_source(set, address);
+    const struct lq_list *link;
+    if (source == NULL || source->count <= n) {
         return NULL;
     }
+    for (link = source->members.next; n > 0; n--) {
+        link = link->next;
+    }
+    return member_of(link);
+}
+
+/* ---- The fair queue. */
+
+static struct lq_eviction_source *next_source(const struct lq_eviction_set *set)
+{
+    LQ_CHECK(set->count > 0);
+    return LQ_CONTAINER(set->round_robin.next, struct lq_eviction_source, in_round_robin);
+}
+
+struct lq_evictable *lq_eviction_peek_next(const struct lq_eviction_set *set)
+{
+    return member_of(next_source(set)->members.next);
+}
+
+void lq_eviction_skip_next(struct lq_eviction_set *set)
+{
+    struct lq_list *link = &next_source(set)->in_round_robin;
+    lq_list_remove(link);
     lq_list_append(&set->round_robin, link);
-    source = LQ_CONTAINER(link, struct lq_eviction_source, in_round_robin);
-    source->took_newest = from_both_ends && !source->took_newest;
+}
+
+struct lq_evictable *lq_eviction_take_next(struct lq_eviction_set *set, enum lq_queue_end end)
+{
+    struct lq_eviction_source *source;
+    struct lq_evictable *member;
+    if (set->count == 0) {
+        return NULL;
+    }
+    source = next_source(set);
+    lq_eviction_skip_next(set);
+    source->took_newest =
+        end == LQ_QUEUE_NEWEST || (end == LQ_QUEUE_BOTH_ENDS && !source->took_newest);
     member = member_of(source->took_newest ? source->members.prev : source->members.next);
     lq_eviction_remove(set, member);
     return member;

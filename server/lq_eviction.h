@@ -93,9 +93,28 @@ static inline bool lq_eviction_is_flooded(const struct lq_eviction_set *set, uin
     return now_ms < set->flood_until_ms;
 }
 
-/* Uses the set as a fair queue. Removes and returns the oldest member of the next source in
- * round-robin order, or returns NULL if the set is empty. With `from_both_ends`, each source yields
- * its newest and its oldest member in turn. */
-struct lq_evictable *lq_eviction_take_next(struct lq_eviction_set *set, bool from_both_ends);
+/* Returns the address of a member. The string is valid while the member is in its set. */
+const char *lq_eviction_address(const struct lq_evictable *member);
+
+/* Returns the member from `address` that has `n` older members from that address, or NULL. */
+struct lq_evictable *lq_eviction_nth(const struct lq_eviction_set *set, const char *address,
+                                     size_t n);
+
+/* ---- Using a set as a fair queue, which serves its sources in round-robin order. */
+
+enum lq_queue_end {
+    LQ_QUEUE_OLDEST,
+    LQ_QUEUE_NEWEST,
+    LQ_QUEUE_BOTH_ENDS, /* each source yields its newest and its oldest member in turn */
+};
+
+/* Removes and returns a member of the next source, or returns NULL if the set is empty. */
+struct lq_evictable *lq_eviction_take_next(struct lq_eviction_set *set, enum lq_queue_end end);
+
+/* Returns the oldest member of the next source. The set must not be empty. */
+struct lq_evictable *lq_eviction_peek_next(const struct lq_eviction_set *set);
+
+/* Moves the next source to the end of the order. The set must not be empty. */
+void lq_eviction_skip_next(struct lq_eviction_set *set);
 
 #endif

@@ -223,6 +223,17 @@
 /* Maximum number of handshakes that each port performs at once. Each takes up to 100 KB. */
 #define LQ_ACTIVE_HANDSHAKES_MAX 256
 
+/* Any connection may start its handshake while fewer than this many wait for their clients. The
+ * rest of LQ_ACTIVE_HANDSHAKES_MAX is a reserve (server/lq_handshake_scheduler.h). */
+#define LQ_SHARED_HANDSHAKES_MAX 192
+
+/* Like LQ_SHARED_HANDSHAKES_MAX, for the newest connections of an address that has stalled. */
+#define LQ_STALLED_HANDSHAKES_MAX 208
+
+/* An address with fewer handshakes in progress than this may use the reserve. The number is small
+ * so that the reserve lasts for bursts from several addresses. */
+#define LQ_HANDSHAKE_SHARE 8
+
 /* ---- Eviction of unauthenticated connections (server/lq_eviction.h). */
 
 /* The longest grace period for a TLS handshake or a client's first frame. */

@@ -3,7 +3,7 @@
 #ifndef LQ_HANDSHAKER_IMPL_H
 #define LQ_HANDSHAKER_IMPL_H
 
-#include "lq_eviction.h"
+#include "lq_handshake_scheduler.h"
 #include "lq_handshaker.h"
 #include "lq_list.h"
 
@@ -30,9 +30,7 @@ struct lq_pending_conn {
     struct lq_trust_store *trust;
     enum lq_pending_state state;
     uint64_t deadline_ms;
-    /* In state HANDSHAKING: the member of `unfinished`, and of either `queued` or `active`. */
-    struct lq_evictable in_unfinished, in_stage;
-    bool is_queued; /* a handshake has arrived, but the thread has not started on it */
+    struct lq_scheduled scheduled; /* in state HANDSHAKING */
     bool is_evicted;
     struct lq_buffer alert; /* in state REFUSED: the TLS alert to send */
     int epoll_fd;           /* the epoll descriptor that watches this connection, or -1 */
@@ -67,11 +65,9 @@ struct lq_handshaker {
     int new_epoll, active_epoll;
     struct lq_list pending[LQ_PENDING_STATES]; /* one list per state, sorted by deadline */
     size_t n_pending;
-    size_t target;                     /* the thread's copy of `shared_target` */
-    struct lq_eviction_set unfinished; /* all in state HANDSHAKING; decides grace periods */
-    struct lq_eviction_set queued;     /* those that wait for their handshake to start */
-    struct lq_eviction_set active;     /* those that have a TLS session */
-    uint64_t alert_at_ms;              /* when the most recently scheduled TLS alert is due */
+    size_t target; /* the thread's copy of `shared_target` */
+    struct lq_handshake_scheduler scheduler;
+    uint64_t alert_at_ms; /* when the most recently scheduled TLS alert is due */
 };
 
 /* The thread's main function. Returns once `is_stopping` is set and `wakeup_fd` is signaled. */

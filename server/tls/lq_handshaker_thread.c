@@ -4,9 +4,8 @@
  *      |----- handshake failed --> REFUSED --- alert due --> ALERTED --+
  *      +----- disconnected, timed out or evicted ----------------------+--> closed
  *
- * In state HANDSHAKING, a connection is first silent, then queued, and then active. Only an active
- * connection has a TLS session, so LQ_ACTIVE_HANDSHAKES_MAX bounds the memory. The queue is served
- * round-robin by source address.
+ * In state HANDSHAKING, the scheduler (lq_handshake_scheduler.h) decides when a connection gets a
+ * TLS session, and whether it is evicted.
  *
  * Handshakes in progress take priority over new connections. When many clients connect at once,
  * they thus finish one after another, instead of all finishing near the end.
@@ -49,18 +48,11 @@ static void unwatch(struct lq_pending_conn *conn)
     }
 }
 
-static void leave_sets(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
-{
-    lq_eviction_remove(&handshaker->unfinished, &conn->in_unfinished);
-    lq_eviction_remove(conn->is_queued ? &handshaker->queued : &handshaker->active,
-                       &conn->in_stage);
-}
-
 /* Returns the connection to the event loop, which owns it from now on. */
 static void hand_back(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     unwatch(conn);
-    leave_sets(handshaker, conn);
+    lq_scheduler_remove(&handshaker->scheduler, &conn->scheduled);
     lq_list_remove(&conn->in_list);
     handshaker->n_pending--;
     LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
@@ -99,7 +91,7 @@ static void refuse(struct lq_handshaker *handshaker, struct lq_pending_conn *con
         next_ms < now_ms ? now_ms : lq_earlier(next_ms, now_ms + LQ_ALERT_LATE_MS);
     conn->fault = *lq_tls_fault(&conn->stream);
     lq_tls_abandon(&conn->stream, &conn->alert);
-    leave_sets(handshaker, conn);
+    lq_scheduler_remove(&handshaker->scheduler, &conn->scheduled);
     move(handshaker, conn, LQ_PENDING_REFUSED, handshaker->alert_at_ms);
     unwatch(conn);
 }
@@ -112,20 +104,31 @@ static void send_alert(struct lq_pending_conn *conn)
     (void)shutdown(conn->stream.fd, SHUT_WR);
 }
 
-/* Returns true if the handshake is still in progress. Otherwise `conn` must no longer be used. */
-static bool advance(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
+static void wait_for_client(struct lq_handshaker *handshaker, struct lq_pending_conn *conn,
+                            uint32_t events)
+{
+    if (lq_tls_has_responded(&conn->stream)) {
+        lq_scheduler_answered(&handshaker->scheduler, &conn->scheduled, lq_clock_ms());
+    }
+    (void)watch(handshaker, conn, handshaker->active_epoll, events);
+}
+
+/* Advances the handshake. The caller must not use `conn` afterward. */
+static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     switch (lq_tls_handshake_step(&conn->stream)) {
     case LQ_HANDSHAKE_DONE:
         if (lq_tls_identity(&conn->stream) != NULL || conn->trust->clients.n == 0) {
-            lq_eviction_authenticated(&handshaker->unfinished, &conn->in_unfinished);
+            lq_scheduler_authenticated(&handshaker->scheduler, &conn->scheduled);
         }
         hand_back(handshaker, conn);
         break;
     case LQ_HANDSHAKE_WANT_READ:
-        return watch(handshaker, conn, handshaker->active_epoll, EPOLLIN);
+        wait_for_client(handshaker, conn, EPOLLIN);
+        break;
     case LQ_HANDSHAKE_WANT_WRITE:
-        return watch(handshaker, conn, handshaker->active_epoll, EPOLLOUT);
+        wait_for_client(handshaker, conn, EPOLLOUT);
+        break;
     case LQ_HANDSHAKE_FAILED:
         refuse(handshaker, conn);
         break;
@@ -136,7 +139,6 @@ static bool advance(struct lq_handshaker *handshaker, struct lq_pending_conn *co
         drop(handshaker, conn);
         break;
     }
-    return false;
 }
 
 /* Checks the first byte of a silent connection, and queues the connection if it uses TLS. */
@@ -151,27 +153,19 @@ static void classify(struct lq_handshaker *handshaker, struct lq_pending_conn *c
     } else if (first != LQ_TLS_FIRST_BYTE) {
         hand_back(handshaker, conn);
     } else if (watch(handshaker, conn, handshaker->new_epoll, EPOLLRDHUP)) {
-        conn->is_queued = true;
-        lq_eviction_add(&handshaker->queued, &conn->in_stage, conn->address, 0);
+        lq_scheduler_enqueue(&handshaker->scheduler, &conn->scheduled);
     }
 }
 
-/* Starts the handshake of a connection that was taken from the queue. The grace period restarts only
- * if the server has responded, so an incomplete ClientHello gains no time. */
 static void start(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     struct pollfd hangup = {.fd = conn->stream.fd, .events = POLLRDHUP};
-    conn->is_queued = false;
     if (poll(&hangup, 1, 0) > 0) {
         drop(handshaker, conn); /* the client has disconnected, so skip the cryptography */
         return;
     }
     lq_tls_accept(&conn->stream, conn->trust, handshaker->port);
-    if (advance(handshaker, conn)) {
-        lq_eviction_add(&handshaker->active, &conn->in_stage, conn->address, 0);
-        lq_eviction_restart(&handshaker->unfinished, &conn->in_unfinished,
-                            lq_stream_last_send_ms(&conn->stream, lq_clock_ms()));
-    }
+    advance(handshaker, conn);
 }
 
 static void drain(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
@@ -191,12 +185,12 @@ static void serve(struct lq_handshaker *handshaker, int epoll_fd, int max)
         struct lq_pending_conn *conn = events[i].data.ptr;
         if (conn->state == LQ_PENDING_ALERTED) {
             drain(handshaker, conn);
-        } else if (conn->is_queued) {
+        } else if (lq_scheduler_is_queued(&conn->scheduled)) {
             drop(handshaker, conn); /* a queued connection is polled only for a disconnect */
         } else if (conn->stream.tls == NULL) {
             classify(handshaker, conn);
         } else {
-            (void)advance(handshaker, conn);
+            advance(handshaker, conn);
         }
     }
 }
@@ -256,40 +250,24 @@ static uint64_t expire_due(struct lq_handshaker *handshaker)
 
 /* ---- Eviction. The functions that return a time must be called again at that time. */
 
-static void evict(struct lq_handshaker *handshaker, struct lq_pending_conn *conn, uint64_t now_ms)
+static void evict(struct lq_handshaker *handshaker, struct lq_scheduled *victim)
 {
-    lq_eviction_evict(&handshaker->unfinished, &conn->in_unfinished, now_ms);
-    if (conn->stream.tls != NULL) {
-        lq_eviction_evict(&handshaker->active, &conn->in_stage, now_ms);
-    }
+    struct lq_pending_conn *conn = LQ_CONTAINER(victim, struct lq_pending_conn, scheduled);
     conn->is_evicted = true;
     drop(handshaker, conn);
 }
 
-/* Starts one queued handshake. If too many are active, first evicts one whose client has stalled.
- *
- * While clients stall, the queue is served from both ends. A legitimate client thus rarely waits for
- * all the stalled connections from its own address, and newer connections cannot starve it. */
+/* Starts at most one queued handshake, if necessary after an eviction. */
 static uint64_t start_next(struct lq_handshaker *handshaker, uint64_t now_ms)
 {
-    struct lq_eviction_set *active = &handshaker->active;
-    struct lq_evictable *next;
-    if (handshaker->queued.count == 0) {
-        return LQ_NEVER;
+    struct lq_schedule schedule = lq_scheduler_next(&handshaker->scheduler, now_ms);
+    if (schedule.evict != NULL) {
+        evict(handshaker, schedule.evict);
     }
-    if (active->count >= LQ_ACTIVE_HANDSHAKES_MAX) {
-        struct lq_pending_conn *victim =
-            LQ_CONTAINER(lq_eviction_victim(active), struct lq_pending_conn, in_stage);
-        uint64_t due_ms =
-            lq_eviction_grace_end_ms(&handshaker->unfinished, &victim->in_unfinished, now_ms);
-        if (due_ms > now_ms) {
-            return due_ms;
-        }
-        evict(handshaker, victim, now_ms);
+    if (schedule.start != NULL) {
+        start(handshaker, LQ_CONTAINER(schedule.start, struct lq_pending_conn, scheduled));
     }
-    next = lq_eviction_take_next(&handshaker->queued, lq_eviction_is_flooded(active, now_ms));
-    start(handshaker, LQ_CONTAINER(next, struct lq_pending_conn, in_stage));
-    return now_ms;
+    return schedule.again_ms;
 }
 
 /* Closes one connection whose handshake has failed. Returns false if there is none. */
@@ -307,25 +285,19 @@ static bool drop_refused(struct lq_handshaker *handshaker)
     return true;
 }
 
-/* Closes as many connections as the event loop has requested. A queued connection is waiting for the
- * server, so it is evicted only while other clients stall their handshakes. */
+/* Closes as many connections as the event loop has requested. */
 static uint64_t make_room(struct lq_handshaker *handshaker, uint64_t now_ms)
 {
     while (handshaker->n_pending > handshaker->target) {
-        uint64_t due_ms = lq_eviction_due_ms(&handshaker->unfinished, now_ms);
-        struct lq_pending_conn *conn;
+        struct lq_schedule schedule;
         if (drop_refused(handshaker)) {
             continue;
         }
-        if (due_ms > now_ms) {
-            return due_ms;
+        schedule = lq_scheduler_make_room(&handshaker->scheduler, now_ms);
+        if (schedule.evict == NULL) {
+            return schedule.again_ms;
         }
-        conn = LQ_CONTAINER(lq_eviction_victim(&handshaker->unfinished), struct lq_pending_conn,
-                            in_unfinished);
-        if (conn->is_queued && !lq_eviction_is_flooded(&handshaker->active, now_ms)) {
-            break;
-        }
-        evict(handshaker, conn, now_ms);
+        evict(handshaker, schedule.evict);
     }
     return LQ_NEVER;
 }
@@ -352,8 +324,8 @@ static bool accept_added(struct lq_handshaker *handshaker)
         conn->stream = lq_stream_tcp(conn->stream.fd);
         lq_stream_address(conn->stream.fd, conn->address);
         move(handshaker, conn, LQ_PENDING_HANDSHAKING, now_ms + LQ_HANDSHAKE_MS);
-        lq_eviction_add(&handshaker->unfinished, &conn->in_unfinished, conn->address,
-                        lq_stream_last_send_ms(&conn->stream, now_ms));
+        lq_scheduler_add(&handshaker->scheduler, &conn->scheduled, conn->address,
+                         lq_stream_last_send_ms(&conn->stream, now_ms));
         classify(handshaker, conn);
     }
     return !is_stopping;

@@ -27,6 +27,10 @@ void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const c
 /* Advances the handshake. The stream may be read or written only after this has returned DONE. */
 enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream);
 
+/* Returns whether the handshake has sent a message. A server sends its first message once the
+ * ClientHello is complete. */
+bool lq_tls_has_responded(const struct lq_stream *stream);
+
 /* Returns the TLS error that failed the handshake or a read, or NULL if there was none. */
 const struct lq_tls_fault *lq_tls_fault(const struct lq_stream *stream);
 

@@ -178,6 +178,11 @@ void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const c
     tls->host = memcpy(lq_malloc(strlen(host) + 1), host, strlen(host) + 1);
 }
 
+bool lq_tls_has_responded(const struct lq_stream *stream)
+{
+    return (int)gnutls_handshake_get_last_out(stream->tls->session) != -1;
+}
+
 enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream)
 {
     struct lq_tls *tls = stream->tls;

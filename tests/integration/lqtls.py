@@ -27,6 +27,13 @@ class Socket(socket.socket):
         self._unsent, self._unsent_plain = b"", 0
         self.tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
 
+    def send_hello(self):
+        """Sends the ClientHello without reading the response. shake() completes the handshake."""
+        try:
+            self.tls.do_handshake()
+        except ssl.SSLWantReadError:
+            super().sendall(self._outgoing.read())
+
     def shake(self):
         """Performs the TLS handshake. On a non-blocking socket, raises BlockingIOError until the handshake is complete.
         """

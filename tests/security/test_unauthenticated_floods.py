@@ -10,6 +10,7 @@ import os
 import resource
 import socket
 import ssl
+import time
 
 from securecase import SecureCase, wait_until
 
@@ -24,6 +25,7 @@ ACTIVE_HANDSHAKES = 256
 # With 1,024 descriptors, the admin and peer ports allow 65 pending handshakes and 64 connections.
 FEW_DESCRIPTORS = ["prlimit", "--nofile=1024:1024"]
 FLOOD = 160
+GRACE = 1.0
 ONE_SOURCE, MANY_SOURCES = 1, 250
 # A ClientHello that announces 32 KB and stops just short of that.
 LARGE_HELLO = b"\x16\3\1\x40\0\1\0\x7f\0" + bytes(16380) + b"\x16\3\1\x3e\0" + bytes(15000)
@@ -179,3 +181,37 @@ class Resources(FloodCase):
         self.flood(server.address, LARGE_HELLO, count=ACTIVE_HANDSHAKES + 300)
         self.probed(server, self.worker)
         self.assertEvicted(server, "client", 300)
+
+
+class Bursts(FloodCase):
+    def stalled_burst(self, server, count):
+        """Sends ClientHellos with a valid certificate, and then stalls for longer than the grace period."""
+        context = self.worker.context()
+        socks = [self.enterContext(lqtls.Socket()) for _ in range(count)]
+        for sock in socks:
+            sock.settimeout(lqadmin.PATIENCE)
+            sock.connect(server.address)
+        for sock in socks:
+            sock.start(context, "127.0.0.1")
+            sock.send_hello()
+        self.assertNotEqual(socket.socket.recv(socks[0], 1, socket.MSG_PEEK), b"")
+        time.sleep(1.3 * GRACE)  # the stall under test; a longer one has the same outcome
+        return socks
+
+    def test_a_stalled_burst_loses_nothing_and_blocks_nobody(self):
+        server = self.single()
+        socks = self.stalled_burst(server, ACTIVE_HANDSHAKES + 20)
+        self.probed(server, self.worker)
+        with socket.create_connection(server.address, lqadmin.PATIENCE, ("127.0.0.2", 0)) as other:
+            self.worker.context().wrap_socket(other, server_hostname="127.0.0.1").close()
+        for sock in socks:
+            sock.shake()
+            sock.sendall(lqwire.ping_frame(1))
+        self.assertEqual([sock.recv(4096)[:1] for sock in socks], [b"P"] * len(socks))
+        self.assertEqual(server.samples()['loquet_evicted_connections_total{port="client"}'], 0)
+
+    def test_a_stalled_burst_that_fills_the_port_is_evicted(self):
+        server = self.single("--max-connections=300")
+        self.flood(server.address, client_hello(), count=320)
+        self.probed(server, self.worker)
+        self.assertEvicted(server, "client", 21)

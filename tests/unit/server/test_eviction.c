@@ -46,7 +46,7 @@ START_TEST(an_empty_set_has_no_victim)
     lq_eviction_remove(&set, &members[0]);
     lq_eviction_authenticated(&set, &members[0]);
     ck_assert_ptr_null(lq_eviction_victim(&set));
-    ck_assert_ptr_null(lq_eviction_take_next(&set, false));
+    ck_assert_ptr_null(lq_eviction_take_next(&set, LQ_QUEUE_OLDEST));
     ck_assert_uint_eq(lq_eviction_due_ms(&set, NOW_MS), LQ_NEVER);
     ck_assert(!lq_eviction_is_flooded(&set, NOW_MS));
 }
@@ -92,10 +92,13 @@ END_TEST
 
 START_TEST(the_queue_alternates_between_sources)
 {
-    static const size_t orders[2][6] = {{0, 3, 5, 1, 4, 2}, {2, 4, 5, 0, 3, 1}};
+    static const size_t orders[3][6] = {[LQ_QUEUE_OLDEST] = {0, 3, 5, 1, 4, 2},
+                                        [LQ_QUEUE_NEWEST] = {2, 4, 5, 1, 3, 0},
+                                        [LQ_QUEUE_BOTH_ENDS] = {2, 4, 5, 0, 3, 1}};
     add_all("aaabbc");
     for (size_t i = 0; i < 6; i++) {
-        ck_assert_ptr_eq(lq_eviction_take_next(&set, _i == 1), &members[orders[_i][i]]);
+        ck_assert_ptr_eq(lq_eviction_take_next(&set, (enum lq_queue_end)_i),
+                         &members[orders[_i][i]]);
     }
     ck_assert_uint_eq(set.count, 0);
 }
@@ -154,7 +157,7 @@ static Suite *eviction_suite(void)
     tcase_add_test(tcase, a_flood_from_one_address_evicts_only_itself);
     tcase_add_test(tcase, evictions_shorten_the_grace_period_until_the_flood_ends);
     tcase_add_test(tcase, only_a_source_that_authenticated_keeps_the_full_grace_period);
-    tcase_add_loop_test(tcase, the_queue_alternates_between_sources, 0, 2);
+    tcase_add_loop_test(tcase, the_queue_alternates_between_sources, 0, 3);
     tcase_add_test(tcase, the_victim_is_the_oldest_member_of_the_largest_source);
     suite_add_tcase(suite, tcase);
     return suite;

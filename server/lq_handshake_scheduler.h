@@ -1,0 +1,90 @@
+/* Decides which TLS handshake a port starts next, and which one it evicts (no I/O, no clock).
+ *
+ *   SILENT --> QUEUED or LATE --> STARTED --> ANSWERED
+ *
+ * Only the last two stages have a TLS session, and at most LQ_ACTIVE_HANDSHAKES_MAX connections are
+ * in them. A busy process that opens many connections at once stalls its answered handshakes just
+ * like a flood does. The queue therefore waits for these handshakes instead of evicting them, and
+ * leaves a reserve of sessions unused. The reserve is for:
+ *
+ * - Addresses that have few answered handshakes.
+ * - Late connections, which arrived after their address had stalled for a grace period, or during a
+ *   flood. A stalled process opens no connections, so these belong to another process.
+ * - The newest few connections of a stalled address, which may have arrived just after its burst.
+ *
+ * Only the first two kinds can evict an answered handshake, and only once the reserve is used up.
+ * Any queued connection can evict a handshake whose ClientHello is still incomplete. */
+#ifndef LQ_HANDSHAKE_SCHEDULER_H
+#define LQ_HANDSHAKE_SCHEDULER_H
+
+#include "lq_eviction.h"
+
+enum lq_handshake_stage {
+    LQ_STAGE_SILENT,   /* the client has sent nothing */
+    LQ_STAGE_QUEUED,   /* the connection waits for a TLS session */
+    LQ_STAGE_LATE,     /* like QUEUED, but the connection may use the reserve */
+    LQ_STAGE_STARTED,  /* the server waits for the rest of the ClientHello */
+    LQ_STAGE_ANSWERED, /* the server has responded to the ClientHello */
+};
+
+#define LQ_STAGES 5
+
+/* The scheduler's state for one connection, embedded in that connection. */
+struct lq_scheduled {
+    enum lq_handshake_stage stage;
+    struct lq_evictable in_all, in_stage;
+    bool jumped_queue; /* it was started as the newest connection of a stalled address */
+};
+
+struct lq_handshake_scheduler {
+    struct lq_eviction_set all; /* decides the grace periods */
+    struct lq_eviction_set stages[LQ_STAGES];
+    size_t n_jumped;   /* the number of connections with `jumped_queue` */
+    bool started_late; /* the latest handshake came from stage LATE; the two queues alternate */
+};
+
+/* What the caller must do next. The pointers may be NULL. */
+struct lq_schedule {
+    struct lq_scheduled *evict; /* a connection to close, which has left the scheduler */
+    struct lq_scheduled *start; /* a handshake to start, which is now in stage STARTED */
+    uint64_t again_ms;          /* when to ask again if nothing else happens, or LQ_NEVER */
+};
+
+/* Initializes a scheduler, which must not be moved afterward. `seed` keys the hash of addresses. */
+void lq_scheduler_init(struct lq_handshake_scheduler *scheduler, uint64_t seed);
+
+/* Frees the scheduler's memory. Remaining connections must not be removed later. */
+void lq_scheduler_done(struct lq_handshake_scheduler *scheduler);
+
+/* Adds a zeroed `conn` in stage SILENT. `arrived_ms` is when its TCP connection was established. */
+void lq_scheduler_add(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn,
+                      const char *address, uint64_t arrived_ms);
+
+/* Queues a silent connection whose first TLS byte has arrived. */
+void lq_scheduler_enqueue(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn);
+
+static inline bool lq_scheduler_is_queued(const struct lq_scheduled *conn)
+{
+    return conn->stage == LQ_STAGE_QUEUED || conn->stage == LQ_STAGE_LATE;
+}
+
+/* Records that the server has responded to the ClientHello. The first call for a connection
+ * restarts its grace period, so an incomplete ClientHello gains no time. */
+void lq_scheduler_answered(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn,
+                           uint64_t now_ms);
+
+/* These functions remove a connection, and do nothing if it was already removed.
+ * lq_scheduler_authenticated also gives credit to the connection's address (lq_eviction.h). */
+void lq_scheduler_remove(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn);
+void lq_scheduler_authenticated(struct lq_handshake_scheduler *scheduler,
+                                struct lq_scheduled *conn);
+
+/* Chooses at most one handshake to start, and at most one to evict for it. */
+struct lq_schedule lq_scheduler_next(struct lq_handshake_scheduler *scheduler, uint64_t now_ms);
+
+/* Chooses at most one connection to evict because the port is full. A queued connection is waiting
+ * for the server, so it is evicted only while other clients stall their handshakes. */
+struct lq_schedule lq_scheduler_make_room(struct lq_handshake_scheduler *scheduler,
+                                          uint64_t now_ms);
+
+#endif
