@@ -210,9 +210,11 @@ struct lq_admission_item *lq_admission_take(struct lq_admission *admission, int6
 uint32_t lq_admission_read_ahead(const struct lq_admission *admission,
                                  const struct lq_admission_queue *queue)
 {
-    uint32_t n_groups = admission->n_active + (queue->group->n_active == 0);
-    uint32_t n_queues = queue->group->n_active + (queue->n == 0);
-    uint32_t share = LQ_READ_AHEAD_TOTAL / n_groups / n_queues;
+    uint64_t n_groups = (uint64_t)admission->n_active + (queue->group->n_active == 0);
+    uint64_t n_queues = (uint64_t)queue->group->n_active + (queue->n == 0);
+    uint32_t share;
+    LQ_CHECK(n_groups > 0 && n_queues > 0); /* both include `queue` */
+    share = (uint32_t)(LQ_READ_AHEAD_TOTAL / n_groups / n_queues);
     return share < LQ_READ_AHEAD_MIN   ? LQ_READ_AHEAD_MIN
            : share > LQ_READ_AHEAD_MAX ? LQ_READ_AHEAD_MAX
                                        : share;

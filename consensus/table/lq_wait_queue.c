@@ -175,13 +175,13 @@ void lq_waiter_drop(struct lq_table *table, struct lq_waiter *waiter)
 
 static void drop_run(struct lq_table *table, struct lq_waiter *first)
 {
-    struct lq_waiter *last = first;
-    for (struct lq_waiter *at = first; at != NULL && at->origin == first->origin;
-         at = successor(at)) {
-        lq_monitor_leaving(table, at, LQ_EVENT_DROPPED);
+    struct lq_waiter *last, *next = first;
+    do {
+        last = next;
+        lq_monitor_leaving(table, last, LQ_EVENT_DROPPED);
         table->extra_work++;
-        last = at;
-    }
+        next = successor(last);
+    } while (next != NULL && next->origin == first->origin);
     remove_range(table, first, last);
 }
 

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <string.h>
-
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
 static void try_limits(const struct lq_health_node *node)
