@@ -108,9 +108,9 @@
 #define LQ_READ_AHEAD_BROKEN 65536
 
 /* Limits of a node's commit window, in commands (consensus/replica/lq_commit_window.h). The minimum
- * is about half a millisecond of work. The maximum allows a million commands per second at a commit
- * latency of 130 ms. */
-#define LQ_WINDOW_MIN 512
+ * is about two milliseconds of work, or two full log entries, so that one is applied while the next
+ * is written. The maximum allows a million commands per second at a commit latency of 130 ms. */
+#define LQ_WINDOW_MIN 1536
 #define LQ_WINDOW_MAX 131072
 
 /* Interval at which busy nodes measure the unloaded commit latency. That idles their pipeline for
