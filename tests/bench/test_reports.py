@@ -145,6 +145,12 @@ class Docs(unittest.TestCase):
             docs_writer.replace_blocks(self.page, {"x": r"new \1"})
         self.assertEqual(self.page.read_text(), text % r"new \1")
 
+    def test_the_manual_has_every_mark(self):
+        for path, names in (("docs/benchmarks.md", measure.ON_THE_PAGE), ("README.md", ["summary"])):
+            self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
+            docs_writer.replace_blocks(self.page, dict.fromkeys(names, "REPLACED"))
+            self.assertEqual(self.page.read_text().count("REPLACED"), len(names))
+
     def test_a_page_without_marks_is_left_alone(self):
         for text in ("mine", "<!-- measured: x -->\nmine\n<!-- measured: y -->\n<!-- end -->"):
             self.page.write_text(text)
