@@ -7,10 +7,6 @@
  * at least this long, because the clock counts milliseconds. */
 #define MEASURE_MS 8
 
-/* The allowance is LQ_WINDOW_MIN plus this much per millisecond of latency, so that a distant node
- * gets up to speed in about as many round trips as a near one. */
-#define ALLOWANCE_PER_MS 32
-
 void lq_commit_window_init(struct lq_commit_window *window)
 {
     *window = (struct lq_commit_window){
@@ -37,7 +33,7 @@ static void resize(struct lq_commit_window *window, uint64_t elapsed_ms)
 {
     uint64_t target_ms = window->base_ms + window->base_ms / 4 + 1;
     uint64_t size = window->n_applied * target_ms / elapsed_ms + LQ_WINDOW_MIN +
-                    ALLOWANCE_PER_MS * window->base_ms;
+                    LQ_WINDOW_ALLOWANCE_PER_MS * window->base_ms;
     window->size = size < LQ_WINDOW_MAX ? size : LQ_WINDOW_MAX;
 }
 

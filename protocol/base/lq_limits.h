@@ -113,6 +113,10 @@
 #define LQ_WINDOW_MIN 1536
 #define LQ_WINDOW_MAX 131072
 
+/* A window exceeds the measured need by LQ_WINDOW_MIN plus this much per millisecond of latency, so
+ * that a distant node gets up to speed in about as many round trips as a near one. */
+#define LQ_WINDOW_ALLOWANCE_PER_MS 32
+
 /* Interval at which busy nodes measure the unloaded commit latency. That idles their pipeline for
  * about two round trips. */
 #define LQ_WINDOW_PROBE_MS 4000

@@ -92,10 +92,12 @@ static const struct {
 } clusters[] = {{1000, 1}, {100, 1}, {1000, 10}, {300, 30}, {1000, 80}};
 
 /* The latency peaks after a probe, when the nodes submit their whole windows at once. The minimum
- * windows count toward the unloaded latency. */
+ * windows count toward the unloaded latency. The allowance that grows with that latency adds about
+ * as much again on a cluster that commits only 100 commands per millisecond. */
 static uint64_t latency_max_ms(uint64_t n_nodes)
 {
-    return 4 * (model.latency_ms + n_nodes * (LQ_WINDOW_MIN + BATCH) / model.per_ms + 1);
+    uint64_t base_ms = model.latency_ms + n_nodes * (LQ_WINDOW_MIN + BATCH) / model.per_ms + 1;
+    return 4 * base_ms + n_nodes * LQ_WINDOW_ALLOWANCE_PER_MS * base_ms / model.per_ms;
 }
 
 START_TEST(a_flood_uses_the_capacity_without_building_a_queue)
