@@ -58,7 +58,7 @@ def parse() -> argparse.Namespace:
     add("--etcd", default="etcd", metavar="PROGRAM", help="the etcd binary (the one in PATH)")
     add("--baseline", default=str(root / "build/baseline/0.2.0/bin/loquetd"), metavar="PROGRAM",
         help="an optimized loquetd of the previous release (build/baseline/0.2.0/bin/loquetd)")  # fmt: skip
-    add("--rounds", type=int, help="rounds of every measurement (up to 7, by section)")
+    add("--rounds", type=int, help="rounds of every measurement (up to 17, by section)")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")
     add("--size-factor", type=float, default=1, metavar="X", help="scales large counts and rates, to try out the tools (1)")
     options = parser.parse_args()

@@ -13,7 +13,7 @@ def measure(harness: Harness) -> dict:
         "%s/%s" % (system, name): harness.variants(system, [shape], 1)
         for name, (shape, _) in LOADS.items() for system in harness.selected("loquet", "baseline")
     }  # fmt: skip
-    return harness.alternate(plan, 7)
+    return harness.alternate(plan, 17)
 
 
 def both(data: dict, name: str) -> tuple[list[dict], list[dict]]:
