@@ -8,6 +8,13 @@ from clicase import SLACK, CliCase
 from fake import FakeServer
 
 
+def connections_with_unread_input(port):
+    """Counts the established connections to a local port on which the server has not read everything."""
+    with open("/proc/net/tcp", encoding="ascii") as table:
+        rows = [line.split() for line in table.readlines()[1:]]
+    return len({row[2] for row in rows if row[1].endswith(":%04X" % port) and row[3] == "01" and not row[4].endswith(":00000000")})
+
+
 class Bench(CliCase):
     serverless = True
 
@@ -81,6 +88,8 @@ class BenchOfAServer(CliCase):
     def test_server_that_does_not_answer_cannot_hold_up_a_signal(self):
         run = self.start_bench("--seconds", 500, "--connections", 3)
         self.server.freeze()
+        # A worker that has just received a response would notice the signal and end at once.
+        self.until(lambda: connections_with_unread_input(self.server.address[1]) == 3, "every worker awaits a response")
         run.send_signal(signal.SIGINT)
         took = self.until(lambda: run.poll() is not None, "it has ended")
         self.assertLess(took, 1.5 + SLACK)
