@@ -91,13 +91,13 @@ static const struct {
     uint64_t per_ms, latency_ms;
 } clusters[] = {{1000, 1}, {100, 1}, {1000, 10}, {300, 30}, {1000, 80}};
 
-/* The latency peaks after a probe, when the nodes submit their whole windows at once. The minimum
- * windows count toward the unloaded latency. The allowance that grows with that latency adds about
- * as much again on a cluster that commits only 100 commands per millisecond. */
+/* The latency peaks after a probe, when the nodes submit their whole windows at once. It is then the
+ * unloaded latency, plus the time to commit the windows: 1.25 times that latency, the minimum
+ * windows (at most that latency again, because it includes them), and the allowance. */
 static uint64_t latency_max_ms(uint64_t n_nodes)
 {
     uint64_t base_ms = model.latency_ms + n_nodes * (LQ_WINDOW_MIN + BATCH) / model.per_ms + 1;
-    return 4 * base_ms + n_nodes * LQ_WINDOW_ALLOWANCE_PER_MS * base_ms / model.per_ms;
+    return base_ms * 13 / 4 + n_nodes * LQ_WINDOW_ALLOWANCE_PER_MS * base_ms / model.per_ms;
 }
 
 START_TEST(a_flood_uses_the_capacity_without_building_a_queue)
@@ -116,8 +116,8 @@ START_TEST(a_node_that_starts_late_gets_a_similar_share)
     (void)run(1, 10000);
     (void)run(2, 20000);
     (void)run(2, 20000);
-    ck_assert_uint_ge(model.nodes[1].n_applied, model.nodes[0].n_applied / 2);
-    ck_assert_uint_ge(model.nodes[0].n_applied, model.nodes[1].n_applied / 2);
+    ck_assert_uint_ge(model.nodes[1].n_applied, model.nodes[0].n_applied * 2 / 3);
+    ck_assert_uint_ge(model.nodes[0].n_applied, model.nodes[1].n_applied * 2 / 3);
 }
 END_TEST
 
