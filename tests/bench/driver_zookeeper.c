@@ -63,18 +63,7 @@ static int init(struct lq_bench_load *load)
                        "the ZooKeeper driver requires --depth 1 with --keys shared");
         return -1;
     }
-    load->driver_state = calloc(load->n_slots, sizeof(struct attempt));
-    if (load->driver_state == NULL) {
-        (void)snprintf(load->error, sizeof load->error, "out of memory");
-        return -1;
-    }
-    return 0;
-}
-
-static void done(struct lq_bench_load *load)
-{
-    free(load->driver_state);
-    load->driver_state = NULL;
+    return lq_bench_load_new_slot_states(load, sizeof(struct attempt));
 }
 
 static size_t request_bytes(const struct lq_bench_load *load)
@@ -389,7 +378,7 @@ const struct lq_bench_driver lq_bench_driver_zookeeper = {
     .name = "zookeeper",
     .hands_over = true,
     .init = init,
-    .done = done,
+    .done = lq_bench_load_free_slot_states,
     .attach = attach,
     .await_attached = await_attached,
     .detach = detach,

@@ -337,6 +337,22 @@ int lq_bench_load_init(struct lq_bench_load *load, const struct lq_bench_options
     return connect_all(load);
 }
 
+int lq_bench_load_new_slot_states(struct lq_bench_load *load, size_t size)
+{
+    load->driver_state = calloc(load->n_slots, size);
+    if (load->driver_state == NULL) {
+        (void)snprintf(load->error, sizeof load->error, "out of memory");
+        return -1;
+    }
+    return 0;
+}
+
+void lq_bench_load_free_slot_states(struct lq_bench_load *load)
+{
+    free(load->driver_state);
+    load->driver_state = NULL;
+}
+
 void lq_bench_load_done(struct lq_bench_load *load)
 {
     const struct lq_bench_driver *driver = load->driver;

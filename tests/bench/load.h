@@ -135,6 +135,11 @@ void lq_bench_load_start(struct lq_bench_load *load, struct lq_bench_slot *slot,
  * load_request_loop.c. */
 void lq_bench_load_park(struct lq_bench_slot *slot);
 
+/* For drivers with state per slot. The first function sets load->driver_state to a zeroed array with
+ * `size` bytes per slot, and returns 0, or -1 with the reason in load->error. The second frees it. */
+int lq_bench_load_new_slot_states(struct lq_bench_load *load, size_t size);
+void lq_bench_load_free_slot_states(struct lq_bench_load *load);
+
 /* Handles the response to the slot's request in flight. Drivers call this function, which is
  * defined in load_request_loop.c. `token` is used only with LQ_BENCH_RESPONSE_GRANTED. */
 void lq_bench_load_on_response(struct lq_bench_load *load, struct lq_bench_slot *slot,
