@@ -67,7 +67,9 @@ static struct lq_replica *replica_of(void *context)
 static enum lq_change_result change(void *context, enum lq_change_kind kind, uint32_t member,
                                     const char *address)
 {
-    return lq_replica_change(replica_of(context), kind, member, address);
+    return kind == LQ_CHANGE_UPDATE
+               ? lq_node_update_address(((struct lq_server *)context)->node, member, address)
+               : lq_replica_change(replica_of(context), kind, member, address);
 }
 
 static enum lq_change_result replace(void *context, uint32_t old_member, uint32_t new_member,
@@ -84,6 +86,16 @@ static enum lq_change_result raise_level(void *context)
 static enum lq_init_result init(void *context, uint64_t cluster, uint64_t quarantine_ms)
 {
     return lq_node_init(((struct lq_server *)context)->node, cluster, quarantine_ms);
+}
+
+static enum lq_init_result rejoin(void *context, uint64_t cluster, uint32_t id, uint32_t replaces)
+{
+    struct lq_server *server = context;
+    enum lq_init_result result = lq_node_rejoin(server->node, cluster, id, replaces);
+    if (result == LQ_INIT_DONE && id != get_view(server)->node) {
+        lq_server_restart(server);
+    }
+    return result;
 }
 
 static enum lq_change_result end_quarantine(void *context, enum lq_quarantine_action action)
@@ -117,6 +129,7 @@ bool lq_server_start_admin(struct lq_server *server)
                                  .replace = replace,
                                  .snapshot = snapshot,
                                  .init = init,
+                                 .rejoin = rejoin,
                                  .end_quarantine = end_quarantine,
                                  .raise = raise_level};
     int fd;

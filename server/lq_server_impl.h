@@ -73,7 +73,8 @@ struct lq_server {
     uint64_t n_conns, n_plain_conns, max_conns;
     uint64_t n_excess_conns; /* how many of `n_conns` are over the connection quota */
     bool has_checked_quota_level;
-    uint64_t n_calls; /* system calls made on client connections in this event loop iteration */
+    uint64_t n_calls;   /* system calls made on client connections in this event loop iteration */
+    bool is_restarting; /* see lq_server_restart */
     enum lq_stop_step stop;
     uint64_t wake_at_ms;    /* the next deadline, as of the latest iteration */
     uint64_t stop_at_ms;    /* when to advance the shutdown; LQ_NEVER while serving */
@@ -161,6 +162,9 @@ void lq_server_check_quota_level(struct lq_server *server);
 
 /* Starts a graceful shutdown in response to signal `signum`. Repeated calls have no effect. */
 void lq_server_stop(struct lq_server *server, int signum);
+
+/* Shuts the server down shortly, after which lq_server_run starts it again in this process. */
+void lq_server_restart(struct lq_server *server);
 
 /* Advances the shutdown, if one was requested or the node has failed. Called after each event loop
  * iteration. */

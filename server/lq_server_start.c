@@ -26,6 +26,9 @@
 /* Exit status of a node that stopped itself. */
 #define EXIT_FAILED 3
 
+/* Used in place of an exit status if the server is to start again. */
+#define RESTART (-1)
+
 /* Raises the file descriptor limit to the hard limit. Returns the number of client connections to
  * allow, capped at `wanted`. A `wanted` of 0 means no cap. */
 static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t reserved)
@@ -203,10 +206,14 @@ static int exit_status(const struct lq_server *server, bool is_started)
         (is_started || lq_node_is_rolled_back(server->node))) {
         return EXIT_FAILED;
     }
+    if (server->is_restarting) {
+        return RESTART;
+    }
     return is_started ? 0 : 1;
 }
 
-int lq_server_run(const struct lq_config *config)
+/* Returns the exit status, or RESTART. */
+static int run_once(const struct lq_config *config)
 {
     struct lq_server *server = new_server(config);
     bool is_started;
@@ -232,5 +239,14 @@ int lq_server_run(const struct lq_config *config)
     }
     status = exit_status(server, is_started);
     free_server(server);
+    return status;
+}
+
+int lq_server_run(const struct lq_config *config)
+{
+    int status;
+    do {
+        status = run_once(config);
+    } while (status == RESTART);
     return status;
 }

@@ -33,6 +33,9 @@
 /* Timeout for releasing undelivered grants. Their leases would expire anyway. */
 #define CLOSE_MS 500
 
+/* Delay before a restart, in which the admin API sends its response to the request. */
+#define RESTART_MS 100
+
 /* Interval at which a phase checks whether it is complete. */
 #define STEP_MS 10
 
@@ -59,9 +62,18 @@ static void start_responding(struct lq_server *server, uint64_t now_ms)
     lq_hub_stop(server->hub);
 }
 
+void lq_server_restart(struct lq_server *server)
+{
+    if (server->stop == LQ_STOP_SERVING && !server->is_restarting) {
+        server->is_restarting = true;
+        server->stop_at_ms = lq_clock_ms() + RESTART_MS;
+    }
+}
+
 void lq_server_stop(struct lq_server *server, int signum)
 {
     uint64_t now_ms = lq_clock_ms();
+    server->is_restarting = false;
     if (server->stop != LQ_STOP_SERVING) {
         return;
     }
@@ -151,6 +163,9 @@ void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms)
     }
     switch (server->stop) {
     case LQ_STOP_SERVING:
+        if (server->is_restarting && now_ms >= server->stop_at_ms) {
+            start_responding(server, now_ms);
+        }
         break;
     case LQ_STOP_TRANSFERRING:
         advance_transferring(server, now_ms);

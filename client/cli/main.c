@@ -23,6 +23,8 @@
     "  promote NODE             make a standby a voter once it has caught up\n"                    \
     "  demote NODE              make a voter a standby\n"                                          \
     "  remove NODE              remove a member; its ID can never be used again\n"                 \
+    "  update NODE ADDRESS      change a member's peer address\n"                                  \
+    "  replace OLD              let a node that restarted on an empty disk rejoin\n"               \
     "  replace OLD NEW ADDRESS  replace a member with a new node, step by step\n"                  \
     "  transfer [NODE]          make NODE, or the most up-to-date voter, the leader\n"             \
     "\n"                                                                                           \

@@ -115,6 +115,17 @@ bool lq_members_set_role(struct lq_members *members, uint32_t node, enum lq_role
     return true;
 }
 
+bool lq_members_set_address(struct lq_members *members, uint32_t node, const char *address)
+{
+    size_t at = index_of(members, node);
+    if (at == members->n || !is_address(address) || is_listed(members, 0, address)) {
+        return false;
+    }
+    memset(members->items[at].address, 0, sizeof members->items[at].address);
+    memcpy(members->items[at].address, address, strlen(address));
+    return true;
+}
+
 /* ---- Encoding and decoding. */
 
 static size_t padded(size_t len)

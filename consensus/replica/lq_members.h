@@ -61,6 +61,10 @@ bool lq_members_remove(struct lq_members *members, uint32_t node);
 /* Changes a member's role. Returns false if `node` is not a member. */
 bool lq_members_set_role(struct lq_members *members, uint32_t node, enum lq_role role);
 
+/* Changes a member's address. Returns false if `node` is not a member, or the address is invalid or
+ * already listed. */
+bool lq_members_set_address(struct lq_members *members, uint32_t node, const char *address);
+
 /* Appends the encoding of `members`, which must not be empty, to `out`. */
 void lq_members_encode(const struct lq_members *members, struct lq_buffer *out);
 

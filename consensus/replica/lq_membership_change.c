@@ -148,6 +148,21 @@ static enum lq_change_result remove_member(struct lq_replica *replica, uint32_t 
     return change_list(replica, &members);
 }
 
+/* Raft counts votes and acknowledgements by node id, so an address change alters no quorum. */
+static enum lq_change_result update(struct lq_replica *replica, uint32_t node, const char *address)
+{
+    struct lq_members members = *lq_engine_members(replica->engine);
+    const struct lq_member *member = lq_members_find(&members, node);
+    if (member == NULL || address == NULL) {
+        return LQ_CHANGE_INVALID;
+    }
+    if (strcmp(member->address, address) == 0) {
+        return LQ_CHANGE_DONE;
+    }
+    return lq_members_set_address(&members, node, address) ? change_list(replica, &members)
+                                                           : LQ_CHANGE_INVALID;
+}
+
 /* Among the voters that this node is connected to, returns the one with the highest match index.
  * Returns 0 if there is none. */
 static uint32_t most_up_to_date(const struct lq_replica *replica)
@@ -215,6 +230,8 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
         return when_committed(replica, remove_member(replica, node));
     case LQ_CHANGE_TRANSFER:
         return transfer(replica, node);
+    case LQ_CHANGE_UPDATE:
+        return when_committed(replica, update(replica, node, address));
     }
     return LQ_CHANGE_INVALID;
 }

@@ -333,6 +333,7 @@ enum lq_change_kind {
     LQ_CHANGE_DEMOTE,   /* make a voter a standby */
     LQ_CHANGE_REMOVE,   /* remove a member and revoke its right to submit commands */
     LQ_CHANGE_TRANSFER, /* transfer leadership to a voter; node 0: the most up to date */
+    LQ_CHANGE_UPDATE,   /* change a member's address; needs the address */
 };
 
 enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_change_kind kind,

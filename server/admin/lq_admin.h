@@ -19,10 +19,13 @@
  *   POST /v1/members/N/promote       make N a voter
  *   POST /v1/members/N/demote        make N a standby
  *   POST /v1/members/N/replace       {"node": 5, "address": "HOST:PORT"}: replace N with 5
+ *   POST /v1/members/N/update        {"address": "HOST:PORT"}: change the address of N
  *   POST /v1/members/N/remove        remove N (same as DELETE /v1/members/N)
  *   POST /v1/leader/transfer         {"node": N}, or {} for the most up-to-date voter
  *   POST /v1/cluster/init            {"cluster_id": HEX, "quarantine_ms": N}, sent to every
  *                                    initial member
+ *   POST /v1/cluster/rejoin          {"cluster_id": HEX, "node": 5, "replaces": N}, sent to a node
+ *                                    with an empty data directory: restart it as node 5
  *   POST /v1/cluster/end-quarantine  {} or {"force": true}
  *   POST /v1/cluster/raise           raise the feature level to the highest that all support
  *
@@ -104,6 +107,11 @@ struct lq_node_view {
     struct lq_quarantine_status quarantine;
     uint64_t probed_by; /* id of a restored cluster that claims to replace this cluster, or 0 */
     bool has_bootstrap;
+    const char *peer_address;  /* the `peer` option */
+    bool has_address_mismatch; /* this node's member address does not lead to this node */
+    bool is_empty;             /* the node has no Raft state */
+    uint32_t replaces;         /* the member in whose place this node was assigned its id, or 0 */
+    uint32_t next_node;        /* an id above all that the cluster has used, or 0 */
     bool is_ready;
     const char *not_ready; /* why the server is not ready */
     bool is_stopping;
@@ -156,6 +164,8 @@ struct lq_admin_user {
                                      const char *address);
     enum lq_change_result (*raise)(void *context);
     enum lq_init_result (*init)(void *context, uint64_t cluster, uint64_t quarantine_ms);
+    enum lq_init_result (*rejoin)(void *context, uint64_t cluster, uint32_t node,
+                                  uint32_t replaces);
     enum lq_change_result (*end_quarantine)(void *context, enum lq_quarantine_action action);
     /* Opens a snapshot for download. See lq_node_snapshot. */
     int (*snapshot)(void *context, uint64_t index, struct lq_snapshot_reader *ret_file);

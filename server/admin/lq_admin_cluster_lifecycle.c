@@ -66,6 +66,11 @@ void lq_admin_set_instance(json_t *object, const struct lq_node_view *view)
     lq_admin_set_id(object, "replaced_by", view->probed_by);
     lq_admin_set_bool(object, "drill", view->quarantine.is_drill);
     lq_admin_set_bool(object, "bootstrap", view->has_bootstrap);
+    lq_admin_set_text(object, "peer", view->peer_address == NULL ? "" : view->peer_address);
+    lq_admin_set_bool(object, "address_mismatch", view->has_address_mismatch);
+    lq_admin_set_bool(object, "empty", view->is_empty);
+    lq_admin_set_node(object, "replaces", view->replaces);
+    lq_admin_set_node(object, "next_node", view->next_node);
     lq_admin_set(object, "creation", creation_of(view));
     lq_admin_set(object, "quarantine", quarantine_of(&view->quarantine));
 }
@@ -74,6 +79,7 @@ void lq_admin_set_instance(json_t *object, const struct lq_node_view *view)
 
 struct body {
     uint64_t cluster, quarantine_ms;
+    uint32_t node, replaces;
     bool is_forced;
 };
 
@@ -101,6 +107,24 @@ static struct lq_admin_response parse_init_field(const char *name, const json_t 
                                 LQ_QUARANTINE_MAX_MS);
     }
     body->quarantine_ms = (uint64_t)number;
+    return no_error;
+}
+
+static struct lq_admin_response parse_rejoin_field(const char *name, const json_t *value,
+                                                   struct body *body)
+{
+    json_int_t number = json_integer_value(value);
+    bool is_node = strcmp(name, "node") == 0;
+    if (strcmp(name, "cluster_id") == 0) {
+        return parse_init_field(name, value, body);
+    }
+    if (!is_node && strcmp(name, "replaces") != 0) {
+        return LQ_ADMIN_INVALID("%s: unknown field", name);
+    }
+    if (number < 1 || number > UINT32_MAX) {
+        return LQ_ADMIN_INVALID("%s: expected an integer from 1 to %" PRIu32, name, UINT32_MAX);
+    }
+    *(is_node ? &body->node : &body->replaces) = (uint32_t)number;
     return no_error;
 }
 
@@ -150,6 +174,13 @@ static struct lq_admin_response refuse_init(const struct lq_node_view *view)
                           view->node);
 }
 
+static struct lq_admin_response disk_failed(const struct lq_node_view *view)
+{
+    return lq_admin_error(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
+                          "node %" PRIu32 " cannot write to its data directory: see its log",
+                          view->node);
+}
+
 struct lq_admin_response lq_admin_init(const struct lq_admin_request *request)
 {
     const struct lq_admin_user *user = request->user;
@@ -175,9 +206,35 @@ struct lq_admin_response lq_admin_init(const struct lq_admin_request *request)
     case LQ_INIT_DISK_FAILED:
         break;
     }
-    return lq_admin_error(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
-                          "node %" PRIu32 " cannot write to its data directory: see its log",
-                          view->node);
+    return disk_failed(view);
+}
+
+/* ---- POST /v1/cluster/rejoin. */
+
+struct lq_admin_response lq_admin_rejoin(const struct lq_admin_request *request)
+{
+    const struct lq_admin_user *user = request->user;
+    const struct lq_node_view *view = request->view;
+    struct body body;
+    struct lq_admin_response fault = read_body(request, parse_rejoin_field, &body);
+    if (fault.status != 0) {
+        return fault;
+    }
+    if (body.cluster == 0 || body.node == 0 || body.replaces == 0) {
+        return LQ_ADMIN_INVALID("expected cluster_id (16 hexadecimal digits), node and replaces");
+    }
+    switch (user->rejoin(user->context, body.cluster, body.node, body.replaces)) {
+    case LQ_INIT_DONE:
+        return lq_admin_result(request, LQ_CHANGE_DONE);
+    case LQ_INIT_REFUSED:
+        return LQ_ADMIN_INVALID(
+            "node %" PRIu32 " cannot rejoin as node %" PRIu32 ": %s", view->node, body.node,
+            view->is_empty ? "the ID is not new, or its cluster_id names another cluster"
+                           : "its data directory is not empty");
+    case LQ_INIT_DISK_FAILED:
+        break;
+    }
+    return disk_failed(view);
 }
 
 /* ---- Ending the quarantine. */

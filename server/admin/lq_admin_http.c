@@ -143,17 +143,26 @@ static void log_change(struct lq_admin *admin, const struct lq_admin_request *re
     }
 }
 
+/* Load balancers send health probes with any Host header. */
+static bool is_health_probe(const struct lq_admin_request *request)
+{
+    return strcmp(request->path, "/livez") == 0 || strcmp(request->path, "/readyz") == 0;
+}
+
 static struct lq_admin_response handle_request(struct lq_admin *admin,
                                                struct MHD_Connection *connection,
                                                struct lq_admin_request *request)
 {
     const char *host = header_of(connection, MHD_HTTP_HEADER_HOST);
+    struct lq_admin_response response;
+    bool is_foreign;
     request->view = admin->user.view(admin->user.context);
     /* Check the Host header to prevent DNS rebinding. Over TLS this is unnecessary, because the
      * browser has already checked the host against the certificate. */
-    if (!conn_of(connection)->is_encrypted &&
-        !lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
-        !lq_admin_host_is_known(host, request->view->name, request->view->members)) {
+    is_foreign = !conn_of(connection)->is_encrypted &&
+                 !lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
+                 !lq_admin_host_is_known(host, request->view->name, request->view->members);
+    if (is_foreign && !is_health_probe(request)) {
         return lq_admin_error(MHD_HTTP_FORBIDDEN, "host",
                               "this server is not known as '%s': use its IP address or the host in "
                               "its admin or peer address, or start it with this host as --name",
@@ -164,7 +173,11 @@ static struct lq_admin_response handle_request(struct lq_admin *admin,
     }
     read_headers(connection, request);
     request->has_room = lq_admin_has_room(admin);
-    return lq_admin_response(request);
+    response = lq_admin_response(request);
+    if (is_foreign && response.status == MHD_HTTP_SERVICE_UNAVAILABLE) {
+        response.text = "not ready"; /* the reason may contain addresses and the cluster id */
+    }
+    return response;
 }
 
 /* ---- Jobs: requests whose response is deferred. */

@@ -419,6 +419,7 @@ struct lq_admin_response lq_admin_promote(const struct lq_admin_request *request
 struct lq_admin_response lq_admin_demote(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_remove(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_replace(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_update(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_transfer(const struct lq_admin_request *request);
 
 /* Checks that the request's JSON body has no fields. Returns a response with status 0 if so, and an
@@ -436,6 +437,7 @@ struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
  * quarantine) to a node's status. */
 void lq_admin_set_instance(json_t *object, const struct lq_node_view *view);
 struct lq_admin_response lq_admin_init(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_rejoin(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *request);
 
 /* ---- lq_admin_feature_level.c */

@@ -2,6 +2,7 @@
  * the change to the node. If the node rejects the change, the handler derives the reason from the
  * current members. */
 #include "lq_admin_impl.h"
+#include "lq_config.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -205,6 +206,25 @@ static struct lq_admin_response explain_add(const struct lq_members *members, ui
         body->node);
 }
 
+static struct lq_admin_response explain_update(const struct lq_members *members, uint32_t node,
+                                               const char *address)
+{
+    struct lq_admin_response fault = explain_node(members, node);
+    for (size_t i = 0; i < members->n && fault.status == 0; i++) {
+        if (strcmp(members->items[i].address, address) == 0) {
+            fault = LQ_ADMIN_INVALID("%s is already the address of node %" PRIu32, address,
+                                     members->items[i].node);
+        }
+    }
+    return fault.status != 0
+               ? fault
+               : LQ_ADMIN_INVALID("the cluster would lose its quorum: node %" PRIu32
+                                  " does not respond at the new address, and too few other voters "
+                                  "respond at theirs. Move the node first, or fix the others; see "
+                                  "loquet status",
+                                  node);
+}
+
 /* Explains why `node` cannot be demoted or removed. */
 static struct lq_admin_response explain_removal(const struct lq_members *members, uint32_t node)
 {
@@ -303,6 +323,23 @@ struct lq_admin_response lq_admin_replace(const struct lq_admin_request *request
         fault = explain_node(members_of(request), request->node);
     }
     return fault.status != 0 ? fault : explain_add(members_of(request), request->node, &body);
+}
+
+struct lq_admin_response lq_admin_update(const struct lq_admin_request *request)
+{
+    struct body body;
+    struct lq_admin_response fault = read_body(request, FIELD_ADDRESS, FIELD_ADDRESS, &body);
+    enum lq_change_result result;
+    if (fault.status != 0) {
+        return fault;
+    }
+    if (!lq_config_is_reachable(body.address)) {
+        return LQ_ADMIN_INVALID("address: other nodes cannot dial a wildcard address");
+    }
+    result = change(request, LQ_CHANGE_UPDATE, request->node, body.address);
+    return result == LQ_CHANGE_INVALID
+               ? explain_update(members_of(request), request->node, body.address)
+               : lq_admin_result(request, result);
 }
 
 struct lq_admin_response lq_admin_transfer(const struct lq_admin_request *request)

@@ -33,10 +33,12 @@ static const struct route {
     {"POST", "/v1/members/#/promote", lq_admin_promote, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/members/#/demote", lq_admin_demote, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/members/#/replace", lq_admin_replace, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/members/#/update", lq_admin_update, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/members/#/remove", lq_admin_remove, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"DELETE", "/v1/members/#", lq_admin_remove, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/leader/transfer", lq_admin_transfer, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/cluster/init", lq_admin_init, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/cluster/rejoin", lq_admin_rejoin, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/cluster/end-quarantine", lq_admin_end_quarantine, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/cluster/raise", lq_admin_raise, CLUSTER, LQ_ACCESS_ADMIN_ALL},
 };

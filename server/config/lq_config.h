@@ -107,4 +107,8 @@ uint64_t lq_config_members_hash(const struct lq_config *config);
 /* Returns --cluster-id as a number, or 0 if it is unset. */
 uint64_t lq_config_cluster_id(const struct lq_config *config);
 
+/* Returns true if other nodes could connect to the address: it has a nonzero port and is not a
+ * wildcard address. */
+bool lq_config_is_reachable(const char *text);
+
 #endif

@@ -33,9 +33,7 @@ static bool check_mode(const struct lq_config *config, struct lq_config_error *r
     return true;
 }
 
-/* Returns true if other nodes could connect to the address: it has a nonzero port and is not a
- * wildcard address. */
-static bool is_reachable(const char *text)
+bool lq_config_is_reachable(const char *text)
 {
     struct lq_address address;
     struct in6_addr v6;
@@ -79,7 +77,7 @@ static bool read_member(const char *text, size_t len, uint32_t *ret_node,
     memcpy(ret_address, equals + 1, address_len);
     ret_address[address_len] = '\0';
     *ret_node = (uint32_t)node;
-    return is_reachable(ret_address);
+    return lq_config_is_reachable(ret_address);
 }
 
 static bool read_members(struct lq_config *config, struct lq_config_error *ret_error)
@@ -136,7 +134,8 @@ static bool check_bootstrap(const struct lq_config *config, struct lq_config_err
     if (self != NULL && strcmp(self->address, config->peer) != 0) {
         return lq_config_fail(
             ret_error,
-            "--peer: '%s' does not match the address of node %u in --initial-cluster, '%s'",
+            "--peer: '%s' does not match the address of node %u in --initial-cluster, '%s'. If the "
+            "node has moved, change both, and run loquet member update",
             config->peer, (unsigned)config->node_id, self->address);
     }
     return true;
@@ -185,7 +184,7 @@ static bool check_offline(const struct lq_config *config, struct lq_config_error
         return config->to[0] == '\0' ||
                lq_config_fail(ret_error, "--to requires --recover or --restore");
     }
-    if (config->to[0] == '\0' || config->node_id == 0 || !is_reachable(config->peer)) {
+    if (config->to[0] == '\0' || config->node_id == 0 || !lq_config_is_reachable(config->peer)) {
         return lq_config_fail(ret_error,
                               "%s requires --to DIR, and the --node-id N and --peer HOST:PORT that "
                               "the node will have in the new cluster",
@@ -208,7 +207,7 @@ bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *r
     if (config->data_dir[0] == '\0') {
         return lq_config_fail(ret_error, "--data-dir is required in cluster mode");
     }
-    if (!is_reachable(config->peer)) {
+    if (!lq_config_is_reachable(config->peer)) {
         return lq_config_fail(ret_error,
                               "--peer: cluster mode requires a HOST:PORT that other nodes can "
                               "reach; to listen on 0.0.0.0, use --peer-listen");

@@ -4,6 +4,7 @@
  *   lock                  locked by the process that uses the directory
  *   identity              text: layout version, cluster id, node id; written once
  *   creation              text: present while cluster creation is in progress or forbidden
+ *   rejoin                text: the node id that `loquet member replace` assigned
  *   segment-NUMBER        segments of the journal (the write-ahead log, lq_journal.h)
  *   snapshot-INDEX-TERM   snapshots (lq_snapfile.h)
  *   old-copy              present once a disk rollback has been detected
@@ -73,6 +74,23 @@ struct lq_datadir_creation {
  * return false. */
 bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation *ret_creation);
 bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_creation *creation);
+
+/* The id that `loquet member replace` assigned to a node that had lost its disk. */
+struct lq_datadir_rejoin {
+    uint32_t configured; /* the `node_id` option that `node` overrides */
+    uint32_t node;       /* the assigned id, or 0 if there is none */
+    uint32_t replaces;   /* the member that lost its disk */
+    uint64_t cluster;
+};
+
+/* These functions read and write the `rejoin` file. Writes are durable, and writing node 0 removes
+ * the file. On failure, both set dir->text and return false. */
+bool lq_datadir_read_rejoin(struct lq_datadir *dir, struct lq_datadir_rejoin *ret_rejoin);
+bool lq_datadir_write_rejoin(struct lq_datadir *dir, const struct lq_datadir_rejoin *rejoin);
+
+/* Removes the journal, the `creation` file and the identity of a directory that holds no Raft
+ * state. On failure, sets dir->text and returns false. */
+bool lq_datadir_discard_identity(struct lq_datadir *dir);
 
 void lq_datadir_close(struct lq_datadir *dir);
 

@@ -73,7 +73,8 @@ static void classify(struct lq_datadir_file *file)
     } else if (is_temporary(name)) {
         file->kind = is_segment || is_snapshot || begins_with(name, SPARE) ||
                              strcmp(name, LQ_DATADIR_IDENTITY LQ_DATADIR_TMP) == 0 ||
-                             strcmp(name, LQ_DATADIR_CREATION LQ_DATADIR_TMP) == 0
+                             strcmp(name, LQ_DATADIR_CREATION LQ_DATADIR_TMP) == 0 ||
+                             strcmp(name, LQ_DATADIR_REJOIN LQ_DATADIR_TMP) == 0
                          ? LQ_DATADIR_IS_UNFINISHED
                          : LQ_DATADIR_IS_FOREIGN;
     } else if (is_segment || is_snapshot) {
@@ -84,7 +85,7 @@ static void classify(struct lq_datadir_file *file)
     } else if (strcmp(name, LQ_DATADIR_TOKENS) == 0) {
         file->kind = LQ_DATADIR_IS_TOKENS;
     } else if (strcmp(name, LQ_DATADIR_LOCK) == 0 || strcmp(name, LQ_DATADIR_IDENTITY) == 0 ||
-               strcmp(name, LQ_DATADIR_CREATION) == 0) {
+               strcmp(name, LQ_DATADIR_CREATION) == 0 || strcmp(name, LQ_DATADIR_REJOIN) == 0) {
         file->kind = LQ_DATADIR_IS_METADATA;
     } else {
         file->kind = LQ_DATADIR_IS_FOREIGN;

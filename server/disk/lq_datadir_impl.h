@@ -12,6 +12,7 @@
 #define LQ_DATADIR_LOCK            "lock"
 #define LQ_DATADIR_IDENTITY        "identity"
 #define LQ_DATADIR_CREATION        "creation"
+#define LQ_DATADIR_REJOIN          "rejoin"
 #define LQ_DATADIR_ROLLBACK_MARKER "old-copy"
 #define LQ_DATADIR_TOKENS          "tokens"
 #define LQ_DATADIR_TMP             ".tmp"
@@ -37,7 +38,7 @@ enum lq_datadir_kind {
     LQ_DATADIR_IS_SEGMENT,
     LQ_DATADIR_IS_SNAPSHOT,
     LQ_DATADIR_IS_UNFINISHED, /* a temporary file created by loquetd */
-    LQ_DATADIR_IS_METADATA,   /* the `lock`, `identity` and `creation` files */
+    LQ_DATADIR_IS_METADATA,   /* the `lock`, `identity`, `creation` and `rejoin` files */
     LQ_DATADIR_IS_TOKENS,     /* the token file of a standalone server */
     LQ_DATADIR_IS_MISNAMED,   /* has a segment or snapshot prefix, but a malformed name */
     LQ_DATADIR_IS_FOREIGN,

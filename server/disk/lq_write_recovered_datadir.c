@@ -35,6 +35,7 @@ static bool fill(struct lq_datadir *dir, const struct lq_disaster_recovery_optio
     lq_datadir_snapshot_name(recovered->index, recovered->term, snapshot);
     lq_datadir_segment_name(1, segment);
     if (!lq_datadir_write_creation(dir, &(struct lq_datadir_creation){0}) ||
+        !lq_datadir_write_rejoin(dir, &(struct lq_datadir_rejoin){0}) ||
         !write_file(dir, snapshot, &recovered->snapshot) ||
         !write_file(dir, segment, &recovered->segment)) {
         return false;

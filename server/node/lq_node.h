@@ -52,6 +52,17 @@ struct lq_replica *lq_node_replica(struct lq_node *node);
 /* Executes `loquet cluster init` on this node (lq_cluster_creation.h). */
 enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_t quarantine_ms);
 
+/* Changes a member's address, like LQ_CHANGE_UPDATE. The leader first checks that the member, or
+ * else a quorum of voters, responds at the addresses of the new membership. The result is STARTED
+ * during that check, and INVALID if it has failed. */
+enum lq_change_result lq_node_update_address(struct lq_node *node, uint32_t member,
+                                             const char *address);
+
+/* Durably assigns a new id to a node that has no Raft state. After LQ_INIT_DONE, the caller must
+ * close the node and start it again, unless it already runs under that id. */
+enum lq_init_result lq_node_rejoin(struct lq_node *node, uint64_t cluster, uint32_t id,
+                                   uint32_t replaces);
+
 /* Opens the newest snapshot if it covers the log up to `index`. The caller must close it. Returns 0
  * or an errno value. EAGAIN means that such a snapshot is still being taken and the caller should
  * retry. */

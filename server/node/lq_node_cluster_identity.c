@@ -18,7 +18,7 @@ static bool refuse(const char *msg, const struct lq_node *node)
 
 static bool is_initial_member(const struct lq_node *node, const struct lq_config *config)
 {
-    return lq_members_find(&config->initial_members, node->id) != NULL;
+    return node->rejoin.node == 0 && lq_members_find(&config->initial_members, node->id) != NULL;
 }
 
 /* ---- Determining the cluster at startup. */
@@ -28,6 +28,9 @@ static bool is_initial_member(const struct lq_node *node, const struct lq_config
 static bool identify_empty(struct lq_node *node, const struct lq_config *config)
 {
     node->cluster = config->bootstrap ? node->members_hash : lq_config_cluster_id(config);
+    if (node->rejoin.node != 0) {
+        node->cluster = node->rejoin.cluster;
+    }
     if (node->cluster == 0 && !is_initial_member(node, config)) {
         return refuse(
             "the data directory is empty. To create a cluster, list this node in --initial-cluster "
@@ -141,6 +144,7 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello)
     struct lq_node *node = context;
     bool may_handshake = lq_replica_observe_hello(node->replica, hello);
     char id[LQ_CONFIG_ID];
+    lq_node_addresses_on_hello(node, hello);
     if (lq_hello_is_probe(hello) && hello->cluster != node->cluster &&
         !lq_replica_hello(node->replica, 0).is_blank) {
         lq_node_record_probe(node, hello->cluster);

@@ -169,7 +169,7 @@ static void change_members(struct lq_node *node, uint64_t index)
     lq_log(LQ_LOG_INFO, "the members changed", LQ_NUMBER("index", index),
            LQ_NUMBER("members", members->n), LQ_NUMBER("voters", lq_members_n_voters(members)));
     lq_node_record_members(node, members);
-    lq_links_set_members(node->links, members);
+    lq_node_dial_members(node);
 }
 
 /* Logs an election that starts without waiting for the election timeout. This is rate-limited,

@@ -25,6 +25,41 @@ struct lq_pending_commits {
     uint64_t last_index; /* last log index at the end of the latest event loop iteration */
 };
 
+/* Whether the other nodes can reach this node at its member address. */
+struct lq_own_address {
+    char configured[LQ_ADDRESS_MAX + 1]; /* the `peer` option */
+    char listed[LQ_ADDRESS_MAX + 1];     /* the address in the membership; "" if not a member */
+    bool is_reached;                     /* a connection to `listed` has arrived at this node */
+    /* An operator asked to list `configured`, so peers may be dialing it instead of `listed`. */
+    bool has_moved;
+    uint64_t log_at_ms; /* when to log a mismatch next */
+};
+
+/* An address that an operator gave for a member while the cluster had no leader. */
+struct lq_address_hint {
+    uint32_t node; /* 0 if the slot is unused */
+    char address[LQ_ADDRESS_MAX + 1];
+    char listed[LQ_ADDRESS_MAX + 1]; /* the member address that the hint overrides */
+    uint64_t until_ms;
+};
+
+/* An address change that the leader checks before it proposes the change. */
+struct lq_address_update {
+    uint32_t node;                 /* 0 if there is none */
+    struct lq_members members;     /* the membership after the change */
+    bool responds[LQ_MEMBERS_MAX]; /* whether each member responded at its address in `members` */
+    bool is_refused;
+    uint64_t until_ms;
+};
+
+struct lq_node_addresses {
+    struct lq_links *probes;
+    struct lq_own_address own;
+    struct lq_address_hint hints[LQ_MEMBERS_MAX];
+    struct lq_address_update update;
+    uint64_t refresh_ms; /* when to compare the membership with the dialed addresses next */
+};
+
 struct lq_node {
     uint32_t id;
     uint64_t cluster;
@@ -34,6 +69,9 @@ struct lq_node {
     struct lq_disk *disk;
     struct lq_links *links;
     struct lq_datadir_creation creation; /* contents of the `creation` file in the data directory */
+    const struct lq_config *config;
+    struct lq_datadir_rejoin rejoin; /* the id that `loquet member replace` assigned, if any */
+    struct lq_node_addresses addresses;
     uint64_t members_hash; /* hash of the configured initial members and cluster name */
     /* After a restore, these connections check whether the old cluster is still running
      * (lq_quarantine.h). */
@@ -92,7 +130,33 @@ void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter);
  * same information. */
 void lq_node_creation_iterate(struct lq_node *node);
 
+/* ---- lq_node_rejoin.c */
+
+/* Switches to the node id that `loquet member replace` assigned, if any. Discards a data directory
+ * of another id that holds no Raft state if the node is to join a cluster. Sets `node->dir.text`
+ * and returns false on failure. */
+bool lq_node_resolve_id(struct lq_node *node);
+
+/* ---- lq_node_addresses.c */
+
+void lq_node_addresses_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
+void lq_node_addresses_iterate(struct lq_node *node);
+
+/* Gives the peer links the current members and their addresses. */
+void lq_node_dial_members(struct lq_node *node);
+
+/* Inspects the HELLO of an incoming connection for proof that the member address works. */
+void lq_node_addresses_on_hello(struct lq_node *node, const struct lq_hello *hello);
+
+/* Returns whether the member address differs from the `peer` option and is not known to lead to
+ * this node. */
+bool lq_node_has_address_mismatch(const struct lq_node *node);
+
 /* ---- lq_node_old_cluster_probes.c */
+
+/* Creates a set of links in probe mode. `user` supplies only `hello` and `probed`. */
+struct lq_links *lq_node_probes_new(struct lq_node *node, uv_loop_t *loop,
+                                    struct lq_security *security, struct lq_links_user user);
 
 void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
 void lq_node_probes_iterate(struct lq_node *node);

@@ -42,10 +42,11 @@ static uint8_t level(void *context)
     return 1; /* accept nodes of any release */
 }
 
-static void on_probed(void *context, const char *address, uint64_t cluster)
+static void on_probed(void *context, const char *address, uint64_t cluster, uint32_t responder)
 {
     struct lq_node *node = context;
     char id[LQ_CONFIG_ID];
+    (void)responder;
     lq_replica_probe_answered(node->replica, address, cluster);
     if (cluster != node->cluster && lq_replica_quarantine(node->replica).other_address != NULL &&
         lq_limiter_allows(&node->other_cluster_limiter, address, node->now_ms, OTHER_LOG_MS)) {
@@ -56,19 +57,24 @@ static void on_probed(void *context, const char *address, uint64_t cluster)
     }
 }
 
-void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security)
+struct lq_links *lq_node_probes_new(struct lq_node *node, uv_loop_t *loop,
+                                    struct lq_security *security, struct lq_links_user user)
 {
-    struct lq_links_user user = {.context = node,
-                                 .wake = on_wake,
-                                 .can_send_hello = can_send_hello,
-                                 .hello = hello,
-                                 .level = level,
-                                 .probed = on_probed};
     struct lq_links_options options;
+    user.context = node;
+    user.wake = on_wake;
+    user.can_send_hello = can_send_hello;
+    user.level = level;
     lq_links_defaults(&options);
     options.node = LQ_PROBE_NODE;
     options.security = security;
-    node->probes = lq_links_new(loop, &options, &user);
+    return lq_links_new(loop, &options, &user);
+}
+
+void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security)
+{
+    node->probes = lq_node_probes_new(node, loop, security,
+                                      (struct lq_links_user){.hello = hello, .probed = on_probed});
 }
 
 void lq_node_probes_iterate(struct lq_node *node)

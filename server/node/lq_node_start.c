@@ -194,6 +194,7 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
         lq_links_set_members(node->links, lq_replica_members(node->replica));
     }
     lq_node_probes_start(node, loop, security);
+    lq_node_addresses_start(node, loop, security);
     return lq_links_listen(node->links,
                            config->peer_listen[0] == '\0' ? config->peer : config->peer_listen);
 }
@@ -212,7 +213,7 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
     }
     node->is_open = true;
     node->is_rolled_back = lq_datadir_is_rolled_back(&node->dir);
-    if (node->is_rolled_back) {
+    if (node->is_rolled_back || !lq_node_resolve_id(node)) {
         return refuse(node->dir.text, config);
     }
     if (!lq_node_identify(node, config) || !make_replica(node, config)) {
@@ -235,6 +236,7 @@ struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
 {
     struct lq_node *node = lq_calloc(1, sizeof *node);
     node->id = (uint32_t)config->node_id;
+    node->config = config;
     node->has_bootstrap = config->bootstrap;
     node->has_failed = !start(node, loop, config) || !make_links(node, loop, config, security);
     if (!node->has_failed) {
@@ -254,6 +256,10 @@ void lq_node_close(struct lq_node *node)
     if (node->probes != NULL) {
         lq_links_close(node->probes);
         node->probes = NULL;
+    }
+    if (node->addresses.probes != NULL) {
+        lq_links_close(node->addresses.probes);
+        node->addresses.probes = NULL;
     }
     if (node->disk != NULL) {
         lq_disk_stop(node->disk);

@@ -3,6 +3,8 @@
 #include "lq_log.h"
 #include "lq_node_impl.h"
 
+#include <string.h>
+
 /* ---- Leader history. */
 
 static void record_leader(struct lq_node *node, const struct lq_replica_status *status)
@@ -79,6 +81,8 @@ void lq_node_record_members(struct lq_node *node, const struct lq_members *membe
             log_member("a member joined", member);
         } else if (before->role != member->role) {
             log_member("a member has another role", member);
+        } else if (strcmp(before->address, member->address) != 0) {
+            log_member("a member has a new address", member);
         }
     }
     node->members = *members;

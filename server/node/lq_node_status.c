@@ -136,6 +136,20 @@ static const char *why_not_ready(struct lq_node *node, const struct lq_node_view
     return node->not_ready;
 }
 
+/* Returns an id above all that the cluster has used, or 0 if there is none. */
+static uint32_t next_node_id(const struct lq_node *node, const struct lq_members *members)
+{
+    struct lq_origin_state origin = {0};
+    uint32_t highest = 0;
+    while (lq_table_next_origin(lq_node_table(node), origin.id.node, &origin)) {
+        highest = origin.id.node;
+    }
+    for (size_t i = 0; i < members->n; i++) {
+        highest = members->items[i].node > highest ? members->items[i].node : highest;
+    }
+    return highest < LQ_PROBE_NODE - 1 ? highest + 1 : 0;
+}
+
 void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view)
 {
     const struct lq_members *members = lq_replica_members(node->replica);
@@ -148,6 +162,11 @@ void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view)
         .creation = lq_replica_creation(node->replica),
         .members_hash = node->members_hash,
         .has_bootstrap = node->has_bootstrap,
+        .peer_address = node->addresses.own.configured,
+        .has_address_mismatch = lq_node_has_address_mismatch(node),
+        .is_empty = lq_replica_hello(node->replica, 0).is_blank,
+        .replaces = node->rejoin.replaces,
+        .next_node = next_node_id(node, members),
         .quarantine = lq_replica_quarantine(node->replica),
         .probed_by = node->now_ms < node->probed_until_ms ? node->probed_by : 0,
         .is_stopping = node->is_transferring,

@@ -13,10 +13,12 @@ void lq_cluster_id_probe_finish(struct lq_conn *conn, const uint8_t *body, size_
     struct lq_links_user *user = &conn->links->user;
     struct lq_hello hello;
     struct lq_refusal refusal = {0};
+    uint32_t node = 0;
     bool has_state;
     if (lq_hello_decode(body, len, &hello)) {
         has_state = !hello.is_blank;
         refusal.cluster = hello.cluster;
+        node = hello.from;
     } else { /* an empty node that is waiting to join replies with LQ_REFUSAL_DUPLICATE */
         has_state =
             lq_refusal_decode(body, len, &refusal) && refusal.reason != LQ_REFUSAL_DUPLICATE;
@@ -26,6 +28,6 @@ void lq_cluster_id_probe_finish(struct lq_conn *conn, const uint8_t *body, size_
     lq_links_set_reason(peer, "the peer responded");
     if (has_state) {
         user->wake(user->context);
-        user->probed(user->context, peer->address, refusal.cluster);
+        user->probed(user->context, peer->address, refusal.cluster, node);
     }
 }

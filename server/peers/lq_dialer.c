@@ -332,7 +332,7 @@ void lq_dialer_start(struct lq_links_peer *peer)
         dial->resolving != NULL) {
         return;
     }
-    if (!links->user.can_send_hello(links->user.context)) {
+    if (!links->user.can_send_hello(links->user.context) || lq_clock_ms() < links->dial_from_ms) {
         lq_dialer_schedule(peer, links->options.retry_min_ms);
         return;
     }

@@ -80,17 +80,14 @@ static void advise_new_id(struct lq_link_refusal_text *text, uint32_t node, uint
 /* Sets the advice for a node that seems to have lost its disk. The advice explains how to rejoin
  * under a new id, and how to recover or recreate the whole cluster. `where` is the id of a node
  * that still has the old data. */
-static void advise_lost_disk(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster,
-                             uint32_t where)
+static void advise_lost_disk(struct lq_link_refusal_text *text, uint32_t node, uint32_t where)
 {
     advise(text,
-           "if only node %" PRIu32
-           " lost its disk: on a node that is ready, run loquet member replace %" PRIu32
-           " NEW HOST:PORT; then start it with node-id NEW, cluster-id %016" PRIx64
-           ", an empty data directory, and without bootstrap. If a quorum of nodes lost their "
+           "if only node %" PRIu32 " lost its disk: leave it running and run loquet member replace "
+           "%" PRIu32 ", which gives it a new id. If a quorum of nodes lost their "
            "disks: use loquetd --recover. To recreate the whole cluster: node %" PRIu32
            " still has the old data, so start that node with an empty data directory, too",
-           node, node, cluster, where);
+           node, node, where);
 }
 
 /* Explains a cluster id mismatch. Both HELLOs are known here, so the advice can name the cause. */
@@ -148,7 +145,7 @@ void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hell
         break;
     case LQ_LINK_LOST_DISK:
         why(ret_text, "the peer was a member before and came back with an empty data directory");
-        advise_lost_disk(ret_text, node, mine->cluster, mine->from);
+        advise_lost_disk(ret_text, node, mine->from);
         break;
     case LQ_LINK_ROLLED_BACK:
         why(ret_text, "the peer's data directory is an old copy: it has no record of one of the "
@@ -196,7 +193,7 @@ void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello
         break;
     case LQ_LINK_LOST_DISK:
         why(ret_text, "this node's disk was lost or emptied");
-        advise_lost_disk(ret_text, mine->from, mine->cluster, mine->to);
+        advise_lost_disk(ret_text, mine->from, mine->to);
         break;
     case LQ_LINK_ROLLED_BACK:
         why(ret_text, "this node's data directory is a copy, or was restored from a backup");

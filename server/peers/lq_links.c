@@ -182,6 +182,11 @@ void lq_links_set_members(struct lq_links *links, const struct lq_members *membe
     }
 }
 
+void lq_links_postpone_dialing(struct lq_links *links, uint64_t until_ms)
+{
+    links->dial_from_ms = until_ms;
+}
+
 void lq_links_set_cluster(struct lq_links *links, uint64_t cluster)
 {
     links->options.cluster = cluster;

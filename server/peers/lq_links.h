@@ -71,8 +71,8 @@ struct lq_links_user {
      * `message`, `refused` and `hello_received` are never called.
      *
      * `probed` is called when the node at `address` turns out to have a non-empty data directory.
-     * `cluster` is that node's cluster id, or 0 if it sent none. */
-    void (*probed)(void *context, const char *address, uint64_t cluster);
+     * `cluster` is that node's cluster id, and `node` its node id; each is 0 if it sent none. */
+    void (*probed)(void *context, const char *address, uint64_t cluster, uint32_t node);
 };
 
 struct lq_links_options {
@@ -100,6 +100,9 @@ bool lq_links_listen(struct lq_links *links, const char *address);
 /* Sets the members to dial, skipping this node itself. An existing link to a non-member stays open,
  * but is not reestablished if it breaks. Changing a member's address closes its link. */
 void lq_links_set_members(struct lq_links *links, const struct lq_members *members);
+
+/* Postpones dialing until `until_ms`, an lq_clock_ms value. Peers can still connect. */
+void lq_links_postpone_dialing(struct lq_links *links, uint64_t until_ms);
 
 /* Sets the cluster id of a node that started without one. */
 void lq_links_set_cluster(struct lq_links *links, uint64_t cluster);

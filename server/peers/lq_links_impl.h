@@ -227,6 +227,7 @@ struct lq_links {
     int port_fd; /* the listening socket, or -1 */
     /* when to resume accepting connections; LQ_NEVER if accepting is not paused */
     uint64_t port_at_ms;
+    uint64_t dial_from_ms; /* no peer is dialed before this time */
     uint64_t random;
     bool is_closing;
     /* an event has yet to be reported, or a connection attempt has yet to be started */

@@ -9,7 +9,7 @@ import time
 
 from clicase import KILL, PATIENCE, CliCase, program
 
-ACTIONS = {"list", "add", "promote", "demote", "remove", "replace", "transfer"}
+ACTIONS = {"list", "add", "promote", "demote", "remove", "replace", "update", "transfer"}
 
 
 def listed(text, title):

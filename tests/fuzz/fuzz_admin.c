@@ -30,7 +30,7 @@ static enum lq_change_result change(void *context, enum lq_change_kind kind, uin
 {
     (void)context;
     LQ_CHECK(node != 0 || kind == LQ_CHANGE_TRANSFER);
-    LQ_CHECK((kind == LQ_CHANGE_ADD) == (address != NULL));
+    LQ_CHECK((kind == LQ_CHANGE_ADD || kind == LQ_CHANGE_UPDATE) == (address != NULL));
     LQ_CHECK(address == NULL || (address[0] != '\0' && strlen(address) <= LQ_ADDRESS_MAX));
     return result;
 }
@@ -50,8 +50,15 @@ static enum lq_change_result raise_level(void *context)
     return result;
 }
 
+static enum lq_init_result rejoin(void *context, uint64_t cluster, uint32_t node, uint32_t replaces)
+{
+    (void)context;
+    LQ_CHECK(cluster != 0 && node != 0 && replaces != 0);
+    return result == LQ_CHANGE_DONE ? LQ_INIT_DONE : LQ_INIT_REFUSED;
+}
+
 static const struct lq_admin_user user = {
-    .view = get_view, .change = change, .replace = replace, .raise = raise_level};
+    .view = get_view, .change = change, .replace = replace, .rejoin = rejoin, .raise = raise_level};
 
 /* Returns the next line as an exactly sized string, which the caller must free. */
 static char *take_line(const uint8_t **bytes, size_t *len)

@@ -18,9 +18,9 @@ ROUTES += [("GET", f"/v1/{route}?key={key}", "see", key) for route in ("lock", "
 ROUTES += [("POST", f"/v1/lock/release?key={key}", "admin", key) for key in KEYS]
 ROUTES += [(method, f"/v1/{path}?prefix={prefix[:-1]}", right, prefix) for prefix in ("*", "jobs/*", "jobs/a*")
            for method, path, right in (("GET", "grants", "see"), ("POST", "grants/release", "admin"))]
-ROUTES += [("POST", f"/v1/members/9/{verb}", "admin", "*") for verb in ("promote", "demote", "replace", "remove")]
+ROUTES += [("POST", f"/v1/members/9/{verb}", "admin", "*") for verb in ("promote", "demote", "replace", "update", "remove")]
 ROUTES += [("POST", path, "admin", "*") for path in ("/v1/members", "/v1/leader/transfer", "/v1/cluster/raise")]
-ROUTES += [("POST", "/v1/cluster/" + action, "admin", "*") for action in ("init", "end-quarantine")]
+ROUTES += [("POST", "/v1/cluster/" + action, "admin", "*") for action in ("init", "rejoin", "end-quarantine")]
 ROUTES += [("DELETE", "/v1/members/9", "admin", "*"), ("HEAD", "/v1/snapshot", "admin", "*")]
 
 

@@ -83,14 +83,16 @@ static void handle_message(struct sim_node *node, const struct sim_input *input)
 
 static void handle_change(struct sim_node *node, const struct sim_input *input)
 {
-    static const char *const kinds[] = {"add", "promote", "demote", "remove", "transfer to"};
+    static const char *const kinds[] = {"add",    "promote",     "demote",
+                                        "remove", "transfer to", "move"};
     static const char *const results[] = {"done", "started", "busy", "not leader", "invalid"};
     enum lq_change_kind kind = (enum lq_change_kind)input->number;
     enum lq_change_result result;
     char address[32];
-    (void)snprintf(address, sizeof address, "node%u:1", input->peer);
-    result =
-        lq_replica_change(node->replica, kind, input->peer, kind == LQ_CHANGE_ADD ? address : NULL);
+    unsigned port = kind == LQ_CHANGE_UPDATE ? 2 + (unsigned)(node->sim->now_us % 60000) : 1;
+    bool has_address = kind == LQ_CHANGE_ADD || kind == LQ_CHANGE_UPDATE;
+    (void)snprintf(address, sizeof address, "node%u:%u", input->peer, port);
+    result = lq_replica_change(node->replica, kind, input->peer, has_address ? address : NULL);
     sim_trace(node->sim, "%u   asked to %s %u: %s", node->id, kinds[kind], input->peer,
               results[result]);
 }

@@ -1,4 +1,4 @@
-/* The simulated operator adds, removes, demotes, promotes and replaces nodes. It repeats each
+/* The simulated operator adds, removes, demotes, promotes, moves and replaces nodes. It repeats each
  * request to the current leader until the change takes effect or times out. */
 #include "sim_checks.h"
 #include "sim_faults.h"
@@ -145,6 +145,20 @@ static bool step_towards(struct sim *sim, const struct sim_goal *goal)
     return member != NULL && member->role == LQ_ROLE_VOTER;
 }
 
+/* In one seed of sixteen, changes the address of a member about once per second. A separate
+ * generator is used, so the other seeds are unaffected. */
+static void move_a_member(struct sim *sim)
+{
+    struct lq_rand per_seed = lq_rand_of(sim->options.seed, UINT64_C(0x6D6F7665));
+    struct lq_rand per_step = lq_rand_of(sim->options.seed, sim->now_us);
+    const struct lq_members *members = members_of_leader(sim);
+    if (lq_rand_below(&per_seed, 16) == 0 && lq_rand_below(&per_step, 6) == 0 && members != NULL &&
+        sim->faults.n_goals == 0 && !sim->scenarios.is_running) {
+        request_change(sim, LQ_CHANGE_UPDATE,
+                       members->items[lq_rand_below(&per_step, members->n)].node);
+    }
+}
+
 static void on_step(struct sim *sim, void *argument)
 {
     struct sim_faults *faults = &sim->faults;
@@ -153,6 +167,7 @@ static void on_step(struct sim *sim, void *argument)
     if (sim->is_calm) {
         return;
     }
+    move_a_member(sim);
     if (is_replacement(sim) && sim->now_us <= faults->goals[0].until_us) {
         n_reached = step_of_replacement(sim) ? 2 : 0;
     } else if (faults->n_goals > 0 &&

@@ -53,6 +53,19 @@ class Operations(Case):
         self.replace(2)
 
     @isolated
+    def test_move_and_rejoin(self):
+        self.begin()
+        self.shell.type(step("loquet member update 2"))
+        self.machines.kill(2)
+        self.machines.start(2, 12, 'node_id = 2; peer = "10.0.0.12:7312";')
+        self.machines.wait(1, 12, 3)
+        self.machines.kill(2)
+        self.shell.type("rm -r node2/data; LOQUET_ADMIN=10.0.0.1,10.0.0.12,10.0.0.3")
+        self.machines.start(2, 12, 'node_id = 2; peer = "10.0.0.12:7312"; initial_cluster = "2=10.0.0.12:7312";')
+        self.shell.type(step("loquet member replace 2"))
+        self.assertEqual(self.voters(), [1, 3, 4])
+
+    @isolated
     def test_grow_and_shrink(self):
         self.begin()
         self.machines.start(4, 4, self.shell.type(step("loquet member add")))

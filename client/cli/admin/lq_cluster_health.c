@@ -1,6 +1,7 @@
 /* Derives the cluster's leader, feature level and problems from the statuses of its nodes. */
 #include "lq_cluster_health.h"
 
+#include "lq_member_report.h"
 #include "lq_security_report.h"
 
 #include <inttypes.h>
@@ -306,6 +307,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     }
     check_quarantine(health.notes, nodes, n);
     check_restores(&health, nodes, n);
+    lq_member_report_add(&health, nodes, n);
     check_bootstrap(health.notes, nodes, n);
     check_lock_quota(health.notes, nodes, n);
     if (health.leader == 0 && health.n_answered > health.n_standalone) {

@@ -6,6 +6,7 @@
 #include "lq_http.h"
 #include "lq_locks_parser.h"
 #include "lq_member_change.h"
+#include "lq_member_rejoin.h"
 #include "lq_number.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
@@ -26,6 +27,7 @@ struct job {
     uint32_t node;     /* the target node; for transfer, 0 means the most up-to-date voter */
     uint32_t new_node; /* the new node, for replace */
     const char *address;
+    bool has_new_id; /* the new node is running and was assigned its ID, for replace */
     char path[64];
 };
 
@@ -76,9 +78,11 @@ static bool read_arguments(struct job *job)
     const struct lq_cli *cli = job->cli;
     char **arguments = job->arguments;
     int n = job->n_arguments;
-    if (n < job->action->n_min || n > job->action->n_max) {
+    bool is_replace = strcmp(job->action->name, "replace") == 0;
+    bool has_few = n < job->action->n_min || (is_replace && n == 2);
+    if (has_few || n > job->action->n_max) {
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "too %s arguments: loquet member %s%s%s",
-                          n < job->action->n_min ? "few" : "many", job->action->name,
+                          has_few ? "few" : "many", job->action->name,
                           job->action->usage[0] == '\0' ? "" : " ", job->action->usage);
         return false;
     }
@@ -111,16 +115,21 @@ static char *body_of(const struct job *job)
 /* Returns the ID of the joining node, or 0 if no node joins. */
 static uint32_t joining(const struct job *job)
 {
-    return job->address == NULL ? 0 : job->new_node != 0 ? job->new_node : job->node;
+    return job->address != NULL && job->action->verb == NULL ? job->node : job->new_node;
 }
 
 /* Prints the new node's configuration. This is called as soon as the leader accepts the membership
  * change, and not when the change finishes. `loquet member replace` cannot finish until the
  * operator has started the new node with this configuration. */
-static void print_configuration(void *context, const char *cluster_id)
+static void print_configuration(const struct job *job, const char *cluster_id)
 {
-    const struct job *job = context;
     if (job->cli->json || joining(job) == 0) {
+        return;
+    }
+    if (job->has_new_id) {
+        lq_out_line("the node at %s joins as node %" PRIu32 "; its configuration needs no change",
+                    job->address, job->new_node);
+        (void)fflush(stdout);
         return;
     }
     (void)printf("Start node %" PRIu32 " with an empty data directory, without bootstrap, and with "
@@ -208,6 +217,18 @@ static enum lq_exit print_outcome(const struct job *job, const struct lq_member_
 
 /* ---- Actions. */
 
+static void on_begun(void *context, const char *cluster_id)
+{
+    struct job *job = context;
+    if (job->new_node != 0 && !job->has_new_id) {
+        struct lq_member_rejoin rejoin = {
+            .admins = &job->admins, .old_node = job->node, .new_node = job->new_node};
+        (void)snprintf(rejoin.address, sizeof rejoin.address, "%s", job->address);
+        job->has_new_id = lq_member_rejoin_offer(&rejoin);
+    }
+    print_configuration(job, cluster_id);
+}
+
 static enum lq_exit run_change(struct job *job)
 {
     char *body = body_of(job);
@@ -216,7 +237,7 @@ static enum lq_exit run_change(struct job *job)
                                       .path = job->path,
                                       .body = body,
                                       .wait_ms = lq_member_wait_ms(job->cli),
-                                      .on_begun = print_configuration,
+                                      .on_begun = on_begun,
                                       .context = job};
     if (job->action->verb == NULL) {
         (void)snprintf(job->path, sizeof job->path, "%s", job->action->path);
@@ -229,7 +250,30 @@ static enum lq_exit run_change(struct job *job)
     }
     lq_member_change_run(&change, &outcome);
     free(body);
+    if (outcome.end == LQ_MEMBER_NO_LEADER && strcmp(job->action->name, "update") == 0) {
+        size_t len = strlen(outcome.message);
+        (void)snprintf(outcome.message + len, sizeof outcome.message - len,
+                       ". If several nodes have moved, update the others too, then repeat this "
+                       "command");
+    }
     return print_outcome(job, &outcome);
+}
+
+/* Without NEW and ADDRESS, replaces the member with the empty node that runs in its place. */
+static enum lq_exit run_replace(struct job *job)
+{
+    static struct lq_member_rejoin rejoin;
+    struct lq_member_outcome outcome;
+    if (job->new_node == 0) {
+        rejoin = (struct lq_member_rejoin){.admins = &job->admins, .old_node = job->node};
+        if (!lq_member_rejoin_find(&rejoin, lq_member_wait_ms(job->cli), &outcome)) {
+            return print_outcome(job, &outcome);
+        }
+        job->new_node = rejoin.new_node;
+        job->address = rejoin.address;
+        job->has_new_id = true;
+    }
+    return run_change(job);
 }
 
 /* Sends the same request to all nodes. The caller frees the calls with finish_all. */
@@ -390,8 +434,9 @@ static const struct action actions[] = {
     {"promote", "NODE", 1, 1, MEMBERS, "promote", "is a voter", run_change},
     {"demote", "NODE", 1, 1, MEMBERS, "demote", "is a standby", run_change},
     {"remove", "NODE", 1, 1, MEMBERS, "remove", "is not a member", run_change},
-    {"replace", "OLD NEW ADDRESS", 3, 3, MEMBERS, "replace", "is a member in place of node",
-     run_change},
+    {"replace", "OLD, or OLD NEW ADDRESS", 1, 3, MEMBERS, "replace", "is a member in place of node",
+     run_replace},
+    {"update", "NODE ADDRESS", 2, 2, MEMBERS, "update", "has the new address", run_change},
     {"transfer", "[NODE]", 0, 1, "/v1/leader/transfer", NULL, "leads", run_transfer},
 };
 

@@ -144,6 +144,8 @@ START_TEST(status_reports_every_field)
         "'boot': 11, 'incarnation': '18446744073709551615', 'connections': 38, "
         "'security': null, 'instance_id': null, 'replaced_by': null, 'drill': false, "
         "'bootstrap': false, 'creation': null, "
+        "'peer': '', 'address_mismatch': false, 'empty': false, 'replaces': null, "
+        "'next_node': null, "
         "'quarantine': {'active': false, 'left_ms': 0, 'former_members': 0, 'other_instance': "
         "null}, "
         "'longest_turn_us': 44, 'log': {'first_index': 12, 'last_index': 13, 'durable_index': 14, "

@@ -23,6 +23,7 @@ static const struct {
     {"DELETE /v1/members/2", "", LQ_CHANGE_REMOVE, 2, 0, ""},
     {"POST /v1/members/2/replace", "{\"node\": 5, \"address\": \"127.0.0.1:65535\"}", -1, 2, 5,
      "127.0.0.1:65535"},
+    {"POST /v1/members/2/update", "{\"address\": \"h:1\"}", LQ_CHANGE_UPDATE, 2, 0, "h:1"},
     {"POST /v1/leader/transfer", "{\"node\": 2}", LQ_CHANGE_TRANSFER, 2, 0, ""},
     {"POST /v1/leader/transfer", "{}", LQ_CHANGE_TRANSFER, 0, 0, ""},
     {"POST /v1/leader/transfer", "", LQ_CHANGE_TRANSFER, 0, 0, ""},
@@ -53,6 +54,12 @@ static const struct {
     const char *message; /* expected substring */
 } malformed_rows[] = {
     {ADD, "", "node: required field is missing"},
+    {"POST /v1/members/2/update", "{}", "address: required field is missing"},
+    {"POST /v1/members/2/update", "{\"address\": \"0.0.0.0:1\"}", "wildcard"},
+    {"POST /v1/members/2/update", "{\"address\": \"[::]:1\"}", "wildcard"},
+    {"POST /v1/cluster/rejoin", "{\"node\": 4, \"replaces\": 2}", "expected cluster_id"},
+    {"POST /v1/cluster/rejoin", "{\"node\": \"4\"}", "node: expected an integer"},
+    {"POST /v1/cluster/rejoin", "{\"quarantine_ms\": 1}", "unknown field"},
     {ADD, "{}", "node: required field is missing"},
     {ADD, "{\"node\": 4}", "address: required field is missing"},
     {ADD, "{\"address\": \"h:1\"}", "node: required field is missing"},

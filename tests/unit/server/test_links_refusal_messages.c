@@ -57,7 +57,7 @@ END_TEST
 START_TEST(lost_and_rolled_back_disks_are_explained)
 {
     refuse(LQ_LINK_LOST_DISK, false, true);
-    assert_text("came back with an empty data directory", "loquet member replace 2 NEW");
+    assert_text("came back with an empty data directory", "loquet member replace 2,");
     assert_text("", "node 1 still has the old data");
     refuse(LQ_LINK_ROLLED_BACK, false, false);
     assert_text("old copy", "loquet member replace 2 NEW");

@@ -1,0 +1,232 @@
+/* Finds the node that lost its disk among the admin addresses, and sends it POST /v1/cluster/rejoin.
+ * The node records its new ID and the member that it replaces, so an interrupted command resumes
+ * with the same ID. */
+#include "lq_member_rejoin.h"
+
+#include "lq_member_report.h"
+#include "lq_status_poll.h"
+#include "lq_time.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define PAUSE_MS 200
+
+/* How long to wait for a leader. This is longer than an election. */
+#define LEADER_WAIT_MS 4000
+
+/* The statuses of all nodes, and the leader's membership. */
+struct survey {
+    struct lq_status_poll poll;
+    const struct lq_health_node *leader; /* NULL if no leader responded */
+    struct lq_reply_members members;
+};
+
+enum step { STEP_DONE, STEP_FAILED, STEP_RETRY };
+
+static void take_survey(struct survey *survey, const struct lq_endpoints *admins)
+{
+    lq_status_poll_run(&survey->poll, admins);
+    survey->leader = NULL;
+    for (size_t i = 0; i < survey->poll.n; i++) {
+        const struct lq_health_node *node = &survey->poll.nodes[i];
+        if (node->json != NULL && lq_reply_is_leader(&node->status) &&
+            node->status.node == survey->poll.health.leader &&
+            lq_reply_members(node->json, &survey->members)) {
+            survey->leader = node;
+        }
+    }
+}
+
+static uint32_t node_field(const struct lq_health_node *node, const char *name)
+{
+    json_int_t value = json_integer_value(json_object_get(node->json, name));
+    return value > 0 && value <= UINT32_MAX ? (uint32_t)value : 0;
+}
+
+__attribute__((format(printf, 3, 4))) static void
+explain(struct lq_member_outcome *outcome, enum lq_member_end end, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    outcome->end = end;
+    (void)vsnprintf(outcome->message, sizeof outcome->message, format, arguments);
+    va_end(arguments);
+}
+
+/* Sends the new ID to the node with the index `at`. */
+static enum step assign(const struct lq_member_rejoin *rejoin, const struct survey *survey,
+                        size_t at, struct lq_member_outcome *outcome)
+{
+    char body[128];
+    struct lq_http_call call = {.body = body};
+    enum step step = STEP_DONE;
+    (void)snprintf(body, sizeof body,
+                   "{\"cluster_id\":\"%.16s\",\"node\":%" PRIu32 ",\"replaces\":%" PRIu32 "}",
+                   survey->leader->status.cluster_id, rejoin->new_node, rejoin->old_node);
+    lq_http_perform(rejoin->admins, at, "/v1/cluster/rejoin", &call, 1);
+    if (call.status != 200) {
+        step = call.status == 0 && !call.is_denied ? STEP_RETRY : STEP_FAILED;
+        explain(outcome,
+                call.is_denied       ? LQ_MEMBER_DENIED
+                : step == STEP_RETRY ? LQ_MEMBER_UNKNOWN
+                                     : LQ_MEMBER_REFUSED,
+                "%s: %s", survey->poll.admins[at], lq_http_why(&call));
+    }
+    lq_http_done(&call);
+    return step;
+}
+
+/* Returns an ID above all that any node knows, or 0 if there is none. */
+static uint32_t unused_id(const struct survey *survey)
+{
+    uint64_t id = 1;
+    for (size_t i = 0; i < survey->members.n; i++) {
+        id = survey->members.items[i].node >= id ? survey->members.items[i].node + UINT64_C(1) : id;
+    }
+    for (size_t i = 0; i < survey->poll.n; i++) {
+        const struct lq_health_node *node = &survey->poll.nodes[i];
+        if (node->json != NULL) {
+            id = node->status.node >= id ? node->status.node + UINT64_C(1) : id;
+            id = node_field(node, "next_node") > id ? node_field(node, "next_node") : id;
+        }
+    }
+    return id < UINT32_MAX ? (uint32_t)id : 0;
+}
+
+/* Returns true if a node of the cluster has already been assigned an ID in place of `old_node`. */
+static bool resume(struct lq_member_rejoin *rejoin, const struct survey *survey)
+{
+    for (size_t i = 0; i < survey->poll.n; i++) {
+        const struct lq_health_node *node = &survey->poll.nodes[i];
+        if (node_field(node, "replaces") == rejoin->old_node &&
+            strcmp(node->status.cluster_id, survey->leader->status.cluster_id) == 0) {
+            const struct lq_reply_member *member =
+                lq_member_report_find(&survey->members, node->status.node);
+            rejoin->new_node = node->status.node;
+            (void)snprintf(rejoin->address, sizeof rejoin->address, "%s",
+                           member != NULL ? member->address : lq_member_report_peer(node));
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Explains why no empty node runs in place of `old_node`. */
+static enum step explain_absence(uint32_t old_node, const struct survey *survey,
+                                 struct lq_member_outcome *outcome)
+{
+    if (lq_member_report_find(&survey->members, old_node) == NULL) {
+        explain(outcome, LQ_MEMBER_REFUSED, "node %" PRIu32 " is not a member; see loquet status",
+                old_node);
+        return STEP_FAILED;
+    }
+    for (size_t i = 0; i < survey->poll.n; i++) {
+        const struct lq_health_node *node = &survey->poll.nodes[i];
+        if (node->json != NULL && node->status.node == old_node &&
+            strcmp(node->status.role, "waiting") != 0) {
+            explain(outcome, LQ_MEMBER_REFUSED,
+                    "node %" PRIu32 " is running and has its data. To move it to a new node, run "
+                    "loquet member replace %" PRIu32 " NEW ADDRESS",
+                    old_node, old_node);
+            return STEP_FAILED;
+        }
+    }
+    explain(outcome, LQ_MEMBER_NO_LEADER,
+            "no node with an empty data directory responds in place of node %" PRIu32
+            ". Start it and pass its admin address, or run loquet member replace %" PRIu32
+            " NEW ADDRESS",
+            old_node, old_node);
+    return STEP_RETRY;
+}
+
+static enum step find(struct lq_member_rejoin *rejoin, const struct survey *survey,
+                      struct lq_member_outcome *outcome)
+{
+    if (resume(rejoin, survey)) {
+        return STEP_DONE;
+    }
+    for (size_t i = 0; i < survey->poll.n; i++) {
+        const struct lq_health_node *node = &survey->poll.nodes[i];
+        const struct lq_reply_member *member = lq_member_report_place_of(node, &survey->members);
+        if (member == NULL || member->node != rejoin->old_node) {
+            continue;
+        }
+        rejoin->new_node = unused_id(survey);
+        if (rejoin->new_node == 0) {
+            explain(outcome, LQ_MEMBER_REFUSED, "no higher node ID is left: pass NEW and ADDRESS");
+            return STEP_FAILED;
+        }
+        (void)snprintf(rejoin->address, sizeof rejoin->address, "%s", lq_member_report_peer(node));
+        return assign(rejoin, survey, i, outcome);
+    }
+    return explain_absence(rejoin->old_node, survey, outcome);
+}
+
+static enum step explain_no_leader(const struct lq_status_poll *poll, uint64_t waited_ms,
+                                   struct lq_member_outcome *outcome)
+{
+    if (poll->health.n_answered == 0) {
+        explain(outcome, poll->is_denied ? LQ_MEMBER_DENIED : LQ_MEMBER_UNREACHABLE, "%s: %s",
+                poll->admins[0], poll->nodes[0].reason);
+        return STEP_FAILED;
+    }
+    if (poll->health.n_standalone == poll->health.n_answered) {
+        explain(outcome, LQ_MEMBER_REFUSED, "this is a standalone server, which has no members");
+        return STEP_FAILED;
+    }
+    explain(outcome, LQ_MEMBER_NO_LEADER,
+            "none of the responding nodes is the leader. Check --admin or LOQUET_ADMIN; if a "
+            "quorum has lost its disks, see loquetd --recover");
+    return waited_ms < LEADER_WAIT_MS ? STEP_RETRY : STEP_FAILED;
+}
+
+bool lq_member_rejoin_find(struct lq_member_rejoin *rejoin, uint32_t wait_ms,
+                           struct lq_member_outcome *ret_outcome)
+{
+    static struct survey survey;
+    uint64_t began_ms = lq_time_now_ms(), led_ms = began_ms;
+    *ret_outcome = (struct lq_member_outcome){0};
+    for (;;) {
+        enum step step;
+        take_survey(&survey, rejoin->admins);
+        led_ms = survey.leader != NULL ? lq_time_now_ms() : led_ms;
+        step = survey.leader != NULL
+                   ? find(rejoin, &survey, ret_outcome)
+                   : explain_no_leader(&survey.poll, lq_time_now_ms() - led_ms, ret_outcome);
+        lq_status_poll_done(&survey.poll);
+        if (step != STEP_RETRY || lq_time_now_ms() - began_ms >= wait_ms) {
+            return step == STEP_DONE;
+        }
+        lq_member_pause(PAUSE_MS);
+    }
+}
+
+/* Returns whether `node` is an empty node at the new address that does not have the new ID yet. */
+static bool needs_id(const struct lq_member_rejoin *rejoin, const struct survey *survey,
+                     const struct lq_health_node *node)
+{
+    const struct lq_reply_member *new = lq_member_report_find(&survey->members, rejoin->new_node);
+    if (new != NULL && strcmp(new->role, "voter") == 0) {
+        return false; /* that ID may have voted, so it must never start on an empty disk */
+    }
+    return json_is_true(json_object_get(node->json, "empty")) &&
+           node->status.node != rejoin->new_node &&
+           strcmp(lq_member_report_peer(node), rejoin->address) == 0;
+}
+
+bool lq_member_rejoin_offer(const struct lq_member_rejoin *rejoin)
+{
+    static struct survey survey;
+    struct lq_member_outcome outcome;
+    bool is_assigned = false;
+    take_survey(&survey, rejoin->admins);
+    for (size_t i = 0; i < survey.poll.n && survey.leader != NULL && !is_assigned; i++) {
+        is_assigned = needs_id(rejoin, &survey, &survey.poll.nodes[i]) &&
+                      assign(rejoin, &survey, i, &outcome) == STEP_DONE;
+    }
+    lq_status_poll_done(&survey.poll);
+    return is_assigned;
+}

@@ -1,0 +1,189 @@
+"""Nodes move to new addresses, and nodes that lost their disk rejoin, with one command each."""
+
+import http.client
+import shutil
+
+from operatorcase import OperatorCase
+from lqcluster import NO_CREATE_DELAY, free_port, wait_until
+
+DEGRADED, UNAVAILABLE, REFUSED = 77, 69, 78
+
+
+def unused_address():
+    return "127.0.0.1:%d" % free_port()
+
+
+class MemberCase(OperatorCase):
+    def setUp(self):
+        super().setUp()
+        self.nodes = list(self.cluster.nodes.values())
+        self.lock = self.key()
+        self.grant(self.to(self.nodes[0]), self.lock, lease=255)
+
+    def member(self, *words, code=0):
+        return self.loquet(self.nodes, "member", *map(str, words), code=code)
+
+    def assertMembers(self, wanted):
+        """Waits until every node lists these voters, and checks that the cluster is healthy and has kept the lock."""
+        for node in self.nodes:
+            wait_until("node %d lists %s" % (node.id, wanted),
+                       lambda: {m["node"]: m["address"] for m in node.status()["members"] if m["role"] == "voter"} == wanted)
+        self.cluster.wait_ready()
+        for node in self.nodes:
+            wait_until("node %d is linked" % node.id, lambda: all(peer["up"] for peer in node.status()["peers"]))
+            wait_until("node %d is in place" % node.id, lambda: not node.status()["address_mismatch"])
+        self.assertTrue(self.held(self.cluster.wait_for_leader().wait_ready(), self.lock))
+
+
+class Move(MemberCase):
+    options = ("--snapshot-entries=4", "--trailing-entries=1")
+
+    def move(self, node, port=None):
+        node.stop()
+        node.peer = ("127.0.0.1", port or free_port())
+        return node.configure().start()
+
+    def assertInPlace(self):
+        self.assertMembers({node.id: node.peer_text for node in self.nodes})
+
+    def test_a_moved_node_is_reported_until_it_is_updated(self):
+        node = self.move(self.cluster.followers()[0]).wait_ready()
+        command = "loquet member update %d %s" % (node.id, node.peer_text)
+        line = node.wait_for_log(lambda pairs: "not reachable at its member address" in pairs.get("msg", ""), 20)
+        self.assertIn(command, line["advice"])
+        self.assertIn(command, " ".join(self.loquet(self.nodes, "status", code=DEGRADED)["problems"]))
+        for _ in range(2):
+            self.assertEqual(self.member("update", node.id, node.peer_text)["result"], "done")
+        self.assertInPlace()
+
+    def test_all_nodes_are_updated_before_they_move_and_then_restart(self):
+        for node in self.nodes:
+            self.cluster.transfer(node)
+            port = free_port()
+            self.member("update", node.id, "127.0.0.1:%d" % port)
+            wait_until("the mismatch is reported", lambda: node.status()["address_mismatch"])
+            self.move(node, port)
+            self.cluster.wait_ready()
+        self.assertGreater(self.nodes[0].status()["log"]["snapshot_index"], 0)
+        self.cluster.stop()
+        self.cluster.start()
+        self.assertInPlace()
+
+    def test_all_nodes_move_at_once(self):
+        self.cluster.stop()
+        for node in self.nodes:
+            node.peer = ("127.0.0.1", free_port())
+            node.configure().start()
+        for node in self.nodes:
+            path, body = "/v1/members/%d/update" % node.id, {"address": node.peer_text}
+            wait_until("node %d is updated" % node.id, lambda: 200 in [other.ask("POST", path, body)[0] for other in self.nodes], 60)
+        self.assertInPlace()
+
+    def test_an_update_that_would_cost_the_quorum_is_refused(self):
+        first, second, _ = self.nodes
+        self.member("update", first.id, unused_address())
+        self.assertIn("lose its quorum", self.member("update", second.id, unused_address(), code=REFUSED)["message"])
+        self.assertIn("already the address", self.member("update", first.id, second.peer_text, code=REFUSED)["message"])
+        self.assertIn("not a member", self.member("update", 9, unused_address(), code=REFUSED)["message"])
+        self.member("update", first.id, first.peer_text)
+        self.assertInPlace()
+
+    def test_another_name_for_the_same_address_is_no_mismatch(self):
+        node = self.nodes[0]
+        self.member("update", node.id, "localhost:%d" % node.peer[1])
+        self.cluster.stop()
+        node.configure().start()  # alone, so that only its own probe can reach it
+        wait_until("the node has probed itself", lambda: not node.status()["address_mismatch"])
+
+    def test_a_forwarded_address_is_no_mismatch(self):
+        node = self.nodes[0].wait_ready()
+        node.stop()
+        listed, node.peer = node.peer_text, ("127.0.0.1", free_port())
+        node.configure("--peer-listen=" + listed).start().wait_ready()
+        self.assertMembers({**{other.id: other.peer_text for other in self.nodes}, node.id: listed})
+
+
+class Replace(MemberCase):
+    def lose_disk(self, node):
+        node.kill()
+        shutil.rmtree(node.data_dir)
+        return node.start()
+
+    def assertReplaced(self, node, new_id):
+        self.assertMembers({new_id if other is node else other.id: other.peer_text for other in self.nodes})
+        self.assertEqual(node.status()["node"], new_id)
+
+    def test_one_command_and_no_change_of_the_configuration(self):
+        node = self.lose_disk(self.cluster[2])
+        wait_until("there is a leader", self.cluster.leader)
+        wait_until("the status names the command",
+                   lambda: "loquet member replace 2" in " ".join(self.loquet(self.nodes, "status", code=DEGRADED)["notes"]))
+        for _ in range(2):
+            self.assertEqual(self.member("replace", 2)["configuration"]["node_id"], 4)
+        self.assertReplaced(node, 4)
+        node.stop()
+        node.start()
+        self.assertReplaced(node, 4)
+        self.lose_disk(node)  # it starts as node 2 again
+        self.assertIn("not a member", self.member("replace", 2, code=REFUSED)["message"])
+        self.member("replace", 4)
+        self.assertReplaced(node, 5)
+
+    def test_a_node_that_waits_for_init_gets_a_chosen_id(self):
+        node = self.cluster[3]
+        node.configure(*(option for option in node.options if option.startswith("--initial-cluster")), NO_CREATE_DELAY)
+        self.lose_disk(node)
+        self.member("replace", 3, 7, node.peer_text)
+        self.assertReplaced(node, 7)
+
+    def test_an_interrupted_replacement_resumes(self):
+        node = self.lose_disk(self.cluster[1])
+        body = {"cluster_id": self.cluster[2].status()["cluster_id"], "node": 6, "replaces": 1}
+        self.assertEqual(node.ask("POST", "/v1/cluster/rejoin", {**body, "node": 1})[0], 400)
+        self.assertEqual(node.ask("POST", "/v1/cluster/rejoin", body)[0], 200)
+        node.kill()
+        node.start()
+        self.member("replace", 1)
+        self.assertReplaced(node, 6)
+
+    def test_a_new_id_in_the_configuration_after_an_empty_start(self):
+        node = self.lose_disk(self.cluster[2])
+        node.stop()
+        node.id = 4
+        node.configure("--cluster-id=" + self.cluster[1].status()["cluster_id"]).start()
+        self.member("replace", 2, 4, node.peer_text)
+        self.assertReplaced(node, 4)
+
+    def test_a_node_with_data_keeps_its_id(self):
+        node = self.cluster[2]
+        cluster_id = node.status()["cluster_id"]
+        self.assertIn("has its data", self.member("replace", 2, code=REFUSED)["message"])
+        status, body = node.ask("POST", "/v1/cluster/rejoin", {"cluster_id": cluster_id, "node": 4, "replaces": 2})
+        self.assertEqual((status, "not empty" in body["message"]), (400, True))
+        node.stop()
+        self.cluster.wait_for_leader()
+        self.assertIn("no node with an empty", self.member("replace", 2, "--wait=1", code=UNAVAILABLE)["message"])
+        status, said = self.run_offline("--node-id=4", "--cluster-id=" + cluster_id, "--data-dir=" + node.data_dir,
+                                        "--peer=" + node.peer_text)
+        self.assertEqual((status, "is that of node 2" in said), (1, True))
+        node.start()
+        self.assertReplaced(node, 2)
+
+
+class HealthProbes(OperatorCase):
+    def get(self, node, path):
+        connection = http.client.HTTPConnection(*node.admin, timeout=20)
+        self.addCleanup(connection.close)
+        connection.request("GET", path, headers={"Host": "balancer.example"})
+        response = connection.getresponse()
+        return response.status, response.read().decode().strip()
+
+    def test_any_host_header_is_accepted_for_probes_only(self):
+        node = self.cluster[1]
+        self.assertEqual(self.get(node, "/livez"), (200, "ok"))
+        wait_until("it is ready", lambda: self.get(node, "/readyz?full=1") == (200, "ready"))
+        for path in ("/", "/metrics", "/v1/status", "/livez/../v1/status", "/readyz/"):
+            self.assertEqual(self.get(node, path)[0], 403, path)
+        self.cluster[2].kill()
+        self.cluster[3].kill()
+        wait_until("it is not ready, and gives no reason", lambda: self.get(node, "/readyz") == (503, "not ready"))
