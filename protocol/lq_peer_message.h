@@ -10,6 +10,8 @@
  *             | since u64 | near u64 | reserved u64 = 0
  *   refusal   magic "LQNR" | version u8 = 1, or 2 for reasons from OLD_LEVEL up
  *             | reason u8 (enum lq_refusal_reason) | reserved u16 = 0 | cluster u64
+ *   members   magic "LQNM" | the sender's member list (lq_members.h); only on TLS links to peers that
+ *             support feature level 3 (server/peers/lq_peer_authorization.c)
  *   message   kind u8 | reserved u8[3] = 0 | time_ms u64 | ping_ms u64 | echo_ms u64 | by kind:
  *     VOTE           term u64, last_index u64, last_term u64, flags u8 (1: pre-vote, 2: disrupts)
  *     VOTE_RESULT    term u64, flags u8 (1: pre-vote, 2: granted)

@@ -251,9 +251,9 @@ void lq_server_log_counters(const struct lq_server *server, const char *msg)
 static void on_signal(uv_signal_t *handle, int signum)
 {
     struct lq_server *server = handle->data;
-    bool reloads = server->security != NULL && (signum == SIGHUP || signum == SIGUSR1);
+    bool reloads = signum == SIGUSR1 || (signum == SIGHUP && server->security != NULL);
     if (reloads) {
-        lq_security_reload(server->security);
+        lq_server_reload(server);
     }
     if (signum == SIGUSR1) {
         lq_server_log_counters(server, "statistics");

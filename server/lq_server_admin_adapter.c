@@ -46,6 +46,7 @@ static const struct lq_node_view *get_view(void *context)
     view->connections = server->n_conns;
     view->plain_connections = server->n_plain_conns;
     view->security = server->security;
+    view->reload = &server->reload_status;
     view->max_connections = server->max_conns;
     view->evictions[LQ_PORT_CLIENT] = server->listener.evictions.count;
     view->evictions[LQ_PORT_PEER] = server->node == NULL || lq_node_has_failed(server->node)

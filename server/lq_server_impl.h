@@ -51,7 +51,11 @@ enum lq_stop_step {
 
 struct lq_server {
     uv_loop_t loop;
-    const struct lq_config *config;
+    const struct lq_config *config; /* as it was at startup */
+    struct lq_config options;       /* with the changes that reloads have applied */
+    struct lq_reload *reload;       /* the reload in progress, or NULL */
+    bool is_reload_queued;
+    struct lq_reload_status reload_status;
     struct lq_node *node;             /* NULL in standalone mode */
     struct lq_backend *backend;       /* the node's backend, or the standalone one */
     struct lq_token_reserve *reserve; /* only for a standalone server with a data directory */
@@ -157,6 +161,14 @@ void lq_server_log_full(const struct lq_server *server);
 
 /* Warns once if the feature level is too low for the configured lock quota. */
 void lq_server_check_quota_level(struct lq_server *server);
+
+/* ---- lq_server_reload.c */
+
+/* Starts an explicit reload, or queues one if another is in progress. */
+void lq_server_reload(struct lq_server *server);
+
+/* Finishes the reload. This is the `on_reloaded` callback of lq_security. */
+void lq_server_on_reloaded(void *context, bool is_applied);
 
 /* ---- lq_server_stop.c */
 

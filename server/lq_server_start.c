@@ -126,6 +126,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
     server->hub = lq_hub_new(&hub, server->backend);
     if (server->security != NULL) {
         lq_hub_set_acl(server->hub, server->security->trust->rights);
+        lq_security_record_revocations(server->security);
     }
     return true;
 }
@@ -153,6 +154,7 @@ static void free_server(struct lq_server *server)
         lq_security_done(server->security);
         lq_free(server->security);
     }
+    lq_free(server->reload);
     lq_eviction_done(&server->listener.unproven);
     lq_monitor_done(&server->monitor);
     lq_free(server);
@@ -181,6 +183,7 @@ static struct lq_server *new_server(const struct lq_config *config)
     server->stop_at_ms = LQ_NEVER;
     server->max_conns = raise_descriptor_limit(config->max_connections, reserved);
     server->config = config;
+    server->options = *config;
     server->started_ms = lq_clock_ms();
     server->started_wall_us = lq_clock_wall_us();
     lq_monitor_init(&server->monitor, (size_t)config->history_bytes);

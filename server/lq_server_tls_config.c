@@ -5,6 +5,18 @@
 
 #include <sys/resource.h>
 
+/* If the certificate has only expired, the requests that it has authorized keep their places. */
+static void recheck_client(struct lq_client_conn *conn)
+{
+    struct lq_security *security = conn->server->security;
+    bool has_expired = false;
+    if (lq_security_recheck_client(security, &conn->stream, &has_expired) != NULL ||
+        (has_expired && !lq_session_drain(conn->session) &&
+         lq_security_recheck(security, LQ_PORT_CLIENT, &conn->stream) != NULL)) {
+        lq_session_end(conn->session, LQ_WIRE_CERTIFICATE);
+    }
+}
+
 /* Applies a new trust store and ACL in a single step, so that no request sees a partial update.
  * This is cheap because it needs no cryptography. */
 static void on_change(void *context)
@@ -13,9 +25,8 @@ static void on_change(void *context)
     lq_hub_set_acl(server->hub, server->security->trust->rights);
     for (struct lq_list *at = server->conns.next; at != &server->conns; at = at->next) {
         struct lq_client_conn *conn = LQ_CONTAINER(at, struct lq_client_conn, in_conns);
-        if (conn->session != NULL &&
-            lq_security_recheck(server->security, LQ_PORT_CLIENT, &conn->stream) != NULL) {
-            lq_session_end(conn->session, LQ_WIRE_CERTIFICATE);
+        if (conn->session != NULL) {
+            recheck_client(conn);
         }
     }
     if (server->node != NULL && !lq_node_has_failed(server->node)) {
@@ -33,10 +44,11 @@ bool lq_server_start_security(struct lq_server *server)
         return true;
     }
     server->security = lq_malloc(sizeof *server->security);
-    *server->security = (struct lq_security){.config = server->config,
+    *server->security = (struct lq_security){.config = *server->config,
                                              .notices = &server->notices,
                                              .handshakes_max = lq_server_handshakes_max(),
                                              .on_change = on_change,
+                                             .on_reloaded = lq_server_on_reloaded,
                                              .context = server};
     return lq_security_start(server->security, &server->loop);
 }

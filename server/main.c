@@ -4,6 +4,8 @@
 #include "lq_log.h"
 #include "lq_offline_commands.h"
 #include "lq_privileges.h"
+#include "lq_reload_request.h"
+#include "lq_revocation_record.h"
 #include "lq_server.h"
 #include "lq_test_hooks.h"
 #include "lq_trust_store.h"
@@ -72,12 +74,13 @@ static bool check_files(const struct lq_config *config)
 {
     struct lq_config_error error;
     struct lq_trust_store *trust = lq_trust_store_load(config, &error);
-    if (trust == NULL) {
+    bool is_valid = trust != NULL && lq_revocation_record_check(
+                                         config, trust, lq_revocation_record_read(config), &error);
+    if (!is_valid) {
         (void)fprintf(stderr, "loquetd: %s\n", error.text);
-        return false;
     }
     lq_trust_store_drop(trust);
-    return true;
+    return is_valid;
 }
 
 /* Implements --check-config. The options are already validated, so this checks only what depends on
@@ -117,6 +120,9 @@ int main(int argc, char *argv[])
     if (config.version) {
         (void)printf("loquetd %s%s\n", LOQUET_VERSION, LQ_TEST_HOOKS_VERSION_SUFFIX);
         return 0;
+    }
+    if (config.reload_pid != 0) {
+        return lq_reload_request((pid_t)config.reload_pid);
     }
     if (config.inspect[0] != '\0' || config.recover[0] != '\0' || config.restore[0] != '\0') {
         return work_offline(&config);

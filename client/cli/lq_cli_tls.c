@@ -64,13 +64,17 @@ bool lq_cli_tls_days_left(int *ret_days)
 {
     const X509 *own =
         process_tls == NULL ? NULL : SSL_CTX_get0_certificate(lq_client_tls_context(process_tls));
-    int seconds;
+    int seconds, age_days;
 
     if (own == NULL || ASN1_TIME_diff(ret_days, &seconds, NULL, X509_get0_notAfter(own)) != 1) {
         return false;
     }
     *ret_days -= seconds < 0;
-    return true;
+    /* A short-lived certificate deserves a warning only in the last fifth of its lifetime. The first
+     * days do not count, because issuers backdate certificates. */
+    return *ret_days < 0 ||
+           (ASN1_TIME_diff(&age_days, &seconds, X509_get0_notBefore(own), NULL) == 1 &&
+            age_days >= 2 && age_days >= 4 * *ret_days);
 }
 
 /* ---- Per-connection setup. */

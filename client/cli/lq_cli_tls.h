@@ -22,7 +22,8 @@ bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls);
 bool lq_cli_tls_init(const struct lq_cli *cli);
 bool lq_cli_tls_is_on(void);
 
-/* Gets the whole days until the client certificate expires. Returns false without a certificate. */
+/* Gets the whole days until the client certificate expires. Returns false without a certificate, or
+ * if it has enough of its lifetime left. */
 bool lq_cli_tls_days_left(int *ret_days);
 
 /* The state and result of one TLS handshake. */

@@ -436,6 +436,9 @@ bool lq_replica_peer(struct lq_replica *replica, uint32_t node, struct lq_replic
  */
 uint8_t lq_replica_peer_level(const struct lq_replica *replica);
 
+/* Returns whether the applied log shows that `node` once served and has been removed. */
+bool lq_replica_was_removed(const struct lq_replica *replica, uint32_t node);
+
 /* Returns the current configuration: the latest one in the log, whether committed or not. Returns
  * the initial members if the log has no configuration yet. */
 const struct lq_members *lq_replica_members(const struct lq_replica *replica);

@@ -190,14 +190,19 @@ bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer
 
 /* ---- Checking a peer's handshake (HELLO) for a lost or rolled-back disk. */
 
+bool lq_replica_was_removed(const struct lq_replica *replica, uint32_t node)
+{
+    struct lq_origin_state origin;
+    return lq_table_origin(replica->table, node, &origin) &&
+           lq_members_find(&replica->replay.members, node) == NULL;
+}
+
 /* Checks the peer's HELLO against what the Raft log and the lock table record about that peer. */
 static enum lq_link_verdict check_disk(const struct lq_replica *replica,
                                        const struct lq_hello *hello)
 {
     struct lq_boot info = lq_boot_of(hello);
-    struct lq_origin_state origin;
-    if (lq_table_origin(replica->table, hello->from, &origin) &&
-        lq_members_find(&replica->replay.members, hello->from) == NULL) {
+    if (lq_replica_was_removed(replica, hello->from)) {
         return LQ_LINK_NOT_MEMBER;
     }
     if (hello->is_blank && !lq_rollback_is_new_node(replica) &&

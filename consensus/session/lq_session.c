@@ -193,6 +193,12 @@ void lq_session_end(struct lq_session *session, uint8_t error)
     lq_session_schedule_progress(session);
 }
 
+bool lq_session_drain(struct lq_session *session)
+{
+    session->is_draining = session->is_draining || session->n_pending > 0;
+    return session->is_draining;
+}
+
 void lq_session_abort(struct lq_session *session)
 {
     LQ_CHECK(session->state != LQ_SESSION_ABORTED && session->state != LQ_SESSION_GONE);
@@ -229,7 +235,7 @@ void lq_session_request_done(struct lq_session *session)
 {
     LQ_CHECK(session->n_pending > 0);
     session->n_pending--;
-    if (session->state != LQ_SESSION_OPEN || session->is_held_back) {
+    if (session->state != LQ_SESSION_OPEN || session->is_held_back || session->is_draining) {
         lq_session_schedule_progress(session);
     }
 }
@@ -275,6 +281,9 @@ uint64_t lq_session_progress(struct lq_session *session, uint64_t budget)
     case LQ_SESSION_OPEN:
         budget = lq_session_check_waits(session, budget);
         lq_session_resume(session);
+        if (session->is_draining && session->n_pending == 0) {
+            lq_session_end(session, LQ_WIRE_CERTIFICATE);
+        }
         break;
     case LQ_SESSION_ENDING:
         budget = lq_requests_cancel_all(session, budget);

@@ -77,6 +77,11 @@ void lq_session_eof(struct lq_session *session);
  * `error` is 0. Does nothing if the session is already ending. */
 void lq_session_end(struct lq_session *session, uint8_t error);
 
+/* Lets the pending requests of a client whose certificate has expired run to their end. The session
+ * then ends with LQ_WIRE_CERTIFICATE, or as soon as the client sends another request than a ping, a
+ * name or a cancel. Returns false, and does nothing, if no request is pending. */
+bool lq_session_drain(struct lq_session *session);
+
 /* Returns the next bytes to write; see lq_outbuf_views. */
 size_t lq_session_views(const struct lq_session *session, struct lq_view *ret_views, size_t n);
 

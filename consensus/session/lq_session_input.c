@@ -64,6 +64,8 @@ static bool take_frame(struct lq_session *session, const struct lq_frame *frame)
     } else if (frame->op == LQ_OP_PING || frame->op == LQ_OP_INFO) {
         lq_session_on_ping_or_info(session, frame);
         hub->input_work += frame->key_len / NAME_BYTES;
+    } else if (session->is_draining && frame->op != LQ_OP_CANCEL) {
+        lq_session_end(session, LQ_WIRE_CERTIFICATE);
     } else if (!take_request(session, frame)) {
         return false;
     }

@@ -318,24 +318,44 @@ groups:
   - name: loquet-security
     rules:
       - alert: LoquetCertificateEnds
-        expr: loquet_certificate_end_time_seconds - time() < 14 * 86400
-        for: 5m
+        expr: >-
+          loquet_certificate_end_time_seconds - time() < 14 * 86400
+          unless loquet_certificate_warning_time_seconds > time()
+        for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'The {{ $labels.which }} of {{ $labels.instance }} expires within 14 days'
+          summary: 'A certificate ({{ $labels.which }}) at {{ $labels.instance }} expires soon and has no successor'
           description: >-
-            After it expires, no client or peer can connect. See "Rotate certificates and reload the ACL" in
-            docs/security.md, and renew the client certificates at the same time.
+            After it expires, the connections that depend on it fail. For `peer` and `admin`, the node's log names the
+            certificate. See "Rotate certificates and reload the ACL" in docs/security.md.
 
       - alert: LoquetReloadFailed
         expr: loquet_reload_failed == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} could not reload its certificates or ACLs'
+          summary: '{{ $labels.instance }} could not reload its configuration, certificates or ACLs'
           description: >-
             The node keeps using the old ones, but would fail to start after a restart. `loquet status` shows the file
             and the cause.
+
+      - alert: LoquetReloadPending
+        expr: loquet_pending_reload{file="rights"} == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} does not enforce its changed ACL file yet'
+          description: >-
+            Check that the file is complete, and run `systemctl reload loquetd` or send SIGUSR1.
+
+      - alert: LoquetRestartPending
+        expr: loquet_pending_restart > 0
+        for: 30m
+        labels: {severity: info}
+        annotations:
+          summary: '{{ $labels.instance }} needs a restart to apply changed options'
+          description: >-
+            `loquet status` names the options. Restart one node at a time.
 
       - alert: LoquetPlainAllowed
         expr: loquet_plain_allowed == 1

@@ -127,8 +127,9 @@ struct lq_node_view {
     struct lq_table_counts table;
     struct lq_hub_counters hub;
     uint64_t connections, plain_connections, max_connections;
-    uint64_t evictions[LQ_PORTS];       /* unauthenticated connections evicted on each port */
-    const struct lq_security *security; /* NULL without TLS */
+    uint64_t evictions[LQ_PORTS];          /* unauthenticated connections evicted on each port */
+    const struct lq_security *security;    /* NULL without TLS */
+    const struct lq_reload_status *reload; /* may be NULL */
     struct lq_disk_counters disk;
     struct lq_node_stats record;
     struct lq_loop_stats turns;

@@ -1,5 +1,6 @@
 /* Access control for the admin API, and the "security" object of the status. */
 #include "lq_admin_impl.h"
+#include "lq_admin_reload_status.h"
 
 #include <string.h>
 
@@ -116,10 +117,12 @@ json_t *lq_admin_security(const struct lq_node_view *view)
     lq_admin_set_bool(object, "rights", trust->rights != NULL);
     lq_admin_set_bool(object, "plain", lq_security_allows_plain(security));
     lq_admin_set_number(object, "plain_connections", view->plain_connections);
-    lq_admin_set(object, "certificate_days", json_integer(lq_security_days(trust->ends_s)));
+    lq_admin_set(object, "certificate_days", json_integer(lq_security_days(trust->expiry.ends_s)));
     lq_admin_set(object, "ca_days",
-                 trust->ca_ends_s == INT64_MAX ? json_null()
-                                               : json_integer(lq_security_days(trust->ca_ends_s)));
+                 trust->clients.n == 0
+                     ? json_null()
+                     : json_integer(lq_security_days(lq_expiry_of_cas(trust).ends_s)));
+    lq_admin_set_tls_files(object, security);
     if (security->reload_error.text[0] == '\0') {
         lq_admin_set(object, "reload_error", json_null());
     } else {

@@ -1,5 +1,6 @@
 /* GET /metrics, in the order of docs/metrics.md. No metric requires a scan of the lock table. */
 #include "lq_admin_limits.h"
+#include "lq_admin_reload_status.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
 
@@ -134,15 +135,6 @@ static void expose_evictions(struct lq_prometheus_text *out, const struct lq_nod
 static void expose_security(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     const struct lq_security *security = view->security;
-    lq_expose(out, "gauge", "loquet_certificate_end_time_seconds",
-              "Expiry of this server's certificate and of the earliest-expiring CA, in seconds "
-              "since the Unix epoch.");
-    lq_expose_sample(out, (uint64_t)security->trust->ends_s, "which=\"cert\"");
-    if (security->trust->ca_ends_s != INT64_MAX) {
-        lq_expose_sample(out, (uint64_t)security->trust->ca_ends_s, "which=\"ca\"");
-    }
-    lq_expose_gauge(out, "loquet_reload_failed", security->reload_error.text[0] != '\0',
-                    "1 if the latest reload of the certificates and ACL failed.");
     lq_expose_gauge(out, "loquet_plain_allowed", lq_security_allows_plain(security),
                     "1 if connections without TLS are also accepted.");
     lq_expose_gauge(out, "loquet_plain_connections", view->plain_connections,
@@ -247,6 +239,7 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
     expose_locks(&out, &view->monitor->counts);
     expose_clients(&out, &view->hub);
     expose_evictions(&out, view);
+    lq_admin_expose_reload(&out, view);
     if (view->security != NULL) {
         expose_security(&out, view);
     }

@@ -1,6 +1,7 @@
 /* Read-only handlers: the web UI, health probes, members and status. docs/operations.md lists every
  * field. */
 #include "lq_admin_limits.h"
+#include "lq_admin_reload_status.h"
 #include "lq_limits.h"
 #include "lq_page.h"
 
@@ -243,6 +244,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     }
     lq_admin_set(object, "level", lq_admin_level(view));
     lq_admin_set(object, "security", lq_admin_security(view));
+    lq_admin_set_pending_restart(object, view);
     lq_admin_set(object, "table", table_of(view));
     lq_admin_set_limits(object, request);
     lq_admin_set(object, "requests", requests_of(view));

@@ -25,7 +25,8 @@ static void set_defaults(struct lq_config *config)
     const struct lq_option *options = lq_options(&n);
     memset(config, 0, sizeof *config);
     for (size_t i = 0; i < n; i++) {
-        LQ_CHECK(lq_option_set(config, &options[i], options[i].initial, "default", &error));
+        LQ_CHECK(options[i].initial[0] == '\0' ||
+                 lq_option_set(config, &options[i], options[i].initial, "default", &error));
     }
     config->given = 0;
 }
@@ -118,11 +119,14 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
     if (!read_flags(&flags, argc, argv, ret_error)) {
         return false;
     }
-    if (flags.help || flags.version) {
-        *ret_config = flags; /* --help and --version work even if the rest is invalid */
+    if (flags.help || flags.version || flags.reload_pid != 0) {
+        *ret_config = flags; /* these commands work even if the rest is invalid */
         return true;
     }
     set_defaults(ret_config);
+    ret_config->argc = argc;
+    ret_config->argv = argv;
+    ret_config->environment = environment;
     if (flags.config[0] != '\0' && !lq_config_read_file(ret_config, flags.config, ret_error)) {
         return false;
     }
@@ -178,8 +182,9 @@ void lq_config_print_help(void)
         "\nOptions can also be set in the configuration file (libconfig syntax: sweep_ms = 5000;)\n"
         "or in the environment (LOQUETD_SWEEP_MS=5000). Flags override the environment, which\n"
         "overrides the file. The file can include others with @include \"FILE\".\n"
-        "Signals: TERM, INT and HUP stop the server; USR1 logs statistics. With --cert, HUP\n"
-        "instead reloads the certificates and the ACL, and USR1 reloads them too.\n"
+        "Signals: TERM, INT and HUP stop the server; USR1 logs statistics and reloads the\n"
+        "configuration, the certificates and the ACL. With --cert, HUP reloads instead of "
+        "stopping.\n"
         "Exit status: 0 stopped by a signal; 64 invalid options; 1 failed to start; 3 the node\n"
         "stopped itself after a disk error, corruption or removal from the cluster (see the "
         "log).\n");

@@ -71,6 +71,7 @@ struct lq_config {
     /* Arguments of the maintenance commands, which loquetd runs instead of starting the server. */
     char inspect[LQ_CONFIG_TEXT], recover[LQ_CONFIG_TEXT], restore[LQ_CONFIG_TEXT];
     char to[LQ_CONFIG_TEXT];
+    uint64_t reload_pid;
     bool drill;
     bool json;
     bool check_config;
@@ -78,6 +79,10 @@ struct lq_config {
     bool version;
 
     uint64_t given; /* bit i is set if option i of the option table was set explicitly */
+
+    /* The sources, which must outlive the configuration if it is reread. */
+    int argc;
+    char *const *argv, *const *environment;
 };
 
 /* A configuration error. The text names the option, where it was set, and what is expected. */
@@ -89,6 +94,30 @@ struct lq_config_error {
  * `environment` has the format of environ(7). On failure, returns false and fills `ret_error`. */
 bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
                     char *const environment[], struct lq_config_error *ret_error);
+
+/* A set of options, by their keys in the configuration file. */
+struct lq_option_keys {
+    size_t n;
+    char items[64][32];
+};
+
+/* What the latest reload could not apply. */
+struct lq_reload_status {
+    struct lq_option_keys pending_restart;
+    struct lq_config_error config_error; /* empty if the configuration was valid */
+};
+
+/* Like lq_config_read, from the same sources as `running`. Only one thread may do so at a time. */
+bool lq_config_reread(const struct lq_config *running, struct lq_config *ret_config,
+                      struct lq_config_error *ret_error);
+
+/* Copies into `running` the changes in `read` that a running server can apply. The other changed
+ * options need a restart. */
+void lq_config_adopt(struct lq_config *running, const struct lq_config *read,
+                     struct lq_option_keys *ret_applied, struct lq_option_keys *ret_pending);
+
+/* Joins the keys with commas. */
+void lq_option_keys_format(const struct lq_option_keys *keys, char *ret_text, size_t cap);
 
 /* Returns true if the option `key` was set explicitly, by any source. */
 bool lq_config_is_given(const struct lq_config *config, const char *key);

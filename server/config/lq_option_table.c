@@ -190,6 +190,10 @@ static const struct lq_option options[] = {
     SWITCH("json", LQ_GROUP_OFFLINE, true, json, "print the output of --inspect as JSON"),
     SWITCH("check-config", LQ_GROUP_OFFLINE, true, check_config,
            "validate the configuration and exit"),
+    {"reload", "PID",
+     "make a running server reload its configuration, certificates and ACL; exit with 1 if that "
+     "fails or if a changed option needs a restart",
+     "", AT(reload_pid), 1, INT32_MAX, LQ_OPTION_NUMBER, LQ_GROUP_OFFLINE, true},
     SWITCH("help", LQ_GROUP_OFFLINE, true, help, "print this help and exit"),
     SWITCH("version", LQ_GROUP_OFFLINE, true, version, "print the version and exit"),
 };

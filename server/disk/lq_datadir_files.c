@@ -16,10 +16,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SEGMENT  "segment-"
-#define SNAPSHOT "snapshot-"
-#define SPARE    "spare-"
-#define DIGITS   20 /* width of a number in a file name */
+#define REVOCATIONS "revocations" /* see lq_revocation_record.h */
+#define SEGMENT     "segment-"
+#define SNAPSHOT    "snapshot-"
+#define SPARE       "spare-"
+#define DIGITS      20 /* width of a number in a file name */
 
 /* ---- Formatting and parsing file names. */
 
@@ -85,7 +86,8 @@ static void classify(struct lq_datadir_file *file)
     } else if (strcmp(name, LQ_DATADIR_TOKENS) == 0) {
         file->kind = LQ_DATADIR_IS_TOKENS;
     } else if (strcmp(name, LQ_DATADIR_LOCK) == 0 || strcmp(name, LQ_DATADIR_IDENTITY) == 0 ||
-               strcmp(name, LQ_DATADIR_CREATION) == 0 || strcmp(name, LQ_DATADIR_REJOIN) == 0) {
+               strcmp(name, LQ_DATADIR_CREATION) == 0 || strcmp(name, LQ_DATADIR_REJOIN) == 0 ||
+               begins_with(name, REVOCATIONS)) {
         file->kind = LQ_DATADIR_IS_METADATA;
     } else {
         file->kind = LQ_DATADIR_IS_FOREIGN;

@@ -131,6 +131,18 @@ static uint8_t level(void *context)
     return lq_replica_peer_level(node->replica);
 }
 
+static uint32_t leader(void *context)
+{
+    const struct lq_node *node = context;
+    return lq_replica_status(node->replica).leader;
+}
+
+static bool was_removed(void *context, uint32_t peer)
+{
+    const struct lq_node *node = context;
+    return lq_replica_was_removed(node->replica, peer);
+}
+
 static enum lq_link_verdict on_up(void *context, const struct lq_hello *hello)
 {
     struct lq_node *node = context;
@@ -178,6 +190,8 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
                                  .can_send_hello = can_send_hello,
                                  .hello = hello,
                                  .level = level,
+                                 .leader = leader,
+                                 .was_removed = was_removed,
                                  .up = on_up,
                                  .down = on_down,
                                  .full = on_full,

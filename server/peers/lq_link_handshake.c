@@ -310,7 +310,8 @@ static void handle_reply(struct lq_conn *conn, const struct lq_hello *hello)
 static bool report_hello(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_user *user = &conn->links->user;
-    if (user->hello_received == NULL) {
+    if (user->hello_received == NULL ||
+        (hello->is_probe && !lq_peer_authorization_trusts_probe(conn, hello))) {
         return true;
     }
     user->wake(user->context);
@@ -325,7 +326,7 @@ void lq_link_handshake_first_message(struct lq_conn *conn, const uint8_t *body, 
     struct lq_hello hello;
     struct lq_refusal refusal;
     bool is_hello = lq_hello_decode(body, len, &hello);
-    uint8_t reason = is_hello && !conn->is_dialled ? lq_links_tls_authorize(conn, hello.from) : 0;
+    uint8_t reason = is_hello && !conn->is_dialled ? lq_peer_authorization_check(conn, &hello) : 0;
     if (reason != 0) {
         conn->hello = hello;
         refuse_or_close(conn, reason);
@@ -394,10 +395,10 @@ static void decide(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
     enum lq_link_verdict verdict = LQ_LINK_OK;
-    /* Check the certificate again, because the peer may have become a member since its HELLO
-     * arrived. */
-    if (!lq_links_tls_matches_peer(conn, peer)) {
-        refuse_or_close(conn, LQ_REFUSAL_WRONG_HOST);
+    /* Check the certificate again, because the members may have changed since the HELLO arrived. */
+    uint8_t reason = lq_peer_authorization_check(conn, &conn->hello);
+    if (reason != 0) {
+        refuse_or_close(conn, reason);
         return;
     }
     if (peer != NULL) {

@@ -50,6 +50,7 @@ struct lq_links *lq_links_new(uv_loop_t *loop, const struct lq_links_options *op
     links->loop = loop;
     links->options = *options;
     links->user = *user;
+    links->created_ms = lq_clock_ms();
     links->port_fd = -1;
     links->port_at_ms = links->timer_ms = LQ_NEVER;
     lq_list_init(&links->peers);
@@ -146,9 +147,6 @@ static void set_address(struct lq_links_peer *peer, const char *address)
         if (peer->link != NULL) {
             lq_conn_end(peer->link, LQ_END_CLOSED, "the peer's address has changed");
         }
-    } else if (peer->link != NULL && !lq_links_tls_matches_peer(peer->link, peer)) {
-        lq_conn_end(peer->link, LQ_END_BAD,
-                    "the peer's certificate does not match the host in its member address");
     }
 }
 
@@ -180,6 +178,7 @@ void lq_links_set_members(struct lq_links *links, const struct lq_members *membe
             schedule_dial(peer);
         }
     }
+    lq_peer_authorization_set_members(links, members);
 }
 
 void lq_links_postpone_dialing(struct lq_links *links, uint64_t until_ms)
@@ -367,6 +366,9 @@ static void arm(struct lq_links *links)
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
         at_ms = lq_earlier(at_ms, peer_of(at)->dial.at_ms);
         at_ms = lq_earlier(at_ms, lq_hello_version_probe_due(peer_of(at)));
+        if (peer_of(at)->link != NULL) {
+            at_ms = lq_earlier(at_ms, peer_of(at)->link->renew_ms);
+        }
     }
     lq_links_wake_at(links, at_ms);
 }
@@ -383,6 +385,7 @@ static void on_timer(uv_timer_t *timer)
     if (links->port_at_ms <= now_ms) {
         lq_peer_listener_resume(links);
     }
+    lq_links_tls_renew(links, now_ms);
     lq_links_run_pending(links);
     sweep(links);
     arm(links);

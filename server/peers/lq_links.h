@@ -66,6 +66,10 @@ struct lq_links_user {
     /* Called when a HELLO arrives on an incoming connection, before any decision about it. Returns
      * false to make the sender retry later. May be NULL. */
     bool (*hello_received)(void *context, const struct lq_hello *hello);
+    /* These callbacks are needed only with TLS. `leader` returns the leader's id, or 0 if it is
+     * unknown. Both change nothing, and may be called from inside lq_links_set_members. */
+    uint32_t (*leader)(void *context);
+    bool (*was_removed)(void *context, uint32_t node);
     /* Setting this callback selects probe mode, in which each member is only asked for its cluster
      * id (lq_cluster_id_probe.c). Probe mode establishes no links, so `up`, `down`, `full`,
      * `message`, `refused` and `hello_received` are never called.
@@ -117,7 +121,8 @@ void lq_links_send(struct lq_links *links, uint32_t node, const uint8_t *bytes, 
 /* Closes a link, after writing as much queued data as the kernel accepts without blocking. */
 void lq_links_unlink(struct lq_links *links, uint32_t node, const char *text);
 
-/* Closes connections whose certificate is no longer accepted. */
+/* Closes connections whose certificate is no longer accepted. If this node has a new certificate,
+ * schedules the links to be reestablished one at a time, before the old one expires. */
 void lq_links_check_certificates(struct lq_links *links);
 
 /* Writes once to each link that has queued data. Call this at the end of an event loop iteration.

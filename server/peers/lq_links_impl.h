@@ -8,7 +8,8 @@
  *   lq_hello_version_probe.c  checking whether a peer supports version 2 of the HELLO
  *   lq_cluster_id_probe.c     asking which cluster is at an address
  *   lq_peer_listener.c        accepting connections
- *   lq_links_tls.c            TLS handshakes and certificate checks
+ *   lq_links_tls.c            TLS handshakes and certificate changes
+ *   lq_peer_authorization.c   which certificate may act as which node
  *
  * Version 1 of the HELLO is the only one that release 0.1.0 understands (lq_peer_message.h).
  *
@@ -102,8 +103,12 @@ struct lq_conn {
      * may do so again. */
     bool is_log_deferred;
     bool is_full;
-    bool handshake_wants_read; /* in CONNECTING: the TLS handshake is waiting for input */
-    bool sent_v2_hello;        /* this node sent version 2 of the HELLO */
+    /* the peer's certificate has named the host of its address in this node's member list */
+    bool is_verified;
+    struct lq_expiry own_expiry; /* of the certificate that this node has presented */
+    uint64_t renew_ms;           /* when to reconnect with a newer certificate, or LQ_NEVER */
+    bool handshake_wants_read;   /* in CONNECTING: the TLS handshake is waiting for input */
+    bool sent_v2_hello;          /* this node sent version 2 of the HELLO */
     /* this node dialed with a version 1 HELLO, because the peer seems not to support version 2 */
     bool fell_back;
     /* the peer's id if this connection only probes the peer's HELLO version; otherwise 0 */
@@ -201,6 +206,8 @@ struct lq_links_peer {
     /* why the peer refused this node, if not yet reported; otherwise LQ_LINK_OK */
     enum lq_link_verdict pending_verdict;
     bool is_reported_full;
+    struct lq_members announced; /* the peer's member list */
+    bool is_announcement_trusted;
     uint64_t since_ms;
     char text[128];   /* why the link is down */
     char logged[128]; /* the latest dial failure that was logged; cleared when a link comes up */
@@ -215,6 +222,8 @@ struct lq_links {
     uv_loop_t *loop;
     struct lq_links_options options;
     struct lq_links_user user;
+    struct lq_members members; /* as last set, including this node */
+    uint64_t created_ms;
     struct lq_list peers;
     struct lq_list conns; /* all open connections, oldest first */
     uv_timer_t timer;
@@ -370,13 +379,26 @@ bool lq_links_tls_end(struct lq_conn *conn);
 /* Returns the explanation of a TLS-related refusal reason, or NULL for any other reason. */
 const char *lq_links_tls_refusal(uint8_t reason);
 
-/* Returns whether the connection's certificate matches the address of `peer`. Also returns true if
- * the connection has no TLS, `peer` is NULL, or its address is unknown. */
-bool lq_links_tls_matches_peer(const struct lq_conn *conn, const struct lq_links_peer *peer);
+/* Reestablishes a link whose `renew_ms` has come. Called from the timer. */
+void lq_links_tls_renew(struct lq_links *links, uint64_t now_ms);
 
-/* Returns 0 if the incoming connection may identify itself as `node`. Otherwise logs and returns
- * the refusal reason. */
-uint8_t lq_links_tls_authorize(const struct lq_conn *conn, uint32_t node);
+/* ---- lq_peer_authorization.c */
+
+/* Returns 0 if the incoming connection may send `hello`. Otherwise logs and returns the refusal
+ * reason. Any valid certificate may send a probe, because a probe never becomes a link. */
+uint8_t lq_peer_authorization_check(struct lq_conn *conn, const struct lq_hello *hello);
+
+/* Returns whether the node may act on a probe, for example by refusing to create the cluster. */
+bool lq_peer_authorization_trusts_probe(struct lq_conn *conn, const struct lq_hello *hello);
+
+/* Stores the members, ends the links that they no longer justify, and announces a change. */
+void lq_peer_authorization_set_members(struct lq_links *links, const struct lq_members *members);
+
+/* Sends this node's member list on a link, if the link has TLS and the peer supports that. */
+void lq_peer_authorization_announce(struct lq_conn *conn);
+
+/* Consumes a frame if it is a valid member list, and returns whether it was. */
+bool lq_peer_authorization_receive(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* ---- lq_peer_listener.c */
 

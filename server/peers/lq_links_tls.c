@@ -1,6 +1,5 @@
-/* TLS for peer links: the dialer's handshake, and the check that a peer's certificate matches the
- * host in its member address. Incoming connections have already completed their TLS handshake
- * (lq_peer_listener.c).
+/* TLS for peer links: the dialer's handshake, and changes of certificates. Incoming connections have
+ * already completed their TLS handshake (lq_peer_listener.c).
  *
  * An operator enables TLS in stages (docs/security.md, "Enable TLS without downtime"). While a node
  * still accepts plain connections, it also dials without TLS, because other nodes may not have a
@@ -10,7 +9,10 @@
 #include "lq_links_impl.h"
 
 #include <errno.h>
-#include <stdio.h>
+
+/* Links are reestablished with a new certificate at least this far apart, plus jitter. */
+#define RENEW_GAP_MS    200
+#define RENEW_JITTER_MS 1000
 
 /* ---- Dialing. */
 
@@ -24,6 +26,8 @@ bool lq_links_tls_dial(struct lq_conn *conn)
     /* cannot fail, because the address was already parsed for the DNS lookup */
     (void)lq_address_parse(conn->peer->address, &address);
     lq_tls_dial(&conn->stream, security->trust, address.host);
+    conn->is_verified = true; /* otherwise the handshake fails */
+    conn->own_expiry = security->trust->expiry;
     lq_conn_move(conn, LQ_CONN_CONNECTING, lq_clock_ms() + LQ_HELLO_TIMEOUT_MS);
     return true;
 }
@@ -80,37 +84,45 @@ const char *lq_links_tls_refusal(uint8_t reason)
                : NULL;
 }
 
-/* ---- Incoming connections. */
-
-bool lq_links_tls_matches_peer(const struct lq_conn *conn, const struct lq_links_peer *peer)
-{
-    struct lq_address address;
-    return conn->stream.tls == NULL || peer == NULL || peer->address[0] == '\0' ||
-           (lq_address_parse(peer->address, &address) &&
-            lq_tls_matches_host(&conn->stream, address.host));
-}
-
-uint8_t lq_links_tls_authorize(const struct lq_conn *conn, uint32_t node)
-{
-    struct lq_security *security = conn->links->options.security;
-    const struct lq_links_peer *peer = lq_links_find(conn->links, node);
-    const struct lq_identity *identity = lq_tls_identity(&conn->stream);
-    char why[LQ_TLS_WHY_MAX + LQ_ADDRESS_MAX], host[LQ_ADDRESS_TEXT_SIZE];
-    lq_conn_host(conn, host);
-    if (identity == NULL && !lq_security_allows_plain(security)) {
-        lq_security_refused(security, LQ_PORT_PEER, host, "", "the peer did not use TLS");
-        return LQ_REFUSAL_NEEDS_TLS;
-    }
-    if (identity != NULL && !lq_links_tls_matches_peer(conn, peer)) {
-        (void)snprintf(why, sizeof why, "the certificate does not name the host of node %u, at %s",
-                       (unsigned)node, peer->address);
-        lq_security_refused(security, LQ_PORT_PEER, host, identity->names, why);
-        return LQ_REFUSAL_WRONG_HOST;
-    }
-    return 0;
-}
-
 /* ---- After a trust store change. */
+
+/* The peer closes a link when the certificate that this node presented on it expires. If all nodes
+ * have the same expiry, all links would close at once. So this node reconnects earlier, one link at a
+ * time, and before the peer would warn of the expiry. It does not reconnect at once, because the
+ * peer may not have the CA of the new certificate yet. */
+static void schedule_renewal(struct lq_conn *conn)
+{
+    struct lq_links *links = conn->links;
+    struct lq_expiry old = conn->own_expiry;
+    int64_t in_s = old.warn_s - (old.ends_s - old.warn_s) / 2 - 2 - lq_trust_store_now_s();
+    if (conn->stream.tls != NULL && conn->renew_ms == LQ_NEVER &&
+        links->options.security->trust->expiry.ends_s > old.ends_s) {
+        conn->renew_ms = lq_clock_ms() + (in_s > 0 ? 1000 * (uint64_t)in_s : 0) +
+                         lq_links_random(links) % RENEW_JITTER_MS;
+        lq_links_wake_at(links, conn->renew_ms);
+    }
+}
+
+void lq_links_tls_renew(struct lq_links *links, uint64_t now_ms)
+{
+    bool is_calm = true;
+    for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
+        is_calm &=
+            LQ_CONTAINER(at, struct lq_links_peer, in_peers)->since_ms + RENEW_GAP_MS <= now_ms;
+    }
+    for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
+        struct lq_conn *link = LQ_CONTAINER(at, struct lq_links_peer, in_peers)->link;
+        if (link == NULL || link->renew_ms > now_ms) {
+            continue;
+        }
+        if (is_calm) {
+            lq_conn_end(link, LQ_END_CLOSED, "reconnecting with this node's new certificate");
+            is_calm = false;
+        } else {
+            link->renew_ms = now_ms + RENEW_GAP_MS + lq_links_random(links) % RENEW_GAP_MS;
+        }
+    }
+}
 
 void lq_links_check_certificates(struct lq_links *links)
 {
@@ -120,6 +132,8 @@ void lq_links_check_certificates(struct lq_links *links)
         const char *why = lq_security_recheck(links->options.security, LQ_PORT_PEER, &conn->stream);
         if (why != NULL) {
             lq_conn_end(conn, LQ_END_BROKEN, why);
+        } else {
+            schedule_renewal(conn);
         }
         /* restart from the head, because ending one connection may close others */
         at = why == NULL ? at->next : links->conns.next;

@@ -34,6 +34,10 @@ struct lq_conn *lq_conn_new(struct lq_links *links, struct lq_stream stream,
     lq_outqueue_init(&conn->out);
     lq_address_format(address, len, conn->address);
     lq_list_append(&links->conns, &conn->in_conns);
+    conn->renew_ms = LQ_NEVER;
+    if (stream.tls != NULL) {
+        conn->own_expiry = links->options.security->trust->expiry;
+    }
     conn->state = state;
     conn->is_dialled = state == LQ_CONN_CONNECTING;
     lq_conn_move(conn, state,

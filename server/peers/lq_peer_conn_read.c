@@ -21,12 +21,15 @@ static void handle_message(struct lq_conn *conn, const uint8_t *body, size_t len
     if (!conn->has_messages && lq_link_handshake_is_refused(conn, body, len)) {
         return;
     }
+    if (!conn->has_messages) {
+        lq_peer_authorization_announce(conn);
+    }
     conn->has_messages = true;
     if (conn->is_log_deferred) {
         lq_link_handshake_log_up(conn, "nothing");
     }
     user->wake(user->context);
-    if (conn->state != LQ_CONN_UP) {
+    if (conn->state != LQ_CONN_UP || lq_peer_authorization_receive(conn, body, len)) {
         return;
     }
     is_message = user->message(user->context, node, body, len);

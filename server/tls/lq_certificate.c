@@ -1,43 +1,117 @@
 #include "lq_certificate.h"
 
 #include "lq_check.h"
+#include "lq_distinguished_name.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#define NAME_BYTES 512
+#define NAME_BYTES LQ_CERTIFICATE_NAME_BYTES
+
+#define WARN_MAX_S (INT64_C(14) * 86400)
+
+/* The warning period is at most this fraction of the lifetime. Issuers renew a certificate with a
+ * half or a third of its lifetime left, and SPIRE replaces a CA with a sixth left. */
+#define WARN_FRACTION    5
+#define CA_WARN_FRACTION 8
+
+/* Issuers backdate certificates by up to a day. That time does not count toward the lifetime. */
+#define BACKDATING_MAX_S (INT64_C(25) * 3600)
 
 /* Maximum numbers of names and key purposes examined in a certificate. */
-#define NAMES_MAX    256
-#define PURPOSES_MAX 16
+#define NAMES_MAX        256
+#define COMMON_NAMES_MAX 16
+#define PURPOSES_MAX     16
 
-struct lq_cert_id lq_certificate_serial_id(const gnutls_datum_t *issuer, const uint8_t *serial,
-                                           size_t len)
+struct lq_cert_id lq_cert_id_of(const void *bytes, size_t len)
 {
     struct lq_cert_id id;
-    gnutls_hash_hd_t hash;
-    LQ_CHECK(gnutls_hash_init(&hash, GNUTLS_DIG_SHA256) == 0);
-    LQ_CHECK(gnutls_hash(hash, issuer->data, issuer->size) == 0);
-    LQ_CHECK(gnutls_hash(hash, serial, len) == 0);
-    gnutls_hash_deinit(hash, id.bytes);
+    LQ_CHECK(gnutls_hash_fast(GNUTLS_DIG_SHA256, len == 0 ? "" : bytes, len, id.bytes) == 0);
     return id;
 }
 
-bool lq_certificate_ids(gnutls_x509_crt_t cert, struct lq_cert_id ret_ids[2])
+int lq_cert_id_compare(const void *one, const void *other)
+{
+    return memcmp(one, other, sizeof(struct lq_cert_id));
+}
+
+struct lq_cert_id lq_certificate_serial_id(const struct lq_cert_id *issuer, const uint8_t *serial,
+                                           size_t len)
+{
+    struct lq_cert_id parts[2] = {*issuer};
+    for (; len > 1 && serial[0] == 0; len--) { /* issuers disagree about leading zeros */
+        serial++;
+    }
+    parts[1] = lq_cert_id_of(serial, len);
+    return lq_cert_id_of(parts, sizeof parts);
+}
+
+static bool get_issuer_key_id(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer,
+                              struct lq_cert_id *ret_id)
+{
+    uint8_t bytes[LQ_CERTIFICATE_KEY_ID_BYTES];
+    size_t len = sizeof bytes;
+    if (issuer == NULL || gnutls_x509_crt_get_subject_key_id(issuer, bytes, &len, NULL) < 0) {
+        len = sizeof bytes;
+        if (gnutls_x509_crt_get_authority_key_id(cert, bytes, &len, NULL) < 0) {
+            return false;
+        }
+    }
+    *ret_id = lq_cert_id_of(bytes, len);
+    return true;
+}
+
+bool lq_certificate_ids(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer,
+                        struct lq_cert_id ret_ids[LQ_CERT_IDS])
 {
     uint8_t serial[64];
     size_t key_len = sizeof ret_ids[0].bytes, serial_len = sizeof serial;
-    gnutls_datum_t issuer;
+    struct lq_cert_id issuer_id;
+    gnutls_datum_t name;
     if (gnutls_x509_crt_get_key_id(cert, GNUTLS_KEYID_USE_SHA256, ret_ids[0].bytes, &key_len) < 0 ||
         gnutls_x509_crt_get_serial(cert, serial, &serial_len) < 0 ||
-        gnutls_x509_crt_get_raw_issuer_dn(cert, &issuer) < 0) {
+        gnutls_x509_crt_get_raw_issuer_dn(cert, &name) < 0) {
         return false;
     }
-    ret_ids[1] = lq_certificate_serial_id(&issuer, serial, serial_len);
-    gnutls_free(issuer.data);
+    issuer_id = lq_distinguished_name_id((struct lq_der){name.data, name.size});
+    gnutls_free(name.data);
+    ret_ids[1] = lq_certificate_serial_id(&issuer_id, serial, serial_len);
+    ret_ids[2] = get_issuer_key_id(cert, issuer, &issuer_id)
+                     ? lq_certificate_serial_id(&issuer_id, serial, serial_len)
+                     : ret_ids[1];
     return true;
+}
+
+struct lq_expiry lq_certificate_expiry(gnutls_x509_crt_t cert, int64_t received_s)
+{
+    int64_t begins_s = gnutls_x509_crt_get_activation_time(cert);
+    int64_t ends_s = gnutls_x509_crt_get_expiration_time(cert), period_s;
+    if (received_s > begins_s && received_s <= begins_s + BACKDATING_MAX_S && received_s < ends_s) {
+        begins_s = received_s;
+    }
+    period_s = (ends_s - begins_s) /
+               (gnutls_x509_crt_get_ca_status(cert, NULL) > 0 ? CA_WARN_FRACTION : WARN_FRACTION);
+    return (struct lq_expiry){ends_s, ends_s - (period_s < WARN_MAX_S ? period_s : WARN_MAX_S)};
+}
+
+struct lq_expiry lq_expiry_earlier(struct lq_expiry one, struct lq_expiry other)
+{
+    return (struct lq_expiry){one.ends_s < other.ends_s ? one.ends_s : other.ends_s,
+                              one.warn_s < other.warn_s ? one.warn_s : other.warn_s};
+}
+
+bool lq_certificate_is_self_issued(gnutls_x509_crt_t cert)
+{
+    gnutls_datum_t subject = {0}, issuer = {0};
+    bool is_same = gnutls_x509_crt_get_raw_dn(cert, &subject) >= 0 &&
+                   gnutls_x509_crt_get_raw_issuer_dn(cert, &issuer) >= 0 &&
+                   subject.size == issuer.size &&
+                   memcmp(subject.data, issuer.data, subject.size) == 0;
+    gnutls_free(subject.data);
+    gnutls_free(issuer.data);
+    return is_same;
 }
 
 static void add_name(char names[LQ_CERTIFICATE_NAMES_SIZE], const uint8_t *name, size_t len)
@@ -81,20 +155,34 @@ static bool add_other_names(gnutls_x509_crt_t cert, char names[LQ_CERTIFICATE_NA
     return false;
 }
 
+size_t lq_certificate_common_name(gnutls_x509_crt_t cert,
+                                  uint8_t ret_name[LQ_CERTIFICATE_NAME_BYTES])
+{
+    size_t kept = 0;
+    for (unsigned index = 0; index < COMMON_NAMES_MAX; index++) {
+        uint8_t name[NAME_BYTES];
+        size_t len = sizeof name;
+        int code =
+            gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, index, 0, name, &len);
+        if (code < 0) {
+            return code == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE ? kept : 0;
+        }
+        kept = 0;
+        for (size_t i = 0; i < len; i++) { /* remove the RFC 4514 escapes that GnuTLS adds */
+            i += name[i] == '\\' && i + 1 < len;
+            ret_name[kept++] = name[i];
+        }
+    }
+    return 0;
+}
+
 void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_NAMES_SIZE])
 {
     uint8_t name[NAME_BYTES];
-    size_t len = sizeof name, kept = 0;
     ret_names[0] = '\0';
-    if (!add_other_names(cert, ret_names) ||
-        gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len) < 0) {
-        return;
+    if (add_other_names(cert, ret_names)) {
+        add_name(ret_names, name, lq_certificate_common_name(cert, name));
     }
-    for (size_t i = 0; i < len; i++) { /* remove the RFC 4514 escapes that GnuTLS adds */
-        i += name[i] == '\\' && i + 1 < len;
-        name[kept++] = name[i];
-    }
-    add_name(ret_names, name, kept);
 }
 
 bool lq_certificate_has_purpose(gnutls_x509_crt_t cert, const char *purpose)
@@ -127,7 +215,7 @@ bool lq_certificate_matches_host(gnutls_x509_crt_t cert, const char *host)
         size_t len = sizeof name;
         kind = gnutls_x509_crt_get_subject_alt_name(cert, i, name, &len, NULL);
         if (kind == GNUTLS_SAN_DNSNAME || kind == GNUTLS_SAN_IPADDRESS) {
-            return gnutls_x509_crt_check_hostname(cert, host) != 0;
+            return host == NULL || gnutls_x509_crt_check_hostname(cert, host) != 0;
         }
     }
     return false;

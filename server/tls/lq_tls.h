@@ -45,7 +45,7 @@ void lq_tls_abandon(struct lq_stream *stream, struct lq_buffer *ret_alert);
  * stream is plain, no certificate was requested, or an admin client presented none. */
 const struct lq_identity *lq_tls_identity(const struct lq_stream *stream);
 
-/* Returns whether the peer's certificate matches `host`. */
+/* Returns whether the peer's certificate matches `host`, or any host if that is NULL. */
 bool lq_tls_matches_host(const struct lq_stream *stream, const char *host);
 
 #endif

@@ -4,12 +4,12 @@
 #include "lq_clock.h"
 #include "lq_list.h"
 #include "lq_log.h"
-#include "lq_option_parse.h"
-#include "lq_thread.h"
+#include "lq_revocation_record.h"
 
-#define DAY_S     86400
-#define WARN_DAYS 14
-#define WARN_MS   3600000
+#include <string.h>
+
+#define DAY_S   86400
+#define WARN_MS 3600000
 
 const char *lq_port_name(enum lq_port_kind port)
 {
@@ -62,43 +62,101 @@ void lq_security_broken(struct lq_security *security, enum lq_port_kind port,
     }
 }
 
+static void recheck_after(struct lq_security *security, int64_t time_s)
+{
+    if (time_s >= lq_trust_store_now_s() && time_s < security->recheck_after_s) {
+        security->recheck_after_s = time_s;
+    }
+}
+
+/* If `ret_has_expired` is NULL, an expired certificate is rejected. */
+static const char *recheck(struct lq_security *security, enum lq_port_kind port,
+                           const struct lq_stream *stream, bool *ret_has_expired)
+{
+    const struct lq_identity *identity = lq_tls_identity(stream);
+    char address[LQ_STREAM_ADDRESS];
+    const char *why;
+    if (identity == NULL) {
+        return NULL;
+    }
+    why = lq_trust_store_recheck(security->trust, port, identity);
+    if (why == NULL && lq_trust_store_now_s() <= identity->ends_s) {
+        if (identity->ends_s < security->recheck_after_s) {
+            security->recheck_after_s = identity->ends_s;
+        }
+        if (port != LQ_PORT_CLIENT) {
+            recheck_after(security, lq_expiry_record(&security->holders, port, identity));
+        }
+        return NULL;
+    }
+    if (why == NULL && ret_has_expired != NULL) {
+        *ret_has_expired = true;
+        return NULL;
+    }
+    why = why == NULL ? "the certificate has expired" : why;
+    lq_stream_address(stream->fd, address);
+    lq_security_refused(security, port, address, identity->names, why);
+    return why;
+}
+
 const char *lq_security_recheck(struct lq_security *security, enum lq_port_kind port,
                                 const struct lq_stream *stream)
 {
-    const struct lq_identity *identity = lq_tls_identity(stream);
-    const char *why =
-        identity == NULL ? NULL : lq_trust_store_recheck(security->trust, port, identity);
-    char address[LQ_STREAM_ADDRESS];
-    if (why != NULL) {
-        lq_stream_address(stream->fd, address);
-        lq_security_refused(security, port, address, identity->names, why);
-    } else if (identity != NULL && identity->ends_s < security->first_expiry_s) {
-        security->first_expiry_s = identity->ends_s;
-    }
-    return why;
+    return recheck(security, port, stream, NULL);
+}
+
+const char *lq_security_recheck_client(struct lq_security *security, const struct lq_stream *stream,
+                                       bool *ret_has_expired)
+{
+    return recheck(security, LQ_PORT_CLIENT, stream, ret_has_expired);
 }
 
 /* ---- Certificate expiry. */
 
-static void warn_of_expiry(const char *which, int64_t ends_s)
+static void log_expiry(const char *which, const char *name, int64_t ends_s)
 {
-    int64_t days = lq_security_days(ends_s);
+    bool has_expired = lq_trust_store_now_s() > ends_s;
     char date[LQ_CERTIFICATE_DATE_SIZE];
-    if (days <= WARN_DAYS) {
-        lq_certificate_date(ends_s, date);
-        lq_log(days < 0 ? LQ_LOG_ERROR : LQ_LOG_WARN,
-               days < 0 ? "a certificate has expired" : "a certificate expires soon",
-               LQ_TEXT("which", which), LQ_TEXT("ends", date),
-               LQ_TEXT("advice", "replace it, then send SIGHUP"));
+    lq_certificate_date(ends_s, date);
+    lq_log(has_expired ? LQ_LOG_ERROR : LQ_LOG_WARN,
+           has_expired ? "a certificate has expired" : "a certificate expires soon",
+           LQ_TEXT("which", which), LQ_TEXT("ends", date), LQ_TEXT("advice", "replace it"),
+           LQ_TEXT(name == NULL ? NULL : "name", name));
+}
+
+/* Returns whether the warning period or the expiry began between `since_s` and `now_s`. */
+static bool is_news(struct lq_expiry expiry, int64_t since_s, int64_t now_s)
+{
+    return (since_s < expiry.warn_s && expiry.warn_s <= now_s) ||
+           (since_s <= expiry.ends_s && expiry.ends_s < now_s);
+}
+
+/* Logs the warnings that have become due, or all current ones if `repeats` is set. */
+static void warn_of_expiry(struct lq_security *security, bool repeats)
+{
+    int64_t now_s = lq_trust_store_now_s(), since_s = repeats ? INT64_MIN : security->warned_s;
+    struct lq_expiry cas = lq_expiry_of_cas(security->trust);
+    security->warned_s = now_s;
+    if (is_news(security->trust->expiry, since_s, now_s)) {
+        log_expiry("cert", NULL, security->trust->expiry.ends_s);
+    }
+    if (is_news(cas, since_s, now_s)) {
+        log_expiry("ca", NULL, cas.ends_s);
+    }
+    for (size_t i = 0; i < LQ_EXPIRY_HOLDERS; i++) {
+        struct lq_expiry_holder *holder = &security->holders.items[i];
+        if (lq_expiry_is_lapsing(holder) && (repeats || !holder->is_logged)) {
+            holder->is_logged = true;
+            log_expiry(lq_port_name(holder->port), holder->name, holder->expiry.ends_s);
+        }
     }
 }
 
 static void warn(struct lq_security *security)
 {
     security->warn_at_ms = lq_clock_ms() + WARN_MS;
-    warn_of_expiry("cert", security->trust->ends_s);
-    warn_of_expiry("ca", security->trust->ca_ends_s);
-    if (security->config->plain) {
+    warn_of_expiry(security, true);
+    if (security->config.plain) {
         lq_log(LQ_LOG_WARN, "connections without TLS are taken too, and may do all",
                LQ_TEXT("advice",
                        "remove the plain option once all clients and nodes have certificates"));
@@ -107,7 +165,7 @@ static void warn(struct lq_security *security)
 
 static void recheck_all(struct lq_security *security)
 {
-    security->first_expiry_s = INT64_MAX;
+    security->recheck_after_s = INT64_MAX;
     security->on_change(security->context);
 }
 
@@ -116,10 +174,13 @@ static void on_second(uv_timer_t *timer)
     struct lq_security *security = LQ_CONTAINER(timer, struct lq_security, timer);
     if (lq_clock_ms() >= security->warn_at_ms) {
         warn(security);
+    } else {
+        warn_of_expiry(security, false);
     }
-    if (lq_trust_store_now_s() > security->first_expiry_s) {
+    if (lq_trust_store_now_s() > security->recheck_after_s) {
         recheck_all(security);
     }
+    lq_security_poll_files(security);
 }
 
 /* ---- Loading and reloading. */
@@ -128,77 +189,70 @@ static void log_loaded(struct lq_security *security, const char *msg)
 {
     const struct lq_trust_store *trust = security->trust;
     char date[LQ_CERTIFICATE_DATE_SIZE];
-    lq_certificate_date(trust->ends_s, date);
+    lq_certificate_date(trust->expiry.ends_s, date);
     lq_log(LQ_LOG_INFO, msg, LQ_TEXT("certificate_ends", date),
            trust->clients.n == 0 ? LQ_TEXT("cas", "none: clients need no certificate")
                                  : LQ_NUMBER("cas", trust->clients.n),
-           LQ_NUMBER("revoked", trust->n_revoked),
+           LQ_NUMBER("revoked", trust->n_revocations),
            trust->rights == NULL ? LQ_TEXT("rules", "none: all requests are allowed")
                                  : LQ_NUMBER("rules", lq_acl_count(trust->rights)));
     warn(security);
 }
 
-static void read_files(void *context)
+void lq_security_install(struct lq_security *security, struct lq_trust_store *trust,
+                         const char *msg)
 {
-    struct lq_security *security = context;
-    security->read = lq_trust_store_load(security->config, &security->read_error);
-    if (security->read != NULL && security->read->is_revoked_empty &&
-        security->trust->n_revoked > 0) {
-        (void)lq_config_fail(&security->read_error,
-                             "--revoked %s: the file is empty; to lift all revocations, write a "
-                             "line that begins with #",
-                             security->config->revoked);
-        lq_trust_store_drop(security->read);
-        security->read = NULL;
-    }
-}
-
-static void on_read(void *context)
-{
-    struct lq_security *security = context;
     struct lq_trust_store *before = security->trust;
-    security->is_reading = false;
-    if (uv_is_closing((uv_handle_t *)&security->timer)) {
-        lq_trust_store_drop(security->read);
-        return;
-    }
-    if (security->read == NULL) {
-        security->reload_error = security->read_error;
-        lq_log(LQ_LOG_ERROR, "nothing was reloaded: certificates and rights stay as they were",
-               LQ_TEXT("why", security->reload_error.text));
-    } else {
-        security->reload_error.text[0] = '\0';
-        security->trust = security->read;
-        recheck_all(security);
-        lq_trust_store_drop(before);
-        log_loaded(security, "certificates and rights were reloaded");
-    }
-    if (security->is_reload_queued) {
-        lq_security_reload(security);
+    security->trust = trust;
+    recheck_all(security);
+    lq_trust_store_drop(before);
+    log_loaded(security, msg);
+}
+
+void lq_security_log_record_error(const struct lq_security *security, int error)
+{
+    if (error != 0) {
+        lq_log(LQ_LOG_WARN, "cannot record the revocations in the data directory",
+               LQ_TEXT("data_dir", security->config.data_dir), LQ_TEXT("reason", strerror(error)));
     }
 }
 
-void lq_security_reload(struct lq_security *security)
+void lq_security_record_revocations(struct lq_security *security)
 {
-    security->is_reload_queued = security->is_reading;
-    if (!security->is_reading) {
-        security->is_reading = true;
-        lq_thread_offload(security->timer.loop, read_files, on_read, security);
+    lq_security_log_record_error(
+        security, lq_revocation_record_write(&security->config, security->trust->n_revocations));
+}
+
+static void warn_of_lifted_revocations(const struct lq_security *security, size_t n_before)
+{
+    const struct lq_trust_store *trust = security->trust;
+    if (trust->is_revoked_empty) {
+        lq_log(
+            LQ_LOG_WARN, "the revocation file is empty, so no certificate is revoked",
+            LQ_TEXT("file", security->config.revoked),
+            LQ_TEXT("advice", "restore the file, or confirm this with a line that begins with #"));
+    } else if (trust->n_revocations < n_before) {
+        lq_log(LQ_LOG_WARN, "fewer certificates are revoked than before the restart",
+               LQ_NUMBER("before", n_before), LQ_NUMBER("revoked", trust->n_revocations),
+               LQ_TEXT("advice", "check that the revocation file is complete"));
     }
 }
 
 bool lq_security_start(struct lq_security *security, uv_loop_t *loop)
 {
+    size_t n_before = lq_revocation_record_read(&security->config);
     struct lq_config_error error;
     LQ_CHECK(uv_timer_init(loop, &security->timer) == 0);
-    security->first_expiry_s = INT64_MAX;
-    security->trust = lq_trust_store_load(security->config, &error);
-    if (security->trust == NULL) {
+    security->recheck_after_s = INT64_MAX;
+    security->trust = lq_trust_store_load(&security->config, &error);
+    if (security->trust == NULL ||
+        !lq_revocation_record_check(&security->config, security->trust, n_before, &error)) {
         lq_log(LQ_LOG_ERROR, "cannot start", LQ_TEXT("why", error.text));
         return false;
     }
     LQ_CHECK(uv_timer_start(&security->timer, on_second, 1000, 1000) == 0);
     log_loaded(security, "TLS is on");
+    warn_of_lifted_revocations(security, n_before);
     return true;
 }
 

@@ -8,6 +8,7 @@
 #include "lq_certificate.h"
 #include "lq_config.h"
 #include "lq_pem.h"
+#include "lq_tls_files.h"
 
 #include <stdatomic.h>
 
@@ -29,13 +30,18 @@ enum lq_port_kind {
  * depends on. */
 struct lq_anchor {
     gnutls_x509_trust_list_t list;
-    struct lq_cert_id ids[2];
-    int64_t ends_s;
+    gnutls_x509_crt_t cert;
+    struct lq_cert_id ids[LQ_CERT_IDS];
+    struct lq_expiry expiry;
+    bool is_own; /* this server's certificate depends on the CA */
+    /* A presented certificate is valid until the CA expires, or longer. This is the only field that
+     * changes after loading, and only the event loop uses it. */
+    bool is_limiting;
 };
 
 struct lq_anchors {
     struct lq_pem pem;
-    struct lq_anchor *items;
+    struct lq_anchor *items; /* the CA that expires last comes first */
     size_t n; /* number of CAs; if 0, the other side is not asked for a certificate */
 };
 
@@ -47,21 +53,25 @@ struct lq_trust_store {
     struct lq_anchors clients, peers;
     struct lq_cert_id *revoked; /* sorted */
     size_t n_revoked;
+    size_t n_revocations; /* revoked certificates; each has one or two ids in `revoked` */
     /* the --revoked file was empty, which can happen while it is being overwritten */
     bool is_revoked_empty;
     struct lq_acl *rights; /* the ACL; NULL allows everything */
-    int64_t ends_s;        /* expiry of this server's certificate */
-    int64_t ca_ends_s;     /* earliest expiry of any CA; INT64_MAX if there are none */
+    gnutls_datum_t rights_text;
+    struct lq_expiry expiry;                 /* of this server's certificate and its chain */
+    char names[LQ_CERTIFICATE_NAMES_SIZE];   /* in this server's certificate */
+    struct lq_cert_id digests[LQ_TLS_FILES]; /* of the files' contents */
 };
 
 /* A peer's verified identity, with enough about its chain to recheck it without cryptography. It is
  * a single allocation. */
 struct lq_identity {
-    const char *names; /* see lq_certificate_names; never empty */
-    int64_t ends_s;
+    const char *names;       /* see lq_certificate_names; never empty */
+    int64_t ends_s;          /* the first expiry in the path, including the CA */
+    struct lq_expiry expiry; /* of the certificate itself */
     size_t n_ids;
-    /* Two IDs per certificate (see lq_certificate_ids): first for the CA, then for each certificate
-     * in the chain. */
+    /* LQ_CERT_IDS per certificate (see lq_certificate_ids): first for the CA, then for each
+     * certificate in the path. */
     struct lq_cert_id ids[];
 };
 
@@ -78,6 +88,24 @@ struct lq_tls_fault {
 struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
                                            struct lq_config_error *ret_error);
 
+/* What lq_trust_store_update did not apply. */
+struct lq_trust_update {
+    bool is_pending[LQ_TLS_FILES]; /* the file has a change that needs an explicit reload */
+    bool has_kept_cas;
+    struct lq_config_error error; /* empty if all files are valid */
+};
+
+/* Like lq_trust_store_load, but the result keeps the ACL and all revocations of `current`, and its
+ * CAs too if `keeps_cas` is set. An invalid ACL or revocation file is reported in `ret_update`, but
+ * does not fail the load, so that it cannot block the renewal of the certificate. */
+struct lq_trust_store *lq_trust_store_update(const struct lq_config *config,
+                                             const struct lq_trust_store *current, bool keeps_cas,
+                                             struct lq_trust_update *ret_update);
+
+/* Returns whether a result of lq_trust_store_update is equivalent to `current`. */
+bool lq_trust_store_equals(const struct lq_trust_store *updated,
+                           const struct lq_trust_store *current);
+
 /* These functions add and drop a reference. lq_trust_store_drop accepts NULL. */
 struct lq_trust_store *lq_trust_store_hold(struct lq_trust_store *trust);
 void lq_trust_store_drop(struct lq_trust_store *trust);
@@ -91,19 +119,32 @@ struct lq_identity *lq_trust_store_verify(const struct lq_trust_store *trust,
                                           enum lq_port_kind port, const struct lq_pem *chain,
                                           struct lq_tls_fault *ret_fault);
 
-/* Checks only the validity periods of a chain. Sets `ret_ends_s` to the earliest expiry. */
-bool lq_trust_store_check_validity(const struct lq_pem *chain, int64_t *ret_ends_s,
-                                   struct lq_tls_fault *ret_fault);
+/* A path from a certificate to a trusted CA. The certificates belong to the presented chain. */
+struct lq_trust_path {
+    gnutls_x509_crt_t certs[LQ_CHAIN_MAX];
+    unsigned n_certs;
+    struct lq_anchor *anchor;
+};
 
-/* Rechecks an identity that was accepted earlier, possibly by another trust store. Returns NULL if
- * it is still accepted, or else the reason. */
-const char *lq_trust_store_recheck(const struct lq_trust_store *trust, enum lq_port_kind port,
+/* Finds a valid path from the first certificate of `chain` to one of `anchors`, for the extended key
+ * usage of `port`. The other certificates may be in any order, and some may be useless. */
+bool lq_trust_path_find(const struct lq_anchors *anchors, enum lq_port_kind port,
+                        const struct lq_pem *chain, struct lq_trust_path *ret_path,
+                        struct lq_tls_fault *ret_fault);
+
+/* Checks only the validity periods of the first `n` certificates of a chain. */
+bool lq_trust_path_check_validity(gnutls_x509_crt_t *certs, unsigned n,
+                                  struct lq_tls_fault *ret_fault);
+
+/* Rechecks an identity that was accepted earlier, possibly by another trust store, but ignores its
+ * expiry. Returns NULL if it is still accepted, or else the reason. Call it from the event loop. */
+const char *lq_trust_store_recheck(struct lq_trust_store *trust, enum lq_port_kind port,
                                    const struct lq_identity *identity);
+
+bool lq_trust_store_is_revoked(const struct lq_trust_store *trust, const struct lq_cert_id *id);
 
 /* Returns the wall clock time used for certificate validity. */
 int64_t lq_trust_store_now_s(void);
-
-int lq_cert_id_compare(const void *one, const void *other);
 
 /* Sets the TLS alert and the formatted reason in `ret_fault`, and leaves `ret_fault->names`
  * unchanged. Always returns false. */

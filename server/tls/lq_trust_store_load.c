@@ -1,19 +1,15 @@
-/* Loads a trust store from files. If any file is invalid, the whole load fails. */
+/* Loads a trust store from files. */
 #include "lq_address.h"
 #include "lq_check.h"
+#include "lq_crl.h"
 #include "lq_mem.h"
 #include "lq_option_parse.h"
+#include "lq_revocation_record.h"
 #include "lq_trust_store.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#define FILE_MAX (16 << 20)
 
 /* Allows only ECDHE key exchange and AEAD ciphers, even in TLS 1.2. */
 #define PRIORITY                                                                                   \
@@ -24,7 +20,12 @@
 struct loading {
     const struct lq_config *config;
     struct lq_trust_store *trust;
+    /* In an automatic reload: the trust store in use, and what is kept from it. Otherwise NULL. */
+    const struct lq_trust_store *current;
+    struct lq_trust_update *update;
+    bool keeps_cas;
     struct lq_pem own;
+    int64_t modified_s[LQ_TLS_FILES];
     char why[2 * LQ_TLS_WHY_MAX];
 };
 
@@ -72,12 +73,49 @@ static const char *parse_key(struct loading *loading, const gnutls_datum_t *text
     return why;
 }
 
-static const char *parse_anchors(struct lq_trust_store *trust, struct lq_anchors *anchors,
+/* Adds copies of the CAs of `current` whose keys are not in `pem`. Returns whether there were any. */
+static bool keep_cas(struct lq_pem *pem, const struct lq_anchors *current)
+{
+    unsigned n_read = pem->n_certs;
+    struct lq_cert_id(*ids)[LQ_CERT_IDS] = lq_calloc(n_read, sizeof *ids);
+    for (unsigned i = 0; i < n_read; i++) {
+        (void)lq_certificate_ids(pem->certs[i], NULL, ids[i]); /* the caller reports a failure */
+    }
+    for (size_t old = 0; old < current->n; old++) {
+        bool is_present = false;
+        for (unsigned i = 0; i < n_read; i++) {
+            is_present |= lq_cert_id_compare(&ids[i][0], &current->items[old].ids[0]) == 0;
+        }
+        if (!is_present) {
+            gnutls_datum_t text;
+            LQ_CHECK(
+                gnutls_x509_crt_export2(current->items[old].cert, GNUTLS_X509_FMT_PEM, &text) == 0);
+            (void)lq_pem_read(pem, &text);
+            gnutls_free(text.data);
+        }
+    }
+    lq_free(ids);
+    return pem->n_certs > n_read;
+}
+
+static int compare_latest_first(const void *one, const void *other)
+{
+    int64_t one_s = ((const struct lq_anchor *)one)->expiry.ends_s;
+    int64_t other_s = ((const struct lq_anchor *)other)->expiry.ends_s;
+    return (one_s < other_s) - (one_s > other_s);
+}
+
+static const char *parse_anchors(struct loading *loading, bool is_for_peers,
                                  const gnutls_datum_t *text)
 {
+    struct lq_anchors *anchors = is_for_peers ? &loading->trust->peers : &loading->trust->clients;
     const char *why = read_certificates(&anchors->pem, text);
     if (why != NULL) {
         return why;
+    }
+    if (loading->keeps_cas) {
+        loading->update->has_kept_cas |= keep_cas(
+            &anchors->pem, is_for_peers ? &loading->current->peers : &loading->current->clients);
     }
     anchors->items = lq_calloc(anchors->pem.n_certs, sizeof *anchors->items);
     while (anchors->n < anchors->pem.n_certs) {
@@ -89,69 +127,75 @@ static const char *parse_anchors(struct lq_trust_store *trust, struct lq_anchors
             return "a certificate in the file is not a CA certificate";
         }
         if (gnutls_x509_trust_list_add_cas(anchor->list, &cert, 1, 0) != 1 ||
-            !lq_certificate_ids(cert, anchor->ids)) {
+            !lq_certificate_ids(cert, NULL, anchor->ids)) {
             return "a certificate in the file is damaged";
         }
-        anchor->ends_s = gnutls_x509_crt_get_expiration_time(cert);
-        trust->ca_ends_s = anchor->ends_s < trust->ca_ends_s ? anchor->ends_s : trust->ca_ends_s;
+        anchor->cert = cert;
+        anchor->expiry = lq_certificate_expiry(
+            cert, loading->modified_s[is_for_peers ? LQ_FILE_PEER_CA : LQ_FILE_CA]);
     }
+    qsort(anchors->items, anchors->n, sizeof *anchors->items, compare_latest_first);
     return NULL;
 }
 
 static const char *parse_ca(struct loading *loading, const gnutls_datum_t *text)
 {
-    return parse_anchors(loading->trust, &loading->trust->clients, text);
+    return parse_anchors(loading, false, text);
 }
 
 static const char *parse_peer_ca(struct loading *loading, const gnutls_datum_t *text)
 {
-    return parse_anchors(loading->trust, &loading->trust->peers, text);
+    return parse_anchors(loading, true, text);
 }
 
-/* Adds a CRL's entries. Its signature and age are not checked, because a CRL can only deny access
- * and the operator installed it. */
-static bool add_crl(struct lq_buffer *ids, gnutls_x509_crl_t crl)
+/* Takes ownership of `ids`, and stores them sorted and without duplicates. */
+static void set_revoked(struct lq_trust_store *trust, const struct lq_buffer *ids)
 {
-    gnutls_x509_crl_iter_t at = NULL;
-    gnutls_datum_t issuer = {0};
-    int code = gnutls_x509_crl_get_raw_issuer_dn(crl, &issuer);
-    while (code >= 0) {
-        uint8_t serial[64];
-        size_t len = sizeof serial;
-        code = gnutls_x509_crl_iter_crt_serial(crl, &at, serial, &len, NULL);
-        if (code >= 0) {
-            struct lq_cert_id id = lq_certificate_serial_id(&issuer, serial, len);
-            lq_buffer_add(ids, &id, sizeof id);
+    struct lq_cert_id *all = (struct lq_cert_id *)ids->bytes;
+    size_t n = ids->len / sizeof *all;
+    lq_free(trust->revoked);
+    trust->revoked = all;
+    trust->n_revoked = 0;
+    if (all == NULL) {
+        return;
+    }
+    qsort(all, n, sizeof *all, lq_cert_id_compare);
+    for (size_t i = 0; i < n; i++) {
+        if (i == 0 || lq_cert_id_compare(&all[i], &all[trust->n_revoked - 1]) != 0) {
+            all[trust->n_revoked++] = all[i];
         }
     }
-    gnutls_x509_crl_iter_deinit(at);
-    gnutls_free(issuer.data);
-    return code == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
 }
 
 static const char *parse_revoked(struct loading *loading, const gnutls_datum_t *text)
 {
     struct lq_trust_store *trust = loading->trust;
+    const struct lq_pem cas[] = {trust->clients.pem, trust->peers.pem, loading->own};
     struct lq_pem pem = {0};
     struct lq_buffer ids = {0};
     const char *why = lq_pem_read(&pem, text);
+    size_t n = pem.n_certs;
     for (unsigned i = 0; i < pem.n_certs && why == NULL; i++) {
-        struct lq_cert_id cert_ids[2] = {0};
-        why = lq_certificate_ids(pem.certs[i], cert_ids) ? NULL
-                                                         : "a certificate in the file is damaged";
+        struct lq_cert_id cert_ids[LQ_CERT_IDS] = {0};
+        why = lq_certificate_ids(pem.certs[i], NULL, cert_ids)
+                  ? NULL
+                  : "a certificate in the file is damaged";
         lq_buffer_add(&ids, &cert_ids[0], sizeof cert_ids[0]);
     }
     for (unsigned i = 0; i < pem.n_crls && why == NULL; i++) {
-        why = add_crl(&ids, pem.crls[i]) ? NULL : "a CRL in the file is damaged";
+        why = lq_crl_add_ids(pem.crls[i], cas, sizeof cas / sizeof *cas, &ids, &n)
+                  ? NULL
+                  : "a CRL in the file is damaged";
     }
     lq_pem_done(&pem);
-    trust->revoked = (struct lq_cert_id *)ids.bytes;
-    trust->is_revoked_empty = text->size == 0;
-    trust->n_revoked = ids.len / sizeof(struct lq_cert_id);
-    if (trust->revoked != NULL) {
-        qsort(trust->revoked, trust->n_revoked, sizeof(struct lq_cert_id), lq_cert_id_compare);
+    if (why != NULL) {
+        lq_buffer_done(&ids);
+        return why;
     }
-    return why;
+    trust->is_revoked_empty = strspn((const char *)text->data, " \t\r\n") == text->size;
+    trust->n_revocations = n;
+    set_revoked(trust, &ids);
+    return NULL;
 }
 
 static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text)
@@ -162,50 +206,88 @@ static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text
     }
     loading->trust->rights = lq_acl_new(text->data, text->size, &fault);
     if (loading->trust->rights != NULL) {
+        loading->trust->rights_text =
+            (gnutls_datum_t){memcpy(lq_malloc(text->size), text->data, text->size), text->size};
         return NULL;
     }
     (void)snprintf(loading->why, sizeof loading->why, "line %zu: %s", fault.line, fault.why);
     return loading->why;
 }
 
-static const char *load_fd(struct loading *loading, int fd, parse_fn *parse)
+static bool load_file(struct loading *loading, enum lq_tls_file_kind kind, parse_fn *parse,
+                      struct lq_config_error *ret_error)
 {
-    struct stat status;
-    gnutls_datum_t text;
-    const char *why;
-    ssize_t len;
-    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
-        return "not a regular file";
-    }
-    if (status.st_size > FILE_MAX) {
-        return "the file is larger than 16 MiB";
-    }
-    text = (gnutls_datum_t){lq_calloc(1, (size_t)status.st_size + 1), (unsigned)status.st_size};
-    len = read(fd, text.data, (size_t)text.size + 1);
-    why = len < 0                 ? strerrordesc_np(errno)
-          : len != status.st_size ? "the file changed while it was being read"
-                                  : parse(loading, &text);
-    explicit_bzero(text.data, text.size);
-    lq_free(text.data);
-    return why;
-}
-
-static bool load_file(struct loading *loading, const char *option, const char *path,
-                      parse_fn *parse, struct lq_config_error *ret_error)
-{
-    const char *why;
-    int fd;
+    const char *path = lq_tls_file_path(loading->config, kind), *why;
+    struct lq_tls_file file;
     if (path[0] == '\0') {
         return true;
     }
-    fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0) {
-        return lq_config_fail(ret_error, "--%s %s: %s (as user %u)", option, path,
-                              strerrordesc_np(errno), (unsigned)geteuid());
+    if (!lq_tls_file_read(loading->config, kind, &file, ret_error)) {
+        return false;
     }
-    why = load_fd(loading, fd, parse);
-    (void)close(fd);
-    return why == NULL || lq_config_fail(ret_error, "--%s %s: %s", option, path, why);
+    loading->modified_s[kind] = file.modified_s;
+    loading->trust->digests[kind] = lq_cert_id_of(file.text.data, file.text.size);
+    why = parse(loading, &file.text);
+    lq_tls_file_done(&file);
+    return why == NULL ||
+           lq_config_fail(ret_error, "--%s %s: %s", lq_tls_file_option(kind), path, why);
+}
+
+/* ---- What an automatic reload keeps. */
+
+/* Adds the revocations of `current`. Returns whether any of them was missing. */
+static bool keep_revocations(struct lq_trust_store *trust, const struct lq_trust_store *current)
+{
+    struct lq_buffer ids = {0};
+    for (size_t i = 0; i < current->n_revoked; i++) {
+        if (!lq_trust_store_is_revoked(trust, &current->revoked[i])) {
+            lq_buffer_add(&ids, &current->revoked[i], sizeof *current->revoked);
+        }
+    }
+    if (ids.len == 0) {
+        return false;
+    }
+    if (trust->n_revoked > 0) {
+        lq_buffer_add(&ids, trust->revoked, trust->n_revoked * sizeof *trust->revoked);
+    }
+    set_revoked(trust, &ids);
+    if (trust->n_revocations < current->n_revocations) {
+        trust->n_revocations = current->n_revocations;
+    }
+    return true;
+}
+
+/* Replaces the ACL with that of `current`. Returns whether they differ. */
+static bool keep_acl(struct loading *loading)
+{
+    struct lq_trust_store *trust = loading->trust;
+    const struct lq_trust_store *current = loading->current;
+    if (lq_cert_id_compare(&trust->digests[LQ_FILE_RIGHTS], &current->digests[LQ_FILE_RIGHTS]) ==
+        0) {
+        return false;
+    }
+    lq_acl_free(trust->rights);
+    lq_free(trust->rights_text.data);
+    LQ_CHECK(parse_acl(loading, &current->rights_text) == NULL);
+    trust->digests[LQ_FILE_RIGHTS] = current->digests[LQ_FILE_RIGHTS];
+    return true;
+}
+
+static bool load_access_rules(struct loading *loading, struct lq_config_error *ret_error)
+{
+    struct lq_trust_update *update = loading->update;
+    bool is_revoked_valid = load_file(loading, LQ_FILE_REVOKED, parse_revoked, ret_error);
+    if (update == NULL) {
+        return is_revoked_valid && load_file(loading, LQ_FILE_RIGHTS, parse_acl, ret_error);
+    }
+    if (is_revoked_valid) {
+        (void)lq_revocation_record_check(loading->config, loading->trust,
+                                         loading->current->n_revocations, ret_error);
+    }
+    (void)load_file(loading, LQ_FILE_RIGHTS, parse_acl, ret_error);
+    update->is_pending[LQ_FILE_REVOKED] = keep_revocations(loading->trust, loading->current);
+    update->is_pending[LQ_FILE_RIGHTS] = keep_acl(loading);
+    return true;
 }
 
 /* ---- Building the trust store. */
@@ -218,6 +300,28 @@ static bool has_unsupported_key(gnutls_x509_crt_t cert)
            bits < (kind == GNUTLS_PK_RSA || kind == GNUTLS_PK_RSA_PSS ? 2048 : 256);
 }
 
+/* Checks the validity periods of this server's chain, and records its expiry. If a path leads to a
+ * trusted CA, the certificates outside that path do not count. */
+static bool check_own_validity(const struct loading *loading, struct lq_tls_fault *ret_fault)
+{
+    struct lq_trust_store *trust = loading->trust;
+    gnutls_x509_crt_t *certs = loading->own.certs;
+    unsigned n = loading->own.n_certs;
+    struct lq_trust_path path;
+    if (lq_trust_path_find(lq_trust_store_anchors(trust, LQ_PORT_PEER), LQ_PORT_PEER, &loading->own,
+                           &path, ret_fault)) {
+        path.anchor->is_own = true;
+        certs = path.certs;
+        n = path.n_certs;
+    }
+    trust->expiry = LQ_NO_EXPIRY;
+    for (unsigned i = 0; i < n; i++) {
+        trust->expiry = lq_expiry_earlier(
+            trust->expiry, lq_certificate_expiry(certs[i], loading->modified_s[LQ_FILE_CERT]));
+    }
+    return lq_trust_path_check_validity(certs, n, ret_fault);
+}
+
 /* Verifies this server's own certificate as clients and peers will, so that a bad file is rejected
  * at load time instead of breaking every connection. */
 static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *ret_fault)
@@ -227,7 +331,8 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
     struct lq_address peer;
     LQ_CHECK(loading->own.certs != NULL);
     cert = loading->own.certs[0];
-    if (!lq_trust_store_check_validity(&loading->own, &loading->trust->ends_s, ret_fault)) {
+    lq_certificate_names(cert, loading->trust->names);
+    if (!check_own_validity(loading, ret_fault)) {
         return false;
     }
     if (has_unsupported_key(cert)) {
@@ -250,32 +355,29 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
                        peer.host);
 }
 
-struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
-                                           struct lq_config_error *ret_error)
+static struct lq_trust_store *load(struct loading *loading, struct lq_config_error *ret_error)
 {
-    struct lq_trust_store *trust = lq_calloc(1, sizeof *trust);
-    struct loading loading = {.config = config, .trust = trust};
+    const struct lq_config *config = loading->config;
+    struct lq_trust_store *trust = loading->trust = lq_calloc(1, sizeof *trust);
     const char *priority =
         strcmp(config->tls_min, "1.2") == 0 ? PRIORITY ":+VERS-TLS1.2" : PRIORITY;
     struct lq_tls_fault fault = {0};
     bool is_valid;
     LQ_CHECK(config->cert[0] != '\0' && config->key[0] != '\0');
     atomic_init(&trust->n_refs, 1);
-    trust->ca_ends_s = INT64_MAX;
     LQ_CHECK(gnutls_certificate_allocate_credentials(&trust->credentials) == 0);
     is_valid =
         (gnutls_priority_init(&trust->priority, priority, NULL) == 0 ||
          lq_config_fail(ret_error, "the system's GnuTLS does not allow %s", priority)) &&
-        load_file(&loading, "cert", config->cert, parse_cert, ret_error) &&
-        load_file(&loading, "key", config->key, parse_key, ret_error) &&
-        load_file(&loading, "ca", config->ca, parse_ca, ret_error) &&
-        load_file(&loading, "peer-ca", config->peer_ca, parse_peer_ca, ret_error) &&
-        load_file(&loading, "revoked", config->revoked, parse_revoked, ret_error) &&
-        load_file(&loading, "rights", config->rights, parse_acl, ret_error) &&
-        (is_acceptable(&loading, &fault) ||
+        load_file(loading, LQ_FILE_CERT, parse_cert, ret_error) &&
+        load_file(loading, LQ_FILE_KEY, parse_key, ret_error) &&
+        load_file(loading, LQ_FILE_CA, parse_ca, ret_error) &&
+        load_file(loading, LQ_FILE_PEER_CA, parse_peer_ca, ret_error) &&
+        load_access_rules(loading, ret_error) &&
+        (is_acceptable(loading, &fault) ||
          lq_config_fail(ret_error, "--cert %s: clients or peers would reject this certificate: %s",
                         config->cert, fault.why));
-    lq_pem_done(&loading.own);
+    lq_pem_done(&loading->own);
     if (!is_valid) {
         lq_trust_store_drop(trust);
         return NULL;
@@ -283,31 +385,28 @@ struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
     return trust;
 }
 
-struct lq_trust_store *lq_trust_store_hold(struct lq_trust_store *trust)
+struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
+                                           struct lq_config_error *ret_error)
 {
-    atomic_fetch_add(&trust->n_refs, 1);
-    return trust;
+    return load(&(struct loading){.config = config}, ret_error);
 }
 
-static void free_anchors(struct lq_anchors *anchors)
+struct lq_trust_store *lq_trust_store_update(const struct lq_config *config,
+                                             const struct lq_trust_store *current, bool keeps_cas,
+                                             struct lq_trust_update *ret_update)
 {
-    for (size_t i = 0; i < anchors->n; i++) {
-        gnutls_x509_trust_list_deinit(anchors->items[i].list, 0);
-    }
-    lq_free(anchors->items);
-    lq_pem_done(&anchors->pem);
+    struct loading loading = {
+        .config = config, .current = current, .update = ret_update, .keeps_cas = keeps_cas};
+    *ret_update = (struct lq_trust_update){0};
+    return load(&loading, &ret_update->error);
 }
 
-void lq_trust_store_drop(struct lq_trust_store *trust)
+bool lq_trust_store_equals(const struct lq_trust_store *updated,
+                           const struct lq_trust_store *current)
 {
-    if (trust == NULL || atomic_fetch_sub(&trust->n_refs, 1) > 1) {
-        return;
-    }
-    gnutls_certificate_free_credentials(trust->credentials);
-    gnutls_priority_deinit(trust->priority);
-    free_anchors(&trust->clients);
-    free_anchors(&trust->peers);
-    lq_free(trust->revoked);
-    lq_acl_free(trust->rights);
-    lq_free(trust);
+    /* An update only adds revocations, so their number shows whether it has added any. */
+    return memcmp(updated->digests, current->digests, LQ_FILE_REVOKED * sizeof *current->digests) ==
+               0 &&
+           updated->clients.n == current->clients.n && updated->peers.n == current->peers.n &&
+           updated->n_revoked == current->n_revoked;
 }

@@ -189,7 +189,7 @@ class Files(TlsCase):
 class Status(TlsCase):
     def test_of_a_server(self):
         self.serve(*self.ca.node(valid=(-60, 9.5 * lqpki.DAY)).flags(), "--rights", self.rights, "--plain")
-        self.environment.update(self.ca.client("boss", valid=(-60, 3600)).environment())
+        self.environment.update(self.ca.client("boss", valid=(-30 * lqpki.DAY, 3600)).environment())
         self.connect().ping()
         out = self.output("status")
         for said in ("security: TLS, client certificates (mTLS), ACL; the first certificate expires in 9 days; "

@@ -223,14 +223,31 @@ LoquetBadFrames:
 LoquetCertificateEnds:
   fires:
     1 loquet_certificate_end_time_seconds{which="cert"}: 1200000x40
+    1 loquet_certificate_warning_time_seconds{which="cert"}: 0+0x40
   silent:
     1 loquet_certificate_end_time_seconds{which="cert"}: 1220000x40
+    # A short-lived certificate whose warning period has not begun.
+    2 loquet_certificate_end_time_seconds{which="cert"}: 3600x40
+    2 loquet_certificate_warning_time_seconds{which="cert"}: 2880x40
 
 LoquetReloadFailed:
   fires:
     1 loquet_reload_failed: 1x40
   silent:
     1 loquet_reload_failed: 1x5 0x34
+
+LoquetReloadPending:
+  fires:
+    1 loquet_pending_reload{file="rights"}: 1x40
+  silent:
+    1 loquet_pending_reload{file="rights"}: 1x20 0x19
+    1 loquet_pending_reload{file="revoked"}: 1x40
+
+LoquetRestartPending:
+  fires:
+    1 loquet_pending_restart: 2x40
+  silent:
+    1 loquet_pending_restart: 2x20 0x19
 
 LoquetPlainAllowed:
   fires:

@@ -104,7 +104,7 @@ class Accepted(SecureCase):
         self.assertErrorEnd(c, lqwire.ERROR_CERTIFICATE)
 
     def test_certificate_expiry_is_announced(self):
-        self.install(self.ca.node(valid=(-60, 3.5 * lqpki.DAY)))
+        self.install(self.ca.node(valid=(-80 * lqpki.DAY, 3.5 * lqpki.DAY)))
         server = self.single()
         server.logged("a certificate expires soon", which="cert")
         self.assertEqual(server.see("status")["security"]["certificate_days"], 3)

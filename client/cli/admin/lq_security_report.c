@@ -9,8 +9,10 @@
 #include <inttypes.h>
 #include <limits.h>
 
-#define SOON_DAYS 14
-#define NO_END    LLONG_MAX
+#define SOON_DAYS  14
+#define DAY_S      86400
+#define LIST_BYTES 2048
+#define NO_END     LLONG_MAX
 
 #define ADD(list, ...) (void)json_array_append_new(list, json_sprintf(__VA_ARGS__))
 
@@ -61,6 +63,54 @@ static json_int_t days_of(const json_t *security, const char *name, json_int_t m
                                                                     : most;
 }
 
+/* Reports the server's own judgment of what expires soon, which depends on each lifetime. */
+static void add_expiring(const struct lq_health *health, const json_t *expiring, const char *who)
+{
+    static const char *const kinds[][2] = {
+        {"cert", "the certificate of"},
+        {"ca", "a CA of"},
+        {"peer", "a peer's certificate, named in the log of"},
+        {"admin", "an admin client's certificate, named in the log of"},
+    };
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        const json_t *left = json_object_get(expiring, kinds[i][0]);
+        json_int_t left_s = json_integer_value(left);
+        if (json_is_integer(left)) {
+            lq_security_report_add_expiry(health, kinds[i][1], who,
+                                          left_s < 0 ? -1 : left_s / DAY_S);
+        }
+    }
+}
+
+static void add_list(const struct lq_health *health, const char *who, const char *what,
+                     const json_t *names)
+{
+    char text[LIST_BYTES] = "";
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        lq_format_append(text, sizeof text, "%s%s", i == 0 ? "" : ", ", name == NULL ? "?" : name);
+    }
+    if (text[0] != '\0') {
+        ADD(health->notes, "warning: %s %s: %s", who, what, text);
+    }
+}
+
+static void check_reload(const struct lq_health *health, const struct lq_health_node *node,
+                         const char *who)
+{
+    const json_t *error = json_object_get(node->json, "config_error");
+    add_list(health, who, "needs a restart to apply these options",
+             json_object_get(node->json, "pending_restart"));
+    add_list(health, who, "needs a reload (systemctl reload loquetd) to apply these files",
+             json_object_get(security_of(node), "pending_reload"));
+    if (json_is_string(error) &&
+        !json_equal(error, json_object_get(security_of(node), "reload_error"))) {
+        ADD(health->problems,
+            "%s failed to reload its configuration and still uses the old one: %s", who,
+            json_string_value(error));
+    }
+}
+
 static void check_node(const struct lq_health *health, const json_t *security, const char *who,
                        const struct summary *summary)
 {
@@ -81,9 +131,13 @@ static void check_node(const struct lq_health *health, const json_t *security, c
     } else if (!is_true(security, "rights") && summary->n_with_rights > 0) {
         ADD(health->notes, "warning: %s does not enforce an ACL, unlike other nodes", who);
     }
-    lq_security_report_add_expiry(health, "the certificate of", who,
-                                  days_of(security, "certificate_days", NO_END));
-    lq_security_report_add_expiry(health, "a CA of", who, days_of(security, "ca_days", NO_END));
+    if (json_is_object(json_object_get(security, "expiring"))) {
+        add_expiring(health, json_object_get(security, "expiring"), who);
+    } else { /* release 0.2.0 reports only the days */
+        lq_security_report_add_expiry(health, "the certificate of", who,
+                                      days_of(security, "certificate_days", NO_END));
+        lq_security_report_add_expiry(health, "a CA of", who, days_of(security, "ca_days", NO_END));
+    }
     if (error != NULL) {
         ADD(health->problems,
             "%s failed to reload its TLS or ACL files and still uses the old ones: %s", who, error);
@@ -124,10 +178,9 @@ void lq_security_report_add(const struct lq_health *health, const struct lq_heal
         summary.certificate_days = days_of(security, "certificate_days", summary.certificate_days);
         summary.ca_days = days_of(security, "ca_days", summary.ca_days);
     }
-    if (summary.n == 0) {
-        return;
+    if (summary.n > 0) {
+        add_summary(health, &summary);
     }
-    add_summary(health, &summary);
     for (size_t i = 0; i < n; i++) {
         struct lq_format who = {""};
         if (nodes[i].json == NULL) {
@@ -138,6 +191,9 @@ void lq_security_report_add(const struct lq_health *health, const struct lq_heal
         } else {
             lq_format_append(who.text, sizeof who.text, "node %" PRIu32, nodes[i].status.node);
         }
-        check_node(health, security_of(&nodes[i]), who.text, &summary);
+        if (summary.n > 0) {
+            check_node(health, security_of(&nodes[i]), who.text, &summary);
+        }
+        check_reload(health, &nodes[i], who.text);
     }
 }

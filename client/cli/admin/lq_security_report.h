@@ -4,8 +4,7 @@
 
 #include "lq_cluster_health.h"
 
-/* Adds TLS and ACL findings to the problems and notes of `health`. Adds nothing if no node has a
- * certificate. */
+/* Adds findings about TLS, ACLs and reloads to the problems and notes of `health`. */
 void lq_security_report_add(const struct lq_health *health, const struct lq_health_node *nodes,
                             size_t n);
 

@@ -1,0 +1,96 @@
+#include "lq_admin_reload_status.h"
+
+#define EXPIRIES_MAX 4
+
+struct named_expiry {
+    const char *which;
+    struct lq_expiry expiry;
+};
+
+/* Lists this server's certificate, its CAs, and the first lapsing certificate of each other port. */
+static size_t list_expiries(const struct lq_security *security,
+                            struct named_expiry ret_items[EXPIRIES_MAX])
+{
+    size_t n = 0;
+    ret_items[n++] = (struct named_expiry){"cert", security->trust->expiry};
+    if (security->trust->clients.n > 0) {
+        ret_items[n++] = (struct named_expiry){"ca", lq_expiry_of_cas(security->trust)};
+    }
+    for (enum lq_port_kind port = LQ_PORT_PEER; port <= LQ_PORT_ADMIN; port++) {
+        const struct lq_expiry_holder *first = lq_expiry_first(&security->holders, port);
+        if (first != NULL) {
+            ret_items[n++] = (struct named_expiry){lq_port_name(port), first->expiry};
+        }
+    }
+    return n;
+}
+
+void lq_admin_set_pending_restart(json_t *status, const struct lq_node_view *view)
+{
+    const struct lq_reload_status *reload = view->reload;
+    json_t *keys = json_array();
+    for (size_t i = 0; reload != NULL && i < reload->pending_restart.n; i++) {
+        (void)json_array_append_new(keys, json_string(reload->pending_restart.items[i]));
+    }
+    lq_admin_set(status, "pending_restart", keys);
+    if (reload != NULL && reload->config_error.text[0] != '\0') {
+        lq_admin_set_text(status, "config_error", reload->config_error.text);
+    }
+}
+
+void lq_admin_set_tls_files(json_t *object, const struct lq_security *security)
+{
+    struct named_expiry items[EXPIRIES_MAX];
+    size_t n = list_expiries(security, items);
+    int64_t now_s = lq_trust_store_now_s();
+    json_t *expiring = json_object(), *pending = json_array();
+    for (size_t i = 0; i < n; i++) {
+        if (now_s >= items[i].expiry.warn_s) {
+            lq_admin_set(expiring, items[i].which, json_integer(items[i].expiry.ends_s - now_s));
+        }
+    }
+    for (enum lq_tls_file_kind kind = LQ_FILE_REVOKED; kind <= LQ_FILE_RIGHTS; kind++) {
+        if (security->is_pending[kind]) {
+            (void)json_array_append_new(pending, json_string(lq_tls_file_option(kind)));
+        }
+    }
+    lq_admin_set(object, "expiring", expiring);
+    lq_admin_set(object, "pending_reload", pending);
+}
+
+static void expose_tls_files(struct lq_prometheus_text *out, const struct lq_security *security)
+{
+    struct named_expiry items[EXPIRIES_MAX];
+    size_t n = list_expiries(security, items);
+    lq_expose(out, "gauge", "loquet_certificate_end_time_seconds",
+              "Expiry of this server's certificate, of its CAs, and of lapsing peer and admin "
+              "certificates, in seconds since the Unix epoch.");
+    for (size_t i = 0; i < n; i++) {
+        lq_expose_sample(out, (uint64_t)items[i].expiry.ends_s, "which=\"%s\"", items[i].which);
+    }
+    lq_expose(out, "gauge", "loquet_certificate_warning_time_seconds",
+              "Time from which that expiry deserves a warning, in seconds since the Unix epoch.");
+    for (size_t i = 0; i < n; i++) {
+        lq_expose_sample(out, (uint64_t)items[i].expiry.warn_s, "which=\"%s\"", items[i].which);
+    }
+    lq_expose(out, "gauge", "loquet_pending_reload",
+              "1 if the file has a change that needs an explicit reload.");
+    for (enum lq_tls_file_kind kind = LQ_FILE_REVOKED; kind <= LQ_FILE_RIGHTS; kind++) {
+        lq_expose_sample(out, security->is_pending[kind], "file=\"%s\"", lq_tls_file_option(kind));
+    }
+}
+
+void lq_admin_expose_reload(struct lq_prometheus_text *out, const struct lq_node_view *view)
+{
+    const struct lq_reload_status *reload = view->reload;
+    const struct lq_security *security = view->security;
+    lq_expose_gauge(out, "loquet_pending_restart", reload == NULL ? 0 : reload->pending_restart.n,
+                    "Changed options that take effect only after a restart.");
+    lq_expose_gauge(out, "loquet_reload_failed",
+                    (reload != NULL && reload->config_error.text[0] != '\0') ||
+                        (security != NULL && security->reload_error.text[0] != '\0'),
+                    "1 if the configuration or a TLS or ACL file could not be reloaded.");
+    if (security != NULL) {
+        expose_tls_files(out, security);
+    }
+}
