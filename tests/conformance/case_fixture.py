@@ -16,7 +16,7 @@ from time import monotonic as now
 from typing import Callable, NamedTuple
 
 import frames
-from driver_process import TIMEOUT, Client, need
+from driver_process import TIMEOUT, Client, Program, need
 from scripted_server import Connection, Server
 
 SLACK = 0.6  # timing tolerance in seconds; it does not apply to the end of a lease
@@ -97,7 +97,7 @@ class Scene:
         self.trace, self.problems, self.began = [], [], now()
         self.tokens = itertools.count(1001)
         self.cleanup, self.clients = contextlib.AsyncExitStack(), []
-        self.on_probe = Connection.complete_handshake
+        self.on_probe, self.on_ping = Connection.complete_handshake, self.pong
         self.on = {"W": self.succeed}  # Handlers by request kind. Requests without a handler are queued for next().
 
     def note(self, text):
@@ -120,6 +120,11 @@ class Scene:
         client = Client(self.program, self.note)
         self.clients.append(client)
         return await client.open(addresses or [server.address for server in self.servers], **self.options, **options)
+
+    async def isolated_client(self, environment=None, **options):
+        """Returns a client in a driver process of its own, which the case may stop, block or overload."""
+        program = await self.cleanup.enter_async_context(Program(self.program.driver, environment))
+        return await Client(program, self.note).open([server.address for server in self.servers], **self.options, **options)
 
     async def start(self, count=1, **traits):
         """Starts `count` servers and returns a client that is configured to use them."""
@@ -179,6 +184,9 @@ class Scene:
 
     def answer(self, request, op):
         request.conn.send(frames.answer(request, op))
+
+    def pong(self, ping):
+        self.answer(ping, "P")
 
     def fail(self, request, reason):
         request.conn.send(frames.failure(request, reason))

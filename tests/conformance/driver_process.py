@@ -2,19 +2,21 @@
 
 import asyncio
 import collections
+import contextlib
 import itertools
 import json
 import os
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 from time import monotonic as now
 from urllib.parse import quote, unquote
 
 from suite_paths import BUILD, C_BUILD, HERE, ROOT
 
 TIMEOUT = 15  # seconds to wait for any expected event
-TIMES = ("wait", "lease", "time")  # These fields are in seconds here, but in milliseconds in the line protocol.
+TIMES = ("wait", "lease", "time", "step")  # These fields are in seconds here, but in milliseconds in the line protocol.
 
 
 class Failure(Exception):
@@ -113,18 +115,22 @@ class Call:
 
 
 class Program:
-    """A running driver process, used with `async with`. `losses` maps each lock to the times at which it was reported lost."""
+    """A running driver process, used with `async with`.
 
-    def __init__(self, driver):
+    `losses` maps each lock to the times at which it was reported lost, and `loss_texts` to the last message.
+    """
+
+    def __init__(self, driver, environment=None):
+        self.environment = {**driver.environment, **(environment or {})}
         self.driver, self.calls, self.numbers = driver, {}, itertools.count(1)
-        self.losses = collections.defaultdict(list)
+        self.losses, self.loss_texts = collections.defaultdict(list), {}
         self.protocol_errors = []
 
     async def __aenter__(self):
         self.errors = tempfile.TemporaryFile()
         try:
             self.process = await asyncio.create_subprocess_exec(
-                *self.driver.command("run"), cwd=self.driver.folder, env=self.driver.environment,
+                *self.driver.command("run"), cwd=self.driver.folder, env=self.environment,
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors)
         except OSError as error:
             raise Failure(f"cannot start the driver {self.driver.name}: {error}") from None
@@ -145,6 +151,12 @@ class Program:
 
     def name(self):
         return f"n{next(self.numbers)}"
+
+    def is_stopped(self):
+        """Returns whether a SIGSTOP has taken effect in every thread."""
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # A thread has just exited.
+            return all(stat.read_text().rpartition(") ")[2][0] in "TZ" for stat in Path(f"/proc/{self.process.pid}/task").glob("*/stat"))
+        return False
 
     def echo(self):
         """Sends a no-op command."""
@@ -169,6 +181,7 @@ class Program:
                 fields = {name: unquote(value) for name, value in (field.split("=", 1) for field in rest)}
                 if (number, word) == ("*", "lost"):
                     self.losses[fields["lock"]].append(now())
+                    self.loss_texts[fields["lock"]] = fields.get("text", "")
                 else:
                     self.calls.pop(number).end(word, fields)
             except (ValueError, KeyError):
@@ -218,6 +231,9 @@ class Client:
 
     def check(self, lock):
         return self.call("check", lock=lock.asked["lock"])
+
+    def block(self, lock, time, step):
+        return self.call("block", lock=lock.asked["lock"], time=time, step=step)
 
     def losses(self, lock):
         return self.program.losses[lock.asked["lock"]]

@@ -56,6 +56,7 @@ class Connection(asyncio.Protocol):
         self.opened, self.closed = now(), None
         self.knows_level_3 = False  # The client has sent the probe for feature level 3.
         self.is_established = self.is_shut = self.is_mute = False
+        self.is_forgotten = False  # Respond to the next bytes with a reset, like a gateway that has dropped its state.
 
     @property
     def level(self):
@@ -81,6 +82,8 @@ class Connection(asyncio.Protocol):
         self.note("closed")
 
     def data_received(self, data):
+        if self.is_forgotten:
+            self.cut()
         if self.is_shut:
             return
         try:
@@ -109,7 +112,9 @@ class Connection(asyncio.Protocol):
         elif request.number == frames.PROBE_3 and self.server.instance is not None:
             self.knows_level_3 = True
             self.send(frames.instance(self.server.instance) + frames.info(self.server.ready, self.level) + b"Ploquet?3\n")
-        elif self.is_established or request.number != frames.PROBE:
+        elif self.is_established:
+            self.scene.on_ping(request)
+        elif request.number != frames.PROBE:
             self.send(frames.answer(request, "P"))
         else:
             self.scene.on_probe(self)

@@ -1,4 +1,4 @@
 """Importing this package registers all cases in case_fixture.CASES."""
 
 from . import bad_responses, cancelling, failover, leases, outages, quotas, real_server, renewals, requests, rules, tls  # noqa: F401
-from . import two_clusters  # noqa: F401
+from . import idleness, many_waits, racing, stalls, tls_defaults, two_clusters  # noqa: F401

@@ -18,7 +18,7 @@ async def spread(s):
     need(False, "all clients went to the same server")
 
 
-@case("A working connection is reused, and is not pinged while idle", wait=(0, 5))
+@case("A working connection is reused, and is not pinged while the client has nothing to send", wait=(0, 5))
 async def stays(s, wait):
     s.serve("AR")
     client = await s.start(3)

@@ -61,13 +61,13 @@ async def connection_quota_after_a_wait(s, servers):
     await client.release(lock).gives("ok")
 
 
-@case("A connection that the quota refuses does not cost the client the connection that it has", servers=(1, 3))
+@case("If the quota refuses a second connection, a wait shares the first, which the client keeps", servers=(1, 3))
 async def connection_quota_keeps_the_lock(s, servers):
     client = await s.start(servers)
     lock = await s.hold(client)
     s.on_probe = lambda conn: conn.end(CONNECTION_QUOTA)
-    s.serve("KR")
-    await client.acquire("other", wait=1).gives("unavailable")
+    s.serve("CKR")
+    await client.acquire("other", wait=2).gives("held")
     await client.renew(lock).gives("ok")
     await client.release(lock).gives("ok")
 

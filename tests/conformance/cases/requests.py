@@ -74,6 +74,33 @@ async def holder_is_named(s, wait):
     need(frames.OTHER_HOLDER in call.text and "job" in call.text, f"the message is {call.text!r}")
 
 
+@case("The message for a key that the same client holds says so, but only while that client holds it", wait=(0, 1))
+async def held_by_this_client(s, wait):
+    async def is_said(client, key="job"):
+        return "is held by this client; locks are not reentrant" in (await client.acquire(key, wait=wait).gives("held")).text
+
+    s.serve("CR")
+    client, other = await s.start(), await s.client()
+    lock = await s.hold(client)
+    s.on["A"] = lambda request: None if request.wait else s.answer(request, "T")
+    need(await is_said(client), "the message does not say that this client holds the key")
+    need(not await is_said(other) and not await is_said(client, "other"), "the message blames a client that does not hold the key")
+    await client.release(lock).gives("ok")
+    need(not await is_said(client), "the message blames a client that has released the key")
+
+
+@case("A client may wait for a key that it holds, because another of its callers may release it")
+async def waiting_for_this_client(s):
+    s.serve("R")
+    client = await s.start()
+    lock = await s.hold(client)
+    call = client.acquire(wait=20)
+    request = await s.next("A")
+    await client.release(lock).gives("ok")
+    s.grant(request)
+    await call.gives("ok")
+
+
 @case("The response to a holder query is reported unchanged", holders=(0, 10))
 async def who(s, holders):
     name = "::1 Zoë x".encode() if holders else b""  # The length is 10, so the length byte is a line feed.

@@ -58,6 +58,13 @@ const commands = {
     check();
     return ['ok', { left: remaining }];
   },
+  async block({ lock, time, step }) {
+    for (let left = Number(time); left > 0; left -= Number(step)) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(step));
+      await new Promise(setImmediate);
+      locks.get(lock).check();
+    }
+  },
   async who({ client, key }) {
     const { holder, ...counts } = await clients.get(client).who(key);
     return ['ok', holder ? { ...counts, ...holder, name: `${holder.identity} ${holder.name}`.trim() } : counts];

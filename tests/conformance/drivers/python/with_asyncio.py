@@ -59,6 +59,11 @@ async def do(word, fields):
         clients[fields["client"]] = loquet.AsyncClient(**line_protocol.settings(fields))
     elif word == "close":
         await client.aclose()
+    elif word == "block":
+        for _ in range(0, int(fields["time"]), int(fields["step"])):
+            time.sleep(int(fields["step"]) / 1000)
+            await asyncio.sleep(0)
+            lock.check()
     elif word == "renew":
         await lock.renew(int(fields["lease"]) / 1000)
     elif word == "release":

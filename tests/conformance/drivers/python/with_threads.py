@@ -1,5 +1,6 @@
 """The conformance driver of loquet.Client."""
 
+import ctypes
 import os
 import sys
 import threading
@@ -25,6 +26,12 @@ def pairs(client, fields):
         return sum(pool.map(caller, range(int(fields["callers"]))))
 
 
+def block(lock, fields):
+    for _ in range(0, int(fields["time"]), int(fields["step"])):
+        ctypes.PyDLL(None).usleep(int(fields["step"]) * 1000)  # PyDLL keeps the GIL, like a C extension that computes.
+        lock.check()
+
+
 def do(word, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
     if word in ("acquire", "try", "adopt"):
@@ -41,6 +48,7 @@ def do(word, fields):
         "release": lambda: lock.release(),
         "renew": lambda: lock.renew(int(fields["lease"]) / 1000),
         "check": lambda: line_protocol.check_fields(lock),
+        "block": lambda: block(lock, fields),
         "who": lambda: line_protocol.status_fields(client.status(fields["key"])),
         "pairs": lambda: {"pairs": pairs(client, fields)},
     }[word]() or {}
