@@ -7,7 +7,7 @@ import threading
 from unittest import mock
 
 import loquet
-from loquet._pool import Pool
+from loquet._core.pool import Pool
 from support import TIMEOUT, Case
 
 NEEDS_TLS, NO_LEADER, BROKEN = b"E\x0a\n", b"I\x02\x00\nPloquet?2\n", b"?"

@@ -8,9 +8,10 @@ import socket
 import sys
 from collections.abc import Iterable
 from datetime import timedelta
-from typing import NamedTuple, Union
+from typing import Union
 
 from . import _limits as limits
+from ._core.servers import Endpoint
 from ._errors import Invalid
 from ._tls import Tls
 from ._wire import KEY_MAX
@@ -34,6 +35,8 @@ def key_of(key: str) -> bytes:
 
 
 def milliseconds(what: str, time: Seconds, minimum: int) -> int:
+    if type(time) is int and minimum <= time <= limits.DAY:
+        return time * 1000
     seconds = time.total_seconds() if isinstance(time, timedelta) else time
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not minimum <= seconds <= limits.DAY:
         raise Invalid(f"{what} must be from {minimum} to {limits.DAY} seconds (a number or a timedelta), not {time!r:.80}")
@@ -55,33 +58,11 @@ def token_of(token: int | str) -> int:
     return checked_int("token", token, 1, 2**64 - 1)
 
 
-class AcquireParams(NamedTuple):
-    """The validated parameters of an acquire."""
-
-    key: bytes
-    wait_ms: int
-    lease_ms: int
-    limit: int
-
-
-def acquire_params(key: str, wait: Seconds, lease: Seconds, limit: int) -> AcquireParams:
-    return AcquireParams(key_of(key), milliseconds("wait", wait, 0), milliseconds("lease", lease, 1),
-                         checked_int("limit", limit, 1, SHARED))
-
-
-class Endpoint(NamedTuple):
-    host: str
-    port: int
-
-    def __str__(self) -> str:
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
-
-
 _ENDPOINT_HINTS = {
     r"[\"']": "remove the quotes",
     r"^[0-9]+$": "missing host before the port",
     r";": "separate endpoints with commas",
-    r"://": "remove the scheme (set ca or cert to enable TLS)",
+    r"://": "remove the scheme (set tls, ca or cert to enable TLS)",
     r"^\[[^]]*$": "missing ']' after the IPv6 address",
     r"^(?!\[).*:.*:": "put an IPv6 address in brackets, as in [::1]:7311",
 }
@@ -126,14 +107,31 @@ def _path(given: File, variable: str) -> str | None:
     return os.path.abspath(os.path.expanduser(path)) if path else None
 
 
+def _tls_variable() -> bool:
+    text = _variable("TLS") or "0"
+    if text.lower() not in ("1", "true", "yes", "on", "0", "false", "no", "off"):
+        raise Invalid(f"LOQUET_TLS must be 1 or 0, not {text!r:.80}")
+    return text.lower() in ("1", "true", "yes", "on")
+
+
 class Settings:
     """The configuration of a client: its constructor arguments, with defaults from the environment."""
 
-    def __init__(self, endpoints: str | Iterable[str] | None, name: str | None, cert: File, key: File, ca: File) -> None:
+    def __init__(self, endpoints: str | Iterable[str] | None, name: str | None, tls: bool | None, files: tuple[File, File, File]) -> None:
+        """`files` are the certificate, its key and the CA."""
         self.endpoints = endpoints_of((_variable("ENDPOINTS") or "127.0.0.1") if endpoints is None else endpoints)
         self._name = _variable("NAME") if name is None else str(name)
-        files = _path(cert, "TLS_CERT"), _path(key, "TLS_KEY"), _path(ca, "TLS_CA")
-        self.tls = Tls(*files) if any(files) else None
+        if tls is not None and not isinstance(tls, bool):
+            raise Invalid(f"tls must be True, False or None, not {tls!r:.80}")
+        if tls is False and any(files):
+            raise Invalid("tls is False, but cert, key or ca is set")
+        self._files = [None if tls is False else _path(*each) for each in zip(files, ("TLS_CERT", "TLS_KEY", "TLS_CA"))]
+        self.tls = Tls(*self._files) if (_tls_variable() if tls is None else tls) or any(self._files) else None
+
+    def arguments(self) -> dict[str, object]:
+        """Returns the constructor arguments of a client with the same configuration."""
+        files = {name: path or "" for name, path in zip(("cert", "key", "ca"), self._files)}
+        return {"endpoints": str(self), "name": self._name, "tls": self.tls is not None, **files}
 
     def __str__(self) -> str:
         return ",".join(map(str, self.endpoints))

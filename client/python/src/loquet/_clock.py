@@ -1,5 +1,9 @@
-"""The clock for leases and deadlines (docs/decisions/0021-lease-clock.md)."""
+"""The clock for leases and deadlines (docs/decisions/0021-lease-clock.md).
 
+It avoids looking up `time.monotonic`, which freezegun and similar tools replace.
+"""
+
+import functools
 import sys
 import time
 
@@ -14,7 +18,7 @@ if sys.platform == "linux":
         if raw - _checked_at > 0.001:
             # Read the clocks in this order, so that a delay between the reads can only underestimate the time
             # suspended.
-            slept = time.clock_gettime(time.CLOCK_BOOTTIME) - time.monotonic()
+            slept = time.clock_gettime(time.CLOCK_BOOTTIME) - time.clock_gettime(time.CLOCK_MONOTONIC)
             if slept > _slept:
                 _slept = slept
             _checked_at = raw
@@ -29,7 +33,7 @@ elif sys.platform == "darwin":
 
 else:
     TRUSTED_FRACTION = 0.9
-    now = time.monotonic
+    now = functools.partial(time.monotonic)  # The wrapper hides the function from tools that search modules for it.
 
 
 def timer_delay(seconds: float) -> float:

@@ -1,4 +1,4 @@
-"""The exceptions of this package. All derive directly from LoquetError, so catching one type never catches another."""
+"""The exceptions of this package. Catching one type never catches another, except that Denied includes TlsError."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from ._holder import Holder
 
 class LoquetError(Exception):
     """Base class of all exceptions raised by this package."""
+
+    key: str | None = None  #: the key that the failed call was about, if any
 
 
 class Held(LoquetError):
@@ -35,9 +37,15 @@ class Unknown(LoquetError):
 class Lost(LoquetError):
     """The lock is no longer held, or can no longer be assumed to be held."""
 
+    certain = False  #: True if the lock is known to be gone; False if this process merely cannot rely on it any longer
+
 
 class Denied(LoquetError):
-    """The request was not executed: a permission is missing, a certificate was rejected, or only one side uses TLS."""
+    """The request was not executed: a permission is missing, or TLS failed."""
+
+
+class TlsError(Denied):
+    """The request was not executed: a certificate was rejected, or only one side uses TLS."""
 
 
 class Invalid(LoquetError, ValueError):

@@ -7,7 +7,10 @@ HOLDER_QUERY = 0.25  # timeout for finding out who holds a key after a failed ac
 CLOSE = 2.0  # how long close() waits for pending requests
 
 DIAL = 2.0  # connect timeout; allows for one lost SYN
-NEXT_SERVER = 1.0  # If a handshake takes longer than this, the next server is dialed in parallel.
+# If a server takes longer than the stagger to answer, the next one is dialed in parallel. Short deadlines reduce it.
+STAGGER, STAGGER_MIN = 0.25, 0.005
+NEXT_SERVER = 1.0  # the stagger for TLS handshakes; longer, so that a reconnect storm does not multiply
+PROBE_AFTER = 1.0  # A connection that was silent for this long must answer a ping before it carries an acquire.
 HANDSHAKE = 10.0  # TLS handshake timeout; servers allow this long when thousands of clients connect at once
 DIALS = 16  # maximum number of concurrent dials to a healthy server
 BACKOFF_MIN, BACKOFF_MAX = 0.02, 1.0  # delay before a failed server is dialed again
@@ -19,7 +22,15 @@ INSTANCE_CHECK = 2.0  # If servers report different cluster instance IDs, each h
 SWEEP = 0.25  # interval between checks for silent servers and idle connections
 # Maximum waiting acquires per connection. Closing a connection to abort one wait aborts all waits on it.
 WAITS_PER_CONNECTION = 8
+WAIT_CONNECTIONS = 64  # Beyond this many connections for waits, each carries more waits, to save file descriptors.
+SHARE = 1.0  # how long to make do with the existing connections when descriptors or the connection quota run out
 IDLE, IDLE_MAX = 10.0, 2  # how long an idle connection stays open for reuse, and how many may be idle
+
+STALL = 0.05  # An iteration that starts later than this counts as a stall of this process.
+HEARTBEAT = 1.0  # the longest time between iterations while a timer is set; timers stop while the machine is suspended
+RECHECK = 0.005  # the polling interval for rare conditions that have no notification
+EPSILON = 1e-6  # A remaining time below this counts as over, so that rounding cannot cause a busy loop.
+EVENTS_MAX = 10_000  # If a hook falls this far behind, the oldest events are dropped.
 
 ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
 DAY = 86400  # maximum wait and lease

@@ -2,26 +2,38 @@
 
 from __future__ import annotations
 
-import contextlib
-import inspect
-import logging
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextvars import ContextVar
+import os
 from typing import NoReturn
 
+from . import _limits as limits
 from ._clock import now
+from ._core.lease import Lease
 from ._errors import Invalid, LoquetError, Lost
+from ._event import Event
 from ._holder import quoted
-from ._lease import Lease
+from ._io.driver import Driver
+from ._reporter import logger
 
-_current: ContextVar[BaseLock] = ContextVar("loquet.current_lock")
+
+class AlreadyAcquired(Invalid, AttributeError):
+    """Raised by the `acquire` method of a lock. Without that method, the same mistake would raise AttributeError."""
+
+    def __init__(self, message: str = "a lock has no acquire(), because lock() itself acquires it: use 'with client.lock(key):', "
+                                      "or try_lock(key) to get None if the key is held") -> None:
+        super().__init__(message)
 
 
 class BaseLock:
     """The members of `Lock` and `AsyncLock` that do not contact a server. They may be used from any thread."""
 
-    def __init__(self, lease: Lease) -> None:
+    _block: tuple[bytes, object] | None = None  # this lock's entry in Driver.blocks
+    _acquired_at = 0.0  # set only if there is a hook, and only until the release has been reported
+
+    def __init__(self, driver: Driver, lease: Lease, limit: int) -> None:
+        self._driver = driver
         self._lease = lease
+        self._limit = limit
+        lease.holder = self
 
     @property
     def key(self) -> str:
@@ -35,7 +47,7 @@ class BaseLock:
     @property
     def held(self) -> bool:
         """Whether the lock is guaranteed to be held right now."""
-        return self._lease.why_not_held() is None
+        return self._why_not_held() is None
 
     @property
     def remaining(self) -> float:
@@ -44,7 +56,8 @@ class BaseLock:
 
     def check(self) -> None:
         """Raises Lost unless the lock is guaranteed to be held right now."""
-        self._lease.check()
+        if why := self._why_not_held():
+            raise self._lease.error(why)
 
     def __repr__(self) -> str:
         state = "held" if self.held else "lost" if self._lease.loss else "released"
@@ -53,9 +66,57 @@ class BaseLock:
     def __reduce__(self) -> NoReturn:
         raise TypeError("cannot copy or pickle a lock: pass its key and token to adopt() instead")
 
+    def _why_not_held(self) -> str | None:
+        driver, lease, time = self._driver, self._lease, now()
+        if driver.pid != os.getpid() or driver.disowned:
+            if driver.is_disowned() and not lease.released:
+                lease.loss = lease.loss or driver.disowned
+        elif (time >= lease.until or time > driver.core.scheduler.due + limits.STALL) and lease.monitored and not lease.loss:
+            # This process was stalled. A renewal may be overdue, or its confirmation may be waiting to be read.
+            driver.catch_up()
+            time = now()
+        return lease.why_not_held(time)
+
     def _raise_loss(self) -> None:
         if self._lease.loss:
             raise self._lease.error(self._lease.loss) from None
+
+    def _enter_block(self, caller: object) -> None:
+        block = self._lease.key, caller
+        if block not in self._driver.blocks:
+            self._block = block
+            self._driver.blocks[block] = self._limit
+
+    def _leave_block(self) -> None:
+        if block := self._block:
+            self._block = None
+            self._driver.blocks.pop(block, None)
+
+    def _warn_if_waiting_for_itself(self, caller: object) -> None:
+        limit = self._driver.blocks.get((self._lease.key, caller))
+        if limit is not None and 1 in (limit, self._limit):
+            self._driver.reporter.warn("waiting for %s inside a block that holds it; locks are not reentrant", quoted(self._lease.key))
+
+    def _report_acquire(self, began: float, error: LoquetError | None) -> None:
+        """Completes the error of a failed acquire, and reports the outcome to the hook."""
+        if error:
+            error.key = self.key
+        if self._driver.reporter.hook:
+            self._acquired_at = now()
+            self._report("acquire_failed" if error else "acquired", self._acquired_at - began, error)
+
+    def _report_release(self, error: LoquetError | None) -> None:
+        if error:
+            error.key = self.key
+        if acquired_at := self._acquired_at:
+            self._acquired_at = 0.0
+            self._report("released", now() - acquired_at, error)
+
+    def _report(self, kind: str, duration: float, error: LoquetError | None) -> None:
+        if not self._driver.is_disowned():
+            self._driver.deliver_events()
+            token = None if kind == "acquire_failed" else self.token
+            self._driver.reporter.report(Event(kind, self.key, token, self._lease.server(), duration, error))
 
     def _handle_exit_error(self, error: LoquetError, leaving: BaseException | None) -> None:
         """Handles a failed release at the end of a `with` block.
@@ -64,40 +125,6 @@ class BaseLock:
         with Lost, a process exit or a cancellation. Other errors are only logged.
         """
         if not isinstance(error, Lost):
-            logging.getLogger("loquet").warning("%s may stay locked until its lease expires: %s", quoted(self._lease.key), error)
+            logger.warning("%s may stay locked until its lease expires: %s", quoted(self._lease.key), error)
         elif leaving is None or (isinstance(leaving, Exception) and not isinstance(leaving, Lost)):
             raise error from leaving
-
-
-def current_lock() -> BaseLock:
-    """Returns the lock of the innermost running function that is decorated with `locked`."""
-    try:
-        return _current.get()
-    except LookupError:
-        raise Invalid("current_lock() must be called from a function decorated with locked()") from None
-
-
-@contextlib.contextmanager
-def as_current(lock: BaseLock) -> Iterator[None]:
-    before = _current.set(lock)
-    try:
-        yield
-    finally:
-        _current.reset(before)
-
-
-def refuse_generator(function: object) -> None:
-    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-        raise TypeError("a generator would run after its lock was released: acquire the lock inside the generator")
-
-
-def refuse_unstarted(function: Callable[..., object], result: object) -> None:
-    """Raises TypeError if `result` is a coroutine or generator whose body has not run yet.
-
-    When another decorator wraps the function, this can be detected only from the result.
-    """
-    if inspect.iscoroutine(result):
-        result.close()
-        raise TypeError("a coroutine would run after its lock was released: use AsyncClient.locked")
-    if isinstance(result, (Iterator, AsyncIterator, contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager)):
-        refuse_generator(inspect.unwrap(function))

@@ -10,6 +10,7 @@ import ssl
 from ._errors import Invalid
 from ._holder import printable
 
+_PARTIAL_CHAIN = 0x80000  # lets `ca` be an intermediate CA; ssl.VERIFY_X509_PARTIAL_CHAIN since Python 3.10
 _REFUSALS = {  # keyed by the suffix of OpenSSL's reason name
     "ALERT_CERTIFICATE_REQUIRED": "requires a client certificate: set cert and key",
     "ALERT_HANDSHAKE_FAILURE": "rejected the TLS handshake: it may require a client certificate",
@@ -21,7 +22,7 @@ _REFUSALS = {  # keyed by the suffix of OpenSSL's reason name
     "ALERT_CERTIFICATE_REVOKED": "rejected the client certificate: it is revoked",
     "ALERT_CERTIFICATE_UNKNOWN": "rejected the client certificate",
     "ALERT_PROTOCOL_VERSION": "requires a different TLS version",
-    "WRONG_VERSION_NUMBER": "does not use TLS, but ca or cert is set",
+    "WRONG_VERSION_NUMBER": "does not use TLS, but tls, ca or cert is set",
 }
 
 
@@ -106,6 +107,8 @@ class Tls:
     def _load(self) -> tuple[ssl.SSLContext, str | None]:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
+        context.set_ciphers("ECDHE+AESGCM:ECDHE+CHACHA20")  # for a proxy that terminates TLS 1.2; loquetd uses TLS 1.3
+        context.verify_flags |= _PARTIAL_CHAIN
         context.hostname_checks_common_name = False
         files, expected = f"ca {self._ca!r}", "a certificate"
         try:

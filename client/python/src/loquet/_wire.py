@@ -41,7 +41,7 @@ class Response(NamedTuple):
 
 
 def encode(op: str, key: bytes, *numbers: int) -> bytes:
-    return b"%b%b%b\n" % (op.encode(), _REQUESTS[op].pack(*numbers), key)
+    return op.encode() + _REQUESTS[op].pack(*numbers) + key + b"\n"
 
 
 def decode(data: bytes, at: int) -> tuple[Response, int] | None:
@@ -71,6 +71,7 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
         raise ProtocolError("an empty key")
     try:
         key.decode()
-        return Response(op, numbers, key, data[name_at:key_at].decode()), end + 1
+        # This is twice as fast as calling Response().
+        return tuple.__new__(Response, (op, numbers, key, data[name_at:key_at].decode() if op == "W" else "")), end + 1
     except UnicodeDecodeError:
         raise ProtocolError("text that is not UTF-8") from None

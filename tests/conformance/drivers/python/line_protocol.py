@@ -4,6 +4,8 @@ import sys
 import threading
 from urllib.parse import quote, unquote
 
+import loquet
+
 _output = threading.Lock()
 
 
@@ -19,11 +21,12 @@ def write(number, word, **fields):
 
 
 def write_error(number, error):
-    write(number, type(error).__name__.lower(), text=error)
+    write(number, "denied" if isinstance(error, loquet.Denied) else type(error).__name__.lower(), text=error)
 
 
 def settings(fields):
-    return {name: fields[name] for name in ("endpoints", "name", "cert", "key", "ca") if name in fields}
+    given = {name: fields[name] for name in ("endpoints", "name", "cert", "key", "ca") if name in fields}
+    return {**given, "tls": True} if fields.get("tls") == "1" else given
 
 
 def acquire_call(client, word, fields):

@@ -5,17 +5,16 @@ Each creation or restore of a cluster yields a new cluster instance. Each server
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from . import _limits as limits
-from ._clock import now
-from ._errors import Unavailable
-from ._request import Failure
+from .. import _limits as limits
+from .._errors import Unavailable
+from .request import Failure
+from .scheduler import Scheduler, Steps
 
 if TYPE_CHECKING:
-    from ._connection import Connection
+    from .connection import Connection
 
 # The failure of an acquire that was not sent because the connections report different instance IDs.
 INSTANCE_CONFLICT = Failure(Unavailable, "connected to two different cluster instances")
@@ -30,17 +29,17 @@ def conflict(connections: Iterable[Connection]) -> str | None:
     return f"the endpoints belong to two different cluster instances: {first}, {second}"
 
 
-async def check_instances(connections: list[Connection], deadline: float) -> None:
+def check_instances(scheduler: Scheduler, connections: list[Connection], deadline: float) -> Steps:
     """Pings all connections and closes the dead ones.
 
     Returns once the remaining connections all report the same cluster instance. Raises Unavailable if servers of two
     different instances respond, or if the deadline passes.
     """
-    began = now()
+    began = scheduler.now
     while text := conflict(connections):
-        if (live := conflict(each for each in connections if each.received_at > began)) or now() >= deadline:
+        if (live := conflict(each for each in connections if each.received_at > began)) or scheduler.now >= deadline:
             raise Unavailable(live or text)
         for connection in list(connections):
             if connection.instance and connection.received_at <= began:
                 connection.watch(0, limits.INSTANCE_CHECK)
-        await asyncio.sleep(0.005)
+        yield scheduler.now + limits.RECHECK

@@ -1,0 +1,204 @@
+"""Acquires a lock according to the client rules in docs/protocol.md."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+
+from .. import _limits as limits
+from .._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
+from .._holder import Holder, parse_status, quoted
+from .._wire import LIMITS, encode
+from .idempotent import IdempotentRequest
+from .instance_conflict import INSTANCE_CONFLICT, check_instances
+from .lease import Lease, fits_basic_frame
+from .request import Failure, Request, RetryPolicy
+from .scheduler import Operation, Steps
+
+_ONE_ROUND, _UNLESS_DENIED = RetryPolicy.ONE_ROUND, RetryPolicy.UNLESS_DENIED
+
+
+class Acquire(Operation):
+    """Fills in and monitors `lease`, or fails."""
+
+    delays_close = False
+    names_holder = True  # Whether to query the holder for the Held error.
+    _cancelled = False
+
+    def __init__(self, lease: Lease, wait_ms: int, limit: int, began: float) -> None:
+        self.scheduler = lease.core.scheduler
+        self.lease = lease
+        self._wait_ms = wait_ms
+        self._limit = limit
+        # One deadline covers the whole call. Without a wait, the single attempt gets the default timeout (the "one
+        # deadline" and "one attempt without a wait" rules).
+        self._deadline = began + (wait_ms / 1000 or limits.REQUEST_TIMEOUT)
+        self._request: Request | None = None
+
+    def steps(self) -> Steps:
+        lease, scheduler, deadline, core = self.lease, self.scheduler, self._deadline, self.lease.core
+        lease_ms, waits = lease.lease_ms, self._wait_ms > 0
+        op = "A" if self._limit == 1 and self._wait_ms <= limits.BASIC_MAX_MS and fits_basic_frame(lease_ms) else "S"
+        if lease_ms > limits.BASIC_MAX_MS:
+            yield from self._check_long_lease()
+            lease_ms = limits.FIRST_LEASE_MS
+        while True:
+            if core.closed:
+                raise Closed()
+            request = self._request = Request(self, op, next(core.owners), lease.key, deadline)
+            request.lease_ms, request.limit, request.waits = lease_ms, self._limit, waits
+            request.policy = _UNLESS_DENIED if waits else _ONE_ROUND
+            core.pool.submit(request)
+            while request.is_open and scheduler.now < deadline:
+                yield deadline
+            if request.is_open:
+                yield from self._handle_deadline(request)
+            if request.response:
+                break
+            assert request.failure
+            yield from self._check_retry(request.failure)
+        if request.response.op != "A":
+            raise (yield from self._refusal(request))
+        wanted_ms = lease.lease_ms
+        lease.token, lease.lease_ms = request.response.numbers[0], lease_ms
+        lease.count_from(request)
+        if wanted_ms > lease_ms or scheduler.now - request.sent_at > lease_ms / 2000:
+            yield from self._confirm(wanted_ms)
+        # Do not return a grant that came after the deadline or has already expired (the "release a late grant" rule).
+        if scheduler.now >= deadline or lease.why_not_held(scheduler.now):
+            raise Unknown(f"{quoted(lease.key)} was granted too late and is being released")
+        lease.monitor()
+
+    def _check_long_lease(self) -> Steps:
+        """Checks that the server allows a lease that will be acquired in two steps (the "start with a short lease" rule).
+
+        This renews token 0, which never holds a lock.
+        """
+        call = IdempotentRequest(self.lease.core.pool, "L", 0, self.lease.key, self.lease.lease_ms)
+        call.policy, call.deadline = _UNLESS_DENIED if self._wait_ms else _ONE_ROUND, self._deadline
+        yield from call.run(self, self._deadline - self.scheduler.now)
+
+    def _handle_deadline(self, request: Request) -> Steps:
+        """Handles an acquire that is still pending at its deadline (the "cancel at the deadline" rule)."""
+        if not request.connection:
+            self.lease.core.pool.withdraw(request)
+            return
+        if request.waits:
+            request.connection.write(encode("C", request.key, request.number))
+            yield from _wait(request, limits.CANCEL_MARGIN)
+        else:
+            # A stall may have used up the deadline. The server still gets its time, so that it is not blamed.
+            yield from _wait(request, request.sent_running + limits.RESPONSE_MIN - self.scheduler.running)
+        if request.is_open:
+            request.connection.fail("did not respond in time")
+
+    def _check_retry(self, failure: Failure) -> Steps:
+        """Raises the error for `failure`, unless another attempt should follow."""
+        if failure is INSTANCE_CONFLICT:
+            yield from check_instances(self.scheduler, self.lease.core.pool.connections, self._deadline)
+        # The acquire may have been executed, so do not retry it (the "never resend an acquire" rule).
+        elif failure.error is Unknown:
+            raise Unknown(f"it is unknown whether {quoted(self.lease.key)} was acquired: {failure.text}")
+        # Retry only if no server was available, the acquire has a wait, and its deadline has not passed (the "prefer a
+        # ready server" rule).
+        elif not (failure.error is Unavailable and self._wait_ms and self.scheduler.now < self._deadline):
+            raise failure.error(failure.text)
+
+    def _refusal(self, request: Request) -> Generator[float, None, LoquetError]:
+        """Returns the error for a timeout or busy response, however late (the "timeout and busy are definite" rule)."""
+        assert request.response and request.connection
+        key = request.key
+        if request.response.op != "T":
+            limit = f": {LIMITS[request.response.numbers[1]]}" if request.response.op == "F" else ""
+            return Busy(request.connection.describe(f"is at a resource limit and cannot accept {quoted(key)}{limit}"))
+        is_own = key in self.lease.core.leases
+        holder = (yield from self._query_holder(request)) if self.names_holder else None
+        if not is_own:
+            return Held(f"{quoted(key)} is held by {holder or 'another client'}", holder)
+        subject = f"{quoted(key)} is held by {holder}. It" if holder else quoted(key)
+        return Held(f"{subject} is held by this client; locks are not reentrant", holder)
+
+    def _query_holder(self, refused: Request) -> Generator[float, None, Holder | None]:
+        """Asks the server that refused an acquire who holds the key. Returns None if there is no prompt response."""
+        if not refused.connection or refused.connection.closed:
+            return None
+        request = Request(self, "W", 0, refused.key, self.scheduler.now + limits.HOLDER_QUERY)
+        request.policy = _ONE_ROUND
+        try:
+            refused.connection.send(request)
+            while request.is_open and self.scheduler.now < request.deadline:
+                yield request.deadline
+        finally:
+            self.lease.core.pool.withdraw(request)
+        return parse_status(request.response).holder if request.response else None
+
+    def _confirm(self, lease_ms: int) -> Steps:
+        """Renews a lock right after it was granted.
+
+        This is needed if the lock was granted with a shorter lease than the caller wants. It is also needed after a long
+        wait, because the client then does not know when the lease started.
+        """
+        lease, left = self.lease, self._deadline - self.scheduler.now
+        is_long = lease_ms > lease.lease_ms
+        try:
+            if left > 0:
+                call = lease.renewal_request(lease_ms)
+                call.deadline = self._deadline
+                yield from lease.extend(self, call, min(left, limits.REQUEST_TIMEOUT if is_long else limits.CANCEL_MARGIN))
+        except LoquetError as error:
+            if is_long or lease.why_not_held(self.scheduler.now):
+                kind = type(error) if isinstance(error, (Denied, Invalid, Closed)) else Unknown
+                raise kind(f"{quoted(lease.key)} was granted, but its lease could not be confirmed: {error}") from None
+
+    def finish(self, error: LoquetError | None) -> None:
+        if error and not self.done:
+            self._undo()
+        Operation.finish(self, error)
+        if not error and self._request:
+            self._request.operation = self.lease.core.nobody  # Break the reference cycle, to spare the garbage collector.
+
+    def abandon(self) -> None:
+        self.stop(Closed())
+        self._undo()
+
+    def _undo(self) -> None:
+        """Withdraws the acquire at any stage, without disturbing other requests on its connection."""
+        request, lease = self._request, self.lease
+        if request and not self._cancelled:
+            request.unwanted = True
+            if request.response and request.response.op == "A":
+                lease.token = request.response.numbers[0]
+                lease.release_in_background()
+            elif request.connection and request.is_open:
+                _Withdrawal(request).start()
+            else:
+                lease.core.pool.withdraw(request)
+            self._cancelled = True
+        lease.holder = None
+
+
+class _Withdrawal(Operation):
+    """Cancels a sent acquire whose caller has gone. The connection releases the lock if a grant arrives."""
+
+    def __init__(self, request: Request) -> None:
+        self.scheduler, self._request = request.operation.scheduler, request
+
+    def steps(self) -> Steps:
+        request = self._request
+        assert request.connection
+        request.operation = self
+        request.connection.write(encode("C", request.key, request.number))
+        yield from _wait(request, limits.REQUEST_TIMEOUT)
+        if request.is_open:
+            request.connection.abandon(request)
+            request.connection.retire()
+
+    def repair(self) -> None:
+        _Withdrawal(self._request).start()
+
+
+def _wait(request: Request, seconds: float) -> Steps:
+    """Waits for the outcome of a request, for at most `seconds` by the running clock."""
+    scheduler = request.operation.scheduler
+    ends = scheduler.running + seconds
+    while request.is_open and (left := ends - scheduler.running) > limits.EPSILON:
+        yield scheduler.now + left

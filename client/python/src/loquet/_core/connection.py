@@ -1,0 +1,322 @@
+"""One connection to a server: performs the handshake, matches responses to requests, and fails pending requests on close.
+
+The driver appends received bytes to `input` and removes sent bytes from `output`. Both hold plaintext.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING
+
+from .. import _limits as limits
+from .. import _wire as wire
+from .._errors import Denied, Invalid, TlsError, Unavailable, Unknown
+from .._holder import printable, quoted
+from .instance_conflict import INSTANCE_CONFLICT, conflict
+from .request import Failure, Request, RetryPolicy
+from .servers import Server
+
+if TYPE_CHECKING:
+    from .pool import Pool
+
+_REQUEST_OPS_BY_RESPONSE = {"A": "AS", "T": "AS", "B": "AS", "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W"}
+_REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
+            wire.F_QUARANTINE: "reports that the cluster is in quarantine: "
+                               "locks granted before its restore or restart may still be held"}
+_CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
+                  wire.E_CERTIFICATE: "no longer accepts the certificate of this connection",
+                  wire.E_CONNECTION_QUOTA: "closed the connection: "
+                                           "this client's identity has reached its connection quota (connection_quota)"}
+
+
+class Connection:
+    def __init__(self, pool: Pool, server: Server) -> None:
+        self._pool, self._scheduler, self.server = pool, pool.scheduler, server
+        self.input, self.output = bytearray(), bytearray()
+        # Pending requests, oldest first, indexed by the number (such as an owner or token) and key that a response echoes.
+        self._sent: dict[tuple[int, bytes], list[Request]] = {}
+        self._identity: str | None = None
+        self.received_at: float = -inf
+        self.round_trip = 0.0  # the duration of the last ping or probe
+        # The next three times are by the running clock.
+        self.pinged_at = inf  # when the unanswered ping was sent
+        self.silent_since = self._scheduler.running  # when data last arrived, or when the connection last went from idle to busy
+        self.opens_by = self._scheduler.running + limits.DIAL  # the end of the current stage of connecting
+        self.instance: int = 0  # the cluster's instance ID; 0 if absent or not yet known
+        self._level = 0
+        self._querying_reason = False  # True while the handshake waits for the server to say why it is not ready.
+        self._interrupted = False  # After an interruption, a response may be handled a second time.
+        self.load = 0  # the number of sent requests that a caller is still waiting for
+        self.established = False
+        # Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports FAILED (F), shared
+        # acquires (S), long renewals (L) and holder queries (W).
+        self.has_info = False
+        self.ready = True  # Whether the server reports that it can commit requests.
+        self.suspect = False  # A ping after idleness is overdue. Any data clears the suspicion.
+        self.retired = False  # A retired connection accepts no new requests, and closes after the last response.
+        self.closed = False
+        self.usable = False  # Whether the connection accepts new requests; derived from the flags above.
+
+    def _update_usable(self) -> None:
+        self.usable = self.established and self.ready and not self.retired and not self.suspect
+
+    def describe(self, text: str) -> str:
+        return f"{self.server.endpoint} {text}"
+
+    # What the driver reports.
+
+    def connected(self) -> None:
+        """Reports that the TCP connection is open. A TLS handshake may follow."""
+        self.opens_by = self._scheduler.running + (limits.HANDSHAKE if self._pool.config.tls else limits.PING_TIMEOUT)
+
+    def opened(self, identity: str | None) -> None:
+        """Reports that the transport can carry frames. `identity` is the name in the client's certificate."""
+        self._identity, self.pinged_at = identity, self._scheduler.running
+        self.write(wire.encode("P", b"", wire.PROBE_3) + wire.encode("P", b"", wire.PROBE))
+
+    def refused(self, text: str) -> None:
+        """Reports a TLS failure that a retry with the same files cannot fix."""
+        if self.established:
+            self.lost(text)
+        else:
+            self._end(Failure(TlsError, self.describe(text), reached=True))
+
+    def lost(self, cause: str | None) -> None:
+        """Reports that the transport failed, or that the server closed it if `cause` is None."""
+        text = f"{'dropped the connection' if self.established else 'is unreachable'}: {cause}" if cause else "closed the connection"
+        if self.established and self.ready and not self.load and not self.retired:
+            self.close()  # Losing an idle connection does not mean that the server has failed.
+            self._pool.report_idle_loss(self, self.describe(text))
+        else:
+            self.fail(text)
+
+    def out_of_descriptors(self, cause: str) -> None:
+        self._pool.share_connections()
+        self._end(Failure(Unavailable, f"cannot open a connection to {self.server.endpoint}: {cause}"))
+
+    def receive(self) -> None:
+        """Handles the complete frames in `input`."""
+        running = self.silent_since = self._scheduler.running
+        self.received_at = self._scheduler.now
+        if self.pinged_at != inf:
+            self.round_trip, self.pinged_at = running - self.pinged_at, inf
+            if self.suspect:
+                self.suspect = False
+                self._report_state()
+        data, at = bytes(self.input), 0
+        try:
+            while at < len(data) and not self.closed and (found := wire.decode(data, at)):
+                response, end = found
+                op = response.op
+                if op in "PIE":
+                    self._handle_notification(response)
+                elif op == "D":
+                    self.instance = response.numbers[0]
+                    self._pool.may_conflict = conflict(self._pool.connections) is not None
+                elif self._querying_reason and op in "FN":
+                    self._handle_not_ready_reason(response.numbers[1] if op == "F" else 0)
+                else:
+                    self._handle_response(response)
+                del self.input[:end - at]  # A frame is consumed last, so that an interruption cannot lose it.
+                at = end
+        except wire.ProtocolError as error:
+            self.fail(f"sent {error}: is this the client port of a Loquet server?")
+        if self.retired:
+            self.retire()
+        if self._pool.queue.requests:
+            self._pool.dispatch()
+
+    # Closing.
+
+    def fail(self, text: str) -> None:
+        """Closes the connection and marks its server as failed. Pending requests fail with Unknown, as they may have been executed."""
+        self._end(Failure(Unknown, self.describe(text)))
+
+    def _end(self, failure: Failure) -> None:
+        if not self.closed:
+            was_retired = self.retired
+            self.close(failure)
+            if not was_retired:
+                self._pool.report_failure(self, failure)
+
+    def close(self, failure: Failure = Failure(Unknown, "the connection was closed before a response arrived")) -> None:
+        if self not in self._pool.connections:
+            return
+        self.usable, self.retired, self.closed = False, True, True
+        for requests in self._sent.values():
+            for request in requests:
+                request.fail(failure)
+        self._sent.clear()
+        self.server.dials -= not self.established
+        self._pool.changed[self] = None
+        self._pool.connections.remove(self)
+
+    def retire(self) -> None:
+        self.usable, self.retired = False, True
+        if not self.load:
+            self.close()
+
+    def recover(self) -> None:
+        """Retires the connection after an interruption. Its pending requests still get their responses."""
+        self._interrupted = True
+        self.load = sum(request.is_open and not request.abandoned for requests in self._sent.values() for request in requests)
+        self._pool.changed[self] = None
+        if self.closed:
+            self.close()
+        else:
+            self.retire()
+
+    # Pinging.
+
+    def ping(self) -> None:
+        if self.pinged_at == inf:
+            self.pinged_at = self._scheduler.running
+            self.write(wire.encode("P", b"", 1))
+            self._pool.sweep_soon()
+
+    def watch(self, silence: float, timeout: float) -> None:
+        """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
+        if self._scheduler.running >= self.pinged_at + timeout:
+            self.fail("did not respond to a ping")
+        elif self._scheduler.running >= self.silent_since + silence:
+            self.ping()
+
+    # Sending requests.
+
+    def send(self, request: Request) -> None:
+        pool, scheduler = self._pool, self._scheduler
+        if scheduler.now >= request.deadline:
+            request.fail(pool.servers.explain())
+        elif not self.has_info and request.op in "SLW":
+            request.fail(Failure(Invalid, self.describe("is too old: shared locks, holder queries, fractional leases "
+                                                        "and times above 255 s require Loquet 0.2.0")))
+        elif pool.may_conflict and request.op in "AS" and conflict(pool.connections):
+            request.fail(INSTANCE_CONFLICT)
+        else:
+            if request.extend_ms is not None and self._level >= 3:
+                request.op, request.lease_ms = "X", request.extend_ms
+            if not self.load:
+                self.silent_since = scheduler.running
+                pool.sweep_soon()
+            self.load += 1
+            request.sent_at, request.sent_running = scheduler.now, scheduler.running
+            frame = request.frame()
+            self._sent.setdefault((request.number, request.key), []).append(request)
+            request.connection = self
+            self.output += frame
+            pool.changed[self] = None
+
+    def write(self, frame: bytes) -> None:
+        self.output += frame
+        self._pool.changed[self] = None
+
+    def abandon(self, request: Request) -> None:
+        """Stops waiting for the response to `request`. A late response is still matched to the request."""
+        if request.is_open and not request.abandoned:
+            request.abandoned = True
+            self.load -= 1
+            if self.retired:
+                self.retire()
+
+    # Handling responses.
+
+    def _handle_notification(self, response: wire.Response) -> None:
+        if response.op == "E":
+            self._handle_error(response.numbers[0], printable(response.key.decode()))
+            return
+        if response.op == "I":
+            self.has_info, self._level, self.ready = True, response.numbers[0], response.numbers[1] != 0
+        elif self.established or response.numbers[0] == wire.PROBE_3:
+            return
+        elif response.numbers[0] != wire.PROBE:
+            raise wire.ProtocolError("an unexpected pong")
+        elif not self.ready and self._level >= 3 and (key := self._pool.queued_key()):
+            self._querying_reason = True
+            # Ask why the server is not ready. Renewing token 0 changes nothing, and the FAILED response has the reason.
+            self.write(wire.encode("X", key, 0, 0))
+        else:
+            self._finish_handshake()
+        self._report_state()
+
+    def _finish_handshake(self) -> None:
+        if self.has_info and self._pool.config.name:
+            self.write(wire.encode("I", self._pool.config.name))
+        self.established, self._querying_reason = True, False
+        self.server.dials -= 1
+
+    def _report_state(self, why_not_ready: str = "has no leader, or is stopping") -> None:
+        self._update_usable()
+        if self.usable:
+            self._pool.report_ready(self)
+        elif self.established and not self.retired:
+            self._pool.report_failure(self, Failure(Unavailable, self.describe(why_not_ready), reached=True))
+
+    def _handle_not_ready_reason(self, reason: int) -> None:
+        """Completes the handshake with a server that was not ready. If the cluster may be in quarantine, sends queued
+        releases.
+
+        A cluster in quarantine reports that it is not ready, but still accepts releases.
+        """
+        self._finish_handshake()
+        if not self.ready and reason not in (wire.F_NO_LEADER, wire.F_STOPPING):
+            self._pool.send_releases(self)
+        if reason == wire.F_QUARANTINE:
+            self._report_state(_REASONS[reason])
+        else:
+            self._report_state()
+
+    def _handle_error(self, code: int, text: str) -> None:
+        if code == wire.E_NEEDS_TLS and not self.established:
+            self._end(Failure(TlsError, self.describe("requires TLS: set tls or ca, and for mTLS also cert and key"), reached=True))
+        # A server that supports INFO frames sends ERROR only after responding to every request that it executed.
+        # On such a server, the requests that are still pending were not executed.
+        elif code in _CLOSE_REASONS:
+            if code == wire.E_CONNECTION_QUOTA:
+                self._pool.share_connections()
+            self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(_CLOSE_REASONS[code]), reached=True))
+        else:
+            self.fail(f"closed the connection with error {code}: {text}")
+
+    def _handle_response(self, response: wire.Response) -> None:
+        op, numbers, key, _ = response
+        ops = chr(numbers[0]) if op == "F" else _REQUEST_OPS_BY_RESPONSE[op]
+        place = numbers[0 if op == "W" else -1], key
+        requests = self._sent.get(place, [])
+        for request in requests:
+            if request.op in ops:
+                break
+        else:
+            if self._interrupted:
+                return
+            raise wire.ProtocolError("a response that matches no request")
+        if request.is_open and not request.abandoned:
+            self.load -= 1
+        if op == "F" and not (request.op in "AS" and numbers[1] in wire.LIMITS):
+            self._handle_failed(request, numbers[1])
+        else:
+            if request.unwanted and op == "A":
+                self._pool.release_unwanted(key, numbers[0], request.lease_ms)
+            self.server.backoff = limits.BACKOFF_MIN
+            request.response = response
+            request.is_open = False
+            self._scheduler.ready.append(request.operation)
+        if len(requests) == 1:
+            self._sent.pop(place, None)
+        else:
+            requests.remove(request)
+
+    def _handle_failed(self, request: Request, reason: int) -> None:
+        if reason == wire.F_NO_RIGHT:
+            right = "see" if request.op == "W" else "lock"
+            request.fail(Failure(Denied, f"{self._identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}"))
+        elif reason == wire.F_RANGE:
+            request.fail(Failure(Invalid, self.describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)")))
+        elif reason == wire.F_LEVEL:
+            request.fail(Failure(Invalid, "the cluster's feature level is too low: upgrade all servers, then raise the level"))
+        else:
+            failure = Failure(Unavailable, self.describe(_REASONS.get(reason, f"refused the request (reason {reason})")), reached=True)
+            request.fail(failure)
+            if request.policy is not RetryPolicy.ONE_ROUND and self.usable:
+                # Stop using this connection until the server reports that it is ready. The caller retries the request.
+                self.ready = self.usable = False
+                self._pool.report_failure(self, failure)

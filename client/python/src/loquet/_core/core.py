@@ -1,0 +1,47 @@
+"""The state of one client in one process."""
+
+from __future__ import annotations
+
+import itertools
+from collections import deque
+from typing import Any
+
+from .lease import Lease
+from .operations import BackgroundRelease
+from .pool import Config, Pool
+from .scheduler import Operation, Scheduler
+
+
+class Core:
+    def __init__(self, config: Config, now: float, trusted_fraction: float) -> None:
+        """`trusted_fraction` is the part of a lease that can be relied on, given the error of the driver's clock."""
+        self.trusted_fraction = trusted_fraction
+        self.scheduler = Scheduler(now)
+        self.pool = Pool(config, self.scheduler, self.release_in_background)
+        self.owners = itertools.count(config.rng.getrandbits(62))
+        self.leases: dict[bytes, dict[Lease, None]] = {}  # the monitored leases, by key
+        self.losses: deque[Any] = deque()  # Output for the driver: the `holder` of each lease that was lost.
+        self.closed = False
+        self.nobody = Operation()  # stands in for the finished operation of a completed request
+        self.nobody.done = True
+
+    def all_leases(self) -> list[Lease]:
+        return [lease for leases in list(self.leases.values()) for lease in list(leases)]
+
+    def release_in_background(self, key: bytes, token: int, lease_ms: int) -> None:
+        BackgroundRelease(self, key, token, lease_ms).start()
+
+    def recover(self) -> None:
+        """Repairs the state after an exception, such as KeyboardInterrupt, ended an iteration at an arbitrary point.
+
+        Only an operation whose body was running fails. Counters and timers are rebuilt, and connections are replaced
+        once their pending requests have been answered.
+        """
+        self.pool.recover()
+        for operation in list(self.scheduler.operations):
+            operation.recover()
+        for lease in self.all_leases():
+            if lease.monitored:
+                self.scheduler.set(lease, self.scheduler.now)
+            else:
+                lease.stop()

@@ -1,0 +1,100 @@
+"""Idempotent requests: releases, renewals and queries. They are safe to repeat, so they are retried until a server responds."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from math import inf
+
+from .. import _limits as limits
+from .._errors import Unavailable, Unknown
+from .._holder import quoted
+from .._wire import Response
+from .pool import Pool
+from .request import Failure, Request, RetryPolicy
+from .scheduler import Operation, Steps
+
+_VERBS = {"R": "released", "K": "renewed", "L": "renewed"}
+
+
+class IdempotentRequest:
+    policy = RetryPolicy.UNLESS_DENIED
+    deadline = inf  # an additional limit in real time; the timeout given to `run` does not count this process's stalls
+    answered: Request  # the attempt that got a response
+    # Whether an attempt got no response, so that it may have been executed or may be executed later.
+    unanswered = False
+    # Whether the unanswered attempt was a plain (not extend-only) renewal, which may shorten the lease if it arrives
+    # late.
+    may_shorten = False
+    extend_ms: int | None = None  # see Request.extend_ms
+    # An extend-only renewal (X) may leave a longer lease than requested. If that happens and this flag is set, one
+    # renewal that can shorten the lease (L) follows. That renewal is not retried.
+    must_shorten = False
+
+    def __init__(self, pool: Pool, op: str, number: int, key: bytes, lease_ms: int = 0) -> None:
+        self._pool, self._op, self._number, self._key, self._lease_ms = pool, op, number, key, lease_ms
+
+    def run(self, operation: Operation, seconds: float) -> Generator[float, None, Response]:
+        pool, scheduler, shortens = self._pool, self._pool.scheduler, False
+        self._ends = scheduler.running + seconds
+        timeout = max(min(seconds, limits.REQUEST_TIMEOUT) / 3, limits.RESPONSE_MIN)
+        while True:
+            request = Request(operation, self._op, self._number, self._key, self._real_deadline())
+            request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self.policy, self.extend_ms
+            try:
+                pool.submit(request)
+                if request.is_open:
+                    yield min(scheduler.now + timeout, request.deadline)
+                if request.is_open:
+                    yield from self._wait(request, inf if shortens else timeout)
+            finally:
+                if not request.response:
+                    pool.withdraw(request)
+                    if request.failure is None or request.failure.error is Unknown:
+                        self.unanswered = True
+                        self.may_shorten |= request.op in "KL" and request.lease_ms > 0
+            if not request.response:
+                self._check_retry(request.failure or self._too_slow(request), shortens)
+            elif self.must_shorten and request.response.op == "X":
+                self._op, self._lease_ms, self.extend_ms, shortens = "L", request.lease_ms, None, True
+            else:
+                self.answered = request
+                return request.response
+
+    def _real_deadline(self) -> float:
+        deadline = self._ends + self._pool.scheduler.stalled
+        return deadline if deadline < self.deadline else self.deadline
+
+    def _check_retry(self, failure: Failure, shortens: bool) -> None:
+        """Raises the error for `failure`, unless another attempt should follow."""
+        again = not shortens if failure.error is Unknown else failure.error is Unavailable and self.policy is not RetryPolicy.ONE_ROUND
+        if again and self._pool.scheduler.now < self._real_deadline():
+            return
+        if self.unanswered and self._op in _VERBS and self._number:
+            raise Unknown(f"it is unknown whether {quoted(self._key)} was {_VERBS[self._op]}: {failure.text}")
+        raise Unavailable(failure.text) if failure.error is Unknown else failure.error(failure.text)
+
+    def _wait(self, request: Request, timeout: float) -> Steps:
+        """Waits until the request completes or its deadline passes.
+
+        If there is another server to try, also stops waiting `timeout` after the request was sent.
+        """
+        scheduler = self._pool.scheduler
+        while request.is_open and scheduler.now < (deadline := self._real_deadline()):
+            request.deadline = deadline
+            left = min(request.sent_running - scheduler.running, 0) + timeout
+            if request.connection and left <= limits.EPSILON:
+                if len(self._pool.servers.rotation) > 1:
+                    return
+                # There is no other server to try, so keep waiting, but ping in case this connection is dead.
+                request.connection.watch(limits.RESPONSE_MIN, limits.RESPONSE_MIN)
+                left = max((deadline - scheduler.now) / 3, limits.RESPONSE_MIN)
+            yield min(scheduler.now + left, deadline)
+
+    def _too_slow(self, request: Request) -> Failure:
+        connection = request.connection
+        assert connection
+        failure = Failure(Unknown, connection.describe("did not respond in time"))
+        if not connection.retired and self._pool.scheduler.running >= request.sent_running + limits.RESPONSE_MIN - limits.EPSILON:
+            connection.retire()
+            self._pool.report_failure(connection, failure)
+        return failure

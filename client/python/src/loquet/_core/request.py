@@ -1,0 +1,84 @@
+"""A single request frame and its outcome.
+
+    queued in the pool --> sent on a connection --> response
+            |                       |
+            +--> failure            +--> failure, or abandoned
+
+A request is sent at most once. A retry uses a new Request.
+"""
+
+from __future__ import annotations
+
+import enum
+from math import ceil, inf
+from typing import TYPE_CHECKING, NamedTuple
+
+from .._errors import LoquetError
+from .._wire import Response, encode
+from .scheduler import Operation
+
+if TYPE_CHECKING:
+    from .connection import Connection
+
+
+class Failure(NamedTuple):
+    """Why a request got no response. Unless `error` is Unknown, the request was definitely not executed."""
+
+    error: type[LoquetError]
+    text: str
+    # Whether a server reported this failure. Such a failure is more informative than a connection error.
+    reached: bool = False
+
+
+class RetryPolicy(enum.Enum):
+    """Determines when a request stops looking for a usable server before its deadline."""
+
+    ONE_ROUND = enum.auto()  # Stop after every server has failed once.
+    UNLESS_DENIED = enum.auto()  # Stop early only if TLS fails with every server.
+    ENDLESS = enum.auto()  # Never stop early, since a rejected certificate may be replaced before the deadline.
+
+
+class Request:
+    __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
+                 "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned")
+
+    def __init__(self, operation: Operation, op: str, number: int, key: bytes, deadline: float) -> None:
+        """`number` is the owner ID, token or holder index, depending on `op`. `operation` is resumed at the outcome."""
+        self.operation = operation
+        self.op = op
+        self.number = number
+        self.key = key
+        self.deadline = deadline
+        # Parameters. The creator sets those that apply to the opcode.
+        self.lease_ms = 0
+        self.limit = 1
+        # The lease to request in an EXTEND_ONLY frame. If set, a renewal uses that frame on servers at feature level 3.
+        self.extend_ms: int | None = None
+        self.waits = False
+        self.policy: RetryPolicy | None = None
+        # State.
+        self.queued_at = self.sent_at = self.sent_running = inf
+        self.connection: Connection | None = None
+        self.response: Response | None = None
+        self.failure: Failure | None = None
+        self.is_open = True
+        self.unwanted = False  # The caller has stopped waiting, so release the lock if this acquire is granted.
+        self.abandoned = False  # The connection may close without waiting for this response.
+
+    def frame(self) -> bytes:
+        op = self.op
+        if op in "RW":
+            return encode(op, self.key, self.number)
+        if op in "KLX":
+            return encode(op, self.key, self.lease_ms // 1000 if op == "K" else self.lease_ms, self.number)
+        # Send only the part of the wait that is left now (the "recompute the wait" rule).
+        left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
+        if op == "A":
+            return encode("A", self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
+        return encode("S", self.key, left_ms, self.lease_ms, self.limit, self.number)
+
+    def fail(self, failure: Failure) -> None:
+        if self.is_open:
+            self.failure = failure
+            self.is_open = False
+            self.operation.scheduler.ready.append(self.operation)

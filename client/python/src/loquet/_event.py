@@ -1,0 +1,20 @@
+"""What a client reports to its `on_event` hook."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from ._errors import LoquetError
+
+
+@dataclass(frozen=True)
+class Event:
+    """Something that happened in a client. Fields that do not apply are None."""
+
+    #: connected, disconnected, acquired, acquire_failed, renewed, renew_failed, lost or released
+    kind: str
+    key: str | None = None
+    token: int | None = field(default=None, repr=False)  #: left out of repr(), because a token authorizes a release
+    server: str | None = None  #: HOST:PORT
+    duration: float | None = None  #: seconds that the acquire or renewal took; for released, how long the lock was held
+    error: LoquetError | None = None

@@ -1,0 +1,94 @@
+"""What the blocking and asyncio drivers have in common."""
+
+from __future__ import annotations
+
+import os
+import random
+from collections.abc import Callable
+from typing import Protocol
+
+from .._arguments import Settings
+from .._clock import TRUSTED_FRACTION, now
+from .._core.core import Core
+from .._core.pool import Config, Pool
+from .._core.servers import Address, Endpoint
+from .._reporter import Reporter
+from .._tls import Tls
+from .native import Registry
+from .network import Network, Post
+
+FORKED = "it belongs to the parent of this forked process"
+drivers = Registry()
+
+
+class NetworkFactory(Protocol):
+    def __call__(self, pool: Pool, tls: Tls | None, post: Post) -> Network:
+        ...
+
+    def numeric_address(self, endpoint: Endpoint) -> Address | None:
+        ...
+
+
+class Driver:
+    """Runs a core in one process. A forked child disowns its copy and creates a new driver."""
+
+    def __init__(self, settings: Settings, reporter: Reporter, network: NetworkFactory) -> None:
+        endpoints = {each: network.numeric_address(each) for each in settings.endpoints}
+        # The generator is seeded by the system, so it neither disturbs nor repeats the application's or a parent's numbers.
+        config = Config(endpoints, settings.name(), random.Random(), all_events=reporter.hook is not None)
+        if settings.tls:
+            config = config._replace(tls=True, reload_tls=settings.tls.refresh)
+        self.pid = os.getpid()
+        self.core = Core(config, now(), TRUSTED_FRACTION)
+        self.network = network(self.core.pool, settings.tls, self.post)
+        self.reporter = reporter
+        self.disowned: str | None = None  # why this driver can no longer run
+        # The limit of each lock whose block is running, by its key and by the thread or task that entered the block.
+        self.blocks: dict[tuple[bytes, object], int] = {}
+        drivers.add(self)
+
+    def post(self, function: Callable[[], object]) -> None:
+        """Has an idempotent function called in the next iteration. Any thread may call this."""
+        raise NotImplementedError
+
+    def catch_up(self) -> None:
+        """Runs an overdue iteration in the calling thread, if that is possible."""
+        raise NotImplementedError
+
+    def disown(self, why: str) -> None:
+        """Gives up the locks and descriptors without running the core or sending anything."""
+        if not self.disowned:
+            self.disowned = why
+            self.core.closed = True
+            for lease in self.core.all_leases():
+                lease.loss = lease.loss or why
+            self.network.disown()
+
+    def is_disowned(self) -> bool:
+        """Also detects a fork that ran no at-fork hooks, as in uWSGI."""
+        if self.pid != os.getpid():
+            self.disown(FORKED)
+        return self.disowned is not None
+
+    def deliver_events(self) -> None:
+        events = self.core.pool.events
+        while events:
+            try:
+                event = events.popleft()
+            except IndexError:  # Another thread was faster.
+                return
+            self.reporter.report(event)
+
+
+def _after_fork() -> None:
+    """Closes the inherited sockets in a forked child.
+
+    Otherwise the child would keep the connections open after the parent died, and the parent's waiting acquires would
+    stay queued on the server.
+    """
+    for driver in drivers.members():
+        driver.disown(FORKED)
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)

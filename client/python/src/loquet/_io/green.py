@@ -1,0 +1,115 @@
+"""Support for gevent and eventlet.
+
+Greenlets do no I/O of their own. The client's native thread does it, so renewals continue while a C call blocks the
+hub. That thread must not touch green locks, so it reaches greenlets through a relay.
+"""
+
+from __future__ import annotations
+
+import importlib
+import os
+import sys
+from collections import deque
+from collections.abc import Callable
+from typing import Any
+
+from . import native
+
+
+class _Gevent:
+    def __init__(self) -> None:
+        self._gevent = importlib.import_module("gevent")
+        self.semaphore = importlib.import_module("gevent.lock").Semaphore
+        self._wait_read = importlib.import_module("gevent.socket").wait_read
+        self.spawn, self.current = self._gevent.spawn, self._gevent.getcurrent
+
+    def hub(self) -> Any:
+        return self._gevent.get_hub()
+
+    def wait_read(self, descriptor: int, seconds: float) -> None:
+        self._wait_read(descriptor, seconds, TimeoutError())
+
+
+class _Eventlet:
+    def __init__(self) -> None:
+        eventlet = importlib.import_module("eventlet")
+        self._hubs = importlib.import_module("eventlet.hubs")
+        self.semaphore, self.spawn, self.current = eventlet.Semaphore, eventlet.spawn_n, eventlet.getcurrent
+
+    def hub(self) -> Any:
+        return self._hubs.get_hub().greenlet
+
+    def wait_read(self, descriptor: int, seconds: float) -> None:
+        self._hubs.trampoline(descriptor, read=True, timeout=seconds, timeout_exc=TimeoutError)
+
+
+def library() -> type[_Gevent] | type[_Eventlet] | None:
+    """Returns the library that has patched threads or sockets, if any."""
+    modules = sys.modules
+    if "gevent.monkey" in modules and any(map(modules["gevent.monkey"].is_module_patched, ("threading", "socket"))):
+        return _Gevent
+    if "eventlet.patcher" in modules and any(map(modules["eventlet.patcher"].is_monkey_patched, ("thread", "socket"))):
+        return _Eventlet
+    return None
+
+
+class Relay:
+    """A greenlet that calls the functions that other threads post. It belongs to the hub of the thread that creates it."""
+
+    def __init__(self, kind: type[_Gevent] | type[_Eventlet]) -> None:
+        self._library = kind()
+        self._hub, self._pid = self._library.hub(), os.getpid()
+        self._greenlet: object = None
+        self._posted: deque[Callable[[], object]] = deque()
+        self._wakeup = native.Wakeup()
+        self._running = True
+        self._library.spawn(self._run)
+
+    def is_current(self) -> bool:
+        return self._running and self._hub is self._library.hub()
+
+    def new_gate(self) -> native.Gate | None:
+        """Returns a gate for the calling greenlet, or None in the hub and the relay, where a signal handler must not yield."""
+        current = self._library.current()
+        return None if current is self._hub or current is self._greenlet else _Gate(self, self._library.semaphore(0))
+
+    def post(self, function: Callable[[], object]) -> None:
+        self._posted.append(function)
+        self._wakeup.wake()
+
+    def spawn(self, function: Callable[[], object]) -> bool:
+        """Has `function` run in a new greenlet. Returns False if the relay has stopped."""
+        if self._running:
+            self.post(lambda: self._library.spawn(function))
+        return self._running
+
+    def stop(self) -> None:
+        self.post(lambda: setattr(self, "_running", False))
+
+    def _run(self) -> None:
+        self._greenlet = self._library.current()
+        try:
+            while self._running:
+                try:
+                    self._library.wait_read(self._wakeup.descriptor, 1)
+                except TimeoutError:
+                    pass
+                if os.getpid() != self._pid:  # Greenlets survive a fork, but the wakeups are meant for the parent.
+                    return
+                self._wakeup.clear()
+                while self._posted:
+                    self._posted.popleft()()
+        finally:
+            self._running = False
+            self._wakeup.close()
+
+
+class _Gate:
+    def __init__(self, relay: Relay, semaphore: Any) -> None:
+        self._relay, self._semaphore = relay, semaphore
+
+    def acquire(self, blocking: bool, timeout: float, /) -> bool:
+        return bool(self._semaphore.acquire(blocking, timeout))
+
+    def release(self) -> None:
+        self._relay.post(self._semaphore.release)

@@ -1,0 +1,169 @@
+"""The operating system's threads, locks and sockets, even if gevent or eventlet has patched the standard library."""
+
+from __future__ import annotations
+
+import _socket
+import contextlib
+import importlib
+import os
+import select
+import sys
+import weakref
+from collections.abc import Callable, Sequence
+from typing import Any, Protocol
+
+
+def _original(module: str, name: str) -> Any:
+    """Returns the unpatched attribute, or None. A patch that comes after this call does not affect the result."""
+    source = importlib.import_module(module)
+    if (gevent := sys.modules.get("gevent.monkey")) and gevent.is_object_patched(module, name):
+        return gevent.get_original(module, name)
+    if eventlet := sys.modules.get("eventlet.patcher"):
+        source = eventlet.original(module)
+    return getattr(source, name, None)
+
+
+start_thread: Callable[[Callable[..., object], tuple[Any, ...]], int] = _original("_thread", "start_new_thread")
+thread_id: Callable[[], int] = _original("_thread", "get_ident")
+_allocate_lock = _original("_thread", "allocate_lock")
+_poll, _select = _original("select", "poll"), _original("select", "select")
+_socketpair = getattr(_socket, "socketpair", None) or _original("socket", "socketpair")
+
+READ, WRITE = getattr(select, "POLLIN", 1), getattr(select, "POLLOUT", 4)
+NO_SIGPIPE = getattr(_socket, "MSG_NOSIGNAL", 0)
+
+
+class Gate(Protocol):
+    """What a caller sleeps on. Any thread may release it; releasing an open gate may raise RuntimeError."""
+
+    def acquire(self, blocking: bool, timeout: float, /) -> bool:
+        ...
+
+    def release(self) -> None:
+        ...
+
+
+def closed_gate() -> Gate:
+    gate: Gate = _allocate_lock()
+    gate.acquire(False, -1)
+    return gate
+
+
+def open_gate(gate: Gate) -> None:
+    try:
+        gate.release()
+    except RuntimeError:
+        pass
+
+
+def sleep(seconds: float) -> None:
+    closed_gate().acquire(True, seconds)
+
+
+def wait_for_descriptors(watched: Sequence[tuple[int, int]], seconds: float) -> Sequence[tuple[int, int]]:
+    """Waits for (descriptor, READ | WRITE) pairs, and returns a pair for each descriptor that is ready or has failed."""
+    if _poll:
+        poller = _poll()
+        for descriptor, events in watched:
+            poller.register(descriptor, events)
+        ready: Sequence[tuple[int, int]] = poller.poll(seconds * 1000)
+        return ready
+    writers = [descriptor for descriptor, events in watched if events & WRITE]
+    try:
+        return [(each, 0) for found in _select([each[0] for each in watched], writers, writers, seconds) for each in found]
+    except OSError:  # Another thread has closed a descriptor.
+        return watched
+
+
+def identity(sock: _socket.socket) -> tuple[int, int] | None:
+    try:
+        found = os.fstat(sock.fileno())
+    except OSError:
+        return None
+    return found.st_dev, found.st_ino
+
+
+def close_inherited(sock: _socket.socket, expected: tuple[int, int] | None) -> None:
+    """Closes a forked child's copy of a socket, unless the child has already closed the descriptor and reused its number."""
+    if identity(sock) == expected:
+        sock.close()
+    else:
+        sock.detach()
+
+
+class Wakeup:
+    """A socket pair through which any thread can wake a thread that waits for descriptors."""
+
+    def __init__(self) -> None:
+        self._reader, self._writer = pair = _socketpair()
+        self._identities = [identity(each) for each in pair]
+        self.descriptor: int = self._reader.fileno()
+        self._reader.setblocking(False)
+        self._writer.setblocking(False)
+
+    def wake(self) -> None:
+        with contextlib.suppress(OSError):  # The buffer is full, or the pair is closed.
+            self._writer.send(b"\0", NO_SIGPIPE)
+
+    def clear(self) -> None:
+        with contextlib.suppress(OSError):
+            self._reader.recv(4096)
+
+    def close(self) -> None:
+        for sock, expected in zip((self._writer, self._reader), self._identities):
+            close_inherited(sock, expected)
+
+
+class GilHoldingCalls:
+    """send() and recv() for non-blocking sockets, without releasing the GIL.
+
+    A thread that releases the GIL while an extension blocks in long steps gets it back only after the next step. With
+    the socket module, each renewal would therefore take several steps, and many threads would spend their time on
+    handing the GIL over.
+    """
+
+    def __init__(self) -> None:
+        import ctypes
+
+        library = ctypes.PyDLL(None, use_errno=True)
+        self._send, self._recv, self._errno, self._new_buffer = library.send, library.recv, ctypes.get_errno, ctypes.create_string_buffer
+        for function in (self._send, self._recv):
+            function.argtypes = ctypes.c_int, ctypes.c_char_p, ctypes.c_size_t, ctypes.c_int
+            function.restype = ctypes.c_ssize_t
+
+    def bind(self, descriptor: int, size: int) -> tuple[Callable[[Any, int], int], Callable[[int], bytes]]:
+        """Returns replacements for a socket's `send` and `recv`. At most `size` bytes may be requested."""
+        buffer = self._new_buffer(size)
+
+        def send(data: bytearray, flags: int) -> int:
+            count: int = self._send(descriptor, bytes(data), len(data), flags)
+            if count < 0:
+                raise OSError(self._errno(), "send failed")
+            return count
+
+        def recv(most: int) -> bytes:
+            count = self._recv(descriptor, buffer, most, 0)
+            if count < 0:
+                raise OSError(self._errno(), "recv failed")
+            return buffer[:count]  # type: ignore[return-value]
+
+        return send, recv
+
+
+try:
+    gil_holding_calls = GilHoldingCalls() if os.name == "posix" else None
+except (ImportError, OSError, AttributeError):  # This interpreter has no ctypes, or is linked statically.
+    gil_holding_calls = None
+
+
+class Registry:
+    """A weak set that needs no mutex, so that it stays usable in signal handlers and forked children."""
+
+    def __init__(self) -> None:
+        self._references: dict[weakref.ref[Any], None] = {}
+
+    def add(self, member: object) -> None:
+        self._references[weakref.ref(member, self._references.pop)] = None
+
+    def members(self) -> list[Any]:
+        return [member for reference in list(self._references) if (member := reference()) is not None]

@@ -1,0 +1,76 @@
+"""Passes events to the `on_event` hook and to the `loquet` logger."""
+
+from __future__ import annotations
+
+import inspect
+import logging
+from collections.abc import Callable
+from contextvars import ContextVar
+from math import inf
+from typing import Optional
+
+from ._clock import now
+from ._errors import Invalid
+from ._event import Event
+from ._holder import quoted
+
+OnEvent = Optional["Callable[[Event], object]"]
+
+logger = logging.getLogger("loquet")
+_in_hook = ContextVar("loquet.in_hook", default=False)
+_BURST, _PERIOD = 10, 60.0  # Each message is logged at most _BURST times per _PERIOD seconds.
+
+
+def check_callback(name: str, callback: object, argument: str) -> None:
+    if callback is not None and (not callable(callback) or inspect.iscoroutinefunction(callback)):
+        raise Invalid(f"{name} must be a synchronous function that takes the {argument}, not {callback!r:.80}")
+
+
+class Reporter:
+    def __init__(self, hook: OnEvent) -> None:
+        check_callback("on_event", hook, "event")
+        self.hook = hook
+        self._periods: dict[str, tuple[float, int]] = {}  # for each message, the start of its period and its count
+        self._was_disconnected = False
+
+    def report(self, event: Event) -> None:
+        if event.kind == "disconnected":
+            self._was_disconnected = True
+            self._log(logging.INFO, "disconnected: %s", event.error)
+        elif event.kind == "connected" and self._was_disconnected:
+            self._log(logging.INFO, "reconnected to %s", event.server)
+        elif event.kind == "renew_failed":
+            self._log(logging.WARNING, "cannot renew %s: %s", quoted((event.key or "").encode()), event.error)
+        elif event.kind == "lost":
+            self._log(logging.ERROR, "%s", event.error)
+        # The hook is not told about the locks that it acquires itself, which would recurse without end.
+        if self.hook and not _in_hook.get():
+            try:
+                _in_hook.set(True)
+                self.hook(event)
+            except Exception as error:
+                self.warn("the on_event hook failed for %s", event.kind, error=error)
+            finally:
+                _in_hook.set(False)
+
+    def warn(self, message: str, *arguments: object, error: BaseException | None = None) -> None:
+        """Logs a mistake of the application. Unlike the other messages, it reaches stderr if logging is not configured."""
+        if (suffix := self._admit(message)) is not None:
+            logger.warning(message + suffix, *arguments, exc_info=error)
+
+    def report_defect(self, error: BaseException) -> None:
+        self.warn("the client's background thread recovered from an unexpected error", error=error)
+
+    def _log(self, level: int, message: str, *arguments: object) -> None:
+        if logger.hasHandlers() and (suffix := self._admit(message)) is not None:
+            logger.log(level, message + suffix, *arguments)
+
+    def _admit(self, message: str) -> str | None:
+        """Returns the text to append to a message, or None if the message must be suppressed."""
+        began, count = self._periods.get(message, (-inf, 0))
+        if now() >= began + _PERIOD:
+            began, count = now(), 0
+        self._periods[message] = began, count + 1
+        if count + 1 == _BURST:
+            return " (further messages of this kind are suppressed for up to a minute)"
+        return "" if count < _BURST else None
