@@ -21,6 +21,7 @@ class Forming(lqcase.LoquetCase):
     def test_who_is_missing(self):
         cluster = self.found()
         cluster[1].start()
+        self.wait_for_status(cluster[1], lambda s: s["forming"][2]["reason"] != "not reached yet")
         cluster[2].start()
         status = self.wait_for_status(cluster[1], lambda s: [x["met"] for x in s["forming"]] == [True, True, False])
         self.assertEqual([x["node"] for x in status["forming"]], [1, 2, 3])
