@@ -116,7 +116,8 @@ static bool is_empty(const char *path)
         return false;
     }
     while ((entry = readdir(directory)) != NULL) {
-        n += strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+        n += strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+             strcmp(entry->d_name, "lost+found") != 0;
     }
     (void)closedir(directory);
     return n == 0;

@@ -232,6 +232,9 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "  save --keep N DIR     save under a timestamped name and keep the newest N\n"
                 "  inspect FILE          verify every byte and print a summary\n"
                 "\n"
+                "FILE can be - for standard output or input. Nothing is written to a pipe until\n"
+                "the whole snapshot has been verified.\n"
+                "\n"
                 "The file appears under its name only after it has been verified and synced. Only\n"
                 "its owner can read it, because it contains all keys and tokens. Use\n"
                 "loquetd --restore to create a new cluster from it.\n",

@@ -141,18 +141,18 @@ bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd)
  * every start until the identity file exists, because an earlier start may have crashed right after
  * creating the directory.
  *
- * If permission to open the parent is denied, the sync is skipped. That is an error only if this
- * process created the data directory. */
+ * If the parent cannot be opened or is on a read-only file system, as above a mount point, the sync
+ * is skipped. That is an error only if this process created the data directory. */
 static bool sync_parent(struct lq_datadir *dir, bool is_created_here)
 {
     int fd = -1;
     int error = lq_file_open(dir->fd, "..", O_RDONLY | O_DIRECTORY, &fd);
-    if (error == EACCES && !is_created_here) {
-        return true;
-    }
     if (error == 0) {
         error = lq_file_sync(fd);
         lq_file_close(&fd);
+    }
+    if (!is_created_here && (error == EACCES || error == EROFS || error == EINVAL)) {
+        return true;
     }
     return error == 0 || lq_datadir_fail_file(dir, "..", "sync", error);
 }

@@ -18,6 +18,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static bool is_valid(const struct lq_offline_options *options, FILE *out)
@@ -200,31 +201,52 @@ int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
 
 /* ---- Restoring from a backup. */
 
-static int read_stdin(struct lq_buffer *bytes)
+static int read_stream(FILE *stream, struct lq_buffer *bytes)
 {
     uint8_t chunk[16384];
     size_t len = sizeof chunk;
     while (len == sizeof chunk) {
-        len = fread(chunk, 1, sizeof chunk, stdin);
+        len = fread(chunk, 1, sizeof chunk, stream);
         if (len > LQ_DATADIR_SNAPSHOT_MAX - bytes->len) {
             return EFBIG;
         }
         lq_buffer_add(bytes, chunk, len);
     }
-    return ferror(stdin) ? errno : 0;
+    return ferror(stream) ? errno : 0;
 }
 
+/* Reads a regular file or a pipe. O_NONBLOCK, because opening a named pipe would otherwise wait for
+ * a writer forever. */
 static int read_file(const char *path, struct lq_buffer *bytes)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    int error = fd < 0 ? errno : lq_file_read_all(fd, LQ_DATADIR_SNAPSHOT_MAX, bytes);
+    struct stat info;
+    FILE *stream;
+    int error, fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) {
+        return errno;
+    }
+    if (fstat(fd, &info) == 0 && S_ISFIFO(info.st_mode) && fcntl(fd, F_SETFL, 0) == 0 &&
+        (stream = fdopen(fd, "r")) != NULL) {
+        error = read_stream(stream, bytes);
+        (void)fclose(stream);
+        return error;
+    }
+    error = lq_file_read_all(fd, LQ_DATADIR_SNAPSHOT_MAX, bytes);
     lq_file_close(&fd);
     return error;
 }
 
 static bool read_backup(const char *path, struct lq_buffer *bytes, FILE *out)
 {
-    int error = strcmp(path, "-") == 0 ? read_stdin(bytes) : read_file(path, bytes);
+    bool is_stdin = strcmp(path, "-") == 0;
+    int error;
+    if (is_stdin && isatty(STDIN_FILENO)) {
+        (void)fputs("standard input is a terminal, but a snapshot is binary: use a pipe or a "
+                    "redirection, and omit -t with docker or kubectl\n",
+                    out);
+        return false;
+    }
+    error = is_stdin ? read_stream(stdin, bytes) : read_file(path, bytes);
     if (error != 0) {
         (void)fprintf(out, "%s: cannot read the snapshot file: %s\n", path, strerror(error));
     }

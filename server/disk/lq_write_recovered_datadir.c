@@ -156,19 +156,25 @@ static bool write_in_place(const char *to, const struct lq_disaster_recovery_opt
     return is_done;
 }
 
-/* Returns whether `path` is a directory without node data. The lock file left by a node that was
- * waiting for `loquet cluster init` is ignored. */
-static bool is_empty_directory(const char *path)
-{
-    struct lq_datadir dir;
-    bool is_empty = lq_datadir_open_read_only(&dir, path) && !dir.has_identity;
-    lq_datadir_close(&dir);
-    return is_empty;
-}
-
 bool lq_offline_write(const char *to, const struct lq_disaster_recovery_options *options,
                       const struct lq_disaster_recovery *recovered, FILE *out)
 {
-    return is_empty_directory(to) ? write_in_place(to, options, recovered, out)
-                                  : write_via_sibling(to, options, recovered, out);
+    struct lq_datadir dir;
+    bool is_open, is_empty;
+    if (access(to, F_OK) != 0) {
+        return write_via_sibling(to, options, recovered, out);
+    }
+    /* The lock file of a node that was waiting for `loquet cluster init` does not count as data. */
+    is_open = lq_datadir_open_read_only(&dir, to);
+    is_empty = is_open && !dir.has_identity;
+    lq_datadir_close(&dir);
+    if (is_empty) {
+        return write_in_place(to, options, recovered, out);
+    }
+    if (!is_open) {
+        (void)fprintf(out, "%s\n", dir.text);
+    }
+    (void)refuse_occupied(&dir, to);
+    (void)fprintf(out, "%s\n", dir.text);
+    return false;
 }

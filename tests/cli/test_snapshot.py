@@ -77,10 +77,12 @@ class Snapshot(CliCase):
     def test_documented_commands(self):
         page = (pathlib.Path(__file__).resolve().parents[2] / "docs/backup.md").read_text(encoding="utf-8")
         commands = re.findall(r"^ {4,}(?:\$ )?(loquetd?) (.*)\n((?: {4}.*\n)*)", page, re.M)
-        self.assertEqual(len(commands), 3)
+        self.assertEqual(len(commands), 4)
         for name, words, shown in commands:
-            words = re.sub(r"/var/\S*/", "", words).replace("10.0.0.1", "127.0.0.1").split()
-            out = subprocess.check_output([os.environ[name.upper()], *words], cwd=self.folder, env=self.environment, text=True)
+            words = re.sub(r"/var/\S*/", "", words).replace("10.0.0.1", "127.0.0.1")
+            done = self.shell(f"${name.upper()} {words}")
+            self.assertEqual(done.returncode, 0, done)
+            out = done.stdout.decode()
             self.assertLessEqual(*({line.split()[0] for line in text.splitlines()} for text in (shown, out)))
 
     def test_inspect_invalid_files(self):
@@ -101,10 +103,56 @@ class Snapshot(CliCase):
         for words, code, said in (
             (("save", "."), 73, "--keep"), (("save", "link"), 73, "a link"), (("save", "no/file"), 73, "No such file"),
             (("save", "--keep", 1, "backup"), 73, "Not a directory"), (("save", "--keep", 0, "."), 64, "at least 1"),
-            (("save", "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore"),
+            (("save", "--keep", 1, "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore"),
             (("inspect", "--keep", 1, "backup"), 64, "only to save"),
         ):  # fmt: skip
             self.assertSays(self.loquet("snapshot", *words, cwd=self.folder), code, said)
+
+    def shell(self, line, **more):
+        environment = {**self.environment, "LOQUET": os.environ["LOQUET"], "LOQUETD": os.environ["LOQUETD"]}
+        more = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **more}
+        return subprocess.run(["bash", "-o", "pipefail", "-c", line], cwd=self.folder, env=environment, stderr=subprocess.PIPE,
+                              timeout=PATIENCE, check=False, **more)
+
+    def test_a_pipe_gets_only_a_verified_snapshot(self):
+        bad = (200, self.good + b"more")
+        for option in ("", "--json"):
+            self.senders(bad, (200, self.good))
+            done = self.shell(f"$LOQUET snapshot save - {option}")
+            self.assertEqual((done.returncode, done.stdout), (0, self.good))
+            self.assertIn(b"saved", done.stderr)
+            self.senders(bad, bad)
+            done = self.shell(f"$LOQUET snapshot save - {option}")
+            self.assertEqual((done.returncode, done.stdout), (65, b""))
+
+    def test_an_incomplete_stream_fails(self):
+        reader, writer = os.pipe()
+        os.close(reader)
+        self.addCleanup(os.close, writer)
+        for done in (self.shell("$LOQUET snapshot save -", stdout=writer), self.shell("$LOQUET snapshot save - >/dev/full")):
+            self.assertEqual((done.returncode, b"incomplete" in done.stderr), (73, True), done)
+        self.assertNotEqual(self.shell("$LOQUET snapshot save - >&-").returncode, 0)
+        self.assertEqual(self.shell("head -c -1 backup | $LOQUET snapshot inspect -").returncode, 65)
+        self.assertEqual(self.shell("head -c -1 backup | $LOQUETD --restore - --to new --node-id 1 --peer 127.0.0.1:1").returncode, 1)
+        self.assertEqual(os.listdir(self.folder), ["backup"])
+
+    def test_a_terminal_is_refused(self):
+        master, terminal = os.openpty()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, terminal)
+        for line, stream, code in (("$LOQUET snapshot save -", "stdout", 64), ("$LOQUET snapshot inspect -", "stdin", 64),
+                                   ("$LOQUETD --restore - --to new --node-id 1 --peer 127.0.0.1:1 >&2", "stdin", 1)):
+            done = self.shell(line, **{stream: terminal})
+            self.assertEqual((done.returncode, b"is a terminal" in done.stderr), (code, True), done)
+
+    def test_from_a_pipe_onto_a_fresh_volume(self):
+        restore = "$LOQUETD --node-id 1 --peer 127.0.0.1:1 --restore"
+        for line in ("$LOQUET snapshot save - | gzip | zcat | $LOQUET snapshot inspect -", "$LOQUET snapshot inspect <(cat backup)",
+                     f"mkdir -p a/lost+found && $LOQUET snapshot save - | {restore} - --to a", f"{restore} <(cat backup) --to b"):
+            done = self.shell(line)
+            self.assertEqual(done.returncode, 0, done)
+        done = self.shell(f"rm a/identity && {restore} backup --to a")  # what an interrupted restore leaves
+        self.assertEqual((done.returncode, b"incomplete" in done.stdout), (1, True), done)
 
     def test_keep(self):
         shelf = pathlib.Path(self.folder, "shelf")

@@ -26,9 +26,6 @@
 
 #define PAUSE_MS 200
 
-/* The largest file that loquetd can restore. */
-#define FILE_MAX (UINT64_C(64) << 30)
-
 /* The result of requesting a snapshot from one node, in order of increasing priority. If the nodes
  * give different results, the one with the highest priority is reported. */
 enum end { SILENT, OLD, DENIED, UNREADY, DAMAGED, BUSY, REFUSED, UNWRITTEN, SAVED };
@@ -83,7 +80,8 @@ static bool on_body(void *context, const char *bytes, size_t len)
 {
     struct run *run = context;
     run->len += len;
-    run->error = run->len > FILE_MAX ? EFBIG : lq_atomic_file_add(run->temp, bytes, len);
+    run->error =
+        run->len > LQ_SNAPSHOT_FILE_MAX ? EFBIG : lq_atomic_file_add(run->temp, bytes, len);
     return run->error == 0;
 }
 

@@ -7,6 +7,9 @@
 #include "lq_cli.h"
 #include "lq_endpoints.h"
 
+/* The largest file that loquetd can restore. */
+#define LQ_SNAPSHOT_FILE_MAX (UINT64_C(64) << 30)
+
 struct lq_fetched {
     char admin[LQ_ENDPOINT_TEXT_MAX]; /* admin address of the source node */
     struct lq_backup backup;

@@ -4,6 +4,7 @@
 #include "lq_server_addresses.h"
 #include "lq_snapshot_download.h"
 #include "lq_snapshot_retention.h"
+#include "lq_snapshot_stream.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -79,23 +80,38 @@ static enum lq_exit print_summary(const char *path, const struct lq_backup *back
     return lq_out_end();
 }
 
+/* Verifies the snapshot that `fd` delivers. Returns 0 or an errno value. */
+static int check_stream(int fd, struct lq_backup *ret_backup, const char **ret_problem)
+{
+    int buffer = -1, error = lq_snapshot_stream_read(fd, &buffer);
+
+    if (error == 0) {
+        error = lq_retention_check(buffer, ret_backup, ret_problem);
+        (void)close(buffer);
+    }
+    return error;
+}
+
 static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
 {
     struct lq_backup backup;
-    struct stat info;
+    struct stat info = {0};
     const char *problem = NULL;
+    bool is_stdin = strcmp(path, "-") == 0;
     int fd, error;
 
-    if (stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
+    if (!is_stdin && stat(path, &info) == 0 && !S_ISREG(info.st_mode) && !S_ISFIFO(info.st_mode)) {
         return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is not a regular file%s", path,
                            S_ISDIR(info.st_mode) ? "; loquetd --inspect reads a data directory"
                                                  : "");
     }
-    fd = open(path, O_RDONLY | O_CLOEXEC);
+    /* O_NONBLOCK, because opening a named pipe would otherwise wait for a writer forever. */
+    fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) {
         return fail_file(cli, "cannot read", path, errno);
     }
-    error = lq_retention_check(fd, &backup, &problem);
+    error = is_stdin || S_ISFIFO(info.st_mode) ? check_stream(fd, &backup, &problem)
+                                               : lq_retention_check(fd, &backup, &problem);
     (void)close(fd);
     if (error != 0) {
         return fail_file(cli, "cannot read", path, error);
@@ -123,7 +139,7 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
             cli, "file", LQ_EXIT_FILE, "'%.1000s' is %s", path,
             S_ISDIR(info.st_mode)
                 ? "a directory: specify a file, or use --keep N to save under a timestamped name"
-                : "a link, a device or a pipe: specify a regular file");
+                : "a link, a device or a pipe: specify a regular file, or - for standard output");
     }
     error = lq_atomic_file_init(&temp, path);
     if (error == 0) {
@@ -132,6 +148,31 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
         lq_atomic_file_done(&temp);
     }
     return error == 0 ? code : fail_file(cli, "cannot write", path, error);
+}
+
+/* Downloads and verifies the whole snapshot, and only then writes it to standard output. Everything
+ * else that the command prints goes to standard error. */
+static enum lq_exit write_stream(const struct lq_cli *cli, const struct lq_endpoints *admins,
+                                 struct lq_fetched *ret_fetched)
+{
+    struct lq_atomic_file buffer = {.path = "the buffer in memory", .fd = -1};
+    enum lq_exit code = LQ_EXIT_OK;
+    int out = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1), error;
+
+    if (out < 0) {
+        return fail_file(cli, "cannot write", "-", errno);
+    }
+    error = dup2(STDERR_FILENO, STDOUT_FILENO) < 0 ? errno : lq_snapshot_stream_buffer(&buffer.fd);
+    if (error == 0) {
+        code = lq_download(cli, admins, &buffer, ret_fetched);
+        error = code == LQ_EXIT_OK ? lq_snapshot_stream_write(buffer.fd, out) : 0;
+        (void)close(buffer.fd);
+    }
+    (void)close(out);
+    return error == 0 ? code
+                      : lq_out_fail(cli, "file", LQ_EXIT_FILE,
+                                    "the backup is incomplete: cannot write to standard output: %s",
+                                    strerrordesc_np(error));
 }
 
 static enum lq_exit report_saved(const struct lq_cli *cli, const char *path,
@@ -178,7 +219,8 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     if (error != 0) {
         return fail_file(cli, "cannot create the directory", given, error);
     }
-    code = write_file(cli, &admins, path, &fetched);
+    code = strcmp(path, "-") == 0 ? write_stream(cli, &admins, &fetched)
+                                  : write_file(cli, &admins, path, &fetched);
     if (code != LQ_EXIT_OK) {
         return code;
     }
@@ -199,10 +241,17 @@ enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli)
                            "--restore FILE --to DIR --node-id N --peer HOST:PORT",
                            action);
     }
-    if (path[0] == '\0' || strcmp(path, "-") == 0) {
-        return lq_out_fail(
-            cli, "invalid", LQ_EXIT_USAGE,
-            "invalid path '%s': a snapshot is verified as a file and cannot be streamed", path);
+    if (path[0] == '\0') {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid path '': expected a file or -");
+    }
+    if (strcmp(path, "-") == 0 && isatty(is_save ? STDOUT_FILENO : STDIN_FILENO)) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                           "standard %s is a terminal, but a snapshot is binary: use a pipe or a "
+                           "redirection, and omit -t with docker or kubectl",
+                           is_save ? "output" : "input");
+    }
+    if (is_save && cli->keep != 0 && strcmp(path, "-") == 0) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--keep needs a directory, not a stream");
     }
     if (!is_save && cli->keep != 0) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--keep applies only to save");

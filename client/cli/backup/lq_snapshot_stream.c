@@ -1,0 +1,102 @@
+/* Copies snapshots between pipes and memory. */
+#include "lq_snapshot_stream.h"
+
+#include "lq_snapshot_download.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CHUNK_LEN 65536
+
+/* After a failed read or write, waits until `fd` is ready and returns 0 if the call can be
+ * repeated. An inherited descriptor may be non-blocking. */
+static int await_retry(int fd, short events)
+{
+    struct pollfd wanted = {.fd = fd, .events = events};
+    if (errno != EAGAIN && errno != EINTR) {
+        return errno;
+    }
+    (void)poll(&wanted, 1, -1);
+    return 0;
+}
+
+static int write_all(int fd, const char *bytes, size_t len)
+{
+    int error = 0;
+    for (size_t at = 0; at < len && error == 0;) {
+        ssize_t n = write(fd, bytes + at, len - at);
+        if (n > 0) {
+            at += (size_t)n;
+        } else {
+            error = n == 0 ? EIO : await_retry(fd, POLLOUT);
+        }
+    }
+    return error;
+}
+
+static int copy(int from, int to)
+{
+    static char chunk[CHUNK_LEN];
+    uint64_t total = 0;
+    int error = 0;
+    while (error == 0) {
+        ssize_t n = read(from, chunk, sizeof chunk);
+        if (n == 0) {
+            break;
+        }
+        if (n < 0) {
+            error = await_retry(from, POLLIN);
+        } else {
+            total += (uint64_t)n;
+            error = total > LQ_SNAPSHOT_FILE_MAX ? EFBIG : write_all(to, chunk, (size_t)n);
+        }
+    }
+    return error;
+}
+
+int lq_snapshot_stream_buffer(int *ret_fd)
+{
+    int fd = memfd_create("loquet-snapshot", MFD_CLOEXEC), error;
+    (void)signal(SIGXFSZ, SIG_IGN); /* the write then fails, which gives a better message */
+    if (fd < 0) {
+        return errno;
+    }
+    /* With O_APPEND, writing starts over after the buffer has been truncated. */
+    if (fcntl(fd, F_SETFL, O_APPEND) != 0) {
+        error = errno;
+        (void)close(fd);
+        return error;
+    }
+    *ret_fd = fd;
+    return 0;
+}
+
+int lq_snapshot_stream_read(int from, int *ret_fd)
+{
+    int fd = -1, error = lq_snapshot_stream_buffer(&fd);
+    if (error != 0) {
+        return error;
+    }
+    error = copy(from, fd);
+    if (error != 0) {
+        (void)close(fd);
+        return error;
+    }
+    *ret_fd = fd;
+    return 0;
+}
+
+int lq_snapshot_stream_write(int buffer, int to)
+{
+    struct stat info;
+    int error = lseek(buffer, 0, SEEK_SET) == 0 ? copy(buffer, to) : errno;
+    if (error == 0 && fstat(to, &info) == 0 && S_ISREG(info.st_mode) && fsync(to) != 0) {
+        return errno;
+    }
+    return error;
+}
