@@ -7,6 +7,9 @@ x-node: &node
     LOQUETD_CA: /etc/loquet/tls/ca.pem
     LOQUETD_RIGHTS: /etc/loquet/tls/rights
     LOQUETD_REVOKED: /etc/loquet/tls/revoked.pem
+    # Per certificate name, so that one leaking service cannot exhaust the limits for all.
+    LOQUETD_LOCK_QUOTA: "10000"
+    LOQUETD_CONNECTION_QUOTA: "1000"
 
 services:
   node1:

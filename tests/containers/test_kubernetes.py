@@ -14,6 +14,7 @@ import unittest
 
 import recovery_drill
 import doc_blocks
+from cert_manager import CertManager
 from control_plane import ControlPlane
 from kubelet import KUBECTL, Kubelet
 from doc_blocks import covers
@@ -56,12 +57,12 @@ class Kubernetes(Case):
         self.api, self.shell = ControlPlane(), Shell(PAGE)
         self.kubelet.join(self.api)
         self.shell.type(KUBECTL)
-        self.start_before_names_resolve()
 
     @covers(recovery_drill.PAGE, *recovery_drill.headings("Kubernetes"))
     @isolated
     def test_disasters(self):
         self.begin()
+        self.start_before_names_resolve()
         drill = recovery_drill.Drill(self, self.shell, "Kubernetes", LOQUET)
         drill.hold("saved")
         self.shell.section("Backup")
@@ -80,6 +81,7 @@ class Kubernetes(Case):
     @isolated
     def test_life(self):
         self.begin()
+        self.start_before_names_resolve()
         self.api.define("monitoring.coreos.com", "ServiceMonitor")
         token = self.shell.type(f"{LOQUET} acquire --wait 60 --lease 1h kept")
         self.add_a_client()
@@ -89,6 +91,33 @@ class Kubernetes(Case):
         self.scrape()
         self.evict()
         self.shell.type(f"{LOQUET} release kept {token}")
+
+    @isolated
+    def test_cert_manager(self):
+        self.begin()
+        issuer = CertManager(self.api, "locks")
+        OVERLAY.parent.mkdir()
+        OVERLAY.write_text(doc_blocks.block(PAGE, "namespace:").text.replace("kubernetes/base", "kubernetes/cert-manager"))
+        self.shell.type("kubectl create namespace locks")
+        # The emulated kubelet does not wait for secrets, so they are issued before the pods exist.
+        self.shell.until("kubectl -n locks apply -f deploy/kubernetes/cert-manager/issuer.yaml"
+                         " -f deploy/kubernetes/cert-manager/certificates.yaml")  # fmt: skip
+        issuer.issue(days=100)
+        for command in doc_blocks.block(PAGE, "kubectl apply").commands[:3]:
+            self.shell.type(command)
+        self.shell.until(f"{LOQUET} status")
+        self.shell.until(f"{LOQUET} ping")
+        token = self.shell.type(f"{LOQUET} acquire --wait 60 --lease 1h kept")
+        issuer.issue(days=200)
+        for pod in self.kubelet.pods.values():
+            pod.refresh()
+
+        def is_renewed():
+            nodes = json.loads(self.shell.attempt(f"{LOQUET} status --json")[1]).get("nodes", ())
+            return [node["status"]["security"]["certificate_days"] > 100 for node in nodes if "status" in node] == 3 * [True]
+
+        until("the nodes use the renewed certificate", is_renewed)
+        self.shell.until(f"{LOQUET} renew --lease 1h kept {token}")
 
     def start_before_names_resolve(self):
         self.kubelet.lag_s = math.inf
@@ -106,7 +135,7 @@ class Kubernetes(Case):
             self.assertFalse(self.kubelet.pods[name].probe("readinessProbe"))
         self.kubelet.lag_s = 30 if IS_LONG else 1
         creation.result()
-        self.cluster_id = re.search(r"cluster (\w{16})", "".join(map(self.shell.type, commands)))[1]
+        self.assertRegex("".join(map(self.shell.type, commands)), r"cluster \w{16}")
         for endpoint in ("loquet.locks.svc", "loquet-0.loquet-peers.locks.svc"):
             self.shell.until(f"{LOQUET} ping --endpoints {endpoint}")
 
@@ -139,7 +168,6 @@ class Kubernetes(Case):
 
     def replace_a_volume(self):
         before = dict(self.kubelet.pods)
-        OVERLAY.write_text(OVERLAY.read_text() + re.sub("[0-9a-f]{16}", self.cluster_id, doc_blocks.block(PAGE, "patches:").text))
         self.shell.section("Replace a lost volume")
         self.shell.until(f"{LOQUET} status")
         members = json.loads(self.shell.type(f"{LOQUET} member list --json"))["members"]

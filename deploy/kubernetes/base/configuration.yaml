@@ -1,5 +1,5 @@
-# Each pod has its own file because a node ID is tied to a disk: a pod that loses its volume rejoins under a new ID. The
-# ConfigMap name has no hash suffix, so changing one ID does not restart the other pods, which are needed for quorum.
+# Each pod has its own file with its initial node ID. The ConfigMap name has no hash suffix, so changing one file does not
+# restart the other pods, which are needed for quorum.
 apiVersion: v1
 kind: ConfigMap
 metadata:

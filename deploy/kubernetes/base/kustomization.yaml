@@ -6,4 +6,6 @@ resources:
   - services.yaml
   - nodes.yaml
   - disruption-budget.yaml
+  - rollout-guard.yaml
+  - network-policy.yaml
   - admin.yaml

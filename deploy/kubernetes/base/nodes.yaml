@@ -5,7 +5,8 @@ metadata:
 spec:
   serviceName: loquet-peers
   replicas: 3
-  # Start the pods together, because no pod becomes ready without a quorum. Updates still proceed one pod at a time.
+  # Start the pods together, because no pod becomes ready without a quorum. Updates still proceed one pod at a time;
+  # see rollout-guard.yaml.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: loquet}
@@ -53,6 +54,9 @@ spec:
             # three nodes OOM-killed.
             - {name: LOQUETD_MAX_STATE_BYTES, value: 256M}
             - {name: LOQUETD_MAX_UNREAD_TOTAL_BYTES, value: 128M}
+            # Per certificate name, so that one leaking service cannot exhaust these limits for all.
+            - {name: LOQUETD_LOCK_QUOTA, value: "10000"}
+            - {name: LOQUETD_CONNECTION_QUOTA, value: "1000"}
             # How long a stopping pod keeps serving. Must be longer than the time for which DNS caches a pod's old
             # address.
             - {name: STOP_DELAY_SECONDS, value: "35"}

@@ -1,0 +1,51 @@
+# All nodes share one certificate.
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: loquet-nodes
+spec:
+  secretName: loquet-tls
+  issuerRef: {name: loquet}
+  commonName: loquet
+  # `locks` is the namespace.
+  dnsNames:
+    - loquet
+    - loquet.locks.svc
+    - loquet-0.loquet-peers
+    - loquet-0.loquet-peers.locks.svc
+    - loquet-1.loquet-peers
+    - loquet-1.loquet-peers.locks.svc
+    - loquet-2.loquet-peers
+    - loquet-2.loquet-peers.locks.svc
+    - loquet-3.loquet-peers
+    - loquet-3.loquet-peers.locks.svc
+    - loquet-4.loquet-peers
+    - loquet-4.loquet-peers.locks.svc
+  usages: [digital signature, server auth, client auth]
+  duration: 720h
+  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
+---
+# For each client, copy this certificate and add a rule for its common name to the ACL in files.yaml.
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: loquet-admin
+spec:
+  secretName: loquet-admin
+  issuerRef: {name: loquet}
+  commonName: operator
+  usages: [digital signature, client auth]
+  duration: 720h
+  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: loquet-prometheus
+spec:
+  secretName: loquet-prometheus
+  issuerRef: {name: loquet}
+  commonName: prometheus
+  usages: [digital signature, client auth]
+  duration: 720h
+  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}

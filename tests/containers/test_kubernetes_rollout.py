@@ -1,0 +1,67 @@
+"""Tests rollouts with the real StatefulSet and disruption controllers. No pod runs; the test reports their readiness."""
+
+import pathlib
+import unittest
+
+from control_plane import ControlPlane
+from lqshell import Case, Shell, isolated, until
+from runtime import HAS_TOOLS
+
+PODS = "/api/v1/namespaces/locks/pods"
+KUBECTL = "kubectl --warnings-as-errors -n locks"
+OVERLAY = "namespace: locks\nresources: [../deploy/kubernetes/base]\n"
+
+
+@unittest.skipUnless(HAS_TOOLS, "needs micromamba in PATH")
+class Rollout(Case):
+    def pods(self):
+        found = self.api.get(f"{PODS}?labelSelector=app.kubernetes.io/name=loquet")["items"]
+        return {int(pod["metadata"]["name"][-1]): pod["metadata"]["uid"] for pod in found}
+
+    def report(self, number, is_ready):
+        condition = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": "2020-01-01T00:00:00Z"}
+        self.api.do("PATCH", f"{PODS}/loquet-{number}/status", {"status": {"phase": "Running", "conditions": [condition]}})
+
+    def may_delete(self, number):
+        """Returns whether the API server would let the controller delete a pod."""
+        return self.api.ask("DELETE", f"{PODS}/loquet-{number}?dryRun=All")[0] == 200
+
+    def nudge(self):
+        """Makes the controller try again now, instead of after its backoff."""
+        self.nudges += 1
+        self.api.do("PATCH", "/apis/apps/v1/namespaces/locks/statefulsets/loquet", {"metadata": {"annotations": {"n": str(self.nudges)}}})
+
+    @isolated
+    def test_a_rollout_waits_while_a_pod_is_down(self):
+        self.api, self.nudges, shell = ControlPlane(), 0, Shell()
+        overlay = pathlib.Path("overlay/kustomization.yaml")
+        overlay.parent.mkdir()
+        overlay.write_text(OVERLAY)
+        shell.type(f"kubectl create namespace locks && {KUBECTL} apply -k overlay")
+        before = until("three pods", lambda: len(pods := self.pods()) == 3 and pods)
+        for number in before:
+            self.report(number, number != 0)
+        shell.until(f"{KUBECTL} get statefulset/loquet -o jsonpath={{.status.readyReplicas}} | grep -x 2")
+        until("the policy is in force", lambda: not self.may_delete(2))
+        self.assertTrue(self.may_delete(0))
+        shell.type(f"{KUBECTL} delete --dry-run=server pod/loquet-2")
+
+        shell.type(f"{KUBECTL} rollout restart statefulset/loquet")
+        shell.until(f"{KUBECTL} get events --field-selector reason=FailedDelete | grep 'another Loquet pod is not ready'")
+        self.assertEqual(self.pods(), before)
+
+        self.report(0, True)
+        for number in (2, 1, 0):
+            until(f"a new pod {number}", lambda: self.nudge() or self.pods().get(number, before[number]) != before[number])
+            self.assertEqual([other for other, uid in sorted(self.pods().items()) if uid == before[other]], list(range(number)))
+            self.report(number, True)
+
+        self.report(1, False)
+        until("the policy is in force", lambda: not self.may_delete(2))
+        shell.type(f"{KUBECTL} scale statefulset/loquet --replicas=0")
+        until("no pod is left", lambda: self.nudge() or not self.pods())
+
+        overlay.write_text(OVERLAY + "components: [../deploy/kubernetes/manual-rollout]\n")
+        self.assertNotIn("Admission", shell.type("kubectl kustomize overlay"))
+        shell.type(f"{KUBECTL} apply -k overlay")
+        self.assertEqual(shell.type(f"{KUBECTL} get statefulset/loquet -o jsonpath={{.spec.updateStrategy.type}}"), "OnDelete")
