@@ -294,7 +294,7 @@ static bool may_recover(struct lq_disaster_recovery *result, const struct lq_rec
     case LQ_RECOVERY_TORN:
         break;
     }
-    if (header->node != options->node) {
+    if (header->node != options->node && header->node != options->survivor) {
         return refuse(result, "this is the disk of node %" PRIu64 ", not of node %" PRIu32,
                       header->node, options->node);
     }
@@ -321,7 +321,8 @@ bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
     old.term = recovery->scan.state.tail.term;
     old.boot = recovery->scan.state.tail.boot;
     old.max_lease_ms = recovery->lease_ms;
-    old.was_standby = !lq_members_is_voter(&old.members, options->node);
+    old.was_standby = !lq_members_is_voter(&old.members, options->survivor != 0 ? options->survivor
+                                                                                : options->node);
     return build_cluster(ret, &old, options);
 }
 

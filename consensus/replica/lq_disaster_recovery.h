@@ -49,7 +49,7 @@
 struct lq_disaster_recovery_options {
     /* the new cluster's id; must be random, nonzero and different from the old id */
     uint64_t cluster;
-    /* For recover, the id of the node that owns the disk. For restore, any id except 0. Other nodes
+    /* For recover, the disk's id, unless `survivor` is set. For restore, any id but 0. Other nodes
      * may join the new cluster under their old ids, with empty disks. */
     uint32_t node;
     const char *address;    /* this node's "HOST:PORT" */
@@ -60,6 +60,7 @@ struct lq_disaster_recovery_options {
     uint64_t quarantine_ms; /* minimum quarantine requested by the operator */
     bool is_drill;      /* this is a rehearsal, so the new cluster will not probe the old members */
     uint8_t secret[16]; /* restore only: random key for the hash maps */
+    uint32_t survivor;  /* the id of the surviving disk, if it is not `node`; otherwise 0 */
 };
 
 /* The contents of the new files, or the reason for a refusal. */

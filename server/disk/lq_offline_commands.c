@@ -151,9 +151,12 @@ static void print_restored(const struct lq_offline_options *options,
 
 /* ---- Recovering from a surviving node's data directory. */
 
-/* Reads the old directory under a shared lock, which ensures that no node is running on it. */
-static struct lq_recovery *read_survivor(const char *path, FILE *out)
+/* Reads the old directory under a shared lock, which ensures that no node is running on it. Sets
+ * `wanted->survivor` if `loquet member replace` has given the configured node another id. */
+static struct lq_recovery *read_survivor(const char *path,
+                                         struct lq_disaster_recovery_options *wanted, FILE *out)
 {
+    struct lq_datadir_rejoin rejoin;
     struct lq_recovery *recovery = NULL;
     struct lq_datadir dir;
     enum lq_recovery_verdict verdict;
@@ -161,6 +164,11 @@ static struct lq_recovery *read_survivor(const char *path, FILE *out)
     int lock_fd = -1;
     lq_random_fill(secret, sizeof secret);
     if (lq_datadir_open_read_only(&dir, path)) {
+        if (lq_datadir_read_rejoin(&dir, &rejoin) && rejoin.configured == wanted->node &&
+            rejoin.node == dir.node) {
+            wanted->survivor = dir.node;
+        }
+        dir.text[0] = '\0';
         if (lq_datadir_lock_shared(&dir, &lock_fd)) {
             recovery = lq_datadir_recover(&dir, secret, &verdict);
         }
@@ -182,7 +190,7 @@ int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
     if (!is_valid(options, out)) {
         return 1;
     }
-    recovery = read_survivor(options->from, out);
+    recovery = read_survivor(options->from, &wanted, out);
     if (recovery == NULL) {
         return 1;
     }

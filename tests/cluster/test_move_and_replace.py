@@ -146,6 +146,18 @@ class Replace(MemberCase):
         self.member("replace", 1)
         self.assertReplaced(node, 6)
 
+    def test_recovery_from_a_replacement_uses_the_configured_id(self):
+        node = self.lose_disk(self.cluster[2])
+        self.member("replace", 2)
+        self.assertReplaced(node, 4)
+        self.cluster.stop()
+        old = shutil.move(node.data_dir, node.data_dir + ".old")
+        status, said = self.run_offline("--recover", old, "--to", node.data_dir, "--node-id=2", "--peer=" + node.peer_text)
+        self.assertEqual(status, 0, said)
+        self.end_quarantine(node.configure().start())
+        self.assertEqual(node.status()["node"], 2)
+        self.assertTrue(self.held(node, self.lock))
+
     def test_a_new_id_in_the_configuration_after_an_empty_start(self):
         node = self.lose_disk(self.cluster[2])
         node.stop()
