@@ -17,6 +17,8 @@
 
 #define REPLACEMENT 0xFFFD
 
+#define SEPARATOR_LEN 2 /* the spaces before an address suffix */
+
 struct clean {
     uint8_t bytes[CLEAN_MAX];
     size_t len;
@@ -128,6 +130,35 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
     ret_name[len] = ' ';
     memcpy(ret_name + len + 1, text, text_len);
     return len + 1 + text_len;
+}
+
+size_t lq_name_add_address(uint8_t name[LQ_NAME_MAX], size_t len, const uint8_t *address,
+                           size_t address_len)
+{
+    size_t suffix_len = SEPARATOR_LEN + address_len;
+    if (len == 0 || address_len == 0 || lq_name_known_len(name, len) + suffix_len >= LQ_NAME_MAX) {
+        return len;
+    }
+    len = truncated_len(name, len, LQ_NAME_MAX - suffix_len);
+    memset(name + len, ' ', SEPARATOR_LEN);
+    memcpy(name + len + SEPARATOR_LEN, address, address_len);
+    return len + suffix_len;
+}
+
+size_t lq_name_len_without_address(const uint8_t *name, size_t len)
+{
+    size_t at = len;
+    while (at > 0 && name[at - 1] != ' ') {
+        at--;
+    }
+    return at > SEPARATOR_LEN && name[at - SEPARATOR_LEN] == ' ' ? at - SEPARATOR_LEN : len;
+}
+
+const uint8_t *lq_name_address(const uint8_t *name, size_t len, size_t *ret_len)
+{
+    size_t before = lq_name_len_without_address(name, len);
+    *ret_len = before == len ? 0 : len - before - SEPARATOR_LEN;
+    return before == len ? NULL : name + before + SEPARATOR_LEN;
 }
 
 size_t lq_name_sanitize(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX])

@@ -2,6 +2,10 @@
  * from the server, and is normally the client's address. It is followed by a space and the client's
  * self-reported name, which is untrusted.
  *
+ * With mTLS, the first word is the certificate's name, and the name ends with two spaces and the
+ * client's address: "worker web-3/4211  10.0.0.7". A client cannot forge this suffix, because
+ * sanitizing collapses repeated spaces.
+ *
  * A name is sanitized once, when the client sends it, so that it can be displayed like any other
  * text. The result is a single line of valid UTF-8 in NFC, at most LQ_NAME_MAX bytes long, without
  * control characters or characters that hide or reorder text. This module does no I/O. */
@@ -19,6 +23,21 @@
  * whitespace become one space, and U+FFFD replaces unprintable characters. */
 size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
                     uint8_t ret_name[LQ_NAME_MAX]);
+
+/* The lowest feature level whose log entries have address suffixes. Earlier releases would show the
+ * suffix as part of the self-reported name. */
+#define LQ_NAME_ADDRESS_LEVEL 3
+
+/* Appends `address` to a name from lq_name_make, and returns the new length. Truncates the
+ * self-reported name to make room. Appends nothing if the first word alone leaves no room. */
+size_t lq_name_add_address(uint8_t name[LQ_NAME_MAX], size_t len, const uint8_t *address,
+                           size_t address_len);
+
+/* Returns the length of the name without its address suffix. */
+size_t lq_name_len_without_address(const uint8_t *name, size_t len);
+
+/* Returns the address in the name's suffix and sets `ret_len`, which is 0 if there is none. */
+const uint8_t *lq_name_address(const uint8_t *name, size_t len, size_t *ret_len);
 
 /* Sanitizes free text, such as the reason for a forced release, by the rules of lq_name_make.
  * Returns the length of the result. */

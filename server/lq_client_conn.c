@@ -25,11 +25,11 @@ static void identify_client(struct lq_client_conn *conn)
     struct lq_security *security = conn->server->security;
     const struct lq_identity *identity = lq_tls_identity(&conn->stream);
     char address[LQ_STREAM_ADDRESS];
+    lq_stream_address(conn->stream.fd, address);
     if (identity != NULL) {
-        lq_session_set_names(conn->session, identity->names);
+        lq_session_set_names(conn->session, identity->names, address);
         return;
     }
-    lq_stream_address(conn->stream.fd, address);
     lq_session_set_client(conn->session, address);
     if (conn->stream.tls == NULL && !lq_security_allows_plain(security)) {
         lq_security_refused(security, LQ_PORT_CLIENT, address, "", "the client did not use TLS");

@@ -209,6 +209,14 @@ void lq_listen_log(int fd, const char *msg)
     lq_log(LQ_LOG_INFO, msg, LQ_TEXT("address", text));
 }
 
+bool lq_listen_is_public(int fd)
+{
+    struct sockaddr_storage address = {0};
+    socklen_t len = sizeof address;
+    return fd >= 0 && getsockname(fd, (struct sockaddr *)&address, &len) == 0 &&
+           !is_loopback((struct sockaddr *)&address);
+}
+
 unsigned lq_listen_waiting(int fd)
 {
     struct tcp_info info = {0};

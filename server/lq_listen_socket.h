@@ -19,6 +19,9 @@ bool lq_listen_bind(const char *address, const char *setting);
 /* Logs `msg` with the address that `fd` is bound to. */
 void lq_listen_log(int fd, const char *msg);
 
+/* Returns whether `fd` is bound to an address other than loopback. Returns false if `fd` is -1. */
+bool lq_listen_is_public(int fd);
+
 /* Returns the number of connections in the listen backlog of `fd`, or 0 if it is unknown. */
 unsigned lq_listen_waiting(int fd);
 

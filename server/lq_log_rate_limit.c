@@ -3,6 +3,7 @@
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_heap.h"
+#include "lq_holder_name.h"
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_log.h"
@@ -61,17 +62,33 @@ void lq_log_rate_limit_close(struct lq_log_rate_limit *client_log)
     uv_close((uv_handle_t *)&client_log->timer, NULL);
 }
 
+static struct lq_log_field name_field(const char *key, const uint8_t *name, size_t len)
+{
+    return lq_log_bytes(key, name, lq_name_len_without_address(name, len));
+}
+
+/* Returns the address of a client with a certificate. For other clients, returns a field that ends
+ * the list. */
+static struct lq_log_field address_field(const uint8_t *name, size_t len)
+{
+    size_t address_len;
+    const uint8_t *address = lq_name_address(name, len, &address_len);
+    return address_len == 0 ? (struct lq_log_field){.key = NULL}
+                            : lq_log_bytes("remote_address", address, address_len);
+}
+
 static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
 {
     const struct lq_event_fields *fields = &event->fields;
-    struct lq_log_field end = {.key = NULL};
+    struct lq_log_field end = {.key = NULL}, address = address_field(event->name, fields->name_len);
+    bool is_forced = kind == LQ_NOTICE_FORCED;
     lq_log(level_of(kind), messages[kind], lq_log_bytes("key", event->key, fields->key_len),
-           LQ_NUMBER("token", fields->token), lq_log_bytes("name", event->name, fields->name_len),
+           LQ_NUMBER("token", fields->token), name_field("name", event->name, fields->name_len),
            fields->since_ms == LQ_NEVER ? LQ_TEXT("held_ms", "unknown")
                                         : LQ_NUMBER("held_ms", fields->time_ms - fields->since_ms),
            LQ_NUMBER("lease_ms", fields->lease_ms),
-           kind == LQ_NOTICE_EXPIRED ? end : lq_log_bytes("by", event->by, fields->by_len),
-           lq_log_bytes("reason", event->reason, fields->reason_len));
+           is_forced ? lq_log_bytes("by", event->by, fields->by_len) : address,
+           is_forced ? lq_log_bytes("reason", event->reason, fields->reason_len) : end, address);
 }
 
 void lq_log_rate_limit_loss(void *context, const struct lq_event *event)
@@ -88,7 +105,7 @@ void lq_log_rate_limit_bad_frame(void *context, const struct lq_caller *caller, 
     if (may_log(context, LQ_NOTICE_BAD_FRAME)) {
         lq_log(level_of(LQ_NOTICE_BAD_FRAME), messages[LQ_NOTICE_BAD_FRAME],
                caller == NULL ? LQ_TEXT("client", "gone")
-                              : lq_log_bytes("client", caller->name, caller->len),
+                              : name_field("client", caller->name, caller->len),
                LQ_NUMBER("error", error), LQ_TEXT("reason", lq_wire_error_text(error)));
     }
 }

@@ -23,6 +23,29 @@ static void fill_standalone_view(const struct lq_server *server, struct lq_node_
     ret_view->is_ready = ret_view->not_ready == NULL;
 }
 
+/* Returns the peer links, or NULL on a standalone server or a failed node. */
+static struct lq_links *links_of(const struct lq_server *server)
+{
+    return server->node == NULL || lq_node_has_failed(server->node) ? NULL
+                                                                    : lq_node_links(server->node);
+}
+
+static void fill_ports(const struct lq_server *server, struct lq_node_view *view)
+{
+    const struct lq_links *links = links_of(server);
+    view->evictions[LQ_PORT_CLIENT] = server->listener.evictions.count;
+    view->is_public[LQ_PORT_CLIENT] = lq_listen_is_public(server->listener.fd);
+    if (links != NULL) {
+        view->evictions[LQ_PORT_PEER] = lq_links_evictions(links);
+        view->is_public[LQ_PORT_PEER] = lq_links_is_public(links);
+        view->backup_wall_ms = lq_links_backup_wall_ms(links);
+    }
+    if (server->admin != NULL) {
+        view->evictions[LQ_PORT_ADMIN] = lq_admin_evictions(server->admin);
+        view->is_public[LQ_PORT_ADMIN] = lq_admin_is_public(server->admin);
+    }
+}
+
 static const struct lq_node_view *get_view(void *context)
 {
     struct lq_server *server = context;
@@ -48,11 +71,7 @@ static const struct lq_node_view *get_view(void *context)
     view->security = server->security;
     view->reload = &server->reload_status;
     view->max_connections = server->max_conns;
-    view->evictions[LQ_PORT_CLIENT] = server->listener.evictions.count;
-    view->evictions[LQ_PORT_PEER] = server->node == NULL || lq_node_has_failed(server->node)
-                                        ? 0
-                                        : lq_links_evictions(lq_node_links(server->node));
-    view->evictions[LQ_PORT_ADMIN] = server->admin == NULL ? 0 : lq_admin_evictions(server->admin);
+    fill_ports(server, view);
     view->turns = server->turns;
     lq_server_wake(server); /* the admin request may queue work, so schedule an iteration */
     return view;
@@ -109,6 +128,14 @@ static int snapshot(void *context, uint64_t index, struct lq_snapshot_reader *re
     return lq_node_snapshot(((struct lq_server *)context)->node, index, ret_file);
 }
 
+static void backed_up(void *context)
+{
+    struct lq_links *links = links_of(context);
+    if (links != NULL) {
+        lq_links_record_backup(links);
+    }
+}
+
 /* ---- Startup. */
 
 size_t lq_server_admin_conns_max(void)
@@ -129,6 +156,7 @@ bool lq_server_start_admin(struct lq_server *server)
                                  .change = change,
                                  .replace = replace,
                                  .snapshot = snapshot,
+                                 .backed_up = backed_up,
                                  .init = init,
                                  .rejoin = rejoin,
                                  .end_quarantine = end_quarantine,

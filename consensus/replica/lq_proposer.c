@@ -10,6 +10,7 @@
  * it is resent with the same number. Its outcome comes from the leader or from the local table,
  * whichever is first. */
 #include "lq_check.h"
+#include "lq_holder_name.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 #include "lq_proposer_impl.h"
@@ -125,6 +126,9 @@ uint64_t lq_proposer_enqueue(struct lq_replica *replica, struct lq_command *comm
     struct lq_proposer *proposer = &replica->proposer;
     struct lq_submission *submission = open_submission(replica);
     proposer->outbox_bytes -= submission->segment.len;
+    if (lq_table_level(replica->table) < LQ_NAME_ADDRESS_LEVEL) {
+        command->name_len = (uint8_t)lq_name_len_without_address(command->name, command->name_len);
+    }
     command->origin = proposer->id;
     command->seq = ++proposer->last_seq;
     lq_segment_add(&submission->segment, &submission->at, command);

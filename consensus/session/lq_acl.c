@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 struct span {
     const uint8_t *bytes;
@@ -25,6 +26,7 @@ struct rule {
 struct lq_acl {
     struct rule *rules; /* first the rules for exact names, sorted; then those for wildcard names */
     size_t n, n_exact, cap;
+    uint64_t digest;
     uint8_t text[];
 };
 
@@ -180,6 +182,21 @@ static int by_name(const void *one, const void *other)
     return a->is_prefix != b->is_prefix ? a->is_prefix - b->is_prefix : compare(a->text, b->text);
 }
 
+static uint64_t hash_pattern(struct pattern pattern, uint64_t seed)
+{
+    return XXH3_64bits_withSeed(pattern.text.bytes, pattern.text.len, 2 * seed + pattern.is_prefix);
+}
+
+static uint64_t digest_of(const struct lq_acl *acl)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < acl->n; i++) {
+        const struct rule *rule = &acl->rules[i];
+        sum += hash_pattern(rule->key, hash_pattern(rule->name, rule->right));
+    }
+    return sum | 1;
+}
+
 struct lq_acl *lq_acl_new(const uint8_t *text, size_t len, struct lq_acl_fault *ret_fault)
 {
     static const uint8_t byte_order_mark[] = {0xef, 0xbb, 0xbf};
@@ -200,6 +217,7 @@ struct lq_acl *lq_acl_new(const uint8_t *text, size_t len, struct lq_acl_fault *
         }
     }
     qsort(acl->rules, acl->n, sizeof *acl->rules, by_name);
+    acl->digest = digest_of(acl);
     return acl;
 }
 
@@ -214,6 +232,11 @@ void lq_acl_free(struct lq_acl *acl)
 size_t lq_acl_count(const struct lq_acl *acl)
 {
     return acl->n;
+}
+
+uint64_t lq_acl_digest(const struct lq_acl *acl)
+{
+    return acl == NULL ? 0 : acl->digest;
 }
 
 /* ---- Permission checks. */

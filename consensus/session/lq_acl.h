@@ -47,6 +47,10 @@ void lq_acl_free(struct lq_acl *acl);
 
 size_t lq_acl_count(const struct lq_acl *acl);
 
+/* Returns a nonzero hash of the rules that ignores their order, comments and blanks, or 0 if `acl`
+ * is NULL. Nodes compare it, so it must not change between releases. */
+uint64_t lq_acl_digest(const struct lq_acl *acl);
+
 /* Returns true if a rule grants `need` to any of `names`, the space-separated names of one
  * certificate. For each name, this costs a binary search plus a scan of that name's rules and of
  * all wildcard-name rules. */

@@ -19,6 +19,15 @@ struct lq_caller {
 struct lq_caller *lq_caller_new(const uint8_t *known, size_t known_len, const uint8_t *claim,
                                 size_t claim_len);
 
+/* Creates the name of a client that has not reported one yet. `address` is "" if the identity is the
+ * address. */
+struct lq_caller *lq_caller_new_at(const char *identity, size_t identity_len, const char *address);
+
+/* Creates a name with the identity and address of `before`, which may be NULL, and a new
+ * self-reported name. */
+struct lq_caller *lq_caller_renamed(const struct lq_caller *before, const uint8_t *claim,
+                                    size_t claim_len);
+
 void lq_caller_free(struct lq_caller *caller);
 
 /* Add and drop a reference. Both functions accept NULL. */

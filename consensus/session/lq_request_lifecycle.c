@@ -8,6 +8,7 @@
  * Each connection may have only a limited number of unanswered requests. Cancels do not count
  * toward that limit. */
 #include "lq_check.h"
+#include "lq_holder_name.h"
 #include "lq_limits.h"
 #include "lq_planted_faults.h"
 #include "lq_request.h"
@@ -205,6 +206,7 @@ static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_a
 static void put_found(const struct lq_request *request)
 {
     const struct lq_who_result *found = request->found;
+    size_t name_len = lq_name_len_without_address(found->name, found->name_len);
     lq_session_put(request->session, &(struct lq_frame){.op = LQ_OP_WHO,
                                                         .index = request->index,
                                                         .holders = found->n_holders,
@@ -212,7 +214,7 @@ static void put_found(const struct lq_request *request)
                                                         .waiters = found->n_waiters,
                                                         .held_ms = found->held_ms,
                                                         .lease_ms = found->left_ms,
-                                                        .name_len = found->name_len,
+                                                        .name_len = (uint8_t)name_len,
                                                         .name = found->name,
                                                         .key = request->key,
                                                         .key_len = request->key_len});

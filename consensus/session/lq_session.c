@@ -44,18 +44,19 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
     return session;
 }
 
-void lq_session_identify(struct lq_session *session, const char *known, size_t len)
+void lq_session_identify(struct lq_session *session, const char *known, size_t len,
+                         const char *address)
 {
     LQ_CHECK(session->n_unsubmitted == 0);
     leave_identity(session);
     lq_caller_drop(session->caller);
-    session->caller = lq_caller_new((const uint8_t *)known, len, NULL, 0);
+    session->caller = lq_caller_new_at(known, len, address);
     join_identity(session);
 }
 
 void lq_session_set_client(struct lq_session *session, const char *known)
 {
-    lq_session_identify(session, known, strlen(known));
+    lq_session_identify(session, known, strlen(known), "");
 }
 
 void *lq_session_link(const struct lq_session *session)

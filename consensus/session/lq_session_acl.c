@@ -3,14 +3,14 @@
 #include "lq_request.h"
 #include "lq_session_hub_impl.h"
 
-void lq_session_set_names(struct lq_session *session, const char *names)
+void lq_session_set_names(struct lq_session *session, const char *names, const char *address)
 {
     size_t len = 0;
     while (names[len] != '\0' && names[len] != ' ') {
         len++;
     }
     session->names = names;
-    lq_session_identify(session, names, len);
+    lq_session_identify(session, names, len, address);
 }
 
 static struct lq_need need_of(uint8_t op, const uint8_t *key, size_t key_len)

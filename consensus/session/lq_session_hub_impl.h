@@ -210,7 +210,8 @@ static inline bool lq_session_is_drained(const struct lq_session *session)
 
 /* Sets the part of the client's name that the server vouches for, and with it the client's
  * identity. Call only before any input. */
-void lq_session_identify(struct lq_session *session, const char *known, size_t len);
+void lq_session_identify(struct lq_session *session, const char *known, size_t len,
+                         const char *address);
 
 /* Queues a response. Does nothing if the session can no longer respond. */
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer);

@@ -3,7 +3,6 @@
  * them. Older clients get the closest equivalent in the original protocol. */
 #include "lq_backend.h"
 #include "lq_check.h"
-#include "lq_holder_name.h"
 #include "lq_request.h"
 #include "lq_session_hub_impl.h"
 
@@ -33,9 +32,7 @@ static void send_info(struct lq_session *session)
 static void set_client_name(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_caller *before = session->caller;
-    const uint8_t *known = before == NULL ? NULL : before->name;
-    size_t known_len = before == NULL ? 0 : lq_name_known_len(before->name, before->len);
-    session->caller = lq_caller_new(known, known_len, frame->key, frame->key_len);
+    session->caller = lq_caller_renamed(before, frame->key, frame->key_len);
     lq_caller_drop(before);
 }
 

@@ -26,7 +26,8 @@ static bool matches_name(const struct lq_grant_filter *filter, const struct lq_n
     size_t len = filter->holder_len;
     return len == 0 ||
            (name != NULL && name->len >= len && memcmp(name->text, filter->holder, len) == 0 &&
-            (name->len == len || lq_name_known_len(name->text, name->len) == len));
+            (lq_name_len_without_address(name->text, name->len) == len ||
+             lq_name_known_len(name->text, name->len) == len));
 }
 
 /* Examines one grant, and visits it if it matches. Returns true if it does. */

@@ -152,6 +152,11 @@ static void open_handles(struct lq_admin *admin)
     LQ_CHECK(uv_poll_start(&admin->poll, UV_READABLE, on_poll) == 0);
 }
 
+bool lq_admin_is_public(const struct lq_admin *admin)
+{
+    return lq_listen_is_public(admin->fd);
+}
+
 struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
                                 const struct lq_admin_user *user)
 {

@@ -128,6 +128,8 @@ struct lq_node_view {
     struct lq_hub_counters hub;
     uint64_t connections, plain_connections, max_connections;
     uint64_t evictions[LQ_PORTS];          /* unauthenticated connections evicted on each port */
+    bool is_public[LQ_PORTS];              /* the port listens on an address other than loopback */
+    uint64_t backup_wall_ms;               /* Unix time of the latest known backup, or 0 */
     const struct lq_security *security;    /* NULL without TLS */
     const struct lq_reload_status *reload; /* may be NULL */
     struct lq_disk_counters disk;
@@ -170,6 +172,8 @@ struct lq_admin_user {
     enum lq_change_result (*end_quarantine)(void *context, enum lq_quarantine_action action);
     /* Opens a snapshot for download. See lq_node_snapshot. */
     int (*snapshot)(void *context, uint64_t index, struct lq_snapshot_reader *ret_file);
+    /* Called when the last block of a snapshot has been passed to the connection. May be NULL. */
+    void (*backed_up)(void *context);
 };
 
 struct lq_admin;
@@ -181,6 +185,9 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
 
 /* Returns the number of unauthenticated connections that were evicted. */
 uint64_t lq_admin_evictions(const struct lq_admin *admin);
+
+/* Returns whether the admin port listens on an address other than loopback. */
+bool lq_admin_is_public(const struct lq_admin *admin);
 
 /* Closes connections whose certificate is no longer accepted. */
 void lq_admin_check_certificates(struct lq_admin *admin);

@@ -1,6 +1,7 @@
 /* GET /v1/history: the recent events of one key. docs/locks-api.md lists every field. */
 #include "lq_admin_impl.h"
 #include "lq_deadlines.h"
+#include "lq_holder_name.h"
 
 static const struct kind {
     const char *name;
@@ -48,9 +49,10 @@ static json_t *event_of(const struct lq_node_view *view, const struct lq_event *
     } else {
         lq_admin_set_u64_string(object, "token", fields->token);
     }
-    lq_admin_set_bytes(object, "name", event->name, fields->name_len);
+    lq_admin_set_client(object, event->name, fields->name_len);
     lq_admin_set_client_node(object, view, fields->node);
-    lq_admin_set_bytes(object, "by", event->by, fields->by_len);
+    lq_admin_set_bytes(object, "by", event->by,
+                       lq_name_len_without_address(event->by, fields->by_len));
     lq_admin_set_bytes(object, "reason", event->reason, fields->reason_len);
     set_times(object, fields);
     return object;

@@ -1,6 +1,7 @@
 /* Helpers that build JSON responses and parse JSON request bodies for the admin API. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
+#include "lq_holder_name.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -50,6 +51,16 @@ void lq_admin_set_client_node(json_t *object, const struct lq_node_view *view, u
 void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len)
 {
     lq_admin_set(object, name, len == 0 ? json_null() : json_stringn((const char *)bytes, len));
+}
+
+void lq_admin_set_client(json_t *object, const uint8_t *name, size_t len)
+{
+    size_t address_len;
+    const uint8_t *address = lq_name_address(name, len, &address_len);
+    lq_admin_set_bytes(object, "name", name, lq_name_len_without_address(name, len));
+    if (address_len > 0) {
+        lq_admin_set_bytes(object, "remote_address", address, address_len);
+    }
 }
 
 void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms)

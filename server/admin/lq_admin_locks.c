@@ -11,7 +11,7 @@ static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder
 {
     json_t *object = json_object();
     lq_admin_set_u64_string(object, "token", holder->token);
-    lq_admin_set_bytes(object, "name", holder->name, holder->name_len);
+    lq_admin_set_client(object, holder->name, holder->name_len);
     lq_admin_set_client_node(object, view, holder->node);
     lq_admin_set_since(object, "held_ms", holder->granted_ms, now_ms);
     lq_admin_set_number(object, "lease_ms", holder->lease_ms);
@@ -193,7 +193,7 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
         const struct lq_waiting *waiter = &waiters[i];
         json_t *object = json_object();
         lq_admin_set_number(object, "position", job->range.offset + i + 1);
-        lq_admin_set_bytes(object, "name", waiter->name, waiter->name_len);
+        lq_admin_set_client(object, waiter->name, waiter->name_len);
         lq_admin_set_client_node(object, view, waiter->node);
         lq_admin_set_since(object, "waited_ms", waiter->queued_ms, now_ms);
         lq_admin_set_since(object, "wait_left_ms",

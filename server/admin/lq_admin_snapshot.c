@@ -102,6 +102,9 @@ static ssize_t on_block(void *context, uint64_t offset, char *bytes, size_t cap)
         return MHD_CONTENT_READER_END_WITH_ERROR;
     }
     lq_admin_http_progress(job->admin, job->connection);
+    if (offset + len == job->download->file.len && job->admin->user.backed_up != NULL) {
+        job->admin->user.backed_up(job->admin->user.context);
+    }
     return (ssize_t)len;
 }
 

@@ -2,6 +2,7 @@
  * field. */
 #include "lq_admin_limits.h"
 #include "lq_admin_reload_status.h"
+#include "lq_admin_warnings.h"
 #include "lq_limits.h"
 #include "lq_page.h"
 
@@ -226,6 +227,8 @@ static void set_node(json_t *object, const struct lq_node_view *view)
     lq_admin_set(object, "log", log_of(view));
     lq_admin_set(object, "queues", queues_of(view));
     lq_admin_set(object, "disk", disk_of(view));
+    lq_admin_set_since(object, "backup_ago_ms",
+                       view->backup_wall_ms == 0 ? LQ_NEVER : view->backup_wall_ms, view->wall_ms);
 }
 
 struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
@@ -245,6 +248,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     lq_admin_set(object, "level", lq_admin_level(view));
     lq_admin_set(object, "security", lq_admin_security(view));
     lq_admin_set_pending_restart(object, view);
+    lq_admin_set(object, "warnings", lq_admin_warnings(view));
     lq_admin_set(object, "table", table_of(view));
     lq_admin_set_limits(object, request);
     lq_admin_set(object, "requests", requests_of(view));

@@ -414,6 +414,8 @@ struct lq_link_status lq_links_status(const struct lq_links *links, uint32_t nod
                        peer->text[0] == '\0' ? "not reached yet" : peer->text);
     } else {
         status.is_full = link->is_full;
+        status.has_acl_digest = link->has_summary;
+        status.acl_digest = link->acl_digest;
         status.queued_bytes = link->out.len;
         status.sent_bytes = link->sent_bytes;
         status.received_bytes = link->received_bytes;

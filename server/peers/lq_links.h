@@ -129,10 +129,21 @@ void lq_links_check_certificates(struct lq_links *links);
  */
 void lq_links_flush(struct lq_links *links);
 
+/* Records that this node has just served a complete backup, and informs the peers. */
+void lq_links_record_backup(struct lq_links *links);
+
+/* Returns the Unix time of the latest backup that any node is known to have served, or 0. */
+uint64_t lq_links_backup_wall_ms(const struct lq_links *links);
+
+/* Returns whether the peer port listens on an address other than loopback. */
+bool lq_links_is_public(const struct lq_links *links);
+
 /* The status of the link to one peer. */
 struct lq_link_status {
     bool is_up;
     bool is_full;
+    bool has_acl_digest; /* the peer has reported `acl_digest` (lq_acl_digest) */
+    uint64_t acl_digest;
     uint64_t queued_bytes;
     uint64_t sent_bytes, received_bytes; /* on the current connection */
     uint64_t since_ms;                   /* lq_clock_ms when the link last came up or went down */

@@ -10,6 +10,7 @@
  *   lq_peer_listener.c        accepting connections
  *   lq_links_tls.c            TLS handshakes and certificate changes
  *   lq_peer_authorization.c   which certificate may act as which node
+ *   lq_peer_summary.c         the ACL digest and backup time that nodes exchange
  *
  * Version 1 of the HELLO is the only one that release 0.1.0 understands (lq_peer_message.h).
  *
@@ -105,6 +106,8 @@ struct lq_conn {
     bool is_full;
     /* the peer's certificate has named the host of its address in this node's member list */
     bool is_verified;
+    bool has_summary; /* the peer has sent `acl_digest` */
+    uint64_t acl_digest;
     struct lq_expiry own_expiry; /* of the certificate that this node has presented */
     uint64_t renew_ms;           /* when to reconnect with a newer certificate, or LQ_NEVER */
     bool handshake_wants_read;   /* in CONNECTING: the TLS handshake is waiting for input */
@@ -224,6 +227,7 @@ struct lq_links {
     struct lq_links_user user;
     struct lq_members members; /* as last set, including this node */
     uint64_t created_ms;
+    uint64_t backup_wall_ms; /* Unix time of the latest known backup, or 0 */
     struct lq_list peers;
     struct lq_list conns; /* all open connections, oldest first */
     uv_timer_t timer;
@@ -399,6 +403,15 @@ void lq_peer_authorization_announce(struct lq_conn *conn);
 
 /* Consumes a frame if it is a valid member list, and returns whether it was. */
 bool lq_peer_authorization_receive(struct lq_conn *conn, const uint8_t *body, size_t len);
+
+/* ---- lq_peer_summary.c */
+
+/* Queue this node's summary on one link or on all links, if the peer supports summaries. */
+void lq_peer_summary_send(struct lq_conn *conn);
+void lq_peer_summary_broadcast(struct lq_links *links);
+
+/* Consumes a frame if it is a summary, and returns whether it was. */
+bool lq_peer_summary_receive(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* ---- lq_peer_listener.c */
 

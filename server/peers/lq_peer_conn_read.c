@@ -23,13 +23,15 @@ static void handle_message(struct lq_conn *conn, const uint8_t *body, size_t len
     }
     if (!conn->has_messages) {
         lq_peer_authorization_announce(conn);
+        lq_peer_summary_send(conn);
     }
     conn->has_messages = true;
     if (conn->is_log_deferred) {
         lq_link_handshake_log_up(conn, "nothing");
     }
     user->wake(user->context);
-    if (conn->state != LQ_CONN_UP || lq_peer_authorization_receive(conn, body, len)) {
+    if (conn->state != LQ_CONN_UP || lq_peer_authorization_receive(conn, body, len) ||
+        lq_peer_summary_receive(conn, body, len)) {
         return;
     }
     is_message = user->message(user->context, node, body, len);

@@ -46,6 +46,11 @@ static void on_accept_failed(struct lq_links *links, int error)
     pause_accepting(links, lq_clock_ms() + RETRY_MS);
 }
 
+bool lq_links_is_public(const struct lq_links *links)
+{
+    return lq_listen_is_public(links->port_fd);
+}
+
 void lq_peer_listener_resume(struct lq_links *links)
 {
     if (links->port_fd >= 0) {

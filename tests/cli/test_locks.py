@@ -114,7 +114,8 @@ class Locks(FakeNodeCase):
             "and 1 more: continue with --offset 2, or increase --rows",
             "",
             " AGO  EVENT   TOKEN  CLIENT",
-            "60 s  forced  7      deploy (10.0.0.3)  held for 3 s, by ann@ops (::1), reason: hangs",
+            "60 s  forced  7      deploy (10.0.0.3)",
+            "    held for 3 s, by ann@ops (::1), reason: hangs",
             "nothing else happened to this lock in the 10 min that the history covers",
         ])  # fmt: skip
         answer = self.ask("show", "k", "--offset", 2)

@@ -65,6 +65,16 @@ class Nodes(PageCase):
         self.leader.start()
         self.see_node(self.leader, "connected")
 
+    def test_the_header_warns_while_a_voter_is_down(self):
+        self.open(self.node, "")
+        self.see("#health.good", "Ready")
+        self.see("#warnings", "no backup", "remove bootstrap")
+        self.other.kill()
+        self.see("#health.warn", "No spare voter")
+        self.see("#warnings", f"node {self.other.id} is unreachable")
+        self.other.start()
+        self.see("#health.good", "Ready")
+
     def test_without_a_majority_nothing_is_done(self):
         self.open(self.node, "#key=nightly")
         self.see("#holders", "web-3")
@@ -75,7 +85,7 @@ class Nodes(PageCase):
         self.confirm()
         self.see("#outcome", "Nothing was released", "not ready")
         self.other.start().wait_ready()
-        self.see_all("#health, [role=alert]", ["Ready", ""])
+        self.see_all("#health, [role=alert]", ["No spare voter", ""])
         self.click("#confirm")
         self.see("#outcome", "Released")
 
@@ -94,5 +104,5 @@ class Nodes(PageCase):
         self.click("#confirm")
         self.see("#outcome", "still unknown", "refused")
         self.other.start()
-        self.see_all("#health, [role=alert]", ["Ready", ""])
+        self.see_all("#health, [role=alert]", ["No spare voter", ""])
         self.see("#holders", "web-3")

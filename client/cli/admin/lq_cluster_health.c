@@ -1,6 +1,7 @@
 /* Derives the cluster's leader, feature level and problems from the statuses of its nodes. */
 #include "lq_cluster_health.h"
 
+#include "lq_locks_parser.h"
 #include "lq_member_report.h"
 #include "lq_security_report.h"
 
@@ -115,6 +116,34 @@ static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, s
             "remove bootstrap from the configuration of node%s %s: after a loss of all disks it "
             "would create an empty cluster that grants locks that are still held",
             n_ids == 1 ? "" : "s", ids);
+    }
+}
+
+static bool contains(const json_t *array, const json_t *value)
+{
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        if (json_equal(json_array_get(array, i), value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds the nodes' own warnings, each message once. check_bootstrap reports all nodes in one line. */
+static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const json_t *warnings = json_object_get(nodes[i].json, "warnings");
+        for (size_t at = 0; at < json_array_size(warnings); at++) {
+            const json_t *warning = json_array_get(warnings, at);
+            const char *message = json_string_value(json_object_get(warning, "message"));
+            json_t *note = message == NULL ? NULL : json_sprintf("warning: %s", message);
+            if (note != NULL && !lq_locks_json_field_is(warning, "code", "bootstrap") &&
+                !contains(notes, note)) {
+                (void)json_array_append(notes, note);
+            }
+            json_decref(note);
+        }
     }
 }
 
@@ -310,6 +339,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     lq_member_report_add(&health, nodes, n);
     check_bootstrap(health.notes, nodes, n);
     check_lock_quota(health.notes, nodes, n);
+    add_warnings(health.notes, nodes, n);
     if (health.leader == 0 && health.n_answered > health.n_standalone) {
         add(health.problems, "the cluster has no leader");
     }

@@ -100,9 +100,16 @@ static struct lq_locks_json_as_of as_of(bool *ok, const json_t *json)
 
 /* ---- Locks. */
 
+static const char *remote_address_of(const json_t *object)
+{
+    const char *address = json_string_value(json_object_get(object, "remote_address"));
+    return address == NULL ? "" : address;
+}
+
 static struct lq_locks_json_holder holder_of(bool *ok, const json_t *object)
 {
     return (struct lq_locks_json_holder){.name = text_or_none(ok, object, "name"),
+                                         .address = remote_address_of(object),
                                          .token = token_of(ok, object),
                                          .lease_ms = number_or_none(ok, object, "lease_ms"),
                                          .left_ms = number(ok, object, "left_ms"),
@@ -115,6 +122,7 @@ static struct lq_locks_json_holder holder_of(bool *ok, const json_t *object)
 static struct lq_locks_json_waiter waiter_of(bool *ok, const json_t *object)
 {
     return (struct lq_locks_json_waiter){.name = text_or_none(ok, object, "name"),
+                                         .address = remote_address_of(object),
                                          .position = number(ok, object, "position"),
                                          .node = number_or_none(ok, object, "node"),
                                          .lease_ms = number_or_none(ok, object, "lease_ms"),
@@ -251,6 +259,7 @@ static struct lq_locks_json_event event_of(bool *ok, json_t *object)
         .kind = kind_of(object),
         .word = text_or_none(ok, object, "event"),
         .name = text_or_none(ok, object, "name"),
+        .address = remote_address_of(object),
         .by = text_or_none(ok, object, "by"),
         .reason = text_or_none(ok, object, "reason"),
         .index = number(ok, object, "index"),

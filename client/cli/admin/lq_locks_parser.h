@@ -39,13 +39,13 @@ struct lq_locks_json_as_of {
 
 /* In this struct and the following ones, a string field is "" if its value is unknown. */
 struct lq_locks_json_holder {
-    const char *name;
+    const char *name, *address; /* `address` is "" unless the client has a certificate */
     uint64_t token, left_ms;
     uint64_t node, lease_ms, held_ms, renewed_ago_ms; /* LQ_LOCKS_JSON_NONE if unknown */
 };
 
 struct lq_locks_json_waiter {
-    const char *name;
+    const char *name, *address; /* `address` is "" unless the client has a certificate */
     uint64_t position;
     /* each is LQ_LOCKS_JSON_NONE if unknown or not applicable */
     uint64_t node, lease_ms, limit, waited_ms, wait_left_ms;
@@ -128,7 +128,7 @@ enum lq_locks_json_kind {
 struct lq_locks_json_event {
     json_t *json; /* the event's JSON object; not owned */
     enum lq_locks_json_kind kind;
-    const char *word, *name, *by, *reason;
+    const char *word, *name, *address, *by, *reason;
     uint64_t index, time_ms, ago_ms;
     uint64_t token; /* 0 if the event has no token */
     /* each of these durations is LQ_LOCKS_JSON_NONE if unknown or not applicable */

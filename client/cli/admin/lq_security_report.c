@@ -9,10 +9,9 @@
 #include <inttypes.h>
 #include <limits.h>
 
-#define SOON_DAYS  14
-#define DAY_S      86400
-#define LIST_BYTES 2048
-#define NO_END     LLONG_MAX
+#define SOON_DAYS 14
+#define DAY_S     86400
+#define NO_END    LLONG_MAX
 
 #define ADD(list, ...) (void)json_array_append_new(list, json_sprintf(__VA_ARGS__))
 
@@ -82,27 +81,10 @@ static void add_expiring(const struct lq_health *health, const json_t *expiring,
     }
 }
 
-static void add_list(const struct lq_health *health, const char *who, const char *what,
-                     const json_t *names)
-{
-    char text[LIST_BYTES] = "";
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-        lq_format_append(text, sizeof text, "%s%s", i == 0 ? "" : ", ", name == NULL ? "?" : name);
-    }
-    if (text[0] != '\0') {
-        ADD(health->notes, "warning: %s %s: %s", who, what, text);
-    }
-}
-
 static void check_reload(const struct lq_health *health, const struct lq_health_node *node,
                          const char *who)
 {
     const json_t *error = json_object_get(node->json, "config_error");
-    add_list(health, who, "needs a restart to apply these options",
-             json_object_get(node->json, "pending_restart"));
-    add_list(health, who, "needs a reload (systemctl reload loquetd) to apply these files",
-             json_object_get(security_of(node), "pending_reload"));
     if (json_is_string(error) &&
         !json_equal(error, json_object_get(security_of(node), "reload_error"))) {
         ADD(health->problems,

@@ -133,9 +133,10 @@ static void print_plan(FILE *stream, const struct job *job, const char *verb)
                       lq_format_count(lock->holders - 1, "other holder").text);
     }
     if (lock->n_queue > 0) {
-        (void)fprintf(stream, "It has %s; next is %s.\n",
-                      lq_format_count(lock->waiters, "waiter").text,
-                      lq_format_client(lock->queue[0].name, "an unnamed client").text);
+        (void)fprintf(
+            stream, "It has %s; next is %s.\n", lq_format_count(lock->waiters, "waiter").text,
+            lq_format_client_at(lock->queue[0].name, lock->queue[0].address, "an unnamed client")
+                .text);
     } else {
         (void)fprintf(stream, "It has no waiters.\n");
     }
@@ -191,7 +192,7 @@ static enum lq_exit choose(struct job *job)
         return report_not_held(job);
     }
     job->token = holder->token;
-    job->who = lq_format_client(holder->name, "its holder");
+    job->who = lq_format_client_at(holder->name, holder->address, "its holder");
     lq_out_set_text(job->grant_fields, "key", job->key);
     lq_out_set_token(job->grant_fields, job->token);
     lq_report_set(job->grant_fields, "holder",

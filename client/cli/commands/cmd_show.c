@@ -5,8 +5,10 @@
 #include "lq_lock_query_output.h"
 #include "lq_lock_tables.h"
 #include "lq_output.h"
+#include "lq_safe_text.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 
 #define ROWS 10
 
@@ -18,22 +20,37 @@ struct view {
     struct lq_locks_json_history history;
 };
 
+/* Prints a message, escaped and wrapped. */
+__attribute__((format(printf, 1, 2))) static void print_message(const char *format, ...)
+{
+    char text[LQ_CELL_MAX], shown[LQ_CELL_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    lq_text_escape(shown, sizeof shown, text);
+    lq_columns_print_wrapped(stdout, 0, shown);
+}
+
 static void print_title(const struct view *view)
 {
     const struct lq_locks_json_lock *lock = &view->lock;
+    struct lq_format key = lq_format_key(view->cli->arguments[0]), limit = {""};
+    char title[3 * sizeof key.text] = "";
 
-    (void)printf("%s ", lq_format_key(view->cli->arguments[0]).text);
-    if (lock->holders == 0 && lock->waiters == 0) {
-        (void)puts("is free");
-        return;
-    }
-    (void)printf("has %s", lq_format_count(lock->holders, "holder").text);
     if (lock->limit == LQ_LOCKS_JSON_SHARED) {
-        (void)printf(" (shared)");
+        lq_format_append(limit.text, sizeof limit.text, " (shared)");
     } else if (lock->limit > 1 && lock->limit != LQ_LOCKS_JSON_NONE) {
-        (void)printf(" (of at most %" PRIu64 ")", lock->limit);
+        lq_format_append(limit.text, sizeof limit.text, " (of at most %" PRIu64 ")", lock->limit);
     }
-    (void)printf(" and %s\n", lq_format_count(lock->waiters, "waiter").text);
+    if (lock->holders == 0 && lock->waiters == 0) {
+        lq_format_append(title, sizeof title, "%s is free", key.text);
+    } else {
+        lq_format_append(title, sizeof title, "%s has %s%s and %s", key.text,
+                         lq_format_count(lock->holders, "holder").text, limit.text,
+                         lq_format_count(lock->waiters, "waiter").text);
+    }
+    lq_columns_print_wrapped(stdout, 0, title);
 }
 
 /* Finishes a list of which `n` out of `total` rows were printed. */
@@ -41,8 +58,9 @@ static void end_list(const struct view *view, size_t n, uint64_t total)
 {
     uint64_t end = (uint64_t)view->cli->offset + n;
     if (total > end) {
-        lq_out_line("and %" PRIu64 " more: continue with --offset %" PRIu64 ", or increase --rows",
-                    total - end, end);
+        print_message("and %" PRIu64 " more: continue with --offset %" PRIu64
+                      ", or increase --rows",
+                      total - end, end);
     }
     if (n > 0) {
         (void)putchar('\n');
@@ -54,18 +72,18 @@ static void print_history(const struct view *view)
     const struct lq_locks_json_history *history = &view->history;
 
     if (view->history_source.state != LQ_SOURCE_ANSWERED) {
-        lq_out_line("the history could not be read: %s", view->history_source.call.reason);
+        print_message("the history could not be read: %s", view->history_source.call.reason);
         return;
     }
     lq_lock_tables_events(stdout, history);
     if (!history->is_enabled) {
-        lq_out_line("the history is disabled (history_bytes = 0)");
+        print_message("the history is disabled (history_bytes = 0)");
     } else if (history->has_more) {
-        lq_out_line("there are older events%s",
-                    history->n < LQ_LOCKS_JSON_ROWS_MAX ? ": increase --rows" : "");
+        print_message("there are older events%s",
+                      history->n < LQ_LOCKS_JSON_ROWS_MAX ? ": increase --rows" : "");
     } else {
-        lq_out_line("nothing %shappened to this lock in the %s that the history covers",
-                    history->n > 0 ? "else " : "", lq_format_duration(history->reach_ms).text);
+        print_message("nothing %shappened to this lock in the %s that the history covers",
+                      history->n > 0 ? "else " : "", lq_format_duration(history->reach_ms).text);
     }
 }
 
@@ -80,9 +98,9 @@ static void print_text(const struct view *view)
     lq_lock_tables_queue(stdout, lock);
     end_list(view, lock->n_queue, lock->waiters);
     print_history(view);
-    lq_out_line("%s", lq_format_as_of(&lock->as_of, view->source->address).text);
+    print_message("%s", lq_format_as_of(&lock->as_of, view->source->address).text);
     if (view->history.n > 0 && view->history.events[0].index > lock->as_of.index) {
-        lq_out_line("the events are newer: as of index %" PRIu64, view->history.as_of.index);
+        print_message("the events are newer: as of index %" PRIu64, view->history.as_of.index);
     }
 }
 

@@ -5,7 +5,8 @@
 #include <stdarg.h>
 #include <string.h>
 
-#define GAP 2 /* spaces between columns */
+#define GAP    2 /* spaces between columns */
+#define INDENT 4 /* spaces before a cell that is printed below its row */
 
 void lq_columns_set(char ret_cell[LQ_CELL_MAX], const char *format, ...)
 {
@@ -89,5 +90,93 @@ void lq_columns_print(FILE *stream, const struct lq_column *columns, size_t n_co
         } else {
             lq_columns_print_line(stream, columns, n_columns, widths, texts);
         }
+    }
+}
+
+/* ---- Fitting the terminal. */
+
+static size_t word_width(const char *word, size_t len)
+{
+    char copy[LQ_CELL_MAX];
+    (void)snprintf(copy, sizeof copy, "%.*s", (int)len, word);
+    return lq_text_width(copy);
+}
+
+void lq_columns_print_wrapped(FILE *stream, size_t indent, const char *text)
+{
+    size_t used = 0;
+    while (*text != '\0') {
+        size_t n_blanks = strspn(text, " "), len = strcspn(text + n_blanks, " ");
+        size_t width = word_width(text + n_blanks, len);
+        text += n_blanks;
+        if (used > 0 && used + n_blanks + width > LQ_LINE_WIDTH) {
+            (void)fputc('\n', stream);
+            used = 0;
+        }
+        n_blanks = used == 0 ? indent : n_blanks;
+        (void)fprintf(stream, "%*s%.*s", (int)n_blanks, "", (int)len, text);
+        used += n_blanks + width;
+        text += len;
+    }
+    (void)fputc('\n', stream);
+}
+
+/* The columns that stay in a fitted table. */
+struct fitted {
+    bool is_moved[LQ_COLUMNS_MAX];
+    struct lq_column columns[LQ_COLUMNS_MAX];
+    size_t widths[LQ_COLUMNS_MAX];
+    size_t n;
+};
+
+static struct fitted fit(const struct lq_columns_layout *layout, const struct lq_row *rows,
+                         size_t n_rows)
+{
+    struct fitted fitted = {0};
+    size_t widths[LQ_COLUMNS_MAX] = {0}, total = 0;
+    lq_columns_widen(layout->columns, layout->n, rows, n_rows, widths);
+    for (size_t i = 0; i < layout->n; i++) {
+        total += widths[i] + GAP;
+    }
+    for (size_t i = layout->n; i-- > 0 && total > LQ_LINE_WIDTH + GAP;) {
+        fitted.is_moved[i] = layout->labels[i] != NULL;
+        total -= fitted.is_moved[i] ? widths[i] + GAP : 0;
+    }
+    for (size_t i = 0; i < layout->n; i++) {
+        if (!fitted.is_moved[i]) {
+            fitted.columns[fitted.n] = layout->columns[i];
+            fitted.widths[fitted.n++] = widths[i];
+        }
+    }
+    return fitted;
+}
+
+static void print_fitted_row(FILE *stream, const struct lq_columns_layout *layout,
+                             const struct fitted *fitted, const struct lq_row *row)
+{
+    const char *texts[LQ_COLUMNS_MAX] = {""};
+    char line[2 * LQ_CELL_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < layout->n; i++) {
+        if (!fitted->is_moved[i]) {
+            texts[n++] = row->cells[i];
+        }
+    }
+    lq_columns_print_line(stream, fitted->columns, n, fitted->widths, texts);
+    for (size_t i = 0; i < layout->n; i++) {
+        if (fitted->is_moved[i] && row->cells[i][0] != '\0') {
+            (void)snprintf(line, sizeof line, "%s%s", layout->labels[i], row->cells[i]);
+            lq_columns_print_wrapped(stream, INDENT, line);
+        }
+    }
+}
+
+void lq_columns_print_fitted(FILE *stream, const struct lq_columns_layout *layout,
+                             const struct lq_row *rows, size_t n_rows)
+{
+    struct fitted fitted = fit(layout, rows, n_rows);
+    lq_columns_print_heads(stream, fitted.columns, fitted.n, fitted.widths);
+    for (size_t i = 0; i < n_rows; i++) {
+        print_fitted_row(stream, layout, &fitted, &rows[i]);
     }
 }

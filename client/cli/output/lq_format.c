@@ -96,6 +96,17 @@ struct lq_format lq_format_client(const char *name, const char *unknown)
     return formatf("%s (%.*s)", blank + 1, (int)(blank - name), name);
 }
 
+struct lq_format lq_format_client_at(const char *name, const char *address, const char *unknown)
+{
+    const char *blank = strchr(name, ' ');
+    if (address[0] == '\0') {
+        return lq_format_client(name, unknown);
+    }
+    return blank == NULL
+               ? formatf("%s at %s", name, address)
+               : formatf("%s (%.*s at %s)", blank + 1, (int)(blank - name), name, address);
+}
+
 struct lq_format lq_format_node(const struct lq_locks_json_as_of *as_of)
 {
     return as_of->node == LQ_LOCKS_JSON_NONE ? formatf("the server")

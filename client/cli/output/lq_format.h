@@ -34,6 +34,9 @@ struct lq_format lq_format_left(uint64_t ms);
  * (10.0.0.3)". If `name` is empty, the text in the parameter `unknown` is used instead. */
 struct lq_format lq_format_client(const char *name, const char *unknown);
 
+/* Like lq_format_client, and adds `address` unless it is empty: "deploy (worker at 10.0.0.3)". */
+struct lq_format lq_format_client_at(const char *name, const char *address, const char *unknown);
+
 /* Names the responding server: "node 2", or "the server" in standalone mode. */
 struct lq_format lq_format_node(const struct lq_locks_json_as_of *as_of);
 

@@ -23,7 +23,7 @@ static void set(char ret_cell[LQ_CELL_MAX], struct lq_format formatted)
 
 void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock)
 {
-    set(ret_cell, lq_format_client(lock->holder.name, "?"));
+    set(ret_cell, lq_format_client_at(lock->holder.name, lock->holder.address, "?"));
     if (lock->holders > 1) {
         lq_format_append(ret_cell, LQ_CELL_MAX, " and %" PRIu64 " more", lock->holders - 1);
     }
@@ -83,7 +83,7 @@ void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *hol
     bool has_nodes = false;
 
     for (size_t i = 0; i < n; i++) {
-        set(rows[i].cells[0], lq_format_client(holders[i].name, "?"));
+        set(rows[i].cells[0], lq_format_client_at(holders[i].name, holders[i].address, "?"));
         lq_columns_set(rows[i].cells[1], "%" PRIu64, holders[i].token);
         set(rows[i].cells[2], lq_format_duration(holders[i].held_ms));
         set(rows[i].cells[3], lq_format_lease(holders[i].lease_ms));
@@ -93,7 +93,8 @@ void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *hol
         has_nodes = has_nodes || holders[i].node != LQ_LOCKS_JSON_NONE;
     }
     if (n > 0) {
-        lq_columns_print(stream, columns, COUNT(columns) - !has_nodes, rows, n);
+        struct lq_columns_layout layout = {columns, COUNT(columns) - !has_nodes, {"holder: "}};
+        lq_columns_print_fitted(stream, &layout, rows, n);
     }
 }
 
@@ -116,7 +117,7 @@ void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
     for (size_t i = 0; i < lock->n_queue; i++) {
         const struct lq_locks_json_waiter *waiter = &lock->queue[i];
         set(rows[i].cells[0], lq_format_number(waiter->position));
-        set(rows[i].cells[1], lq_format_client(waiter->name, "?"));
+        set(rows[i].cells[1], lq_format_client_at(waiter->name, waiter->address, "?"));
         set(rows[i].cells[2], lq_format_duration(waiter->waited_ms));
         set(rows[i].cells[3], lq_format_duration(waiter->wait_left_ms));
         set(rows[i].cells[4], lq_format_lease(waiter->lease_ms));
@@ -124,7 +125,9 @@ void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
         set(rows[i].cells[6], lq_format_number(waiter->node));
     }
     if (lock->n_queue > 0) {
-        lq_columns_print(stream, columns, COUNT(columns) - !has_nodes, rows, lock->n_queue);
+        struct lq_columns_layout layout = {
+            columns, COUNT(columns) - !has_nodes, {[1] = "waiter: "}};
+        lq_columns_print_fitted(stream, &layout, rows, lock->n_queue);
     }
 }
 
@@ -165,10 +168,11 @@ void lq_lock_tables_events(FILE *stream, const struct lq_locks_json_history *his
         set(rows[i].cells[1], lq_format_text(event->word));
         set(rows[i].cells[2],
             lq_format_number(event->token == 0 ? LQ_LOCKS_JSON_NONE : event->token));
-        set(rows[i].cells[3], lq_format_client(event->name, "-"));
+        set(rows[i].cells[3], lq_format_client_at(event->name, event->address, "-"));
         set_details(rows[i].cells[4], event);
     }
     if (history->n > 0) {
-        lq_columns_print(stream, columns, COUNT(columns), rows, history->n);
+        struct lq_columns_layout layout = {columns, COUNT(columns), {[3] = "client: ", [4] = ""}};
+        lq_columns_print_fitted(stream, &layout, rows, history->n);
     }
 }

@@ -149,11 +149,12 @@ static struct lq_format age(const struct lq_loss_reason_facts *facts,
 }
 
 /* Appends "deploy (10.0.0.3) VERB 'nightly' (token 42)". */
-static void append_grant(struct lq_loss_reason *loss, const char *name, const char *verb,
-                         const char *key)
+static void append_grant(struct lq_loss_reason *loss, const char *name, const char *address,
+                         const char *verb, const char *key)
 {
-    APPEND(loss, "%s %s %s (token %" PRIu64 ")", lq_format_client(name, "a client").text, verb,
-           lq_format_key(key).text, loss->token);
+    APPEND(loss, "%s %s %s (token %" PRIu64 ")",
+           lq_format_client_at(name, address, "a client").text, verb, lq_format_key(key).text,
+           loss->token);
 }
 
 static void append_lease(struct lq_loss_reason *loss, uint64_t lease_ms)
@@ -213,12 +214,12 @@ static void append_holder(struct lq_loss_reason *loss, const struct lq_loss_reas
     const struct lq_locks_json_holder *holder = loss->holder;
     if (holder->left_ms > 0) {
         loss->end = LQ_LOSS_REASON_HELD;
-        append_grant(loss, holder->name, "still holds", facts->key);
+        append_grant(loss, holder->name, holder->address, "still holds", facts->key);
         APPEND(loss, ", with %s of its lease left", lq_format_duration(holder->left_ms).text);
         return;
     }
     loss->end = LQ_LOSS_REASON_LEASE_OVER;
-    append_grant(loss, holder->name, "has lost", facts->key);
+    append_grant(loss, holder->name, holder->address, "has lost", facts->key);
     append_lease(loss, holder->lease_ms);
     if (holder->renewed_ago_ms != LQ_LOCKS_JSON_NONE) {
         APPEND(loss, ": it was last renewed %s ago",
@@ -293,7 +294,7 @@ static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_r
     if (loss->next != NULL) {
         uint64_t later_ms = between(event->time_ms, loss->next->time_ms) + lag_ms(event);
         APPEND(loss, "; %s acquired it next",
-               lq_format_client(loss->next->name, "another client").text);
+               lq_format_client_at(loss->next->name, loss->next->address, "another client").text);
         if (later_ms >= AT_ONCE_MS) {
             APPEND(loss, ", %s later", lq_format_duration(later_ms).text);
         }
@@ -304,9 +305,9 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
 {
     const struct lq_locks_json_event *event = loss->event;
     if (is_loss(event)) {
-        append_grant(loss, event->name, "lost", facts->key);
+        append_grant(loss, event->name, event->address, "lost", facts->key);
     } else {
-        append_grant(loss, event->by, "released", facts->key);
+        append_grant(loss, event->by, "", "released", facts->key);
     }
     APPEND(loss, " %s ago", age(facts, event).text);
     if (event->kind == LQ_LOCKS_JSON_EXPIRED) {

@@ -7,7 +7,7 @@ interface Peer { node: number; up: boolean; reason: string; changed_ago_ms: numb
 interface Usage { used: number; limit: number | null; identity?: string | null }
 interface Status {
   version: string; name: string; role: string; uptime_ms: number; connections: number;
-  ready: boolean; not_ready: string; stopping: boolean;
+  ready: boolean; not_ready: string; stopping: boolean; warnings: { code: string; message: string }[];
   limits: Record<"max_keys" | "max_waiters" | "max_state_bytes" | "max_connections" | "lock_quota" | "connection_quota", Usage | null>;
   largest_users: { locks: Usage[]; connections: Usage[] } | null;
   // A single server has none of these.
@@ -15,7 +15,7 @@ interface Status {
   creation?: { state: string } | null; quarantine?: { active: boolean };
 }
 
-interface Client { name: string | null; node: number | null }
+interface Client { name: string | null; node: number | null; remote_address?: string }
 interface Holder extends Client {
   token: string; held_ms: number | null; lease_ms: number | null; left_ms: number; renewed_ago_ms: number | null;
 }

@@ -1,6 +1,6 @@
 // The head of the page: who answers, and whether to believe what is shown.
 
-import { announce, byId, render } from "./dom.js";
+import { announce, byId, el, render, set } from "./dom.js";
 import { clock, foreign } from "./text.js";
 
 let answeredAt = 0;
@@ -31,7 +31,10 @@ export function showHealth(status) {
   const part = single ? "standalone server" : `node ${status.node}, ${status.role}`;
   render("identity", status.name && [foreign(status.name), " · "], `${part} · version ${status.version}`);
   byId("leaders-section").hidden = single;
-  if (status.ready) {
+  render("warnings", status.warnings.map(({ code, message }) => set(el("li", foreign(message)), { "data-id": code })));
+  if (status.ready && status.warnings.some(({ code }) => code === "no_spare_voter")) {
+    tell("No spare voter", "warn", "");
+  } else if (status.ready) {
     tell("Ready", "good", "");
   } else {
     const why = status.stopping ? "it is stopping" : status.not_ready;

@@ -40,7 +40,7 @@ function rowOf(event, now) {
     cells: [
       [clock(now.wall_ms - event.ago_ms), el("small", `${duration(event.ago_ms)} ago`)],
       el(`span.state.${tone}`, title),
-      client({ name, node: event.node }),
+      client({ ...event, name }),
       [meaning, ...by, ...reason, el("small", timesOf(event))],
       event.token !== null && el("code", event.token),
     ],

@@ -12,10 +12,11 @@ export const keyLink = key => set(el("a", el("code", foreign(key))), { href: `#$
  * What a client calls itself, and under it where it is.
  * @param {Client} who
  */
-export function client({ name, node }) {
+export function client({ name, node, remote_address: remote }) {
   const [address, ...words] = (name || "unknown").split(" ");
   const called = words.join(" ");
-  return [foreign(called || address), el("small", called && foreign(address), node !== null && ` via node ${node}`)];
+  const at = remote ? [" at ", foreign(remote)] : [];
+  return [foreign(called || address), el("small", called && foreign(address), ...at, node !== null && ` via node ${node}`)];
 }
 
 /** @param {Holder} holder */

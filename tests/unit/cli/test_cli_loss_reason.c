@@ -36,6 +36,7 @@ static struct lq_locks_json_event *add(enum lq_locks_json_kind kind, uint64_t to
     memmove(events + 1, events, histories[1].n++ * sizeof *events);
     *events = (struct lq_locks_json_event){.kind = kind,
                                            .name = token == 7 ? ANN : BOB,
+                                           .address = "",
                                            .by = "",
                                            .reason = "",
                                            .index = NOW - ago_ms,
@@ -52,6 +53,7 @@ static struct lq_locks_json_event *add(enum lq_locks_json_kind kind, uint64_t to
 static struct lq_locks_json_holder *hold(uint64_t token, uint64_t left_ms)
 {
     lock.holding[lock.n_holding] = (struct lq_locks_json_holder){.name = ANN,
+                                                                 .address = "",
                                                                  .token = token,
                                                                  .lease_ms = 30000,
                                                                  .left_ms = left_ms,

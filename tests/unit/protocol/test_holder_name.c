@@ -149,6 +149,34 @@ START_TEST(anything_becomes_a_name)
 }
 END_TEST
 
+/* Whatever the lengths of its parts, a name yields its address and its first word again. */
+START_TEST(an_address_survives_any_name)
+{
+    static const uint8_t address[] = "2001:db8::7";
+    char known[LQ_NAME_MAX + 1] = "";
+    uint8_t claim[LQ_NAME_MAX];
+    for (size_t i = 0; i < sizeof claim; i++) {
+        claim[i] = i % 5 < 2 ? ' ' : 'c';
+    }
+    for (size_t known_len = 1; known_len <= LQ_NAME_MAX; known_len++) {
+        known[known_len - 1] = 'k';
+        for (size_t claim_len = 0; claim_len <= sizeof claim; claim_len++) {
+            size_t plain_len = make(known, claim, claim_len), found_len, len;
+            bool fits = known_len + 2 + (sizeof address - 1) < LQ_NAME_MAX;
+            const uint8_t *found;
+            ck_assert(lq_name_len_without_address(name, plain_len) == plain_len);
+            len = lq_name_add_address(name, plain_len, address, sizeof address - 1);
+            found = lq_name_address(name, len, &found_len);
+            ck_assert(
+                len <= LQ_NAME_MAX && lq_name_known_len(name, len) == known_len &&
+                name[lq_name_len_without_address(name, len) - 1] != ' ' &&
+                (fits ? found_len == sizeof address - 1 && memcmp(found, address, found_len) == 0
+                      : found_len == 0));
+        }
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("name");
@@ -159,6 +187,7 @@ int main(void)
     tcase_add_test(tcase, a_long_first_word_leaves_no_room);
     tcase_add_test(tcase, known_length_is_that_of_the_first_word);
     tcase_add_test(tcase, anything_becomes_a_name);
+    tcase_add_test(tcase, an_address_survives_any_name);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -143,7 +143,7 @@ START_TEST(status_reports_every_field)
         "'ready': false, 'not_ready': 'the disk is full', 'stopping': false, 'serving': true, "
         "'boot': 11, 'incarnation': '18446744073709551615', 'connections': 38, "
         "'security': null, 'pending_restart': [], 'instance_id': null, 'replaced_by': null, "
-        "'drill': false, "
+        "'drill': false, 'warnings': [], 'backup_ago_ms': null, "
         "'bootstrap': false, 'creation': null, "
         "'peer': '', 'address_mismatch': false, 'empty': false, 'replaces': null, "
         "'next_node': null, "
@@ -171,6 +171,24 @@ START_TEST(status_reports_every_field)
         "'highest': 3, 'not_ready': [{'node': 2, 'reason': 'it runs an earlier release'}, "
         "{'node': 3, 'reason': 'it has not connected since this node started'}]}}");
     json_decref(json);
+    rig_close(&rig);
+}
+END_TEST
+
+START_TEST(a_backup_is_recent_for_26_hours)
+{
+    const uint64_t hour_ms = UINT64_C(3600) * 1000;
+    struct rig rig;
+    struct client client;
+    rig_open(&rig);
+    rig.view.is_ready = true;
+    rig.view.backup_wall_ms = 1000;
+    for (uint64_t hours = 26; hours <= 27; hours++) {
+        rig.view.wall_ms = rig.view.backup_wall_ms + hours * hour_ms;
+        ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
+        ck_assert((strstr(client.bytes, "no_recent_backup") != NULL) == (hours == 27));
+    }
+    ck_assert_ptr_nonnull(strstr(client.bytes, "the latest backup is 27 hours old"));
     rig_close(&rig);
 }
 END_TEST
@@ -319,6 +337,7 @@ static Suite *admin_suite(void)
     tcase_add_test(tcase, readyz_reports_the_reason);
     tcase_add_test(tcase, members_are_listed);
     tcase_add_test(tcase, status_reports_every_field);
+    tcase_add_test(tcase, a_backup_is_recent_for_26_hours);
     tcase_add_test(tcase, roles_are_reported_by_name);
     tcase_add_loop_test(tcase, requests_are_routed, 0, sizeof route_rows / sizeof *route_rows);
     tcase_add_test(tcase, head_is_get_without_body);

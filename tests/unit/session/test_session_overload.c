@@ -141,7 +141,7 @@ START_TEST(a_new_acl_applies_to_queued_acquires)
     struct lq_acl_fault fault;
     struct lq_acl *acl = lq_acl_new((const uint8_t *)rules, strlen(rules), &fault);
     ck_assert_ptr_nonnull(acl);
-    lq_session_set_names(b->session, "revoked");
+    lq_session_set_names(b->session, "revoked", "");
     flood(b, 1000);
     lq_rig_send_text(b, "A 60 5 77 k");
     lq_rig_run_until_idle(rig);

@@ -1,0 +1,203 @@
+#include "lq_admin_warnings.h"
+
+#include "lq_acl.h"
+#include "lq_admin_impl.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define HOUR_MS (UINT64_C(3600) * 1000)
+
+/* A daily backup may run two hours late before it causes a warning. */
+#define BACKUP_AGE_MAX_MS (26 * HOUR_MS)
+
+struct list {
+    char text[512];
+    size_t n;
+};
+
+static void add_item(struct list *list, const char *item)
+{
+    size_t len = strlen(list->text);
+    (void)snprintf(list->text + len, sizeof list->text - len, "%s%s", list->n++ == 0 ? "" : ", ",
+                   item);
+}
+
+static void add_node(struct list *list, uint32_t node)
+{
+    char id[16];
+    (void)snprintf(id, sizeof id, "%" PRIu32, node);
+    add_item(list, id);
+}
+
+static const char *plural(size_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
+__attribute__((format(printf, 3, 4))) static void warn(json_t *warnings, const char *code,
+                                                       const char *format, ...)
+{
+    json_t *warning = json_object();
+    char message[1024];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    lq_admin_set_text(warning, "code", code);
+    lq_admin_set_text(warning, "message", message);
+    (void)json_array_append_new(warnings, warning);
+}
+
+static const struct lq_link_status *link_to(const struct lq_node_view *view, uint32_t node)
+{
+    static const struct lq_link_status down;
+    for (size_t i = 0; i < view->n_peers; i++) {
+        if (view->peers[i].node == node) {
+            return &view->peers[i].link;
+        }
+    }
+    return &down;
+}
+
+/* ---- Warnings about this server. */
+
+static void check_ports(json_t *warnings, const struct lq_node_view *view, const char *who)
+{
+    const struct lq_security *security = view->security;
+    const char *lack = security == NULL                     ? "without TLS"
+                       : lq_security_allows_plain(security) ? "in plaintext as well as with TLS"
+                       : security->trust->clients.n == 0    ? "without client certificates"
+                                                            : NULL;
+    struct list ports = {0};
+    for (enum lq_port_kind port = 0; port < LQ_PORTS; port++) {
+        if (view->is_public[port]) {
+            add_item(&ports, lq_port_name(port));
+        }
+    }
+    if (lack != NULL && ports.n > 0) {
+        warn(warnings, "no_tls",
+             "%s listens on the network %s (%s port%s): anyone who can connect can release any "
+             "lock. Enable mTLS",
+             who, lack, ports.text, plural(ports.n));
+    }
+}
+
+static void check_reload(json_t *warnings, const struct lq_node_view *view, const char *who)
+{
+    const struct lq_reload_status *reload = view->reload;
+    const struct lq_security *security = view->security;
+    struct list options = {0}, files = {0};
+    for (size_t i = 0; reload != NULL && i < reload->pending_restart.n; i++) {
+        add_item(&options, reload->pending_restart.items[i]);
+    }
+    for (enum lq_tls_file_kind kind = 0; security != NULL && kind < LQ_TLS_FILES; kind++) {
+        if (security->is_pending[kind]) {
+            add_item(&files, lq_tls_file_option(kind));
+        }
+    }
+    if (options.n > 0) {
+        warn(warnings, "pending_restart", "%s needs a restart to apply these options: %s", who,
+             options.text);
+    }
+    if (files.n > 0) {
+        warn(warnings, "pending_reload",
+             "%s needs a reload (systemctl reload loquetd) to apply these files: %s", who,
+             files.text);
+    }
+}
+
+/* ---- Warnings about the cluster. */
+
+static void check_voters(json_t *warnings, const struct lq_node_view *view)
+{
+    struct list missing = {0};
+    size_t n_voters = 0;
+    for (size_t i = 0; i < view->members->n; i++) {
+        const struct lq_member *member = &view->members->items[i];
+        n_voters += member->role == LQ_ROLE_VOTER;
+        if (member->role == LQ_ROLE_VOTER && member->node != view->node &&
+            !link_to(view, member->node)->is_up) {
+            add_node(&missing, member->node);
+        }
+    }
+    if (n_voters - missing.n > n_voters / 2 + 1) {
+        return;
+    }
+    if (missing.n > 0) {
+        warn(warnings, "no_spare_voter",
+             "no spare voter: node%s %s %s unreachable, and one more failure stops the cluster",
+             plural(missing.n), missing.text, missing.n == 1 ? "is" : "are");
+    } else {
+        warn(warnings, "no_spare_voter",
+             "no spare voter: with %zu voter%s, any failure stops the cluster. Run three or more",
+             n_voters, plural(n_voters));
+    }
+}
+
+/* Names the members whose ACL differs from that of the first member that has reported one. */
+static void check_acls(json_t *warnings, const struct lq_node_view *view)
+{
+    struct list different = {0};
+    uint32_t first_node = 0;
+    uint64_t first_digest = 0;
+    for (size_t i = 0; view->security != NULL && i < view->members->n; i++) {
+        uint32_t node = view->members->items[i].node;
+        const struct lq_link_status *link = link_to(view, node);
+        uint64_t digest =
+            node == view->node ? lq_acl_digest(view->security->trust->rights) : link->acl_digest;
+        if (node != view->node && !link->has_acl_digest) {
+            continue;
+        }
+        if (first_node == 0) {
+            first_node = node;
+            first_digest = digest;
+        } else if (digest != first_digest) {
+            add_node(&different, node);
+        }
+    }
+    if (different.n > 0) {
+        warn(warnings, "acl_mismatch",
+             "the ACL of node%s %s differs from that of node %" PRIu32
+             ", so access depends on the node that a client reaches. Install the same file on all "
+             "nodes and reload",
+             plural(different.n), different.text, first_node);
+    }
+}
+
+static void check_backup(json_t *warnings, const struct lq_node_view *view)
+{
+    const char *advice = "run loquet snapshot save, or enable loquet-backup.timer";
+    if (view->backup_wall_ms == 0) {
+        warn(warnings, "no_recent_backup", "no backup since the cluster was started: %s", advice);
+    } else if (view->wall_ms > view->backup_wall_ms + BACKUP_AGE_MAX_MS) {
+        warn(warnings, "no_recent_backup", "the latest backup is %" PRIu64 " hours old: %s",
+             (view->wall_ms - view->backup_wall_ms) / HOUR_MS, advice);
+    }
+}
+
+json_t *lq_admin_warnings(const struct lq_node_view *view)
+{
+    json_t *warnings = json_array();
+    char who[32] = "the server";
+    if (!lq_admin_is_standalone(view)) {
+        (void)snprintf(who, sizeof who, "node %" PRIu32, view->node);
+    }
+    check_ports(warnings, view, who);
+    check_reload(warnings, view, who);
+    if (lq_admin_is_standalone(view) || !view->is_ready) {
+        return warnings; /* a node that is not ready knows too little about the cluster */
+    }
+    check_voters(warnings, view);
+    check_acls(warnings, view);
+    check_backup(warnings, view);
+    if (view->has_bootstrap) {
+        warn(warnings, "bootstrap",
+             "remove bootstrap from the configuration of %s: after a loss of all disks it would "
+             "create an empty cluster that grants locks that are still held",
+             who);
+    }
+    return warnings;
+}

@@ -1,0 +1,14 @@
+/* The "warnings" of the status: conditions under which a server works, but that an experienced
+ * operator would want to fix. docs/operations.md lists them. This module does no I/O. */
+#ifndef LQ_ADMIN_WARNINGS_H
+#define LQ_ADMIN_WARNINGS_H
+
+#include "lq_admin.h"
+
+#include <jansson.h>
+
+/* Returns an array of {"code", "message"} objects, which the caller owns. A warning about the whole
+ * cluster has the same message on every node, so that `loquet status` can print it once. */
+json_t *lq_admin_warnings(const struct lq_node_view *view);
+
+#endif
