@@ -11,9 +11,12 @@ declare global {
 export interface TlsOptions {
   /** The client's certificate. Default: `LOQUET_TLS_CERT`. */
   cert?: string | URL | Uint8Array | undefined;
-  /** The certificate's private key. Default: `LOQUET_TLS_KEY`. */
+  /** The certificate's private key. Default: `LOQUET_TLS_KEY`, or else `cert`. */
   key?: string | URL | Uint8Array | undefined;
-  /** The CA that signed the servers' certificates. Default: `LOQUET_TLS_CA`, or else the trust store of Node.js. */
+  /**
+   * The CA that signed the servers' certificates, which may be an intermediate. Default: `LOQUET_TLS_CA`, or else the
+   * trust stores of the system and of Node.js.
+   */
   ca?: string | URL | Uint8Array | undefined;
 }
 
@@ -25,8 +28,43 @@ export interface ClientOptions {
   endpoints?: string | readonly string[] | undefined;
   /** The holder name shown to other clients; `''` sends no name. Default: `LOQUET_NAME`, or else `HOST/PID SCRIPT`. */
   name?: string | undefined;
-  /** Enables TLS, with no fallback to plain TCP. Default: enabled if `LOQUET_TLS_CA` or `LOQUET_TLS_CERT` is set. */
+  /**
+   * Enables TLS, with no fallback to plain TCP. Default: enabled if `LOQUET_TLS` is 1, or if `LOQUET_TLS_CA` or
+   * `LOQUET_TLS_CERT` is set.
+   */
   tls?: boolean | TlsOptions | undefined;
+  /** Receives reconnects (info), failed renewals (warn) and losses (error). Default: none, unless `NODE_DEBUG=loquet`. */
+  logger?: Logger | undefined;
+  /** Called for every event, like the subscribers of the diagnostics channel `loquet`. Its errors are only logged. */
+  onEvent?: ((event: ClientEvent) => unknown) | undefined;
+}
+
+/** `console` and the loggers of pino, winston and bunyan fit this interface. */
+export interface Logger {
+  info(message: string): unknown;
+  warn(message: string): unknown;
+  error(message: string): unknown;
+}
+
+export type EventKind =
+  | 'connected' | 'disconnected' | 'acquired' | 'acquire_failed' | 'renewed' | 'renew_failed' | 'lost' | 'released';
+
+/**
+ * Each acquired or adopted lock ends with one `released` or `lost` event, unless it is detached. `acquired`,
+ * `acquire_failed` and `released` are emitted in the asynchronous context of the call.
+ */
+export interface ClientEvent {
+  readonly kind: EventKind;
+  readonly key?: string | undefined;
+  readonly token?: bigint | undefined;
+  /** The endpoint, as `HOST:PORT`. */
+  readonly server?: string | undefined;
+  /** How long the acquire or renewal took. For `released` and `lost`, how long the lock was held. */
+  readonly duration?: number | undefined;
+  /** A {@link LoquetError}, or the reason of an aborted signal. `released` has one if the release failed. */
+  readonly error?: unknown;
+  /** Returns the fields, with the token as a string. */
+  toJSON(): Record<string, unknown>;
 }
 
 export interface AdoptOptions {
@@ -103,6 +141,8 @@ export interface Lock {
    * lease.
    */
   detach(): Promise<bigint>;
+  /** Returns a snapshot, with the token as a string. */
+  toJSON(): { key: string; token: string; held: boolean; remaining: number };
   /** Releases the lock. Rejects only if the lock was lost, with a {@link LostError}. */
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -139,6 +179,8 @@ export class Client {
    * reported as lost, and the servers keep them until their leases expire.
    */
   close(): Promise<void>;
+  /** Returns the configuration, without credentials. */
+  toJSON(): { endpoints: string[]; name: string };
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -151,6 +193,8 @@ export class LoquetError extends Error {
   /** Identifies the kind of error. Codes are stable across releases; messages are not. */
   readonly code: ErrorCode;
   readonly key: string | undefined;
+  /** Returns the name, the message and all fields except `cause`. */
+  toJSON(): { name: string; message: string; code: ErrorCode };
 }
 
 /** The lock was not acquired because others held the key for the whole wait. */

@@ -1,4 +1,4 @@
-// The single entry point for both require() and import, so that `instanceof` works in a program that uses both.
+// The entry point for require(). index.mjs exports the same classes, so `instanceof` works in a program that uses both.
 'use strict';
 
 const { Client } = require('./lib/client');
@@ -7,7 +7,7 @@ const {
   ClosedError,
 } = require('./lib/errors');
 
-// The names are listed explicitly because Node.js finds the named exports for import by scanning this source.
+// The names are listed explicitly because tools find the named exports by scanning this source.
 module.exports = {
   Client,
   LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,

@@ -2,7 +2,7 @@
 // reported that it was not executed. A grant that is not returned to the caller is released.
 'use strict';
 
-const { randomBytes } = require('node:crypto');
+const { randomBytes } = require('./builtins').builtins().crypto;
 const { anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy } = require('./idempotent');
 const { BusyError, UnknownError } = require('./errors');
 const failures = require('./failures');
@@ -10,7 +10,7 @@ const { checkInstances } = require('./instance-conflict');
 const { LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, REQUEST_MS } = require('./limits');
 const { Lock, endOfLease } = require('./lock');
 const { Request } = require('./request');
-const { now } = require('./time');
+const { now, stalledTime } = require('./time');
 const { acquireFrame, renewFrame } = require('./wire');
 
 /** @import {Connection} from './connection' */
@@ -19,6 +19,9 @@ let lastOwner = randomBytes(8).readBigUInt64BE() >> 1n;
 
 class Acquisition {
   /** @type {Connection | undefined} the connection used by the last attempt */ connection;
+  /** @type {Request | undefined} the last attempt */ #request;
+  #stalledBefore = stalledTime();
+  #startedAt = now();
   #pool;
   #params;
   #deadline;
@@ -33,13 +36,24 @@ class Acquisition {
     this.#params = params;
     // One deadline covers the whole call (the "one deadline" rule). A non-waiting acquire makes a single attempt, with
     // the default timeout (the "one attempt without a wait" rule).
-    this.#deadline = now() + (params.wait || REQUEST_MS);
+    this.#deadline = this.#startedAt + (params.wait || REQUEST_MS);
     this.#signals = params.signal ? [params.signal, pool.closing] : [pool.closing];
     this.#isLong = params.lease > LEASE_AT_ONCE_MS;
   }
 
   /** Resolves to the lock, or to null if others hold the key. */
-  async run() {
+  run() {
+    const { wait } = this.#params;
+    const { simulation } = this.#pool;
+    if (!simulation || wait === 0) return this.#acquire();
+    const cancel = simulation.afterFakeTime(() => {
+      this.#deadline = now();
+      this.#request?.expire();
+    }, wait);
+    return this.#acquire().finally(cancel);
+  }
+
+  async #acquire() {
     const { key, lease } = this.#params;
     this.#throwIfAborted();
     if (this.#isLong) await this.#checkLength();
@@ -52,6 +66,7 @@ class Acquisition {
       throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is at a resource limit${limit}`, { key });
     }
     try {
+      if (this.#params.wait > 0 && this.#params.renew) this.#pool.prepareForRenewals();
       this.#throwIfLate(Infinity);
       const since = this.#isLong || now() - sentAt > lease / 2 ? await this.#renew(response.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
@@ -75,7 +90,20 @@ class Acquisition {
     const { key } = this.#params;
     this.#throwIfAborted();
     if (now() < Math.min(this.#deadline, leaseEnd)) return;
-    throw new UnknownError(`'${key}' was granted too late and is being released`, { key });
+    const stall = this.#stall();
+    throw new UnknownError(`'${key}' was granted too late and is being released${stall && `: ${stall}`}`, { key });
+  }
+
+  /** Describes the stalls of this process if they took up most of the call. Otherwise returns ''. */
+  #stall() {
+    const stalled = stalledTime() - this.#stalledBefore;
+    return stalled > (now() - this.#startedAt) / 2 ? failures.blocked(stalled) : '';
+  }
+
+  /** @param {{failure: import('./failures').Failure, uncertain?: boolean}} outcome */
+  #errorOf({ failure, uncertain }) {
+    const text = (failure.silent && this.#stall()) || failure.text;
+    return errorOf(this.#params.key, 'acquired', { failure: { ...failure, text }, uncertain });
   }
 
   /** @param {bigint} token */
@@ -93,7 +121,7 @@ class Acquisition {
     const { failure } = await sendIdempotent(this.#pool, renewFrame(key, 0n, lease),
       { deadline: this.#deadline, signals: this.#signals, kind: wait > 0 ? 'persistent' : 'once' });
     this.#throwIfAborted();
-    if (failure) throw errorOf(key, 'acquired', { failure });
+    if (failure) throw this.#errorOf({ failure });
   }
 
   async #requestGrant() {
@@ -107,7 +135,8 @@ class Acquisition {
       const request = new Request(
         // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
         (time) => acquireFrame(key, owner, { wait: Math.min(wait, this.#deadline - time), lease, limit }),
-        this.#deadline, wait > 0 ? 'wait' : 'once');
+        this.#deadline, wait > 0 ? 'wait' : 'once', 'acquire');
+      this.#request = request;
       this.#pool.submit(request);
       await request.until(this.#deadline, this.#signals);
       this.connection = request.connection;
@@ -121,7 +150,7 @@ class Acquisition {
       // Do not retry an acquire that may have been executed (the "never resend an acquire" rule). Retry a non-waiting
       // acquire only if it was never sent (the "prefer a ready server" rule).
       const mustNotResend = outcome.uncertain || (wait === 0 && !outcome.failure.unsent);
-      if (mustNotResend || !mayRetry(request, outcome.failure)) throw errorOf(key, 'acquired', outcome);
+      if (mustNotResend || !mayRetry(request, outcome.failure)) throw this.#errorOf(outcome);
     }
   }
 

@@ -1,7 +1,7 @@
 // Validates the caller's arguments and fills in defaults. Performs no I/O.
 'use strict';
 
-const { inspect } = require('node:util');
+const { buffer: { Buffer }, util: { inspect, types } } = require('./builtins').builtins();
 const { InvalidError } = require('./errors');
 const { DAY_MS, ENDPOINTS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX } = require('./limits');
 
@@ -82,6 +82,21 @@ function checkParams(key, options) {
 }
 
 /**
+ * Validates the last two arguments of `using`, and returns the work function.
+ * @template {Function} T
+ * @param {unknown} options
+ * @param {T | undefined} work
+ */
+function checkWork(options, work) {
+  if (typeof options === 'function') throw invalid('the last argument', 'the work function', work);
+  if (typeof work !== 'function') throw invalid('work', 'a function', work);
+  if (types.isGeneratorFunction(work)) {
+    throw invalid('work', 'a non-generator function (a generator would run after the release)', work);
+  }
+  return work;
+}
+
+/**
  * Normalizes a holder name. A long name is truncated rather than rejected.
  * @param {unknown} name
  */
@@ -119,5 +134,5 @@ function parseEndpoints(given) {
 }
 
 module.exports = {
-  invalid, checkOptions, checkKey, checkToken, checkCount, checkLease, checkParams, checkName, parseEndpoints,
+  invalid, checkOptions, checkKey, checkToken, checkCount, checkLease, checkParams, checkWork, checkName, parseEndpoints,
 };

@@ -1,21 +1,40 @@
 // The public Client class. Its methods are documented in index.d.ts.
 'use strict';
 
-const os = require('node:os');
-const path = require('node:path');
-const { isGeneratorFunction } = require('node:util').types;
+const { os, path, util: { inspect } } = require('./builtins').builtins();
 const { Acquisition } = require('./acquire');
 const args = require('./arguments');
 const { sendIdempotent, errorOf, release, renew, unansweredRenewalError } = require('./idempotent');
 const { Credentials } = require('./credentials');
-const { LostError } = require('./errors');
+const { LoquetError, LostError } = require('./errors');
+const { Events } = require('./events');
 const { CLOSED } = require('./failures');
-const { heldError, stateOf } = require('./holder');
+const { heldError, queryHolder, stateOf } = require('./holder');
 const { INDEX_MAX } = require('./limits');
 const { Lock, asyncDispose } = require('./lock');
+const { trackNesting, warnIfNested } = require('./nesting');
 const { Pool } = require('./pool');
+const { now } = require('./time');
 
 /** @import * as api from '../index' */
+
+/** The key of an internal option, with which a FakeServer replaces the network. */
+const SIMULATION = Symbol('simulation');
+
+/**
+ * Returns the result of `check`, which validates the arguments of a call. Adds `key` to the error if they are invalid.
+ * @template T
+ * @param {unknown} key
+ * @param {() => T} check
+ */
+function checked(key, check) {
+  try {
+    return check();
+  } catch (error) {
+    if (error instanceof LoquetError && typeof key === 'string') error.key = key;
+    throw error;
+  }
+}
 
 function defaultName() {
   return `${os.hostname().split('.')[0]}/${process.pid} ${path.basename(process.argv[1] ?? 'node')}`;
@@ -23,31 +42,63 @@ function defaultName() {
 
 class Client {
   #pool;
+  #endpoints;
   /** @type {Promise<void> | undefined} */ #closed;
 
   /** @param {string | readonly string[] | api.ClientOptions} given */
   constructor(given = {}) {
     const isList = typeof given === 'string' || Array.isArray(given);
     const options = /** @type {api.ClientOptions} */ (isList ? { endpoints: given } : given);
-    args.checkOptions(options, ['endpoints', 'name', 'tls']);
+    args.checkOptions(options, ['endpoints', 'name', 'tls', 'logger', 'onEvent']);
     const { env } = process;
     const {
       endpoints = env.LOQUET_ENDPOINTS?.trim() || '127.0.0.1', name = env.LOQUET_NAME || defaultName(), tls,
     } = options;
-    this.#pool = new Pool(args.parseEndpoints(endpoints), args.checkName(name), Credentials.from(tls, env));
+    this.#endpoints = args.parseEndpoints(endpoints);
+    this.#pool = new Pool(this.#endpoints, {
+      name: args.checkName(name),
+      credentials: Credentials.from(tls, env),
+      events: new Events(options),
+      simulation: Reflect.get(options, SIMULATION),
+    });
   }
 
   /** @param {string} key @param {api.AcquireOptions} options */
-  async acquire(key, options = {}) {
-    const acquisition = new Acquisition(this.#pool, args.checkParams(key, options));
-    const lock = await this.#pool.track(acquisition.run());
-    if (lock) return lock;
-    throw await heldError(key, acquisition.connection);
+  acquire(key, options = {}) {
+    return /** @type {Promise<Lock>} */ (this.#acquire(key, options, true));
   }
 
   /** @param {string} key @param {api.AcquireOptions} options */
-  async tryAcquire(key, options = {}) {
-    return this.#pool.track(new Acquisition(this.#pool, args.checkParams(key, options)).run());
+  tryAcquire(key, options = {}) {
+    return this.#acquire(key, options, false);
+  }
+
+  /** @param {string} key @param {api.AcquireOptions} options @param {boolean} heldIsError */
+  async #acquire(key, options, heldIsError) {
+    const pool = this.#pool;
+    const startedAt = now();
+    const params = checked(key, () => args.checkParams(key, options));
+    const acquisition = new Acquisition(pool, params);
+    warnIfNested(pool, params);
+    try {
+      const lock = await pool.track(acquisition.run());
+      if (!lock && heldIsError) throw heldError(pool, key, await queryHolder(key, acquisition.connection));
+      if (pool.events.wanted) {
+        this.#reportAcquire(key, startedAt, acquisition.connection?.label, lock ?? heldError(pool, key));
+      }
+      return lock;
+    } catch (error) {
+      this.#reportAcquire(key, startedAt, acquisition.connection?.label, error);
+      throw error;
+    }
+  }
+
+  /** @param {string} key @param {number} startedAt @param {string | undefined} server @param {unknown} lockOrError */
+  #reportAcquire(key, startedAt, server, lockOrError) {
+    const { events } = this.#pool;
+    const duration = now() - startedAt;
+    if (lockOrError instanceof Lock) events.emit('acquired', { key, token: lockOrError.token, server, duration });
+    else events.emit('acquire_failed', { key, server, duration, error: lockOrError });
   }
 
   /**
@@ -58,23 +109,38 @@ class Client {
    * @returns {Promise<T>}
    */
   async using(key, options, work) {
-    if (typeof options === 'function') {
-      if (work !== undefined) throw args.invalid('the last argument', 'the work function', work);
-      return this.using(key, {}, options);
-    }
-    if (typeof work !== 'function') throw args.invalid('work', 'a function', work);
-    if (isGeneratorFunction(work)) {
-      throw args.invalid('work', 'a non-generator function (a generator would run after the release)', work);
-    }
-    return Lock.guard(await this.acquire(key, options), work, options?.signal);
+    if (typeof options === 'function' && work === undefined) return this.using(key, {}, options);
+    const run = checked(key, () => args.checkWork(options, work));
+    const given = /** @type {api.AcquireOptions | undefined} */ (options);
+    const lock = await this.acquire(key, given);
+    return Lock.guard(lock, trackNesting(this.#pool, given, run), given?.signal);
   }
 
   /** @param {string} key @param {bigint | string} given @param {api.AdoptOptions} options */
   async adopt(key, given, options = {}) {
-    args.checkOptions(options, ['lease', 'renew']);
-    const params = args.checkParams(key, options);
-    const token = args.checkToken(given);
+    checked(key, () => args.checkOptions(options, ['lease', 'renew']));
+    const params = checked(key, () => args.checkParams(key, options));
+    const token = checked(key, () => args.checkToken(given));
+    const startedAt = now();
     const result = await renew(this.#pool, { key, token, lease: params.lease, shorten: true });
+    try {
+      const lock = this.#lockOf(params, token, result);
+      this.#reportAcquire(key, startedAt, result.server, lock);
+      return lock;
+    } catch (error) {
+      this.#reportAcquire(key, startedAt, result.server, error);
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the lock for a token that `adopt` has tried to renew.
+   * @param {args.AcquireParams} params
+   * @param {bigint} token
+   * @param {import('./idempotent').Result} result
+   */
+  #lockOf(params, token, result) {
+    const { key } = params;
     if (result.failure) throw errorOf(key, 'renewed', result);
     if (result.response.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
     if (this.#closed) throw errorOf(key, 'acquired', { failure: CLOSED });
@@ -86,17 +152,20 @@ class Client {
     return lock;
   }
 
-  /** @param {string} key @param {bigint | string} token */
-  async release(key, token) {
-    const result = await release(this.#pool, args.checkKey(key), args.checkToken(token));
+  /** @param {string} key @param {bigint | string} given */
+  async release(key, given) {
+    checked(key, () => args.checkKey(key));
+    const token = checked(key, () => args.checkToken(given));
+    const result = await release(this.#pool, key, token);
     if (result.failure) throw errorOf(key, 'released', result);
     return result.response.op === 'R';
   }
 
   /** @param {string} key */
   async who(key, index = 0) {
-    const id = BigInt(args.checkCount('index', index, 0, INDEX_MAX));
-    const { response, failure } = await sendIdempotent(this.#pool, { op: 'W', text: args.checkKey(key), id });
+    checked(key, () => args.checkKey(key));
+    const id = BigInt(checked(key, () => args.checkCount('index', index, 0, INDEX_MAX)));
+    const { response, failure } = await sendIdempotent(this.#pool, { op: 'W', text: key, id });
     if (failure) throw errorOf(key, 'looked up', { failure });
     return stateOf(response);
   }
@@ -114,6 +183,15 @@ class Client {
   [asyncDispose]() {
     return this.close();
   }
+
+  toJSON() {
+    return { endpoints: this.#endpoints.map(({ label }) => label), name: this.#pool.name };
+  }
+
+  /** @param {number} _ @param {import('node:util').InspectOptions} options */
+  [inspect.custom](_, options) {
+    return `Client ${inspect(this.toJSON(), options)}`;
+  }
 }
 
-module.exports = { Client };
+module.exports = { Client, SIMULATION };

@@ -6,14 +6,17 @@
 // ping). Requests wait for the pong, because a frozen server still accepts data, and a TLS server may yet reject the
 // client certificate.
 //
+// All timeouts in this file count running time (the "a stall is not silence" rule).
+//
 // A server at feature level 3 may report that it is not ready. To learn why, the client renews token 0, which holds no
 // lock. The FAILED response shows whether the cluster is in quarantine.
 'use strict';
 
-const net = require('node:net');
+const { buffer: { Buffer }, net } = require('./builtins').builtins();
 const failures = require('./failures');
 const limits = require('./limits');
-const { Alarm, now } = require('./time');
+const { withRealTicks } = require('./real-timers');
+const { Alarm, now, runningTime } = require('./time');
 const wire = require('./wire');
 
 /**
@@ -34,8 +37,20 @@ class Connection {
   hasInfo = false;
   /** The cluster's instance ID, which changes when the cluster is created or restored; 0 if absent or not yet known. */
   instance = 0n;
-  /** Whether the TLS handshake is taking so long that other servers are tried in parallel. */
+  /**
+   * The running time at which the current attempt started, if there is one. An attempt is either the opening of the
+   * connection or a ping that verifies it after idleness.
+   * @type {number | undefined}
+   */
+  attemptStart;
+  /** Whether the attempt is taking so long that other servers are tried in parallel. */
   slow = false;
+  /** Whether the connection was dialed because another attempt was slow. */
+  isRacer = false;
+  /** Whether the 'connected' event was emitted. */
+  reported = false;
+  /** The shortest measured round-trip time. */
+  roundTrip = Infinity;
   established = false;
   hasResponded = false;
   receivedAt = 0;
@@ -48,11 +63,12 @@ class Connection {
   #unanswered = new Map();
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
-  #alarm = new Alarm(() => (this.established ? this.#watch() : this.#overdue()));
+  #alarm = new Alarm(() => (this.established ? this.#watch() : this.#watchOpening()));
   #level = 0;
   /** @type {wire.Frame | undefined} the unanswered request that asks why the server is not ready */ #reasonQuery;
   #quietSince = 0;
-  #pingedAt = -Infinity;
+  /** @type {number | undefined} when a ping or the probe was sent, unless something has been received since */ #pingedAt;
+  #openingTimeout = limits.DIAL_MS;
   #pool;
   #socket;
   #identity;
@@ -60,7 +76,7 @@ class Connection {
   /**
    * @param {import('./pool').Pool} pool
    * @param {import('./server-selection').Server} server
-   * @param {import('./pool').ConnectionGroup} group
+   * @param {import('./connection-group').ConnectionGroup} group
    */
   constructor(pool, server, group) {
     const { credentials, servers } = pool;
@@ -70,16 +86,26 @@ class Connection {
     this.label = server.endpoint.label;
     this.generation = servers.generation;
 
-    /** @type {net.Socket} */
-    const socket = credentials?.connect(server) ?? net.connect(server.endpoint.port, server.address);
-    this.#socket = socket.unref(); // Pending calls keep the process alive; idle connections must not.
+    this.attemptStart = this.#quietSince = runningTime();
+    this.#socket = withRealTicks(() => this.#connect());
     this.#identity = credentials?.identity ?? 'this client';
     this.#alarm.set(now() + limits.DIAL_MS);
+  }
+
+  #connect() {
+    const { server } = this;
+    const { credentials, simulation } = this.#pool;
+    /** @type {import('node:net').Socket} */
+    const socket = simulation?.connect(this.#pool, this) ?? credentials?.connect(server)
+      ?? net.connect(server.endpoint.port, server.address);
+    socket.unref(); // Pending calls keep the process alive; idle connections must not.
     socket.on('connect', () => {
       socket.setNoDelay(true).setKeepAlive(true, limits.PING_TIMEOUT_MS);
-      this.#alarm.set(now() + (servers.count > 1 ? limits.PROBE_MS : limits.PING_TIMEOUT_MS));
+      this.#quietSince = runningTime();
+      this.#openingTimeout = credentials ? limits.STAGGER_TLS_MS + limits.HANDSHAKE_MS : limits.PING_TIMEOUT_MS;
     });
     socket.on(credentials ? 'secureConnect' : 'connect', () => {
+      this.#pingedAt = runningTime();
       socket.write(Buffer.concat([wire.PROBE_3, wire.PROBE].map((id) => wire.encode({ op: 'P', id, text: '' }))));
     });
     socket.on('data', (bytes) => this.#read(bytes));
@@ -87,10 +113,36 @@ class Connection {
     socket.on('error', (error) => this.fail('authorizationError' in socket && socket.authorizationError
       ? failures.insecure(`the certificate of ${this.label} is not trusted: ${error.message}`, error)
       : failures.ofSocket(error, this.label)));
+    return socket;
   }
 
   get usable() {
     return this.state === 'open' && this.ready;
+  }
+
+  get isVerifying() {
+    return this.established && this.attemptStart !== undefined;
+  }
+
+  get isInTlsHandshake() {
+    return this.#pool.credentials !== undefined && !this.established && !this.#socket.connecting;
+  }
+
+  /**
+   * Returns whether an acquire with this deadline may be sent without a ping first (the "probe after idleness" rule).
+   * @param {number} deadline
+   * @param {number} time the current time
+   */
+  mayAcquire(deadline, time) {
+    return !this.isVerifying && (time - this.receivedAt < limits.UNVERIFIED_MS || deadline - time < 3 * this.roundTrip);
+  }
+
+  /** Pings an idle connection. The pool is notified of the pong. */
+  verify() {
+    if (this.isVerifying) return;
+    this.attemptStart = runningTime();
+    this.ping();
+    if (!this.#alarm.isSet) this.#alarm.set(now() + limits.PING_AFTER_MS);
   }
 
   /**
@@ -103,6 +155,7 @@ class Connection {
     request.frame = frame;
     request.connection = this;
     request.sentAt = time;
+    request.sentAtRunning = runningTime(time);
     if (!this.hasInfo && 'SLW'.includes(frame.op)) {
       request.settle({ failure: failures.tooOld(this.label) });
       return;
@@ -111,7 +164,7 @@ class Connection {
       request.settle({ failure: failures.INSTANCE_CONFLICT });
       return;
     }
-    if (this.awaited.size === 0) this.#quietSince = time;
+    if (this.awaited.size === 0) this.#quietSince = request.sentAtRunning;
     if (!this.#alarm.isSet) this.#alarm.set(time + limits.PING_AFTER_MS);
     this.awaited.add(request);
     const same = this.#unanswered.get(frame.id);
@@ -133,10 +186,13 @@ class Connection {
     if (this.state !== 'closed') this.#socket.write(wire.encode(frame));
   }
 
+  /** Sends a ping unless one is unanswered, and returns the running time at which it was sent. */
   ping() {
-    if (this.#pingedAt > this.#quietSince) return;
-    this.#pingedAt = now();
-    this.write({ op: 'P', id: PING, text: '' });
+    if (this.#pingedAt === undefined) {
+      this.#pingedAt = runningTime();
+      this.write({ op: 'P', id: PING, text: '' });
+    }
+    return this.#pingedAt;
   }
 
   /**
@@ -144,12 +200,7 @@ class Connection {
    * @param {number} timeout
    */
   challenge(timeout) {
-    if (this.#pingedAt <= this.receivedAt) {
-      this.#pingedAt = now();
-      this.write({ op: 'P', id: PING, text: '' });
-    } else if (now() >= this.#pingedAt + timeout) {
-      this.fail(failures.timedOut(this.label));
-    }
+    if (runningTime() >= this.ping() + timeout) this.fail(failures.timedOut(this.label));
   }
 
   /**
@@ -174,13 +225,14 @@ class Connection {
   fail(failure, { uncertain = true } = {}) {
     if (this.state === 'closed') return;
     const wasRetired = this.state === 'retired';
-    this.close(failure, { uncertain });
+    this.close(failure, { uncertain, failed: true });
     if (!wasRetired) this.#pool.onFailure(this, failure);
   }
 
   /** @param {Failure} failure the outcome of all unanswered requests */
-  close(failure, { uncertain = true } = {}) {
+  close(failure, { uncertain = true, failed = false } = {}) {
     this.state = 'closed';
+    if (this.reported) this.#pool.events.disconnected(this.label, failed ? failure : undefined);
     this.group.connections.delete(this);
     this.#alarm.clear();
     this.#socket.destroy();
@@ -193,37 +245,35 @@ class Connection {
     if (this.state === 'retired' && this.awaited.size === 0) this.close(failures.timedOut(this.label));
   }
 
-  #overdue() {
-    if (this.#pool.credentials && !this.#socket.connecting && !this.slow) {
-      this.slow = true;
-      this.#alarm.set(now() + limits.HANDSHAKE_MS);
-      this.#pool.dispatchSoon();
-    } else {
-      this.fail(failures.timedOut(this.label));
-    }
+  #watchOpening() {
+    const left = this.#quietSince + this.#openingTimeout - runningTime();
+    if (left > 0) this.#alarm.set(now() + left);
+    else this.fail(failures.timedOut(this.label));
   }
 
   #watch() {
     const time = now();
-    const quiet = time - this.#quietSince;
-    if (this.awaited.size === 0) {
+    const quiet = runningTime(time) - this.#quietSince;
+    if (this.awaited.size === 0 && !this.isVerifying) {
       if (this.usable && !this.group.waits) return;
       if (quiet >= limits.IDLE_MS) this.retire();
       else this.#alarm.set(time + limits.PING_AFTER_MS);
     } else if (quiet < limits.PING_AFTER_MS) {
-      this.#alarm.set(this.#quietSince + limits.PING_AFTER_MS);
+      this.#alarm.set(time + limits.PING_AFTER_MS - quiet);
     } else {
-      this.ping();
-      const end = this.#pingedAt + limits.PING_TIMEOUT_MS;
-      if (time >= end) this.fail(failures.timedOut(this.label));
-      else this.#alarm.set(Math.min(end, time + limits.PING_AFTER_MS));
+      const left = this.ping() + limits.PING_TIMEOUT_MS - runningTime(time);
+      if (left <= 0) this.fail(failures.timedOut(this.label));
+      else this.#alarm.set(time + Math.min(left, limits.PING_AFTER_MS));
     }
   }
 
   /** @param {Buffer} chunk */
   #read(chunk) {
     const bytes = this.#unread ? Buffer.concat([this.#unread, chunk]) : chunk;
-    this.receivedAt = this.#quietSince = now();
+    this.receivedAt = now();
+    this.#quietSince = runningTime(this.receivedAt);
+    if (this.#pingedAt !== undefined) this.roundTrip = Math.min(this.roundTrip, this.#quietSince - this.#pingedAt);
+    this.#pingedAt = undefined;
     let at = 0;
     while (this.state !== 'closed') {
       const next = wire.decode(bytes, at);
@@ -261,6 +311,9 @@ class Connection {
       this.#handleReason(frame, this.#reasonQuery);
     } else if (frame.op !== 'P' || frame.id !== PING) {
       this.#match(frame);
+    } else if (this.isVerifying) {
+      this.#endAttempt();
+      if (this.usable) this.#pool.onVerified(this);
     }
   }
 
@@ -284,7 +337,13 @@ class Connection {
     this.#reportState(failure?.quarantined ? failure : undefined);
   }
 
+  #endAttempt() {
+    this.attemptStart = undefined;
+    this.slow = false;
+  }
+
   #open() {
+    this.#endAttempt();
     this.state = 'open';
     this.established = true;
     this.#alarm.set(now() + limits.PING_AFTER_MS);

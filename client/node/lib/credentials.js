@@ -1,13 +1,12 @@
 // The client's TLS credentials: its certificate, private key and trust store.
 'use strict';
 
-const { X509Certificate, createPrivateKey } = require('node:crypto');
-const fs = require('node:fs');
-const net = require('node:net');
-const { resolve } = require('node:path');
-const tls = require('node:tls');
-const { checkOptions } = require('./arguments');
+const {
+  buffer: { Buffer }, crypto: { X509Certificate, createPrivateKey }, fs, net, path: { resolve }, tls, url, util,
+} = require('./builtins').builtins();
+const { checkOptions, invalid } = require('./arguments');
 const { InvalidError } = require('./errors');
+const { checkHost, createContext } = require('./trust');
 
 /** @import {TlsOptions} from '../index' */
 
@@ -15,10 +14,19 @@ const PARTS = /** @type {const} */ (['cert', 'key', 'ca']);
 
 /**
  * @param {NonNullable<TlsOptions['ca']>} source
- * @returns {string | URL | undefined} the path, or undefined if `source` is PEM data
+ * @returns {string | undefined} the path, or undefined if `source` is PEM data
  */
 function pathOf(source) {
-  return source instanceof URL || (typeof source === 'string' && !source.includes('-----BEGIN')) ? source : undefined;
+  if (typeof source === 'string') return source.includes('-----BEGIN') ? undefined : source;
+  // Avoid instanceof, because the object may come from another realm, such as jest's.
+  return util.types.isUint8Array(source) || !source.href?.startsWith('file:') ? undefined : url.fileURLToPath(source.href);
+}
+
+/** @param {string | undefined} value Returns whether the value of LOQUET_TLS switches TLS on. */
+function isSwitchedOn(value = '') {
+  if (/^\s*(1|true|yes|on)\s*$/i.test(value)) return true;
+  if (/^\s*(0|false|no|off|)\s*$/i.test(value)) return false;
+  throw invalid('LOQUET_TLS', '1 or 0', value);
 }
 
 /**
@@ -36,7 +44,7 @@ function withSource(sources, name, use) {
   } catch (error) {
     // Omit an overlong path from the message. It may really be a private key in the wrong format, which must not be
     // logged.
-    const path = String(pathOf(source) ?? '');
+    const path = pathOf(source) ?? '';
     const { syscall, code } = /** @type {NodeJS.ErrnoException} */ (error);
     const wanted = name === 'key' ? 'private key without a passphrase' : 'certificate';
     const why = syscall ? `cannot be read (${code})` : `contains no ${wanted} in PEM format`;
@@ -46,7 +54,7 @@ function withSource(sources, name, use) {
 
 /**
  * Returns the identity that servers derive from a certificate: its first URI or DNS name, or else its CN.
- * @param {X509Certificate} cert
+ * @param {import('node:crypto').X509Certificate} cert
  */
 function identityOf(cert) {
   const first = /(?:^|, )(?:URI|DNS):([^,]+)/.exec(cert.subjectAltName ?? '')?.[1];
@@ -57,7 +65,7 @@ function identityOf(cert) {
 
 class Credentials {
   /** @type {string | undefined} */ identity;
-  /** @type {tls.SecureContext | undefined} */ #context;
+  /** @type {import('node:tls').SecureContext | undefined} */ #context;
   #loaded = '';
   #sources;
 
@@ -74,7 +82,8 @@ class Credentials {
       cert = env.LOQUET_TLS_CERT?.trim(), key = env.LOQUET_TLS_KEY?.trim(), ca = env.LOQUET_TLS_CA?.trim(),
     } = given;
     if (key && !cert) throw new InvalidError('a TLS key is set without its certificate');
-    return option || cert || ca ? new Credentials({ cert, key: key || cert, ca }) : undefined;
+    const enabled = option || isSwitchedOn(env.LOQUET_TLS) || cert || ca;
+    return enabled ? new Credentials({ cert, key: key || cert, ca }) : undefined;
   }
 
   /** @param {TlsOptions} sources */
@@ -100,6 +109,7 @@ class Credentials {
       port,
       servername: net.isIP(host) ? undefined : host,
       secureContext: this.#context,
+      checkServerIdentity: (_, certificate) => checkHost(host, certificate),
       rejectUnauthorized: true, // overrides NODE_TLS_REJECT_UNAUTHORIZED
     });
   }
@@ -110,7 +120,7 @@ class Credentials {
       withSource(sources, name, (source) => {
         const path = pathOf(source);
         if (path) return fs.readFileSync(path, 'utf8');
-        return String(source instanceof Uint8Array ? Buffer.from(source) : source);
+        return String(util.types.isUint8Array(source) ? Buffer.from(source) : source);
       })));
     const loaded = [cert, key, ca].join();
     if (loaded === this.#loaded) return;
@@ -120,7 +130,7 @@ class Credentials {
     const secret = withSource(sources, 'key', () => createPrivateKey({ key: key ?? '', passphrase: '' }));
     if (secret && !ours?.checkPrivateKey(secret)) throw new InvalidError('the TLS key does not match the certificate');
     try {
-      this.#context = tls.createSecureContext({ cert, key, ca, minVersion: 'TLSv1.2' });
+      this.#context = createContext({ cert, key, ca });
     } catch (cause) {
       throw new InvalidError(`cannot use the TLS certificate: ${cause}`, { cause });
     }

@@ -11,6 +11,11 @@ class LoquetError extends Error {
     super(printable(message), cause === undefined ? undefined : { cause });
     this.key = key;
   }
+
+  /** Adds the name and the message, which JSON.stringify omits for an Error. */
+  toJSON() {
+    return { .../** @type {{code: api.ErrorCode}} */ (this), name: this.name, message: this.message };
+  }
 }
 
 class BusyError extends LoquetError { code = /** @type {const} */ ('LOQUET_BUSY'); }
@@ -52,9 +57,12 @@ function printable(text) {
 
 module.exports = {
   LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,
-  ClosedError,
+  ClosedError, printable,
 };
 
-for (const [name, { prototype }] of Object.entries(module.exports)) {
-  Object.defineProperty(prototype, 'name', { value: name, writable: true, configurable: true });
+// Set the names explicitly, because a minifier renames the classes.
+for (const [name, type] of Object.entries(module.exports)) {
+  if (type === printable) continue;
+  Object.defineProperty(type, 'name', { value: name });
+  Object.defineProperty(type.prototype, 'name', { value: name, writable: true, configurable: true });
 }

@@ -11,6 +11,8 @@ const { ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = r
  * @property {boolean} [leaderless] the server is reachable, but not ready
  * @property {boolean} [quarantined] the cluster accepts only releases
  * @property {boolean} [overQuota] the server allows this identity no further connection
+ * @property {boolean} [noDescriptor] this process cannot open another socket
+ * @property {boolean} [silent] a timeout, which a stall of this process can cause too
  * @property {boolean} [unsent] the request was assigned to a connection, but never written
  * @property {unknown} [cause]
  */
@@ -31,7 +33,7 @@ const refused = (text) => ({ type: UnavailableError, retry: 'elsewhere', text })
 const final = (type, text) => ({ type, retry: 'never', text });
 
 /** @type {(server: string) => Failure} */
-const timedOut = (server) => unreachable(`${server} did not respond in time`);
+const timedOut = (server) => ({ ...unreachable(`${server} did not respond in time`), silent: true });
 
 /** @type {(server: string) => Failure} */
 const noLeader = (server) => ({ ...unreachable(`${server} has no leader`), leaderless: true });
@@ -99,7 +101,7 @@ function ofError({ code, text }, server) {
   switch (code) {
     case 6: return stopping(server);
     case 7: return noLeader(server);
-    case 10: return insecure(`${server} requires TLS: set the tls option or LOQUET_TLS_CA`);
+    case 10: return insecure(`${server} requires TLS: set the tls option, LOQUET_TLS_CA or LOQUET_TLS=1`);
     case 11: return unreachable(`${server} no longer accepts the certificate of this connection`);
     case 12: return overQuota(server);
     default: return refused(`${server} closed the connection with error ${code}: ${text}`);
@@ -122,10 +124,18 @@ const ALERTS = [
 function ofSocket(error, server) {
   const alert = ALERTS.find(([pattern]) => pattern.test(error.message));
   if (alert) return insecure(`${server} ${alert[1]}`, error);
+  if (error.code === 'EMFILE' || error.code === 'ENFILE') {
+    const text = `cannot connect to ${server}: too many open files (${error.code})`;
+    return { ...unreachable(text, error), noDescriptor: true };
+  }
   const what = error.syscall === 'connect' ? 'cannot connect to' : 'lost the connection to';
   return unreachable(`${what} ${server} (${error.code ?? error.message})`, error);
 }
 
+/** @param {number} ms the total length of the stalls */
+const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} s`;
+
 module.exports = {
   CLOSED, INSTANCE_CONFLICT, LIMITS, unreachable, insecure, timedOut, noLeader, tooOld, ofReason, ofError, ofSocket,
+  blocked,
 };

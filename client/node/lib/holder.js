@@ -37,12 +37,22 @@ function describe({ holder, holders, waiters }) {
 }
 
 /**
- * Builds a HeldError, asking the server that just refused the acquire who holds the key. If that query fails, the error
- * has no holder.
+ * @param {import('./pool').Pool} pool
+ * @param {string} key
+ * @param {KeyState} state
+ */
+function heldError(pool, key, state = stateOf(undefined)) {
+  const isOurs = [...pool.locks.get(key) ?? []].some(({ held }) => held);
+  const holder = isOurs ? 'this client; locks are not reentrant' : describe(state);
+  return new HeldError(`'${key}' is held by ${holder}`, { key, holder: state.holder });
+}
+
+/**
+ * Asks the server that just refused an acquire who holds the key. If the query fails, the result has no holder.
  * @param {string} key
  * @param {import('./connection').Connection | undefined} connection
  */
-async function heldError(key, connection) {
+async function queryHolder(key, connection) {
   const request = new Request(() => ({ op: 'W', text: key, id: 0n }), now() + HOLDER_QUERY_MS, 'once');
   if (connection?.usable) {
     connection.put(request, now());
@@ -50,8 +60,7 @@ async function heldError(key, connection) {
     await request.until(request.deadline);
     connection.abandon(request);
   }
-  const state = stateOf(request.outcome?.response);
-  return new HeldError(`'${key}' is held by ${describe(state)}`, { key, holder: state.holder });
+  return stateOf(request.outcome?.response);
 }
 
-module.exports = { stateOf, heldError };
+module.exports = { stateOf, heldError, queryHolder };

@@ -5,7 +5,7 @@ const { UnknownError } = require('./errors');
 const failures = require('./failures');
 const { RESPONSE_MIN_MS, REQUEST_MS } = require('./limits');
 const { Request } = require('./request');
-const { now } = require('./time');
+const { now, runningTime } = require('./time');
 const { renewFrame } = require('./wire');
 
 /**
@@ -20,7 +20,7 @@ const { renewFrame } = require('./wire');
  * `mayShorten` means that the unanswered attempt was a renewal that sets the lease outright (a K or L frame). If it is
  * executed late, it may shorten the lease of a later renewal.
  * @typedef {({response: Response, sentAt: number, failure?: undefined} | {response?: undefined, failure: Failure})
- *   & {uncertain: boolean, mayShorten: boolean}} Result
+ *   & {server: string | undefined, uncertain: boolean, mayShorten: boolean}} Result
  */
 
 /** @param {AbortSignal[]} signals */
@@ -42,32 +42,62 @@ function retryPolicy(pool) {
 }
 
 /**
- * Sends a request once. The response timeout is a third of the time left until the deadline. If the client has only one
- * server, it keeps waiting past that timeout for as long as the server responds to pings.
+ * `deadline` is a real time, by default REQUEST_MS from now. `timeout` is a further limit, in running time.
+ * `onFailure` is called for each attempt that fails or cannot be sent in time.
+ * @typedef {{deadline?: number, timeout?: number, signals?: AbortSignal[], onFailure?: (failure: Failure) => void}} Limits
+ */
+
+/**
+ * Returns whether a request has had no response for too long. Stalls do not count, unless they are using up the time in
+ * which another server could still be tried.
+ * @param {Request} request
+ * @param {number} timeout
+ * @param {number} readAt a time after which the socket was read
+ */
+function isOverdue({ sentAt, sentAtRunning, deadline }, timeout, readAt) {
+  const silence = runningTime() - sentAtRunning;
+  return silence >= timeout
+    || (silence >= RESPONSE_MIN_MS / 2 && readAt - sentAt >= Math.max(timeout, (deadline - sentAt) / 3));
+}
+
+/**
+ * Sends a request once. The response timeout is a third of the time left. If the client has only one server, it keeps
+ * waiting past that timeout for as long as the server responds to pings.
  * @param {Pool} pool
  * @param {Request} request
- * @param {{signals: AbortSignal[], resend: boolean}} options if `resend` is false, waits until the deadline
+ * @param {{giveUpAt: number, signals: AbortSignal[], resend: boolean, onFailure: Limits['onFailure']}} options
+ *   `giveUpAt` is a running time. If `resend` is false, there is no response timeout.
  * @returns {Promise<Outcome>}
  */
-async function attempt(pool, request, { signals, resend }) {
+async function attempt(pool, request, { giveUpAt, signals, resend, onFailure }) {
   const { deadline } = request;
-  const timeout = !resend ? Infinity : Math.max(RESPONSE_MIN_MS, Math.min(deadline - now(), REQUEST_MS) / 3);
+  let time = now();
+  const left = Math.min(deadline - time, giveUpAt - runningTime(time));
+  const timeout = !resend ? Infinity : Math.max(RESPONSE_MIN_MS, Math.min(left, REQUEST_MS) / 3);
+  let checkAt = runningTime(time) + timeout;
   let pingedAt = 0;
+  request.wantedBy = time + left;
   pool.submit(request);
-  for (;;) {
-    await request.until(Math.min(deadline, (pingedAt || request.sentAt || now()) + timeout), signals);
-    const { outcome, connection, sentAt } = request;
+  for (;; time = now()) {
+    const readAt = await request.until(Math.min(deadline, time + Math.min(checkAt, giveUpAt) - runningTime(time)), signals);
+    const { outcome, connection, sentAtRunning } = request;
     if (outcome) return outcome;
-    const over = now() >= deadline || anyAborted(signals);
+    const running = runningTime();
+    const over = readAt >= deadline || running >= giveUpAt || anyAborted(signals);
     if (!connection) {
       if (over) return { failure: pool.withdraw(request) };
-    } else if (over || now() >= sentAt + timeout) {
-      if (over || pool.servers.count > 1 || connection.receivedAt < pingedAt) {
-        if (now() - sentAt >= RESPONSE_MIN_MS) pool.failOver(connection);
-        connection.abandon(request);
-        return { failure: failures.timedOut(connection.label), uncertain: true };
-      }
+      if (running < checkAt) continue;
+      onFailure?.(pool.servers.explain());
+      checkAt = running + timeout;
+    } else if (!over && !isOverdue(request, timeout, readAt)) {
+      checkAt = sentAtRunning + timeout;
+    } else if (over || pool.servers.count > 1 || (running >= checkAt && connection.receivedAt < pingedAt)) {
+      if (!over || running - sentAtRunning >= RESPONSE_MIN_MS) pool.failOver(connection);
+      connection.abandon(request);
+      return { failure: failures.timedOut(connection.label), uncertain: true };
+    } else if (running >= checkAt || pingedAt === 0) {
       pingedAt = now();
+      checkAt = running + timeout;
       connection.ping();
     }
   }
@@ -77,24 +107,29 @@ async function attempt(pool, request, { signals, resend }) {
  * Sends a frame, retrying until it gets a response, fails permanently, or times out. Never rejects.
  * @param {Pool} pool
  * @param {Frame | ((level: number) => Frame)} frame
- * @param {{deadline?: number, signals?: AbortSignal[], kind?: 'once' | 'persistent', resend?: boolean}} options
+ * @param {Limits & {kind?: 'once' | 'persistent', purpose?: 'renewal', resend?: boolean}} options
  *   `resend`: whether to retry after an attempt that may have been executed
  * @returns {Promise<Result>}
  */
 async function sendIdempotent(pool, frame, {
-  deadline = now() + REQUEST_MS, signals = [], kind = 'persistent', resend = true,
+  deadline = now() + REQUEST_MS, timeout = Infinity, signals = [], onFailure,
+  kind = 'persistent', purpose, resend = true,
 } = {}) {
   const mayRetry = retryPolicy(pool);
+  const giveUpAt = runningTime() + timeout;
   let uncertain = false;
   let mayShorten = false;
   for (;;) {
-    const request = new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame), deadline, kind);
-    const outcome = await attempt(pool, request, { signals, resend });
-    if (outcome.response) return { response: outcome.response, sentAt: request.sentAt, uncertain, mayShorten };
+    const request = new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame),
+      deadline, kind, purpose);
+    const outcome = await attempt(pool, request, { giveUpAt, signals, resend, onFailure });
+    const server = request.connection?.label;
+    if (outcome.response) return { response: outcome.response, sentAt: request.sentAt, server, uncertain, mayShorten };
+    onFailure?.(outcome.failure);
     if (outcome.uncertain) uncertain = true;
     if (outcome.uncertain && request.frame?.lease && request.frame.op !== 'X') mayShorten = true;
-    const over = anyAborted(signals) || (uncertain && !resend);
-    if (over || !mayRetry(request, outcome.failure)) return { failure: outcome.failure, uncertain, mayShorten };
+    const over = anyAborted(signals) || (uncertain && !resend) || runningTime() >= giveUpAt;
+    if (over || !mayRetry(request, outcome.failure)) return { failure: outcome.failure, server, uncertain, mayShorten };
     if (outcome.failure.leaderless) kind = 'persistent'; // Elections are short, so keep trying.
   }
 }
@@ -110,15 +145,16 @@ async function sendIdempotent(pool, frame, {
  * Other servers are not affected.
  * @param {Pool} pool
  * @param {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} renewal
- * @param {{deadline?: number, signals?: AbortSignal[]}} options
+ * @param {Limits} given
  * @returns {Promise<Result>}
  */
-async function renew(pool, { key, token, lease, shorten, capped }, { deadline = now() + REQUEST_MS, signals } = {}) {
+async function renew(pool, { key, token, lease, shorten, capped }, given = {}) {
+  const limits = { deadline: now() + REQUEST_MS, ...given, purpose: /** @type {const} */ ('renewal') };
   const extendOnly = { op: 'X', text: key, id: token, lease };
   const plain = renewFrame(key, token, capped ? 0 : lease);
-  const first = await sendIdempotent(pool, (level) => (level >= 3 ? extendOnly : plain), { deadline, signals });
+  const first = await sendIdempotent(pool, (level) => (level >= 3 ? extendOnly : plain), limits);
   if (first.response?.op !== 'X' || !shorten) return first;
-  const second = await sendIdempotent(pool, renewFrame(key, token, lease), { deadline, signals, resend: false });
+  const second = await sendIdempotent(pool, renewFrame(key, token, lease), { ...limits, resend: false });
   return { ...second, uncertain: first.uncertain || second.uncertain, mayShorten: first.mayShorten || second.mayShorten };
 }
 

@@ -3,10 +3,9 @@
 // conflict may come from a dead connection to a cluster that has been replaced.
 'use strict';
 
-const { setTimeout: sleep } = require('node:timers/promises');
 const failures = require('./failures');
 const { INSTANCE_CHECK_MS } = require('./limits');
-const { now } = require('./time');
+const { now, sleep } = require('./time');
 
 /** @import {Connection} from './connection' */
 

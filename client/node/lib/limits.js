@@ -22,13 +22,24 @@ module.exports = {
 
   /** Connect timeout. It allows for one lost SYN. */
   DIAL_MS: 2000,
-  /** Timeout for the first response on a new connection, if there are other servers to try. */
-  PROBE_MS: 1000,
+  /**
+   * If a connection attempt has no result after the stagger, the next server is dialed as well (the "race connections"
+   * rule). The stagger is shorter if a request's deadline is near.
+   */
+  STAGGER_MS: 250,
+  STAGGER_TLS_MS: 1000,
+  STAGGER_MIN_MS: 5,
+  /** A race dials a server that has failed again after this long. */
+  REDIAL_MS: 500,
+  /** How long a request that has tried every known address waits for names to be resolved again. */
+  LOOKUP_MS: 1000,
+  /** After this long without input, a connection must respond to a ping before it carries an acquire. */
+  UNVERIFIED_MS: 1000,
   /** How long an overloaded server may queue a TLS handshake. Reconnecting sooner would only lengthen its queue. */
   HANDSHAKE_MS: 10_000,
   /**
    * While responses are pending, a silent server is pinged after PING_AFTER_MS. The connection is closed if nothing
-   * arrives within a further PING_TIMEOUT_MS.
+   * arrives within a further PING_TIMEOUT_MS. A new connection has the same time to respond to the probe.
    */
   PING_AFTER_MS: 2000,
   PING_TIMEOUT_MS: 5000,
@@ -40,8 +51,8 @@ module.exports = {
    */
   IDLE_MS: 10_000,
   /**
-   * After this long without input, the client polls its sockets before it sends a request. The poll detects connections
-   * that the server has closed.
+   * After this long without input, the client polls its sockets before it sends an acquire. The poll detects
+   * connections that the server has closed.
    */
   STALE_MS: 50,
   /** Bounds of the exponential backoff that applies once every server has been tried and has failed. */
@@ -56,10 +67,14 @@ module.exports = {
   JITTER_MS: 250,
 
   /**
-   * Maximum waiting acquires per connection. If the connection is closed to abort one of them, the outcomes of all of
-   * them become unknown.
+   * Waiting acquires per connection, as long as more connections can be opened. If the connection is closed to abort one
+   * of them, the outcomes of all of them become unknown.
    */
   WAITS_MAX: 8,
+  /** Maximum connections for waiting acquires (the "bound the connections" rule). */
+  WAIT_CONNECTIONS_MAX: 64,
+  /** After running out of file descriptors or reaching the connection quota, the client opens no more for this long. */
+  SHORTAGE_MS: 1000,
   /** Maximum concurrent dials; far below a server's listen backlog. */
   DIALS_MAX: 16,
   /** Maximum number of endpoints, and of addresses per endpoint. A cluster has at most nine members. */

@@ -4,11 +4,13 @@
 // expires. `held` reads the clock instead of relying on a timer, which a blocked event loop would delay.
 'use strict';
 
+const { inspect } = require('./builtins').builtins().util;
 const { checkLease, checkOptions } = require('./arguments');
 const { errorOf, release, renew, unansweredRenewalError } = require('./idempotent');
 const { InvalidError, LostError } = require('./errors');
+const { blocked } = require('./failures');
 const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, WAKE_MS } = require('./limits');
-const { Alarm, now, onAbort } = require('./time');
+const { Alarm, checkForStallSoon, lastStall, now, onAbort, stallListeners, stalledTime } = require('./time');
 
 /** @type {typeof Symbol.asyncDispose} Node.js before 18.18 lacks it, so fall back to the symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
@@ -31,6 +33,13 @@ class Lock {
   #renews;
   #endsAt = 0;
   #renewAt = 0;
+  /** After a stall, the next renewal may be sent as early as this. */
+  #earliestRenewal = 0;
+  #grantedAt = now();
+  /** The value of stalledTime() when the lease was last confirmed. */
+  #stalledBefore = 0;
+  /** Whether the 'released' or 'lost' event was emitted. */
+  #endReported = false;
   /** The shortest lease among unanswered renewals. Such a renewal may still arrive and override a later one. */
   #unansweredLease = Infinity;
   /**
@@ -46,7 +55,8 @@ class Lock {
   /** @type {AbortController | undefined} backs `signal`; created lazily because it is expensive */ #work;
   /** @type {{done: Promise<unknown>, stop: AbortController} | undefined} */ #renewal;
   /** @type {ReturnType<typeof release> | undefined} */ #release;
-  #alarm = new Alarm(() => this.#tick());
+  #alarm = new Alarm((readAt) => this.#tick(readAt));
+  #onStall = () => this.#renewIfDue();
   #forgetClient;
 
   /**
@@ -62,15 +72,17 @@ class Lock {
     this.#renews = renews;
     if (mayShorten) this.#unansweredLease = lease;
     this.#forgetClient = onAbort(pool.closing, () => this.#lose('the client was closed', { certain: false }));
+    pool.locks.set(key, (pool.locks.get(key) ?? new Set()).add(this));
     this.#countFrom(sentAt);
     this.#schedule();
+    if (renews) {
+      stallListeners.add(this.#onStall);
+      checkForStallSoon();
+    }
   }
 
   get held() {
-    if (!this.#ended && now() >= this.#endsAt) {
-      const why = this.#renews ? 'no renewal was confirmed in time' : 'its lease expired without renewal';
-      this.#lose(this.#failure ? `${why}: ${this.#failure.text}` : why, { certain: false });
-    }
+    if (!this.#ended && now() >= this.#endsAt) this.#lose(this.#whyExpired(), { certain: false });
     return !this.#ended;
   }
 
@@ -90,6 +102,15 @@ class Lock {
       if (this.held) return;
       throw this.#loss ?? new LostError(`'${this.key}' was released or detached`, { key: this.key, certain: true });
     };
+  }
+
+  toJSON() {
+    return { key: this.key, token: String(this.token), held: this.held, remaining: this.remaining };
+  }
+
+  /** @param {number} _ @param {import('node:util').InspectOptions} options */
+  [inspect.custom](_, options) {
+    return `Lock ${inspect({ ...this.toJSON(), token: this.token }, options)}`;
   }
 
   /** @param {{lease?: number}} options */
@@ -168,32 +189,85 @@ class Lock {
     }
   }
 
+  /**
+   * Reports a loss without waiting for the next renewal. Only a FakeServer can do that.
+   * @param {Lock} lock
+   * @param {{certain: boolean}} details
+   */
+  static revoke(lock, { certain }) {
+    if (lock.held) lock.#lose(certain ? NOT_HELD : lock.#whyExpired(), { certain });
+  }
+
+  /** @param {Lock} lock */
+  static renews(lock) {
+    return lock.#renews;
+  }
+
   #releaseOnce() {
     if (this.held) this.#end();
-    this.#release ??= release(this.#pool, this.key, this.token);
+    if (!this.#release) {
+      this.#release = release(this.#pool, this.key, this.token);
+      if (this.#pool.events.wanted) this.#release.then((result) => this.#reportRelease(result));
+    }
     return this.#release;
   }
 
+  /** @param {import('./idempotent').Result} result */
+  #reportRelease(result) {
+    const { response, server, uncertain } = result;
+    if (response?.op === 'N' && !uncertain) this.#reportEnd('lost', server, this.#lossError(NOT_HELD, true));
+    else this.#reportEnd('released', server, result.failure && errorOf(this.key, 'released', result));
+  }
+
+  /** @param {'released' | 'lost'} kind @param {string | undefined} server @param {Error | undefined} error */
+  #reportEnd(kind, server, error) {
+    if (this.#endReported) return;
+    this.#endReported = true;
+    this.#pool.events.emit(kind, { key: this.key, token: this.token, server, duration: now() - this.#grantedAt, error });
+  }
+
   #end() {
+    const { locks } = this.#pool;
     this.#ended = true;
     this.#alarm.clear();
     this.#renewal?.stop.abort();
     this.#forgetClient();
+    stallListeners.delete(this.#onStall);
+    const sameKey = locks.get(this.key);
+    if (sameKey?.delete(this) && sameKey.size === 0) locks.delete(this.key);
+  }
+
+  #whyExpired() {
+    const stalled = stalledTime() - this.#stalledBefore;
+    const wasBlocked = this.#renews && stalled >= this.#lease / 3;
+    const failure = wasBlocked && this.#failure?.silent ? undefined : this.#failure;
+    const causes = [wasBlocked && blocked(stalled), failure?.text].filter(Boolean).join(', and ');
+    const why = this.#renews ? 'no renewal was confirmed in time' : 'its lease expired without renewal';
+    return causes ? `${why}: ${causes}` : why;
+  }
+
+  /** @param {string} why @param {boolean} certain */
+  #lossError(why, certain) {
+    const { key } = this;
+    return new LostError(`lock '${key}' ${certain ? 'is no longer' : 'may no longer be'} held: ${why}`, { key, certain });
   }
 
   /** @param {string} why @param {{certain: boolean}} details */
   #lose(why, { certain }) {
     this.#end();
-    this.#loss = new LostError(`lock '${this.key}' ${certain ? 'is no longer' : 'may no longer be'} held: ${why}`,
-      { key: this.key, certain });
+    this.#loss = this.#lossError(why, certain);
     this.#work?.abort(this.#loss);
+    this.#reportEnd('lost', undefined, this.#loss);
   }
 
   /** @param {number} sentAt */
   #countFrom(sentAt) {
     const lease = Math.min(this.#lease, this.#unansweredLease);
+    const interval = Math.min(lease / 3, RENEW_MAX_MS);
     this.#endsAt = endOfLease(sentAt, lease);
-    this.#renewAt = sentAt + Math.min(lease / 3, RENEW_MAX_MS);
+    this.#renewAt = sentAt + interval;
+    this.#earliestRenewal = sentAt + interval / 2;
+    this.#stalledBefore = stalledTime();
   }
 
   get #nextRenewal() {
@@ -204,9 +278,19 @@ class Lock {
     if (!this.#ended) this.#alarm.set(Math.min(this.#endsAt, this.#nextRenewal, now() + WAKE_MS));
   }
 
-  #tick() {
-    if (this.held && now() >= this.#nextRenewal) this.#renewFor(this.#lease);
-    else this.#schedule();
+  /** @param {number} readAt */
+  #tick(readAt) {
+    // The lease may have ended during a stall after `readAt`. Read the socket again before giving up on a renewal.
+    if (this.#renewal && readAt < this.#endsAt) this.#schedule();
+    else if (this.held && !this.#renewIfDue()) this.#schedule();
+  }
+
+  /** Starts a renewal if it is due, or would be overdue after another stall like the last one. Returns whether it did. */
+  #renewIfDue() {
+    const time = now();
+    if (time < Math.max(this.#earliestRenewal, this.#nextRenewal - lastStall()) || !this.held) return false;
+    this.#renewFor(this.#lease);
+    return true;
   }
 
   /** @param {number} lease */
@@ -216,19 +300,45 @@ class Lock {
     this.#endsAt = Math.min(before, endOfLease(now(), lease));
     const capped = this.#capped && lease === this.#lease;
     const renewal = { key: this.key, token: this.token, lease, shorten, capped };
-    const deadline = Math.min(now() + REQUEST_MS, this.#endsAt);
     const stop = new AbortController();
-    const done = renew(this.#pool, renewal, { deadline, signals: [stop.signal] }).then((result) => {
+    const startedAt = now();
+    const onFailure = this.#failureReporter(startedAt);
+    // An explicit renewal has a caller and therefore a deadline. An automatic one outlasts stalls while the lease does.
+    const deadline = Math.min(this.#endsAt, shorten ? startedAt + REQUEST_MS : Infinity);
+    const limits = { deadline, timeout: REQUEST_MS, signals: [stop.signal], onFailure };
+    const done = renew(this.#pool, renewal, limits).then((result) => {
       this.#renewal = undefined;
       this.#failure = result.failure;
       if (result.failure && !result.mayShorten) this.#endsAt = before;
-      if (this.held) this.#renewed(lease, result);
-      this.#schedule();
+      // A confirmation counts even if a stall kept it unread past #endsAt: it proves that the lease never expired.
+      if (!this.#ended) this.#renewed(lease, result);
+      if (this.held && !result.failure) {
+        const { key, token } = this;
+        this.#pool.events.emit('renewed', { key, token, server: result.server, duration: now() - startedAt });
+      }
+      // After an explicit renewal, callers that wait for `done` go first.
+      if (shorten || !this.#renewIfDue()) this.#schedule();
       return result;
     });
     this.#renewal = { done, stop };
     this.#schedule();
     return done;
+  }
+
+  /**
+   * Returns a function that records the failed attempts of one renewal, and emits an event for the first of them.
+   * @param {number} startedAt
+   */
+  #failureReporter(startedAt) {
+    const { key, token } = this;
+    const { events } = this.#pool;
+    let reported = false;
+    return (/** @type {import('./failures').Failure} */ failure) => {
+      this.#failure = failure;
+      if (reported || this.#ended || !events.wanted) return;
+      reported = true;
+      events.emit('renew_failed', { key, token, duration: now() - startedAt, error: errorOf(key, 'renewed', { failure }) });
+    };
   }
 
   /** @param {number} lease @param {import('./idempotent').Result} result */
@@ -242,7 +352,7 @@ class Lock {
     } else if (result.failure.type === InvalidError && lease === this.#lease && !this.#capped) {
       this.#capped = true;
     } else {
-      this.#renewAt = now() + Math.min(lease / 10, this.#lease / 10, RENEW_RETRY_MAX_MS);
+      this.#renewAt = this.#earliestRenewal = now() + Math.min(lease / 10, this.#lease / 10, RENEW_RETRY_MAX_MS);
     }
   }
 }

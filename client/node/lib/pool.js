@@ -1,7 +1,7 @@
 // The connection pool, which routes requests to a ready server.
 //
-// Acquires that wait have their own connections, and each of these carries only a few acquires. All other requests are
-// pipelined on one connection.
+// Acquires that wait have their own group of connections. All other requests are pipelined on one connection. The groups
+// share connections only if no more can be opened, or if a renewal would otherwise have to wait for a new connection.
 //
 // Event handlers only update state; #dispatch() then runs once per batch of events.
 //
@@ -10,10 +10,13 @@
 'use strict';
 
 const { Connection } = require('./connection');
+const { ConnectionGroup } = require('./connection-group');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
 const { conflict } = require('./instance-conflict');
 const limits = require('./limits');
+const { race } = require('./race');
+const { after, immediately, soon } = require('./real-timers');
 const { Servers } = require('./server-selection');
 const { Alarm, now, onAbort } = require('./time');
 
@@ -22,15 +25,24 @@ const { Alarm, now, onAbort } = require('./time');
  * @import {Request} from './request'
  */
 
-/** @typedef {{waits: boolean, queue: Set<Request>, connections: Set<Connection>, notBefore: number}} ConnectionGroup */
+/**
+ * What a FakeServer substitutes for the network.
+ * @typedef {object} Simulation
+ * @property {(pool: Pool, connection: Connection) => import('node:net').Socket} connect
+ * @property {(callback: () => void, ms: number) => () => void} afterFakeTime calls `callback` once the test has advanced
+ *   its fake timers by `ms`, and returns a function that cancels the call
+ */
 
 class Pool {
-  /** @type {ConnectionGroup} */ #immediate = { waits: false, queue: new Set(), connections: new Set(), notBefore: 0 };
-  /** @type {ConnectionGroup} */ #waits = { waits: true, queue: new Set(), connections: new Set(), notBefore: 0 };
+  /** When the last response arrived. */
+  receivedAt = -Infinity;
+  /** @type {Map<string, Set<import('./lock').Lock>>} the locks that this client holds, by key */ locks = new Map();
+  #immediate = new ConnectionGroup(false);
+  #waits = new ConnectionGroup(true);
   #groups = [this.#immediate, this.#waits];
+  /** @type {Set<Request>} acquires that are queued once the event loop has polled the sockets */ #awaitingPoll = new Set();
   #alarm = new Alarm(() => this.#dispatch());
   #scheduled = false;
-  #receivedAt = 0;
   #closer = new AbortController();
   #closed = false;
   #mayConflict = false;
@@ -38,26 +50,51 @@ class Pool {
 
   /**
    * @param {import('./arguments').Endpoint[]} endpoints
-   * @param {string} name
-   * @param {import('./credentials').Credentials | undefined} credentials
+   * @param {{name: string, events: import('./events').Events, credentials?: import('./credentials').Credentials,
+   *   simulation?: Simulation}} options
    */
-  constructor(endpoints, name, credentials) {
-    this.servers = new Servers(endpoints, () => this.dispatchSoon());
+  constructor(endpoints, { name, events, credentials, simulation }) {
+    const maxBackoff = simulation ? limits.BACKOFF_MIN_MS : limits.BACKOFF_MAX_MS;
+    this.servers = new Servers(endpoints, maxBackoff, () => this.dispatchSoon());
     this.name = name;
+    this.events = events;
     this.credentials = credentials;
+    this.simulation = simulation;
     /** Aborted when close() starts. */
     this.closing = this.#closer.signal;
-    onAbort(this.closing, () => this.#refuse(this.#waits, failures.CLOSED));
+    onAbort(this.closing, () => this.#waits.refuse(failures.CLOSED));
   }
 
   /** @param {Request} request */
   submit(request) {
+    if (request.purpose !== 'acquire' || !this.#mustPoll()) {
+      this.#enqueue(request);
+    } else if (this.#awaitingPoll.add(request).size === 1) {
+      // Wait for two immediates, so that the event loop polls the sockets between them.
+      immediately(() => immediately(() => {
+        for (const each of this.#awaitingPoll) this.#enqueue(each);
+        this.#awaitingPoll.clear();
+      }));
+    }
+  }
+
+  /**
+   * Returns whether a server may have closed a connection unnoticed. An acquire sent on a closed connection would have an
+   * unknown outcome. After a longer silence, the ping that verifies the connection makes the poll unnecessary.
+   */
+  #mustPoll() {
+    const quiet = now() - this.receivedAt;
+    return !this.simulation && (this.#awaitingPoll.size > 0 || (quiet > limits.STALE_MS && quiet < limits.UNVERIFIED_MS));
+  }
+
+  /** @param {Request} request */
+  #enqueue(request) {
     if (this.#closed) {
       request.settle({ failure: failures.CLOSED });
       return;
     }
     request.since = this.servers.failureCount;
-    (request.kind === 'wait' ? this.#waits : this.#immediate).queue.add(request);
+    (request.kind === 'wait' ? this.#waits : this.#immediate).add(request);
     this.dispatchSoon();
   }
 
@@ -66,8 +103,17 @@ class Pool {
    * @param {Request} request
    */
   withdraw(request) {
+    this.#awaitingPoll.delete(request);
     for (const { queue } of this.#groups) queue.delete(request);
     return this.servers.explain();
+  }
+
+  /** Makes sure that a connection for renewals exists or is being opened, so that no renewal has to wait for a dial. */
+  prepareForRenewals() {
+    const { servers } = this;
+    for (const { usable, state } of this.#immediate.connections) if (usable || state === 'opening') return;
+    if (this.#reuseIdleConnection() || this.closing.aborted || now() < this.#immediate.shortUntil) return;
+    if (servers.confirmed) this.#immediate.connections.add(new Connection(this, servers.current, this.#immediate));
   }
 
   /**
@@ -96,13 +142,13 @@ class Pool {
     const end = () => {
       this.#closed = true;
       this.#alarm.clear();
-      this.#refuse(this.#immediate, failures.CLOSED);
+      for (const group of this.#groups) group.refuse(failures.CLOSED);
       for (const connection of this.connections()) connection.close(failures.CLOSED);
     };
-    const timeout = setTimeout(end, limits.CLOSE_MS);
+    const cancelTimeout = after(end, limits.CLOSE_MS, true);
     this.#closer.abort();
     while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight);
-    clearTimeout(timeout);
+    cancelTimeout();
     end();
   }
 
@@ -119,8 +165,13 @@ class Pool {
   /** Returns the key of any queued request, or '' if there is none. */
   queuedKey() {
     const time = now();
-    const queued = this.#groups.flatMap(({ queue }) => [...queue]);
-    return queued.map((request) => request.render(time, 0).text).find(Boolean) ?? '';
+    for (const { queue } of this.#groups) {
+      for (const request of queue) {
+        const { text } = request.render(time, 0);
+        if (text) return text;
+      }
+    }
+    return '';
   }
 
   // ---- Events from connections.
@@ -148,16 +199,33 @@ class Pool {
   /** @param {Connection} connection */
   onReady(connection) {
     const { group, server } = connection;
-    if (!this.servers.confirmed) this.servers.use(server);
+    const others = [...group.connections].filter((other) => other !== connection);
+    this.receivedAt = connection.receivedAt;
+    if (!this.servers.confirmed || (group.queue.size > 0 && others.some(({ slow }) => slow))) this.servers.use(server);
+    if (server === this.servers.current) {
+      for (const other of others) if (other.isVerifying && other.slow) other.retire();
+      this.#endRace(connection);
+    }
     this.#onServerChange();
-    if (!group.waits && [...group.connections].some((other) => other !== connection && other.usable)) connection.retire();
+    if (!group.waits && others.some(({ usable }) => usable)) connection.retire();
+    if (connection.usable && !connection.reported) {
+      connection.reported = true;
+      this.events.connected(connection.label);
+    }
+  }
+
+  /** @param {Connection} connection an idle connection that has responded to a ping */
+  onVerified(connection) {
+    this.receivedAt = connection.receivedAt;
+    if (connection.server === this.servers.current) this.#endRace(connection);
+    this.dispatchSoon();
   }
 
   /** @param {Connection} connection */
   onResponse(connection) {
-    this.#receivedAt = connection.receivedAt;
+    this.receivedAt = connection.receivedAt;
     if (connection.usable) this.servers.succeeded();
-    if (connection.group.queue.size > 0) this.dispatchSoon();
+    if (this.#waits.queue.size > 0 || this.#immediate.queue.size > 0) this.dispatchSoon();
   }
 
   /**
@@ -168,6 +236,13 @@ class Pool {
   onFailure(connection, failure) {
     const { servers } = this;
     const { server, group } = connection;
+    if (this.#isShortage(connection, failure)) {
+      group.shortUntil = now() + limits.SHORTAGE_MS;
+      if (!group.waits) this.#reuseIdleConnection();
+      this.dispatchSoon();
+      return;
+    }
+    if (connection.established && connection.state === 'closed') servers.lookUpAll(); // The name may have moved.
     // If an established connection breaks, the server is not marked as failed, because a new connection may succeed.
     if (!connection.established || connection.state === 'open') servers.recordFailure(server, failure);
     if (server === servers.current) {
@@ -176,7 +251,6 @@ class Pool {
       else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();
     }
     connection.hasResponded = false;
-    if (failure.overQuota && !group.waits) this.#reuseIdleConnection();
     // The server is not ready. One connection is enough to learn when that changes, so stop using the others.
     if (connection.state === 'open') {
       for (const other of group.connections) {
@@ -189,14 +263,10 @@ class Pool {
   dispatchSoon() {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    const run = () => {
+    soon(() => {
       this.#scheduled = false;
       this.#dispatch();
-    };
-    // Call setImmediate twice, so that the event loop polls the sockets between the two callbacks and notices closed
-    // connections. An acquire sent on a closed connection would have an unknown outcome.
-    if (now() - this.#receivedAt > limits.STALE_MS) setImmediate(() => setImmediate(run));
-    else process.nextTick(run);
+    });
   }
 
   // ---- Dispatching and dialing.
@@ -217,24 +287,31 @@ class Pool {
     this.dispatchSoon();
   }
 
+  /** @param {Connection} winner Closes the attempts that have lost the race against this connection. */
+  #endRace({ group, server }) {
+    for (const other of group.connections) {
+      if (other.state === 'opening' && (other.isRacer || other.server !== server)) other.retire();
+    }
+  }
+
   /**
-   * Uses an idle connection for waiting acquires for the other requests instead. At the connection quota, a client could
-   * otherwise neither renew nor release the lock that it has just waited for.
+   * Returns whether a dial failed only because there are too many connections, and an existing one can be shared instead.
+   * @param {Connection} connection
+   * @param {Failure} failure
    */
+  #isShortage(connection, { noDescriptor, overQuota }) {
+    if (!noDescriptor && !overQuota) return false;
+    return this.connections().some(({ usable, server }) => usable && (noDescriptor || server === connection.server));
+  }
+
+  /** Moves an idle connection for waiting acquires to the other group. Returns false if there is none. */
   #reuseIdleConnection() {
-    const idle = [...this.#waits.connections].find(({ usable, awaited }) => usable && awaited.size === 0);
-    if (!idle) return;
+    const idle = this.#waits.usable().find(({ awaited, isVerifying }) => awaited.size === 0 && !isVerifying);
+    if (!idle) return false;
     this.#waits.connections.delete(idle);
     this.#immediate.connections.add(idle);
     idle.group = this.#immediate;
-  }
-
-  /** @param {ConnectionGroup} group @param {Failure} failure @param {(request: Request) => boolean} which */
-  #refuse({ queue }, failure, which = () => true) {
-    for (const request of [...queue].filter(which)) {
-      queue.delete(request);
-      request.settle({ failure: { ...failure, retry: 'never' } });
-    }
+    return true;
   }
 
   #dispatch() {
@@ -242,49 +319,62 @@ class Pool {
     let due = Infinity;
     for (const group of this.#groups) {
       if (group.queue.size > 0) this.#send(group);
-      if (group.queue.size > 0 && !servers.confirmed && servers.allFailedSince(0)) {
-        const hopeless = servers.allRefuseTls();
-        this.#refuse(group, servers.explain(),
-          ({ kind, since }) => (hopeless || kind === 'once') && servers.allFailedSince(since));
-      }
+      if (group.queue.size > 0 && !servers.confirmed && servers.allFailedSince(0)) this.#refuseHopeless(group);
       if (group.queue.size === 0) continue;
-      const notBefore = Math.max(servers.pausedUntil, group.notBefore);
-      if (now() < notBefore) due = Math.min(due, notBefore);
-      else this.#dial(group);
+      if (now() < group.shortUntil && this.connections().some(({ usable }) => usable)) {
+        due = Math.min(due, group.shortUntil);
+      } else {
+        due = Math.min(due, this.#dial(group), race(this, group));
+      }
     }
     if (due < Infinity) this.#alarm.set(due);
   }
 
   /** @param {ConnectionGroup} group */
-  #send({ waits, queue, connections }) {
-    const time = now();
-    for (const connection of connections) {
-      if (!connection.usable) continue;
-      for (const request of queue) {
-        if (waits && connection.awaited.size >= limits.WAITS_MAX) break;
-        queue.delete(request);
-        // Skip an expired request; its timer is about to fire.
-        if (time < request.deadline) connection.put(request, time);
-      }
-      connection.flush();
-      if (queue.size === 0) return;
+  #send(group) {
+    const own = group.usable();
+    if (own.length > 0) {
+      group.send(own);
+    } else if (now() < group.shortUntil) {
+      group.send((group.waits ? this.#immediate : this.#waits).usable());
+    } else if (!group.waits && group.sendRenewals(this.#waits.usable())) {
+      this.prepareForRenewals();
     }
   }
 
-  /** @param {ConnectionGroup} group */
+  /**
+   * Fails the requests for which every server has been tried, unless they should keep trying until their deadlines.
+   * @param {ConnectionGroup} group
+   */
+  #refuseHopeless(group) {
+    const { servers } = this;
+    // A test should not have to sit out the timeout of a release while its FakeServer is unavailable.
+    const all = servers.allRefuseTls() || (this.simulation !== undefined && !group.waits);
+    if (!all && (group.waits || servers.isResolving)) return;
+    group.refuse(servers.explain(), ({ kind, since }) => (all || kind === 'once') && servers.allFailedSince(since));
+  }
+
+  /**
+   * Opens the connections to the current server that the queued requests need. Returns when to call this again.
+   * @param {ConnectionGroup} group
+   */
   #dial(group) {
     const { servers } = this;
     const server = servers.current;
-    const opening = [...group.connections].filter((other) => other.state === 'opening' && other.server === server);
-    const heard = servers.confirmed && now() - this.#receivedAt < limits.PROBE_MS;
+    const time = now();
+    const isUrgent = group.timeLeft(time) < 4 * limits.JITTER_MS;
+    const notBefore = Math.max(servers.pausedUntil, isUrgent ? 0 : group.notBefore);
+    if (time < notBefore) return notBefore;
     if (!server.address) servers.lookUp(server.endpoint);
-    if (!server.address || now() < server.refusedUntil || (!heard && opening.some(({ slow }) => slow))) {
+    if (!server.address || time < server.refusedUntil) {
       servers.nextAfterFailure();
       this.#onServerChange();
-      return;
+      return Infinity;
     }
-    const wanted = group.waits && servers.confirmed ? Math.min(group.queue.size / limits.WAITS_MAX, limits.DIALS_MAX) : 1;
-    for (let count = opening.length; count < wanted; count++) group.connections.add(new Connection(this, server, group));
+    for (let count = group.missingConnections(server, servers.confirmed); count > 0; count--) {
+      group.connections.add(new Connection(this, server, group));
+    }
+    return Infinity;
   }
 }
 

@@ -2,7 +2,7 @@
 // then settled with a response or a failure.
 'use strict';
 
-const { Alarm, onAbort } = require('./time');
+const { Alarm, now, onAbort } = require('./time');
 
 /**
  * @import {Response, Frame} from './wire'
@@ -21,6 +21,8 @@ class Request {
   /** @type {(() => void) | undefined} */ onSettled;
   /** @type {Frame | undefined} the frame that was sent */ frame;
   sentAt = 0;
+  /** `sentAt` on the scale of runningTime(). */
+  sentAtRunning = 0;
   /** The value of `servers.failureCount` when this request was queued. */
   since = 0;
 
@@ -29,11 +31,15 @@ class Request {
    * @param {number} deadline
    * @param {'wait' | 'once' | 'persistent'} kind A 'once' request fails after every server has been tried. The other
    *   kinds keep trying until the deadline. A 'wait' request is sent on a connection reserved for waiting acquires.
+   * @param {'acquire' | 'renewal' | 'other'} purpose
    */
-  constructor(render, deadline, kind) {
+  constructor(render, deadline, kind, purpose = 'other') {
     this.render = render;
     this.deadline = deadline;
     this.kind = kind;
+    this.purpose = purpose;
+    /** When the caller expects to give up. It is before `deadline` if a timeout in running time applies too. */
+    this.wantedBy = deadline;
   }
 
   /** @param {Outcome} outcome */
@@ -42,19 +48,25 @@ class Request {
     this.onSettled?.();
   }
 
+  /** Moves the deadline to the present, and wakes the caller. */
+  expire() {
+    this.deadline = now();
+    this.onSettled?.();
+  }
+
   /**
    * Waits until the request is settled, `time` is reached, or one of the signals is aborted.
    * @param {number} time
    * @param {AbortSignal[]} signals
-   * @returns {Promise<void>}
+   * @returns {Promise<number>} if `time` was reached, a time after which the sockets were read; otherwise 0
    */
   until(time, signals = []) {
-    if (this.outcome || signals.some((signal) => signal.aborted)) return Promise.resolve();
+    if (this.outcome || signals.some((signal) => signal.aborted)) return Promise.resolve(0);
     return new Promise((resolve) => {
-      const wake = () => {
+      const wake = (readAt = 0) => {
         alarm.clear();
         for (const stop of stops) stop();
-        resolve();
+        resolve(readAt);
       };
       const stops = signals.map((signal) => onAbort(signal, wake));
       const alarm = new Alarm(wake);

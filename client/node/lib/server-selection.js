@@ -3,12 +3,11 @@
 // of a host name counts as a separate server.
 'use strict';
 
-const dns = require('node:dns');
-const net = require('node:net');
+const { dns, net } = require('./builtins').builtins();
 const { TlsError } = require('./errors');
 const failures = require('./failures');
-const { BACKOFF_MAX_MS, BACKOFF_MIN_MS, ENDPOINTS_MAX, REFUSED_MS } = require('./limits');
-const { now } = require('./time');
+const { BACKOFF_MIN_MS, ENDPOINTS_MAX, LOOKUP_MS, REFUSED_MS } = require('./limits');
+const { now, runningTime } = require('./time');
 
 /**
  * @import {Endpoint} from './arguments'
@@ -21,11 +20,12 @@ const { now } = require('./time');
  * @property {string} address empty until the host name is resolved
  * @property {Failure} [failure] the last failure, unless the server has been ready since
  * @property {number} failureNumber the value of `failureCount` at the last failure
+ * @property {number} failedAt the running time of the last failure
  * @property {number} refusedUntil after a TLS failure, the server is not dialed before this time
  */
 
 /** @type {(endpoint: Endpoint, address: string) => Server} */
-const newServer = (endpoint, address) => ({ endpoint, address, failureNumber: 0, refusedUntil: 0 });
+const newServer = (endpoint, address) => ({ endpoint, address, failureNumber: 0, failedAt: -Infinity, refusedUntil: 0 });
 
 /** @param {Server[]} servers */
 const anyOf = (servers) => servers[Math.floor(Math.random() * servers.length)];
@@ -41,12 +41,18 @@ class Servers {
   pausedUntil = 0;
   #failedInRound = 0;
   #backoff = BACKOFF_MIN_MS;
-  /** @type {Set<Endpoint>} */ #lookingUp = new Set();
+  /** @type {Map<Endpoint, number>} the running time at which each pending lookup started */ #lookingUp = new Map();
   #all;
+  #maxBackoff;
   #onChange;
 
-  /** @param {Endpoint[]} endpoints @param {() => void} onChange called after each DNS lookup */
-  constructor(endpoints, onChange) {
+  /**
+   * @param {Endpoint[]} endpoints
+   * @param {number} maxBackoff
+   * @param {() => void} onChange called after each DNS lookup
+   */
+  constructor(endpoints, maxBackoff, onChange) {
+    this.#maxBackoff = maxBackoff;
     this.#all = endpoints.map((endpoint) => newServer(endpoint, net.isIP(endpoint.host) ? endpoint.host : ''));
     this.#onChange = onChange;
     this.current = anyOf(this.#all);
@@ -54,6 +60,17 @@ class Servers {
 
   get count() {
     return this.#all.length;
+  }
+
+  /** Whether a lookup may be about to find a new address. */
+  get isResolving() {
+    return [...this.#lookingUp.values()].some((startedAt) => runningTime() - startedAt < LOOKUP_MS);
+  }
+
+  /** Returns all servers in round-robin order, ending with the current one. */
+  inOrder() {
+    const next = this.#all.indexOf(this.current) + 1;
+    return [...this.#all.slice(next), ...this.#all.slice(0, next)];
   }
 
   /**
@@ -85,6 +102,7 @@ class Servers {
   recordFailure(server, failure) {
     server.failure = failure;
     server.failureNumber = ++this.failureCount;
+    server.failedAt = runningTime();
     if (failure.type === TlsError) server.refusedUntil = now() + REFUSED_MS * (0.75 + Math.random() / 2);
   }
 
@@ -99,7 +117,11 @@ class Servers {
     if (++this.#failedInRound < this.count) return;
     this.#failedInRound = 0;
     this.pausedUntil = now() + this.#backoff * (1 + Math.random()) / 2;
-    this.#backoff = Math.min(2 * this.#backoff, BACKOFF_MAX_MS);
+    this.#backoff = Math.min(2 * this.#backoff, this.#maxBackoff);
+    this.lookUpAll();
+  }
+
+  lookUpAll() {
     for (const { endpoint } of this.#all) this.lookUp(endpoint);
   }
 
@@ -123,7 +145,7 @@ class Servers {
     const best = known.find((failure) => failure.quarantined) ?? known.find((failure) => failure.leaderless)
       ?? known.find((failure) => failure.type === TlsError || failure.overQuota) ?? known[0];
     if (!best) return failures.timedOut(this.current.endpoint.label);
-    return this.allRefuseTls() ? best : failures.unreachable(best.text, best.cause);
+    return this.allRefuseTls() ? best : { ...failures.unreachable(best.text, best.cause), silent: best.silent };
   }
 
   /**
@@ -132,7 +154,7 @@ class Servers {
    */
   lookUp(endpoint) {
     if (net.isIP(endpoint.host) || this.#lookingUp.has(endpoint)) return;
-    this.#lookingUp.add(endpoint);
+    this.#lookingUp.set(endpoint, runningTime());
     dns.lookup(endpoint.host, { all: true }, (error, found) => {
       this.#lookingUp.delete(endpoint);
       const old = this.#all.filter((server) => server.endpoint === endpoint);

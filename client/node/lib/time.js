@@ -1,9 +1,21 @@
-// The clock for leases and deadlines, and helpers for timers and abort signals.
+// The clocks, and helpers for timers and abort signals.
+//
+// Leases and deadlines use now(). Timeouts that judge a server use runningTime(), which stops while this process is
+// stalled: blocked by synchronous code, stopped by a signal, or suspended.
 'use strict';
 
-const os = require('node:os');
-const { performance } = require('node:perf_hooks');
+const { os, perfHooks: { performance } } = require('./builtins').builtins();
+const { after, immediately } = require('./real-timers');
 
+/** Bound now, so that a later mock of performance.now has no effect. */
+const monotonic = performance.now.bind(performance);
+
+/** While any alarm is set, a heartbeat runs at this interval. A late heartbeat reveals a stall. */
+const BEAT_MS = 100;
+/** A heartbeat may be this late without counting as a stall. */
+const LATE_MS = 20;
+/** The system uptime may have a resolution of one second. */
+const UPTIME_STEP_MS = 1000;
 /** Smaller differences between two clocks are treated as noise. */
 const JUMP_MS = 50;
 
@@ -17,8 +29,8 @@ function uptime() {
 }
 
 let slept = 0;
-let wallAhead = Date.now() - performance.now();
-let uptimeAhead = uptime() - performance.now();
+let wallAhead = Date.now() - monotonic();
+let uptimeAhead = uptime() - monotonic();
 
 /**
  * Returns a monotonic time in milliseconds. The time includes periods in which the machine was suspended, because
@@ -28,16 +40,63 @@ let uptimeAhead = uptime() - performance.now();
  * uptime, which shows whether the machine was suspended or the wall clock was changed.
  */
 function now() {
-  const awake = performance.now();
+  const awake = monotonic();
   const jump = Date.now() - awake - wallAhead;
   if (Math.abs(jump) > JUMP_MS) {
-    const ahead = uptime() - performance.now();
+    const ahead = uptime() - monotonic();
     const missed = ahead - uptimeAhead;
     slept += Math.max(0, Number.isNaN(missed) ? jump : Math.min(jump, missed));
     wallAhead += jump;
-    uptimeAhead = ahead;
+    // Keep the maximum, so that the rounding errors of the uptime do not add up when a faked Date jumps often.
+    if (!(missed < 0 && missed >= -UPTIME_STEP_MS)) uptimeAhead = ahead;
   }
   return awake + slept;
+}
+
+let alarmsSet = 0;
+/** @type {(() => void) | undefined} set while the heartbeat runs */
+let cancelBeat;
+let beatAt = 0;
+let stalled = 0;
+let lastStep = 0;
+let checkScheduled = false;
+/** @type {Set<() => void>} called after each stall, before any more application code runs */
+const stallListeners = new Set();
+
+/** @param {number} time */
+const lateness = (time) => (cancelBeat ? Math.max(0, time - beatAt - BEAT_MS - LATE_MS) : 0);
+
+/** Returns the total length of all stalls so far, including one that is in progress. */
+const stalledTime = (time = now()) => stalled + lateness(time);
+
+/** Returns a time in milliseconds that advances only while the event loop runs. */
+const runningTime = (time = now()) => time - stalledTime(time);
+
+/** Returns the time between the last two heartbeats if the process stalled between them, or else 0. */
+const lastStall = () => lastStep;
+
+function beat() {
+  const time = now();
+  const late = lateness(time);
+  stalled += late;
+  lastStep = late > 0 ? time - beatAt : 0;
+  beatAt = time;
+  cancelBeat?.();
+  cancelBeat = alarmsSet > 0 ? after(beat, BEAT_MS, false) : undefined;
+  if (late > 0) stallListeners.forEach((listener) => listener());
+}
+
+/**
+ * Checks for a stall when the current phase of the event loop ends. Code that blocks in an I/O callback and then yields
+ * with setImmediate would otherwise block a second time before any timer runs.
+ */
+function checkForStallSoon() {
+  if (checkScheduled) return;
+  checkScheduled = true;
+  immediately(() => {
+    checkScheduled = false;
+    if (lateness(now()) > 0) beat();
+  });
 }
 
 /**
@@ -47,37 +106,45 @@ function now() {
 class Alarm {
   keepsProcess = false;
   #callback;
-  /** @type {NodeJS.Timeout | undefined} */ #timer;
-  /** @type {NodeJS.Immediate | undefined} */ #immediate;
+  /** @type {(() => void) | undefined} */ #cancel;
 
-  /** @param {() => void} callback */
+  /**
+   * @param {(readAt: number) => void} callback `readAt` is a time after which the sockets were read. It can be long
+   *   before now(), because application code may run between the read and the callback.
+   */
   constructor(callback) {
     this.#callback = callback;
   }
 
   get isSet() {
-    return this.#timer !== undefined;
+    return this.#cancel !== undefined;
   }
 
   /** @param {number} at when to fire, on the scale of now() */
   set(at) {
     this.clear();
-    this.#timer = setTimeout(() => {
-      this.#immediate = setImmediate(() => {
-        this.#timer = this.#immediate = undefined;
-        if (now() < at) this.set(at);
-        else this.#callback();
+    alarmsSet++;
+    if (!cancelBeat) beat();
+    this.#cancel = after(() => {
+      const readAt = now();
+      this.#cancel = immediately(() => {
+        this.clear();
+        if (readAt < at) this.set(at);
+        else this.#callback(readAt);
       });
-    }, Math.max(1, Math.ceil(at - now())));
-    if (!this.keepsProcess) this.#timer.unref();
+    }, Math.max(1, Math.ceil(at - now())), this.keepsProcess);
   }
 
   clear() {
-    clearTimeout(this.#timer);
-    clearImmediate(this.#immediate);
-    this.#timer = this.#immediate = undefined;
+    if (!this.#cancel) return;
+    this.#cancel();
+    this.#cancel = undefined;
+    alarmsSet--;
   }
 }
+
+/** @param {number} ms @returns {Promise<void>} */
+const sleep = (ms) => new Promise((resolve) => after(resolve, ms, true));
 
 /** @type {WeakMap<AbortSignal, Set<() => void>>} */
 const listeners = new WeakMap();
@@ -105,4 +172,6 @@ function onAbort(signal, listener) {
   };
 }
 
-module.exports = { now, Alarm, onAbort };
+module.exports = {
+  now, runningTime, stalledTime, lastStall, stallListeners, checkForStallSoon, Alarm, sleep, onAbort,
+};

@@ -1,6 +1,7 @@
 // Encodes and decodes the frames of docs/protocol.md. Uses no sockets and no clock.
 'use strict';
 
+const { Buffer } = require('./builtins').builtins().buffer;
 const { TEXT_MAX } = require('./limits');
 
 const LF = 0x0a;
@@ -22,14 +23,14 @@ const PROBE_3 = 0x6c6f717565743f33n; // "loquet?3"
  */
 
 /** @param {Record<string, Record<string, number>>} table for each op, its fields and their sizes in bytes */
-function layouts(table) {
+function layoutsOf(table) {
   return new Map(Object.entries(table).map(([op, sizes]) => [op, {
     fields: Object.entries(sizes).map(([name, size]) => ({ name, size })),
     headerSize: Object.values(sizes).reduce((sum, size) => sum + size, 1),
   }]));
 }
 
-const REQUESTS = layouts({
+const REQUESTS = layoutsOf({
   A: { wait: 1, lease: 1, id: 8 },
   S: { wait: 4, lease: 4, limit: 2, id: 8 },
   K: { lease: 1, id: 8 },
@@ -42,7 +43,7 @@ const REQUESTS = layouts({
   I: {},
 });
 
-const RESPONSES = layouts({
+const RESPONSES = layoutsOf({
   A: { token: 8, id: 8 },
   T: { id: 8 },
   B: { id: 8 },
@@ -58,10 +59,10 @@ const RESPONSES = layouts({
   W: { id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, nameSize: 1 },
 });
 
-/** @param {Frame} frame */
-function encode(frame) {
-  const layout = REQUESTS.get(frame.op);
-  if (!layout) throw new TypeError(`${frame.op} is not a request opcode`);
+/** @param {Frame} frame @param {typeof REQUESTS} layouts */
+function encode(frame, layouts = REQUESTS) {
+  const layout = layouts.get(frame.op);
+  if (!layout) throw new TypeError(`unknown opcode ${frame.op}`);
   const bytes = Buffer.allocUnsafe(layout.headerSize + Buffer.byteLength(frame.text) + 1);
   let at = bytes.writeUInt8(frame.op.charCodeAt(0));
   for (const { name, size } of layout.fields) {
@@ -139,4 +140,4 @@ function renewFrame(text, id, lease) {
   return fitsByte(lease) ? { op: 'K', text, id, lease: lease / 1000 } : { op: 'L', text, id, lease };
 }
 
-module.exports = { PROBE, PROBE_3, encode, decode, isResponseTo, acquireFrame, renewFrame };
+module.exports = { PROBE, PROBE_3, REQUESTS, RESPONSES, encode, decode, isResponseTo, acquireFrame, renewFrame };

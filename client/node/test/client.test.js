@@ -47,11 +47,12 @@ test('invalid arguments reject with the cause', async (t) => {
 });
 
 test('HeldError names the holders and escapes control characters', async (t) => {
-  const { client } = await serve(t);
+  const { client, endpoints } = await serve(t);
+  const other = open(t, endpoints);
   const key = '\ufeff🔒\ufffd\x1b[2J';
   await Promise.all([client.acquire(key, { shared: true }), client.acquire(key, { limit: 2 })]);
   assert.equal(await client.tryAcquire(key, { shared: true }), null);
-  const error = await until(() => client.acquire(key).catch((refusal) => refusal.holder && refusal));
+  const error = await until(() => other.acquire(key).catch((refusal) => refusal.holder && refusal));
   assert.match(error.message, /\\u001b\[2J' is held by tester \(127.0.0.1\) for \d+ s and by 1 other$/);
   assert.deepEqual([error.code, error.key, error.holder.limit], ['LOQUET_HELD', key, 2]);
   assert.equal((await client.who(key, 1)).holder.name, 'tester');

@@ -1,5 +1,8 @@
 // A sample application. package.test.js compiles it against the installed package, as ESM and as CommonJS.
 import { Client, HeldError, type Lock } from 'loquet';
+import { FakeServer } from 'loquet/testing';
+
+export const fake: Client = new FakeServer().client({ logger: console, onEvent: ({ kind }) => kind.length });
 
 export async function use(client: Client, error: unknown): Promise<bigint> {
   // @ts-expect-error tryAcquire may return null

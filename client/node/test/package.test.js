@@ -30,7 +30,8 @@ test('it has the version of the project, and nothing that is not needed', () => 
   assert.equal(version, /project\(loquet VERSION (\S+)/.exec(read(`${ROOT}/CMakeLists.txt`))[1]);
   assert.equal(dependencies, undefined);
   assert.deepEqual(fs.readdirSync(`${cwd}/node_modules/loquet`).sort(),
-    ['README.md', 'index.d.ts', 'index.js', 'lib', 'package.json']);
+    ['README.md', 'index.d.ts', 'index.js', 'index.mjs', 'lib', 'package.json', 'testing.d.ts', 'testing.js',
+      'testing.mjs']);
 });
 
 test('import and require give the same classes, those that are declared', async () => {
@@ -57,9 +58,10 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
 
 for (const [name, output] of Object.entries({
   'nightly.mjs': /^working with token \d+\n$/,
-  // Accept "another" as the holder, because the holder query may time out on a busy machine.
-  'errors.cjs': /^'deploy' is held by (rollout \(127.0.0.1\) for \d+ s|another client)\n$/,
-  'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time\n$/,
+  'errors.cjs': /^'deploy' is held by this client; locks are not reentrant\n$/,
+  'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time: this process was blocked for \d/,
+  'events.mjs': /^acquired nightly \d+ ms\nreleased nightly \d+ ms\n$/,
+  'report.test.mjs': /^(#|ℹ) pass 2$/m,
   'handover.mjs': /^released by the worker: true\n$/,
 })) test(name, async (t) => assert.match(await run(t, name, (await serve(t)).endpoints).succeeds(), output));
 

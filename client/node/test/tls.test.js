@@ -50,6 +50,18 @@ test('the key may be in the file of the certificate', async (t) => {
   assert.ok(await open(t, { endpoints, tls: { cert, ca: web.ca } }).tryAcquire('jobs/1'));
 });
 
+test('LOQUET_TLS switches TLS on, with the trust store of the system', async (t) => {
+  const { endpoints } = await serveTls(t, dir);
+  const source = 'try { await new (await import("loquet")).Client().ping(); } catch (e) { console.log(e.message); }';
+  await Promise.all([
+    [{ LOQUET_TLS: ' True\r', SSL_CERT_FILE: web.ca }, /requires a client certificate/],
+    [{ LOQUET_TLS: '1' }, /is not trusted/],
+    [{ LOQUET_TLS: '0' }, /requires TLS/],
+    [{ LOQUET_TLS: 'always' }, /LOQUET_TLS must be 1 or 0, not 'always'/],
+  ].map(async ([env, message]) => assert.match(await start(t, process.execPath, ['--input-type=module', '-e', source],
+    { cwd: __dirname, env: { LOQUET_ENDPOINTS: endpoints, ...env } }).succeeds(), message)));
+});
+
 test('a refusal ends even a long wait, with its reason', async (t) => {
   const [secure, plain] = await Promise.all([serveTls(t, dir), serve(t)]);
   t.mock.method(dns, 'lookup', (host, _, done) => setImmediate(done, null, [{ address: '127.0.0.1' }]));

@@ -37,8 +37,9 @@ const optionsOf = (fields) => ({ ...leaseOf(fields), wait: Number(fields.wait), 
 
 /** Each command returns a result word and fields, or undefined for a plain "ok". */
 const commands = {
-  open({ client, endpoints, name, cert, key, ca }) {
-    clients.set(client, new Client({ endpoints, name, tls: cert || key || ca ? { cert, key, ca } : undefined }));
+  open({ client, endpoints, name, tls, cert, key, ca }) {
+    const usesTls = tls === '1' || cert || key || ca;
+    clients.set(client, new Client({ endpoints, name, tls: usesTls ? { cert, key, ca } : undefined }));
   },
   close: ({ client }) => clients.get(client).close(),
   async acquire(fields, signal) {

@@ -1,0 +1,10 @@
+// The entry point for import and for bundlers. It exports the same classes as index.js.
+import './lib/builtins.mjs';
+import loquet from './index.js';
+
+export const {
+  Client,
+  LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,
+  ClosedError,
+} = loquet;
+export default loquet;

@@ -1,0 +1,42 @@
+// Warns when the work function of `using` waits for the key that it already holds.
+//
+// Following the work across awaits needs an AsyncLocalStorage, which slows down every promise in the process on older
+// versions of Node.js. It is therefore used only if the client has a logger to receive the warning.
+'use strict';
+
+const { AsyncLocalStorage } = require('./builtins').builtins().asyncHooks;
+
+/**
+ * @import {AcquireOptions, Lock} from '../index'
+ * @import {Pool} from './pool'
+ */
+
+/** @type {import('node:async_hooks').AsyncLocalStorage<{lock: Lock, exclusive: boolean}[]>} the enclosing calls */
+const enclosing = new AsyncLocalStorage();
+
+/**
+ * Wraps `work` so that the acquires that it makes know about its lock.
+ * @template T
+ * @param {Pool} pool
+ * @param {AcquireOptions | undefined} options
+ * @param {(lock: Lock) => T} work
+ * @returns {(lock: Lock) => T}
+ */
+function trackNesting(pool, options, work) {
+  if (!pool.events.logs) return work;
+  const exclusive = !options?.shared && (options?.limit ?? 1) === 1;
+  const outer = enclosing.getStore()?.filter(({ lock }) => lock.held) ?? [];
+  return (lock) => enclosing.run([...outer, { lock, exclusive }], work, lock);
+}
+
+/** @param {Pool} pool @param {import('./arguments').AcquireParams} params */
+function warnIfNested({ events, locks }, { key, wait, limit }) {
+  if (wait === 0 || !events.logs) return;
+  /** @type {Set<Lock> | undefined} */
+  const ours = locks.get(key);
+  if (enclosing.getStore()?.some(({ lock, exclusive }) => ours?.has(lock) && (exclusive || limit === 1))) {
+    events.log('warn', `waiting for '${key}', which is held by this client; locks are not reentrant`, 'nesting');
+  }
+}
+
+module.exports = { trackNesting, warnIfNested };

@@ -1,0 +1,73 @@
+// Dials further servers while the attempts so far have no result (the "race connections" rule in docs/protocol.md).
+// An attempt is a connection that is opening, or an idle connection that has been pinged. The pool picks the winner.
+'use strict';
+
+const { Connection } = require('./connection');
+const { REDIAL_MS, STAGGER_MIN_MS, STAGGER_MS, STAGGER_TLS_MS } = require('./limits');
+const { now, runningTime } = require('./time');
+
+/**
+ * @import {ConnectionGroup} from './connection-group'
+ * @import {Pool} from './pool'
+ */
+
+/** @param {Connection} attempt */
+const startOf = ({ attemptStart }) => attemptStart ?? 0;
+
+/**
+ * Returns how much of the stagger remains for an attempt.
+ * @param {Pool} pool
+ * @param {Connection} attempt
+ * @param {number} time
+ */
+function staggerLeft({ servers, receivedAt }, attempt, time) {
+  const elapsed = runningTime(time) - startOf(attempt);
+  const share = Math.max(STAGGER_MIN_MS, attempt.group.timeLeft(time) / (2 * servers.count));
+  if (!attempt.isInTlsHandshake) return Math.min(share, STAGGER_MS) - elapsed;
+  // A server that still responds on other connections is only busy with handshakes. More of them would not help.
+  const silence = servers.confirmed ? Math.min(elapsed, time - receivedAt) : elapsed;
+  return Math.min(share - elapsed, STAGGER_TLS_MS - silence);
+}
+
+/**
+ * Returns the next server that is worth dialing. The current server comes last: only its idle connection may be dead.
+ * @param {Pool} pool
+ * @param {Connection[]} attempts oldest first
+ * @param {number} time
+ */
+function nextServer({ servers }, attempts, time) {
+  return servers.inOrder().find((server) => server.address && time >= server.refusedUntil
+    && (server.failedAt < startOf(attempts[0]) || runningTime(time) - server.failedAt >= REDIAL_MS)
+    && !attempts.some((attempt) => attempt.state === 'opening' && attempt.server === server));
+}
+
+/**
+ * Starts another attempt if the stagger has passed. Returns when to call this again.
+ * @param {Pool} pool
+ * @param {ConnectionGroup} group a group with queued requests
+ */
+function race(pool, group) {
+  const time = now();
+  const attempts = [...group.connections]
+    .filter((other) => other.state === 'opening' || (other.usable && other.isVerifying))
+    .sort((a, b) => startOf(a) - startOf(b));
+  if (attempts.length === 0) return Infinity;
+  const latest = attempts.filter(({ isRacer, state }) => isRacer && state === 'opening').at(-1) ?? attempts[0];
+  const left = staggerLeft(pool, latest, time);
+  if (left > 0) return time + left;
+
+  if (!attempts.some(({ slow }) => slow)) pool.servers.lookUpAll(); // The name may have moved.
+  for (const attempt of attempts) {
+    if (attempt.slow || staggerLeft(pool, attempt, time) > 0) continue;
+    attempt.slow = true;
+    pool.dispatchSoon(); // Waits that were kept for this connection may now share another.
+  }
+  const server = nextServer(pool, attempts, time);
+  if (!server) return time + STAGGER_MS;
+  const racer = new Connection(pool, server, group);
+  racer.isRacer = true;
+  group.connections.add(racer);
+  return time + staggerLeft(pool, racer, time);
+}
+
+module.exports = { race };

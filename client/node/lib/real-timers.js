@@ -1,0 +1,80 @@
+// Timers that keep working when a test framework fakes those of the application. A real server's leases run in real
+// time, so the client's timers must too.
+'use strict';
+
+const { net, timers, util, workerThreads } = require('./builtins').builtins();
+
+/**
+ * @typedef {object} Timers
+ * @property {(callback: () => void, ms: number, keepsProcess: boolean) => () => void} after
+ *   Calls `callback` after `ms`. Returns a function that cancels the call.
+ * @property {(callback: () => void) => () => void} immediately Like setImmediate. Returns a function that cancels the call.
+ */
+
+const { setTimeout, clearTimeout, setImmediate, clearImmediate } = timers;
+
+/** @type {Timers} the functions of node:timers as they were when the package was loaded */
+const captured = {
+  after(callback, ms, keepsProcess) {
+    const timer = setTimeout(callback, ms);
+    if (!keepsProcess) timer.unref();
+    return () => clearTimeout(timer);
+  },
+  immediately(callback) {
+    const immediate = setImmediate(callback);
+    return () => clearImmediate(immediate);
+  },
+};
+
+/**
+ * Used if node:timers was already faked when the package was loaded. The idle timeout of a socket is a real timer that no
+ * framework replaces. That timer never keeps the process alive, so a message port does.
+ * @type {Timers}
+ */
+const fallback = {
+  after(callback, ms, keepsProcess) {
+    const socket = new net.Socket();
+    const port = keepsProcess ? new workerThreads.MessageChannel().port1 : undefined;
+    const cancel = () => {
+      socket.setTimeout(0);
+      port?.close();
+    };
+    port?.ref();
+    socket.setTimeout(ms, () => {
+      cancel();
+      callback();
+    });
+    return cancel;
+  },
+  immediately: (callback) => fallback.after(callback, 1, true),
+};
+
+/** @param {Function} timer The fakes of sinon and vitest have a `clock`; other fakes cannot be promisified. */
+const isReal = (timer) => util.promisify.custom in timer && !('clock' in timer);
+
+const { after, immediately } = isReal(setTimeout) && isReal(setImmediate) ? captured : fallback;
+
+const resolved = (async () => {})();
+
+/** @param {() => void} callback Like queueMicrotask, which may be faked. */
+function soon(callback) {
+  resolved.then(callback);
+}
+
+/**
+ * Runs `action` with a working process.nextTick. Sinon fakes that function too, and Node.js needs it to open a socket.
+ * @template T
+ * @param {() => T} action
+ */
+function withRealTicks(action) {
+  const { nextTick } = process;
+  if (!('clock' in nextTick)) return action();
+  process.nextTick = (callback, ...args) => soon(() => withRealTicks(() => callback(...args)));
+  try {
+    return action();
+  } finally {
+    process.nextTick = nextTick;
+  }
+}
+
+module.exports = { after, immediately, soon, withRealTicks, isReal };

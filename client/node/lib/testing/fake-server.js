@@ -1,0 +1,135 @@
+// The public FakeServer class. Its methods are documented in testing.d.ts.
+'use strict';
+
+const args = require('../arguments');
+const { Client, SIMULATION } = require('../client');
+const { HeldError } = require('../errors');
+const { Lock } = require('../lock');
+const { Session } = require('./session');
+const { Table } = require('./table');
+const { settledAfterFakeTime } = require('./timers');
+
+/**
+ * @import * as api from '../../testing'
+ * @import {Pool} from '../pool'
+ * @import {Grant} from './table'
+ */
+
+/** The default max_lease of loquetd. */
+const MAX_LEASE_MS = 3_600_000;
+
+class FakeServer {
+  #table = new Table((grant) => this.#onLeaseEnd(grant));
+  /** @type {import('./session').State} */ #state;
+  /** @type {Set<Session>} */ #sessions = new Set();
+  /** @type {Set<Pool>} */ #pools = new Set();
+  /** @type {Client[]} */ #clients = [];
+
+  /** @param {api.FakeServerOptions} options */
+  constructor(options = {}) {
+    args.checkOptions(options, ['maxLease']);
+    const maxLease = args.checkLease(options.maxLease ?? MAX_LEASE_MS);
+    this.#state = { table: this.#table, available: true, nextFailures: [], maxLease };
+  }
+
+  /** @param {import('../../index').ClientOptions} options */
+  client(options = {}) {
+    args.checkOptions(options, ['endpoints', 'name', 'tls', 'logger', 'onEvent']);
+    /** @type {import('../pool').Simulation} */
+    const simulation = {
+      connect: (pool, connection) => this.#connect(pool, connection),
+      afterFakeTime: settledAfterFakeTime,
+    };
+    // The endpoint is only a label. It is an address so that no name is resolved.
+    const simulated = { ...options, endpoints: '127.0.0.1', tls: false, [SIMULATION]: simulation };
+    const client = new Client(simulated);
+    this.#clients.push(client);
+    return client;
+  }
+
+  /** @param {string} key @param {api.HoldOptions} options */
+  hold(key, options = {}) {
+    args.checkOptions(options, ['name', 'lease', 'limit', 'shared']);
+    const { name = 'another client', ...rest } = options;
+    const { limit, lease } = args.checkParams(key, rest);
+    const grant = this.#table.tryAcquire({ key, name: args.checkName(name), limit, lease: rest.lease ? lease : Infinity });
+    if (!grant) throw new HeldError(`cannot hold '${key}': it is already held`, { key });
+    return { token: grant.token, release: () => this.#table.remove(grant) };
+  }
+
+  /** @param {string} key */
+  expire(key) {
+    const holders = this.#table.holders(args.checkKey(key));
+    for (const grant of holders) this.#revoke(grant, true);
+    return holders.length;
+  }
+
+  /** @param {string} key A holder cannot tell a forced release from an expiry. */
+  forceRelease(key) {
+    return this.expire(key);
+  }
+
+  /** @param {boolean} available */
+  setAvailable(available) {
+    if (typeof available !== 'boolean') throw args.invalid('available', 'true or false', available);
+    if (available === this.#state.available) return;
+    // From now on, fake time counts against the leases that clients have been renewing.
+    for (const grant of available ? [] : this.#table.allHolders()) {
+      if (this.#locksOf(grant).some(Lock.renews)) this.#table.renew(grant, grant.lease);
+    }
+    this.#state.available = available;
+    for (const session of this.#sessions) session.announce();
+  }
+
+  /** @param {'busy' | 'unknown'} outcome */
+  failNextAcquire(outcome) {
+    if (outcome !== 'busy' && outcome !== 'unknown') throw args.invalid('outcome', "'busy' or 'unknown'", outcome);
+    this.#state.nextFailures.push(outcome);
+  }
+
+  /** @param {string} [key] */
+  holders(key) {
+    const grants = key === undefined ? this.#table.allHolders() : this.#table.holders(args.checkKey(key));
+    return grants.map((grant) => ({ key: grant.key, token: grant.token, name: grant.name, limit: grant.limit }));
+  }
+
+  /** @param {string} key */
+  waiters(key) {
+    return this.#table.waiterCount(args.checkKey(key));
+  }
+
+  async close() {
+    await Promise.all(this.#clients.splice(0).map((client) => client.close()));
+    this.#pools.clear();
+    for (const grant of this.#table.allHolders()) this.#table.remove(grant);
+  }
+
+  /** @param {Pool} pool @param {import('../connection').Connection} connection */
+  #connect(pool, connection) {
+    const session = new Session(this.#state, connection);
+    this.#pools.add(pool);
+    this.#sessions.add(session);
+    session.once('close', () => this.#sessions.delete(session));
+    return /** @type {import('node:net').Socket} */ (/** @type {unknown} */ (session));
+  }
+
+  /** @param {Grant} grant Returns the clients' locks for a grant. There are several if the token was adopted. */
+  #locksOf({ key, token }) {
+    return [...this.#pools].flatMap(({ locks }) => [...locks.get(key) ?? []]).filter((lock) => lock.token === token);
+  }
+
+  /** @param {Grant} grant Clients renew in real time, so a jump in fake time must not expire a lock that they renew. */
+  #onLeaseEnd(grant) {
+    const { available } = this.#state;
+    const renewing = this.#locksOf(grant).filter(Lock.renews);
+    if (!available || !renewing.some(({ held }) => held)) this.#revoke(grant, available);
+  }
+
+  /** @param {Grant} grant @param {boolean} certain */
+  #revoke(grant, certain) {
+    this.#table.remove(grant);
+    for (const lock of this.#locksOf(grant)) Lock.revoke(lock, { certain });
+  }
+}
+
+module.exports = { FakeServer };

@@ -1,0 +1,201 @@
+// One in-memory connection to a FakeServer. It is a socket to the client, and executes the frames that the client writes.
+// Responses are delivered in microtasks, so no timer has to run.
+'use strict';
+
+const { buffer: { Buffer }, events: { EventEmitter } } = require('../builtins').builtins();
+const failures = require('../failures');
+const { soon } = require('../real-timers');
+const { now } = require('../time');
+const wire = require('../wire');
+
+/**
+ * @import {Table, Waiter} from './table'
+ * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number}} Request times in ms
+ * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown')[], maxLease: number}} State
+ */
+
+const LEVEL = 3;
+const OUT_OF_RANGE = 2;
+const NO_LEADER = 4;
+const IDENTITY = '127.0.0.1';
+
+/**
+ * Decodes the frames of one write. The client never splits a frame.
+ * @param {Buffer} bytes
+ * @returns {Generator<Request>}
+ */
+function* decodeRequests(bytes) {
+  for (let at = 0; at < bytes.length;) {
+    /** @type {any} the fields come from the layout table */
+    const request = { op: String.fromCharCode(bytes[at++]), limit: 1 };
+    for (const { name, size } of wire.REQUESTS.get(request.op)?.fields ?? []) {
+      const value = size === 8 ? bytes.readBigUInt64BE(at) : bytes.readUIntBE(at, size);
+      request[name] = size === 1 ? Number(value) * 1000 : value; // One-byte fields are seconds.
+      at += size;
+    }
+    const end = bytes.indexOf('\n', at);
+    yield { ...request, id: BigInt(request.id ?? 0), text: bytes.toString('utf8', at, end) };
+    at = end + 1;
+  }
+}
+
+class Session extends EventEmitter {
+  connecting = false;
+  #name = '';
+  /** @type {Map<bigint, {request: Request, waiter: Waiter}>} by owner */ #waiting = new Map();
+  #state;
+  #connection;
+
+  /** @param {State} state @param {import('../connection').Connection} connection the client's end */
+  constructor(state, connection) {
+    super();
+    this.#state = state;
+    this.#connection = connection;
+    soon(() => this.emit('connect'));
+  }
+
+  // ---- The methods of net.Socket that the client uses.
+
+  unref() {}
+
+  setNoDelay() {
+    return this;
+  }
+
+  setKeepAlive() {}
+
+  /** @param {Buffer} bytes */
+  write(bytes) {
+    for (const request of decodeRequests(bytes)) this.#execute(request);
+  }
+
+  destroy() {
+    this.removeAllListeners('data').removeAllListeners('connect');
+    this.#cancelAll();
+    this.emit('close');
+  }
+
+  // ---- The server's side.
+
+  /** Reports whether the server is available. If it is not, withdraws all waits. */
+  announce() {
+    this.#send({ op: 'I', text: 'fake', level: LEVEL, ready: Number(this.#state.available) });
+    if (!this.#state.available) this.#cancelAll();
+  }
+
+  /** @param {{op: string, text: string} & Record<string, unknown>} frame */
+  #send(frame) {
+    const bytes = wire.encode(frame, wire.RESPONSES);
+    soon(() => this.emit('data', bytes));
+  }
+
+  /** @param {Request} request @param {string} op @param {object} [fields] */
+  #respond({ id, text }, op, fields) {
+    this.#send({ op, id, text, ...fields });
+  }
+
+  /** @param {Request} request @param {number} reason */
+  #fail(request, reason) {
+    this.#respond(request, 'F', { failed: request.op.charCodeAt(0), reason });
+  }
+
+  /** @param {Request} request */
+  #execute(request) {
+    const { op, id, text, lease } = request;
+    if (op === 'P' && id === wire.PROBE) this.announce();
+    if (op === 'P') this.#respond(request, 'P');
+    else if (op === 'I') this.#name = text;
+    else if (op === 'C') this.#cancel(id);
+    else if (!this.#state.available) this.#fail(request, NO_LEADER);
+    else if (lease > this.#state.maxLease) this.#fail(request, OUT_OF_RANGE);
+    else if (op === 'A' || op === 'S') this.#acquire(request);
+    else if (op === 'W') this.#who(request);
+    else this.#releaseOrRenew(request);
+  }
+
+  /** @param {Request} request A wait needs no timer, because the client cancels it at its deadline. */
+  #acquire(request) {
+    const { table, nextFailures } = this.#state;
+    const { id, text: key, wait, lease, limit } = request;
+    const failure = nextFailures.shift();
+    const onGrant = (/** @type {bigint} */ token) => {
+      this.#waiting.delete(id);
+      this.#respond(request, 'A', { token });
+    };
+    const waiter = { key, name: this.#name, limit, lease, onGrant };
+    const grant = !failure && table.tryAcquire(waiter);
+    if (grant) {
+      onGrant(grant.token);
+    } else if (failure === 'unknown') {
+      this.#lose(id);
+    } else if (failure === 'busy' || wait === 0) {
+      this.#respond(request, failure ? 'B' : 'T');
+    } else {
+      this.#waiting.set(id, { request, waiter });
+      table.enqueue(waiter);
+    }
+  }
+
+  /** @param {bigint} owner Makes the outcome of one acquire unknown. Closing the connection would affect others too. */
+  #lose(owner) {
+    const connection = this.#connection;
+    for (const request of connection.awaited) {
+      if (request.purpose !== 'acquire' || request.frame?.id !== owner) continue;
+      connection.awaited.delete(request);
+      request.settle({ failure: failures.unreachable(`lost the connection to ${connection.label}`), uncertain: true });
+    }
+  }
+
+  /** @param {bigint} owner */
+  #cancel(owner) {
+    const waiting = this.#waiting.get(owner);
+    if (!waiting) return;
+    this.#waiting.delete(owner);
+    if (this.#state.available) this.#respond(waiting.request, 'T');
+    else this.#fail(waiting.request, NO_LEADER);
+    this.#state.table.withdraw(waiting.waiter);
+  }
+
+  /** Cancels the newest wait first, so that canceling one does not grant another. */
+  #cancelAll() {
+    for (const owner of [...this.#waiting.keys()].reverse()) this.#cancel(owner);
+  }
+
+  /** @param {Request} request */
+  #releaseOrRenew(request) {
+    const { table } = this.#state;
+    const grant = table.find(request.text, request.id);
+    if (!grant) {
+      this.#respond(request, 'N');
+    } else if (request.op === 'R') {
+      this.#respond(request, 'R');
+      table.remove(grant);
+    } else if (request.op === 'X' && grant.endsAt > now() + request.lease) {
+      this.#respond(request, 'X');
+    } else {
+      table.renew(grant, request.lease || grant.lease);
+      this.#respond(request, 'K');
+    }
+  }
+
+  /** @param {Request} request */
+  #who({ id, text: key }) {
+    const { table, maxLease } = this.#state;
+    const holders = table.holders(key);
+    const holder = holders.at(Number(id));
+    const name = holder ? Buffer.from(`${IDENTITY} ${holder.name}`.trim()).subarray(0, 200).toString() : '';
+    this.#send({
+      op: 'W',
+      id,
+      holders: holders.length,
+      limit: holder ? Math.min(...holders.map(({ limit }) => limit)) : 0,
+      waiters: table.waiterCount(key),
+      held: BigInt(holder ? Math.floor(now() - holder.grantedAt) : 0),
+      left: holder ? Math.max(0, Math.floor(Math.min(holder.endsAt - now(), maxLease))) : 0,
+      nameSize: Buffer.byteLength(name),
+      text: name + key,
+    });
+  }
+}
+
+module.exports = { Session };

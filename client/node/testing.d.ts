@@ -1,0 +1,54 @@
+// A test double for applications that use Loquet. All durations are in milliseconds.
+import type { Client, ClientOptions } from './index';
+
+export interface FakeServerOptions {
+  /** The longest lease that is allowed, like `max_lease` of `loquetd`. Default: an hour. */
+  maxLease?: number | undefined;
+}
+
+export interface HoldOptions {
+  /** The holder's name. Default: `another client`. */
+  name?: string | undefined;
+  /** When the hold expires. Default: never. */
+  lease?: number | undefined;
+  limit?: number | undefined;
+  shared?: boolean | undefined;
+}
+
+export interface FakeHolder {
+  key: string;
+  token: bigint;
+  name: string;
+  limit: number;
+}
+
+/**
+ * An in-memory lock service with FIFO queues, limits, increasing tokens and leases. It opens no socket.
+ *
+ * It needs no timer to respond. If a test advances fake timers, waits time out and leases expire accordingly, except that
+ * a lock that is renewed automatically stays held while the server is available.
+ */
+export class FakeServer {
+  constructor(options?: FakeServerOptions);
+  /** Returns a real client of this server. The options `endpoints` and `tls` are ignored. */
+  client(options?: ClientOptions): Client;
+  /** Holds a key as another client would. Throws a `HeldError` if the key cannot be acquired at once. */
+  hold(key: string, options?: HoldOptions): { token: bigint; release(): void };
+  /** Ends the leases of all holders of a key, and returns their number. Their locks are lost before the call returns. */
+  expire(key: string): number;
+  /** Releases a key as an operator would. For its holders, this is the same as `expire`. */
+  forceRelease(key: string): number;
+  /**
+   * Starts or ends an outage. During an outage, calls fail at once with an `UnavailableError`, except for waiting
+   * acquires, which keep trying until their deadlines. Leases keep running.
+   */
+  setAvailable(available: boolean): void;
+  /** Makes the next acquire fail with a `BusyError` or an `UnknownError`, without being granted. Calls accumulate. */
+  failNextAcquire(outcome: 'busy' | 'unknown'): void;
+  /** Lists the holders of a key, oldest first, or those of all keys. */
+  holders(key?: string): FakeHolder[];
+  /** Returns the number of acquires that are queued for a key. */
+  waiters(key: string): number;
+  /** Closes all clients and drops all locks. */
+  close(): Promise<void>;
+}

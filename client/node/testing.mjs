@@ -1,0 +1,6 @@
+// The entry point of loquet/testing for import and for bundlers.
+import './lib/builtins.mjs';
+import testing from './testing.js';
+
+export const { FakeServer } = testing;
+export default testing;
