@@ -15,26 +15,16 @@ import (
 // which can take half a second if the server is unresponsive, and returns an error that matches ctx.Err(). A grant that
 // arrives too late is released.
 func (c *Client) Acquire(ctx context.Context, key string, options ...Option) (*Lock, error) {
-	o, err := newAcquireParams(key, options)
-	if err != nil {
-		return nil, err
-	}
-	lock, err := (&acquisition{Client: c, acquireParams: o, wantsHolder: true}).run(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return lock, nil
+	lock, err := (&acquisition{Client: c, wantsHolder: true}).call(ctx, key, options)
+	return lock, err.withKey(key)
 }
 
 // TryAcquire is like [Client.Acquire], but if the lock is held by others it returns ok == false and a nil error. It
 // also skips the query for the current holder.
 func (c *Client) TryAcquire(ctx context.Context, key string, options ...Option) (lock *Lock, ok bool, err error) {
-	o, failure := newAcquireParams(key, options)
-	if failure == nil {
-		lock, failure = (&acquisition{Client: c, acquireParams: o}).run(ctx)
-	}
+	lock, failure := (&acquisition{Client: c}).call(ctx, key, options)
 	if failure != nil && failure.Kind != ErrHeld {
-		return nil, false, failure
+		return nil, false, failure.withKey(key)
 	}
 	return lock, failure == nil, nil
 }
@@ -51,6 +41,39 @@ type acquisition struct {
 	acquireParams
 	wantsHolder bool
 	deadline    time.Time // one deadline for the whole Acquire call, including retries (the "one deadline" rule)
+	server      *server   // the server to which the last attempt went; nil if none
+}
+
+// call validates the arguments, acquires the lock and reports the outcome.
+func (a *acquisition) call(ctx context.Context, key string, options []Option) (lock *Lock, err *Error) {
+	began := a.eventTime()
+	if a.acquireParams, err = newAcquireParams(key, options); err == nil {
+		a.warnOfSelfWait(ctx, &a.acquireParams)
+		lock, err = a.run(ctx)
+	}
+	if a.events != nil {
+		a.reportAcquire(ctx, newEvent(EventAcquireFailed, key, a.server, err), began, lock)
+	}
+	return lock, err
+}
+
+// eventTime returns the current time, or the zero time if the client reports no events.
+func (c *Client) eventTime() time.Time {
+	if c.events == nil {
+		return time.Time{}
+	}
+	return time.Now()
+}
+
+// reportAcquire reports the outcome of a call that started at began. If the call obtained a lock, it turns event into
+// an EventAcquired.
+func (c *Client) reportAcquire(ctx context.Context, event Event, began time.Time, lock *Lock) {
+	event.Duration = time.Since(began)
+	if lock != nil {
+		event.Kind, event.Token = EventAcquired, lock.token
+		defer lock.allowLossEvent()
+	}
+	c.events.report(ctx, event)
 }
 
 func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
@@ -79,6 +102,9 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 			return nil, got.err
 		}
 	}
+	if a.fake != nil && a.fake.DropsAcquire() {
+		return nil, a.unknown(fail(ErrUnavailable, "loquettest did not respond"))
+	}
 	r := a.send(ctx, 0)
 	for !a.isOver(ctx) && (r.err == errInstanceConflict || a.shouldRetry(r)) {
 		if r.err == errInstanceConflict {
@@ -88,7 +114,7 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 		}
 		r = a.send(ctx, r.tries+1)
 	}
-	if r.response.op == opAcquire {
+	if a.server = r.server(); r.response.op == opAcquire {
 		return a.accept(ctx, r)
 	}
 	return nil, withContextErr(ctx, a.explain(ctx, r))
@@ -102,17 +128,18 @@ func (a *acquisition) isOver(ctx context.Context) bool {
 func (a *acquisition) send(ctx context.Context, tries int) *request {
 	p := a.pool
 	r := &request{requestFrame: a.acquireFrame(a.owner.Add(1)), deadline: a.deadline, once: a.wait == 0, tries: tries}
-	p.submit(r)
-	if r.await(time.Until(a.deadline), ctx.Done(), p.closing) {
+	if r.await(p.submit(r), ctx.Done(), p.closing) {
 		return r
 	}
 	p.cancel(r)
-	if !r.once {
-		r.await(deadlineMargin, ctx.Done(), p.closing)
+	margin := deadlineMargin
+	if r.once {
+		margin = 0 // After a stall, this still allows time to read a response that has already arrived.
 	}
+	p.awaitRunning(r, margin, ctx.Done(), p.closing)
 	// The caller gave up. Keep the connection open for the other requests on it.
 	if contextErr(ctx) != nil || p.isClosing() {
-		r.await(cancelMargin, nil, nil)
+		p.awaitRunning(r, cancelMargin, nil, nil)
 		p.abandon(r)
 	} else {
 		p.closeOverdue(r)
@@ -142,6 +169,8 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 		return a.unknown(r.err)
 	case a.pool.isClosing():
 		return closedError()
+	case r.err != nil && r.err.Kind == ErrUnavailable && r.conn == nil && time.Since(a.deadline) > maxTimerDelay:
+		return fail(ErrUnavailable, "%s was not requested in time: %s", quote(a.key), blockedText(time.Since(a.deadline)))
 	case r.err != nil:
 		return r.err
 	case r.response.op == opBusy:
@@ -149,9 +178,9 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 	case r.response.op == opFailed:
 		return fail(ErrBusy, "%s is at a resource limit and cannot accept %s: %s", r.conn.server, quote(a.key), limitReasons[r.response.code])
 	case a.wantsHolder && ctx.Err() != context.Canceled:
-		return heldError(a.key, a.pool.firstHolder(r.conn, a.key))
+		return a.heldError(a.key, a.pool.firstHolder(r.conn, a.key))
 	}
-	return heldError(a.key, nil)
+	return a.heldError(a.key, nil)
 }
 
 func (a *acquisition) unknown(why *Error) *Error {
@@ -184,14 +213,14 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 //   - The wait took more than half of the lease.
 func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error) {
 	t, maximum := newValidity(r.lease, r.sentAt), callTimeout
-	if a.isOver(ctx) || !a.isLong() && leaseClock()-r.sentAt <= a.lease/2 {
+	if a.isOver(ctx) || !a.isLong() && a.pool.leaseClock()-r.sentAt <= a.lease/2 {
 		return t, nil
 	}
 	if !a.isLong() {
 		maximum = deadlineMargin
 	}
-	deadline := time.Now().Add(min(maximum, time.Until(a.deadline)))
-	got := a.pool.retryIdempotent(ctx, request{requestFrame: extension(a.key, r.response.token, a.lease), deadline: deadline})
+	q := request{requestFrame: extension(a.key, r.response.token, a.lease), deadline: a.deadline, timeout: maximum}
+	got := a.pool.retryIdempotent(ctx, q)
 	if got.op == opNotHeld {
 		return t, fail(ErrUnknown, "the lock was lost before the grant could be confirmed")
 	}

@@ -11,7 +11,8 @@
 // another client. However, a process can be paused between any two instructions. Where that matters, have the protected
 // resource reject any token smaller than the largest it has seen.
 //
-// [Client] and [Lock] are safe for concurrent use by multiple goroutines.
+// [Client] and [Lock] are safe for concurrent use by multiple goroutines. To test code that uses them without a server,
+// see package [loquet/loquettest].
 package loquet
 
 import (
@@ -19,12 +20,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
+
+	"loquet/internal/inmemory"
 )
 
 // Config holds the server addresses and the client's identity. Empty strings are filled in from the environment.
@@ -41,8 +44,19 @@ type Config struct {
 	// $LOQUET_TLS_CA.
 	CertFile, KeyFile, CAFile string
 
-	// TLS enables TLS with credentials that are not in files. If it is set, the $LOQUET_TLS_* variables are ignored.
+	// TLS enables TLS with credentials that are not in files. If it is set, the $LOQUET_TLS* variables are ignored.
 	TLS *tls.Config
+
+	// UseTLS enables TLS even if no file is set, in which case the client uses the system trust store. Setting
+	// $LOQUET_TLS to 1 has the same effect.
+	UseTLS bool
+
+	// Logger receives reconnects at the info level, failed renewals as warnings and losses as errors. Repeated messages
+	// are rate-limited, and tokens are never logged. If Logger is nil, the client logs nothing.
+	Logger *slog.Logger
+
+	// Hook receives the client's events, for metrics and tracing. It may be nil.
+	Hook Hook
 }
 
 func (c *Config) fillDefaults() {
@@ -68,11 +82,12 @@ func (c *Config) fillDefaults() {
 // A Client acquires locks from a standalone server or a cluster. One Client is enough for a process.
 type Client struct {
 	pool      *pool
-	owner     atomic.Uint64 // owner ID of the most recent acquire
-	closeOnce sync.Once
-
-	mu    sync.Mutex
-	locks map[*Lock]struct{} // the locks currently held; nil once the client is closed
+	events    *reporter       // nil if there is no hook or logger
+	fake      inmemory.Server // nil unless package loquettest created the client
+	owner     atomic.Uint64   // owner ID of the most recent acquire
+	locks     heldLocks
+	isClosing atomic.Bool
+	closed    chan struct{}
 }
 
 // New returns a client, or [ErrInvalid] if config is invalid. The client connects on first use.
@@ -86,10 +101,16 @@ func New(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newClient(config, endpoints, credentials), nil
+}
+
+func newClient(config Config, endpoints []endpoint, credentials *credentials) *Client {
 	name := strings.Join(strings.Fields(config.Name), " ")
-	c := &Client{pool: newPool(endpoints, name[:min(len(name), maxText)], credentials), locks: map[*Lock]struct{}{}}
+	c := &Client{events: newReporter(config.Hook, config.Logger), closed: make(chan struct{})}
+	c.pool = newPool(endpoints, name[:min(len(name), maxText)], credentials, c.events)
+	c.locks.byKey = map[string]*Lock{}
 	c.owner.Store(rand.Uint64())
-	return c, nil
+	return c
 }
 
 // Close stops all calls, connections and goroutines of the client within about two seconds. It always returns nil.
@@ -97,16 +118,18 @@ func New(config Config) (*Client, error) {
 // Release locks before calling Close. Locks that are still held are reported as lost. Close does not release them,
 // because the work that they protect may need time to stop. They are freed when their leases expire.
 func (c *Client) Close() error {
-	c.closeOnce.Do(func() {
-		c.mu.Lock()
-		locks := c.locks
-		c.locks = nil
-		c.mu.Unlock()
-		for l := range locks {
-			l.end(l.lost("the client was closed").because(ErrClosed))
-		}
-		c.pool.close()
-	})
+	if !c.isClosing.CompareAndSwap(false, true) {
+		<-c.closed
+		return nil
+	}
+	for _, l := range c.locks.close() {
+		l.end(l.lost("the client was closed").because(ErrClosed))
+	}
+	c.pool.close()
+	close(c.closed)
+	if c.events != nil {
+		c.events.flush(eventCloseTimeout)
+	}
 	return nil
 }
 
@@ -134,24 +157,8 @@ func (c *Client) Do(ctx context.Context, key string, work func(ctx context.Conte
 			err = errors.Join(loss, err)
 		}
 	}()
-	ctx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(lock.mark(ctx))
 	defer cancel(ErrReleased)
-	defer context.AfterFunc(lock.Context(), func() { cancel(lock.Err()) })()
+	lock.cancelOnEnd(cancel)
 	return work(ctx, lock.Token())
-}
-
-// track registers l so that Close can mark it as lost. It returns false if the client is already closed.
-func (c *Client) track(l *Lock) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.locks != nil {
-		c.locks[l] = struct{}{}
-	}
-	return c.locks != nil
-}
-
-func (c *Client) forget(l *Lock) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.locks, l)
 }

@@ -64,8 +64,8 @@ func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
 		case c.received.After(began):
 			live = append(live, c)
 		case c.pinged.IsZero():
-			c.ping()
-		case time.Since(c.pinged) >= instanceCheck:
+			c.ping(time.Now())
+		case c.pongOverdue(time.Now(), instanceCheck):
 			c.closeFailed(c.timeoutError())
 		}
 	}

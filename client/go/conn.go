@@ -4,6 +4,7 @@ package loquet
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"net"
 	"time"
@@ -24,25 +25,30 @@ type conn struct {
 	stream    net.Conn    // the socket itself, or the TLS stream on top of it
 	config    *tls.Config // nil without TLS
 	responses *bufio.Scanner
-	hasInfo   bool          // the server supports INFO and FAILED frames (it is newer than 0.1.0)
+	hasInfo   bool // the server supports INFO and FAILED frames (it is newer than 0.1.0)
+	openedAt  time.Time
 	wake      chan struct{} // wakes the writer goroutine
 
 	// The fields below are guarded by pool.mu. All methods except read, write and watch must be called with pool.mu
 	// held.
 	ready, draining, closed bool
 
+	suspected   bool               // an acquire could not wait any longer for the pong; see routing.go
+	announced   bool               // EventConnected was reported, and EventDisconnected was not
 	writing     bool               // a goroutine is in flush
 	batch       []byte             // write buffer, owned by the goroutine in flush
 	level       byte               // the cluster's feature level
 	instance    uint64             // ID of the cluster, changed by a restore from backup; 0 if not reported (yet)
 	received    time.Time          // when the last frame arrived
 	answered    bool               // at least one request has received a response other than FAILED
-	queue       []*request         // requests not yet sent
+	queue       sendQueue          // requests not yet sent
 	control     []byte             // unsent control frames: pings, cancels and the client's name
 	open        map[tag][]*request // sent requests awaiting a response, oldest first
 	callers     int                // number of unsent or unanswered requests that a caller is still waiting for
 	silentSince time.Time          // when a frame last arrived, or when the connection last went from idle to busy
 	pinged      time.Time          // when the unanswered ping was sent; zero if there is none
+	pingedRun   time.Duration      // the same moment in running time
+	roundTrip   time.Duration      // the shortest time that a ping has taken
 	idle        time.Duration      // how long the connection has had no caller
 	watchdog    *time.Timer        // timer that runs the watch method; nil while no run is scheduled
 }
@@ -53,17 +59,13 @@ type tag struct {
 	key    string
 }
 
-func (c *conn) hasRoom() bool {
-	return c.ready && !c.draining && (c.class == immediateClass || c.callers < waitsPerConn)
-}
-
 func (c *conn) enqueue(r *request) {
 	if !c.hasInfo && !r.isBasic() {
 		r.finish(c.tooOld())
 		return
 	}
 	r.conn = c
-	c.queue = append(c.queue, r)
+	c.queue.push(r)
 	c.callers++
 	c.idle = 0
 	c.wakeWriter()
@@ -76,9 +78,18 @@ func (c *conn) sendControl(q requestFrame) {
 	c.wakeWriter()
 }
 
-func (c *conn) ping() {
-	c.pinged = time.Now()
-	c.sendControl(requestFrame{op: opPing, number: watchNonce})
+// ping sends a ping, unless one is unanswered.
+func (c *conn) ping(now time.Time) {
+	if c.pinged.IsZero() {
+		c.pinged, c.pingedRun = now, c.pool.running.read(now)
+		c.sendControl(requestFrame{op: opPing, number: watchNonce})
+		c.armWatchdog()
+	}
+}
+
+// pongOverdue reports whether a ping has been unanswered for timeout in running time.
+func (c *conn) pongOverdue(now time.Time, timeout time.Duration) bool {
+	return !c.pinged.IsZero() && c.pool.running.left(now, c.pingedRun, timeout) <= 0
 }
 
 func (c *conn) wakeWriter() {
@@ -112,8 +123,9 @@ func (c *conn) flush(requests ...*request) {
 	c.pool.mu.Lock()
 	c.writing = false
 	if err != nil {
-		c.drain() // Do not close yet. The reader goroutine first reads any responses that arrived before the error.
-	} else if len(c.queue)+len(c.control) > 0 {
+		// Do not close yet. The reader goroutine first reads any responses that arrived before the error.
+		c.drain(c.brokenError(err))
+	} else if c.queue.first != nil || len(c.control) > 0 {
 		c.wakeWriter()
 	}
 }
@@ -121,17 +133,18 @@ func (c *conn) flush(requests ...*request) {
 // render encodes the queued frames into batch. From then on, the requests among them count as sent.
 func (c *conn) render(batch []byte) []byte {
 	batch, c.control = append(batch, c.control...), nil
-	now, sentAt := time.Now(), leaseClock()
+	now, sentAt := time.Now(), c.pool.leaseClock()
+	sentRun := c.pool.running.read(now)
 	if len(c.open) == 0 {
 		c.silentSince = now
 	}
-	for len(c.queue) > 0 && len(batch) < maxBatch {
-		r := c.queue[0]
+	for c.queue.first != nil && len(batch) < maxBatch {
+		r := c.queue.first
 		if !now.Before(r.deadline) {
 			c.pool.withdraw(r)
 			continue
 		}
-		c.queue = c.queue[1:]
+		c.queue.remove(r)
 		if r.acquires() && c.pool.hasConflict() {
 			c.callers--
 			r.finish(errInstanceConflict)
@@ -144,7 +157,7 @@ func (c *conn) render(batch []byte) []byte {
 		// Shorten the wait to the time left until the deadline (the "recompute the wait" rule in docs/protocol.md).
 		q.wait = min(q.wait, r.deadline.Sub(now))
 		batch = q.appendTo(batch)
-		r.sent, r.sentAt = true, sentAt
+		r.sent, r.sentAt, r.sentRun = true, sentAt, sentRun
 		c.open[tag{r.number, r.key}] = append(c.open[tag{r.number, r.key}], r)
 	}
 	return batch
@@ -164,18 +177,19 @@ func (c *conn) abandon(r *request) {
 // requeue returns unsent requests to the pool, to be tried on another connection. They keep their original deadlines
 // (the "one deadline" rule in docs/protocol.md).
 func (c *conn) requeue() {
-	for _, r := range c.queue {
+	for r := c.queue.first; r != nil; r = c.queue.first {
+		c.queue.remove(r)
+		c.callers--
 		r.conn = nil
-		c.pool.queues[r.class()] = append(c.pool.queues[r.class()], r)
+		c.pool.queues[r.kind()].push(r)
 	}
-	c.callers -= len(c.queue)
-	c.queue = nil
 }
 
-func (c *conn) drain() {
+func (c *conn) drain(why *Error) {
 	c.draining = true
 	c.requeue()
 	c.armWatchdog()
+	c.announce(false, why)
 }
 
 // suspend stops using the connection because its server is not ready.
@@ -183,7 +197,33 @@ func (c *conn) suspend(why *Error) {
 	c.ready = false
 	c.requeue()
 	c.armWatchdog()
+	c.announce(false, why)
 	c.pool.failed(c.server, why)
+}
+
+// resume records that the server is ready.
+func (c *conn) resume() {
+	c.ready = true
+	c.announce(!c.draining, nil)
+	c.pool.reached(c.server)
+}
+
+// announce reports a change in whether the connection can be used.
+func (c *conn) announce(isUsable bool, why *Error) {
+	if c.pool.events == nil || c.announced == isUsable {
+		return
+	}
+	kind := EventDisconnected
+	if c.announced = isUsable; isUsable {
+		kind = EventConnected
+	}
+	c.pool.events.post(context.Background(), newEvent(kind, "", c.server, why))
+}
+
+// closeUnneeded closes a connection that has not failed. Any requests on it fail with why.
+func (c *conn) closeUnneeded(why *Error) {
+	c.announce(false, nil)
+	c.close(why)
 }
 
 // close closes the connection and fails all requests that were sent on it.
@@ -192,6 +232,7 @@ func (c *conn) close(why *Error) {
 		return
 	}
 	c.closed, c.draining = true, true
+	c.announce(false, why)
 	c.pool.conns[c.class] = without(c.pool.conns[c.class], c)
 	c.requeue()
 	c.socket.Close() // Close the raw socket, because closing the TLS stream could block.
@@ -212,15 +253,15 @@ func (c *conn) close(why *Error) {
 	c.open = nil
 }
 
-// closeFailed closes a broken connection. If the connection had served a request, its server may be redialed without
-// backoff.
+// closeFailed closes a broken connection. If the connection had served a request or lasted a while, its server may be
+// redialed without backoff.
 func (c *conn) closeFailed(why *Error) {
 	if c.closed {
 		return
 	}
-	inUse := c.ready && !c.draining
+	inUse := c.isUsable()
 	c.close(why)
-	if !c.answered && c.ready {
+	if !c.answered && c.ready && c.pinged.IsZero() && time.Since(c.openedAt) < probeAfter {
 		c.pool.failed(c.server, why)
 	} else if inUse {
 		c.pool.skipServer(c.server)
@@ -247,19 +288,23 @@ func (c *conn) watch() {
 	c.pool.mu.Lock()
 	defer c.pool.unlock()
 	c.watchdog = nil
+	now := time.Now()
+	c.pool.running.read(now)
 	if c.callers == 0 {
 		c.idle += watchEvery
 	}
 	switch due := len(c.open) > 0; {
 	case c.closed:
-	case !due && c.class == immediateClass && c.callers == 0 && c.pool.pick(immediateClass) == c:
-		return // Keep the connection that non-waiting requests share. It needs no timer until it is used again.
-	case c.idle > idleTimeout || c.draining && c.callers == 0 && !due:
-		c.close(c.timeoutError())
-	case due && c.pinged.IsZero() && time.Since(c.silentSince) >= pingAfter:
-		c.ping()
-	case due && !c.pinged.IsZero() && time.Since(c.pinged) >= pingTimeout:
+	case due && c.pongOverdue(now, pingTimeout):
 		c.closeUnresponsive()
+	case c.pongOverdue(now, pingTimeout):
+		c.close(c.timeoutError())
+	case !due && c.callers == 0 && c.pinged.IsZero() && c.pool.idempotentConn(now, true) == c:
+		return // Keep the connection that the next renewal will use. It needs no timer until it is used again.
+	case c.idle > idleTimeout && (due || c.pinged.IsZero()) || c.draining && c.callers == 0 && !due:
+		c.closeUnneeded(c.timeoutError())
+	case due && now.Sub(c.silentSince) >= pingAfter:
+		c.ping(now)
 	}
 	c.armWatchdog()
 }

@@ -1,4 +1,4 @@
-// Resolves host names, connects to servers, and performs the handshake.
+// Connects to servers and performs the handshake.
 
 package loquet
 
@@ -9,34 +9,13 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"syscall"
 	"time"
 )
 
-// lookUp resolves the host name of e and records each address as a server.
-func (p *pool) lookUp(e endpoint) error {
-	ips, err := p.resolve(p.lifetime, e.host)
-	if err != nil {
-		return err
-	}
-	if len(ips) == 0 {
-		return errors.New("the host name has no addresses")
-	}
-	p.mu.Lock()
-	defer p.unlock()
-	p.setAddresses(e, ips[:min(len(ips), maxAddresses)])
-	return nil
-}
-
-// lookUpFirst performs the first DNS lookup for server s. The pool calls it instead of dial while s has only a host
-// name and no address yet.
-func (p *pool) lookUpFirst(s *server, class connClass) {
-	err := p.lookUp(s.endpoint)
-	p.mu.Lock()
-	defer p.unlock()
-	s.dials[class]--
-	if err != nil {
-		p.failed(s, dialError(s.endpoint, err))
-	}
+func dialTCP(ctx context.Context, address string) (net.Conn, error) {
+	dialer := net.Dialer{KeepAlive: keepAlive}
+	return dialer.DialContext(ctx, "tcp", address)
 }
 
 // dial connects to s and adds the connection to the pool. timeout limits the handshake.
@@ -46,29 +25,29 @@ func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
 	p.mu.Lock()
 	defer p.unlock()
 	s.dials[class]--
-	if err == nil && p.lifetime.Err() == nil {
+	isSurplus := class == waitClass && p.waitConnsLeft() <= 0 && slices.ContainsFunc(p.conns[class], (*conn).isResponsive)
+	if err == nil && p.lifetime.Err() == nil && !isSurplus {
+		s.dialedAt[class] = time.Now()
 		p.add(c, reason)
 		return
 	}
 	if c.socket != nil {
 		c.socket.Close()
 	}
-	if errors.Is(err, errOverQuota) && class == immediateClass {
-		p.reuseIdleConn()
-	}
-	if p.lifetime.Err() == nil {
+	if err != nil && p.lifetime.Err() == nil {
+		p.recordScarcity(s, err)
 		p.failed(s, dialError(s.endpoint, err))
 	}
 }
 
-// reuseIdleConn uses an idle connection for waiting acquires for the other requests instead. At the connection quota, a
-// client could otherwise neither renew nor release the lock that it has just waited for. The caller must hold p.mu.
-func (p *pool) reuseIdleConn() {
-	if i := slices.IndexFunc(p.conns[waitClass], func(c *conn) bool { return c.hasRoom() && c.callers == 0 }); i >= 0 {
-		c := p.conns[waitClass][i]
-		p.conns[waitClass] = without(p.conns[waitClass], c)
-		c.class = immediateClass
-		p.conns[immediateClass] = append(p.conns[immediateClass], c)
+// recordScarcity makes requests share the existing connections for a while if a dial to s failed because there are too
+// many. A server or proxy at its limit may hang up without a reason, so any failure counts if another connection to s
+// works. The caller must hold p.mu.
+func (p *pool) recordScarcity(s *server, err error) {
+	isScarce := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, errOverQuota)
+	p.eachConn(func(c *conn) { isScarce = isScarce || c.server == s && c.isResponsive() })
+	if isScarce {
+		p.scarceUntil = time.Now().Add(scarcePeriod)
 	}
 }
 
@@ -79,7 +58,7 @@ func (p *pool) add(c *conn, reason byte) {
 	// address, close it.
 	spare := func(other *conn) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
 	if i := slices.IndexFunc(p.conns[c.class], spare); i >= 0 {
-		p.conns[c.class][i].close(c.noLeader())
+		p.conns[c.class][i].closeUnneeded(c.noLeader())
 	}
 	p.conns[c.class] = append(p.conns[c.class], c)
 	if c.hasInfo && p.name != "" {
@@ -88,7 +67,7 @@ func (p *pool) add(c *conn, reason byte) {
 	p.mayConflict = p.mayConflict || c.instance != 0
 	switch {
 	case c.ready:
-		p.reached(c.server)
+		c.resume()
 	case reason == reasonNoLeader || reason == reasonStopping:
 		c.suspend(c.noLeader())
 	case reason == reasonQuarantine:
@@ -98,47 +77,44 @@ func (p *pool) add(c *conn, reason byte) {
 	default:
 		c.suspendExceptReleases(c.noLeader())
 	}
-	c.armWatchdog()
+	p.eachConn((*conn).armWatchdog) // The new connection may have made an idle one unnecessary.
 	p.spawn(c.read)
 	p.spawn(c.write)
 }
 
 // suspendExceptReleases is like suspend, but still sends the queued releases, which a cluster in quarantine accepts.
 func (c *conn) suspendExceptReleases(why *Error) {
-	p := c.pool
-	var releases []*request
-	p.queues[immediateClass] = slices.DeleteFunc(p.queues[immediateClass], func(r *request) bool {
-		if r.op == opRelease {
-			releases = append(releases, r)
-		}
-		return r.op == opRelease
-	})
+	releases := c.pool.queues[idempotentKind].extract(func(r *request) bool { return r.op == opRelease })
 	c.suspend(why)
 	for _, r := range releases {
 		c.enqueue(r)
 	}
 }
 
+// connect opens the socket and performs the handshake, for which it allows timeout in running time.
 func (c *conn) connect(timeout time.Duration) (reason byte, err error) {
-	dialer := net.Dialer{Timeout: dialTimeout, KeepAlive: keepAlive}
-	if c.socket, err = dialer.DialContext(c.pool.lifetime, "tcp", net.JoinHostPort(c.server.ip, c.server.port)); err != nil {
-		return 0, err
-	}
-	defer context.AfterFunc(c.pool.lifetime, func() { c.socket.Close() })()
-	if err := c.socket.SetDeadline(time.Now().Add(timeout)); err != nil {
+	p := c.pool
+	if err := p.within(dialTimeout, func(ctx context.Context) (err error) {
+		c.socket, err = p.dialSocket(ctx, net.JoinHostPort(c.server.ip, c.server.port))
+		return err
+	}); err != nil {
 		return 0, err
 	}
 	c.stream = c.socket
-	if c.pool.tls != nil {
-		c.config = c.pool.tls.configFor(c.server.host)
+	if p.tls != nil {
+		c.config = p.tls.configFor(c.server.host)
 		c.stream = tls.Client(c.socket, c.config)
 	}
 	c.responses = bufio.NewScanner(c.stream)
 	c.responses.Split(splitResponses)
-	if reason, err = c.handshake(); err != nil {
-		return 0, err
-	}
-	return reason, c.socket.SetDeadline(time.Time{})
+	err = p.within(timeout, func(ctx context.Context) (err error) {
+		defer context.AfterFunc(ctx, func() { c.socket.Close() })()
+		reason, err = c.handshake()
+		return err
+	})
+	c.received = time.Now()
+	c.openedAt = c.received
+	return reason, err
 }
 
 // handshake sends pings and waits for the pong. No request may be sent earlier, because a successful write proves
@@ -153,16 +129,17 @@ func (c *conn) handshake() (reason byte, err error) {
 	reasonQuery := requestFrame{op: opExtendOnly}
 	// If the write fails, the read below fails too, and may return the server's reason.
 	_, _ = c.stream.Write(probe.appendTo(probe3.appendTo(nil)))
-	for {
+	for sentAt := time.Now(); ; {
 		switch a, err := c.next(); {
 		case err != nil:
 			return 0, err
 		case a.op == opInfo:
 			c.hasInfo, c.level, c.ready = true, a.level, a.code != 0
 		case a.op == opInstance:
-			c.instance, c.received = a.number, time.Now()
+			c.instance = a.number
 		case a.op == opPing && a.number == probe3Nonce:
 		case a.op == opPing && a.number == probeNonce:
+			c.roundTrip = time.Since(sentAt)
 			if !c.ready && c.level >= 3 {
 				reasonQuery.key = c.pool.queuedKey()
 			}
@@ -189,9 +166,11 @@ func (c *conn) handshake() (reason byte, err error) {
 func (p *pool) queuedKey() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, queue := range p.queues {
-		if i := slices.IndexFunc(queue, func(r *request) bool { return r.key != "" }); i >= 0 {
-			return queue[i].key
+	for kind := range p.queues {
+		for _, r := range p.queues[kind].urgency {
+			if r.key != "" {
+				return r.key
+			}
 		}
 	}
 	return ""

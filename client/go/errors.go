@@ -22,7 +22,7 @@ var (
 	ErrUnknown = errors.New("loquet: outcome unknown")
 	// ErrLost means that the lock can no longer be relied on. Stop the work.
 	ErrLost = errors.New("loquet: lost")
-	// ErrNotHeld accompanies ErrLost if a server confirmed that the token does not hold the lock.
+	// ErrNotHeld accompanies ErrLost if the loss is certain: a server confirmed that the token does not hold the lock.
 	ErrNotHeld = errors.New("loquet: not held")
 	// ErrDenied means that the client's certificate lacks the required permission.
 	ErrDenied = errors.New("loquet: denied")
@@ -40,6 +40,7 @@ var (
 type Error struct {
 	Kind   error   // one of the Err values, or context.Canceled
 	Holder *Holder // with ErrHeld, the oldest holder of the lock; nil if unknown
+	Key    string  // the key that the call was about; empty if there is none
 
 	text  string
 	cause error
@@ -55,6 +56,19 @@ func (e *Error) Unwrap() error { return e.cause }
 
 func fail(kind error, format string, args ...any) *Error {
 	return &Error{Kind: kind, text: printable(fmt.Sprintf(format, args...))}
+}
+
+// withKey returns e as an error about key, or a nil error if e is nil. It copies e, because requests share errors.
+func (e *Error) withKey(key string) error {
+	if e == nil {
+		return nil
+	}
+	if e.Key == key {
+		return e
+	}
+	keyed := *e
+	keyed.Key = key
+	return &keyed
 }
 
 // because returns a copy of e with additional causes.

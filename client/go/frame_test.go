@@ -31,8 +31,8 @@ type goldenFrame struct {
 	Code, Level, Ready, Reason     byte
 	Limit, Index, Holders, Waiters int
 	Wait, Lease, Left              time.Duration
-	WaitMs                         time.Duration `json:"wait_ms"`
-	LeaseMs                        time.Duration `json:"lease_ms"`
+	FineWait                       time.Duration `json:"wait_ms"`
+	FineLease                      time.Duration `json:"lease_ms"`
 }
 
 func vectors(t *testing.T, direction string) (all []vector) {
@@ -90,7 +90,7 @@ func TestGoldenRequests(t *testing.T) {
 		if f := v.Frame; f != nil {
 			q := requestFrame{
 				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit),
-				wait: f.Wait*time.Second + f.WaitMs*time.Millisecond, lease: f.Lease*time.Second + f.LeaseMs*time.Millisecond,
+				wait: f.Wait*time.Second + f.FineWait*time.Millisecond, lease: f.Lease*time.Second + f.FineLease*time.Millisecond,
 			}
 			if got := hex.EncodeToString(q.appendTo(nil)); got != v.Hex {
 				t.Errorf("%s: got %s, want %s", v.Name, got, v.Hex)

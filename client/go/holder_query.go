@@ -48,14 +48,14 @@ func (h Holder) String() string {
 // there is no such holder, only Holders and Waiters are set.
 func (c *Client) Who(ctx context.Context, key string, index int) (Holder, error) {
 	if err := checkKey(key); err != nil {
-		return Holder{}, err
+		return Holder{}, err.withKey(key)
 	}
 	if index < 0 || index >= maxListed {
-		return Holder{}, fail(ErrInvalid, "index must be from 0 to %d, not %d", maxListed-1, index)
+		return Holder{}, fail(ErrInvalid, "index must be from 0 to %d, not %d", maxListed-1, index).withKey(key)
 	}
 	got := c.pool.call(ctx, requestFrame{op: opWho, number: uint64(index), key: key})
 	if got.err != nil {
-		return Holder{}, got.err
+		return Holder{}, got.err.withKey(key)
 	}
 	return *got.holder, nil
 }
@@ -71,11 +71,18 @@ func (p *pool) firstHolder(via *conn, key string) *Holder {
 	return r.response.holder
 }
 
-func heldError(key string, holder *Holder) *Error {
-	if holder == nil || holder.Holders == 0 {
-		return fail(ErrHeld, "%s is held by another client", quote(key))
+// heldError returns the error for an acquire that found key held. holder may be nil.
+func (c *Client) heldError(key string, holder *Holder) *Error {
+	if holder != nil && holder.Holders == 0 {
+		holder = nil
 	}
-	err := fail(ErrHeld, "%s is held by %s", quote(key), holder)
+	by := "another client"
+	if c.locks.has(key) {
+		by = "this client; locks are not reentrant"
+	} else if holder != nil {
+		by = holder.String()
+	}
+	err := fail(ErrHeld, "%s is held by %s", quote(key), by)
 	err.Holder = holder
 	return err
 }

@@ -12,6 +12,7 @@ import (
 type outcome struct {
 	response
 	err        *Error
+	server     *server       // the server of the last attempt; nil if it reached none
 	sentAt     time.Duration // when the attempt that got a response was sent
 	unanswered bool          // an attempt got no response, so a server may have executed it or may execute it later
 	// the unanswered attempt was a plain (not extend-only) renewal, so if it arrives late it may shorten the lease
@@ -22,15 +23,16 @@ func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendO
 
 // call sends an idempotent request for an API call, with the default timeout.
 func (p *pool) call(ctx context.Context, q requestFrame) outcome {
-	return p.callWithin(ctx, request{requestFrame: q}, callTimeout)
+	return p.callWithin(ctx, request{requestFrame: q}, century)
 }
 
+// callWithin is like call, but also gives up after maximum in real time.
 func (p *pool) callWithin(ctx context.Context, r request, maximum time.Duration) outcome {
 	if !p.enter() {
 		return outcome{err: closedError()}
 	}
 	defer p.exit()
-	r.deadline = deadlineOf(ctx, maximum)
+	r.deadline, r.timeout = deadlineOf(ctx, maximum), callTimeout
 	return p.retryIdempotent(ctx, r)
 }
 
@@ -44,7 +46,8 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 	for ; ; q.tries++ {
 		r := q
 		p.attempt(ctx, &r)
-		got.response, got.sentAt, got.err = r.response, r.sentAt, r.err
+		q.beganRun = r.beganRun
+		got.response, got.sentAt, got.err, got.server = r.response, r.sentAt, r.err, r.server()
 		if r.err == nil && r.response.op == opExtendOnly && q.mustShorten {
 			q.extend, q.noResend = 0, true
 			continue
@@ -54,7 +57,7 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 		}
 		got.unanswered = got.unanswered || r.sent && q.changes()
 		got.mayShorten = got.mayShorten || r.sent && r.canShorten()
-		if !r.retry || r.noResend && r.sent || ctx.Err() != nil || !time.Now().Before(r.deadline) {
+		if !r.retry || r.noResend && r.sent || ctx.Err() != nil || !p.hasTimeLeft(&r) {
 			break
 		}
 	}
@@ -67,11 +70,10 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 
 // attempt sends r once and waits until it completes or is abandoned.
 func (p *pool) attempt(ctx context.Context, r *request) {
-	timeout := max(min(time.Until(r.deadline), callTimeout)/3, minAttemptTimeout)
-	p.submit(r)
-	for pause := timeout; !r.await(min(pause, time.Until(r.deadline)), ctx.Done(), nil); {
-		pause = p.checkProgress(r, timeout)
-		if ctx.Err() != nil || !time.Now().Before(r.deadline) {
+	left := p.submit(r)
+	timeout := max(min(left, callTimeout)/3, minAttemptTimeout)
+	for pause := min(left, watchEvery); !r.await(pause, ctx.Done(), nil); {
+		if pause = p.checkProgress(r, timeout); pause <= 0 || ctx.Err() != nil {
 			p.abandon(r)
 		}
 	}

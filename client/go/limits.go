@@ -45,13 +45,20 @@ const (
 	maxEndpoints = 16 // a cluster has at most nine members
 	maxAddresses = 32 // maximum addresses used per host name
 	// Maximum waiting acquires per connection. If the connection is closed to abort one of them, all are aborted.
-	waitsPerConn     = 8
+	waitsPerConn = 8
+	// Beyond this many connections for waits, further waits share them, which spares the application's descriptors.
+	maxWaitConns     = 64
+	maxStagger       = 250 * time.Millisecond // longest wait for one server before also trying the next
+	maxTLSStagger    = time.Second            // the same for a TLS handshake; longer, so that a reconnect storm is not multiplied
+	minStagger       = 5 * time.Millisecond
+	probeAfter       = time.Second      // a connection that was silent this long is pinged before it carries an acquire
+	scarcePeriod     = time.Second      // how long requests share connections after a new one was refused
 	maxDials         = 16               // concurrent dials to a healthy server; far below its listen backlog
 	maxBatch         = 16 << 10         // maximum bytes per write; all its requests count as possibly sent
 	dialTimeout      = 2 * time.Second  // connect timeout; allows for one lost SYN
-	probeTimeout     = time.Second      // how long to wait for a handshake before trying the next server
+	probeTimeout     = time.Second      // timeout of a handshake without TLS, if there are other servers
 	handshakeTimeout = 10 * time.Second // timeout of a TLS dial; a busy server may queue the handshake
-	keepAlive        = 5 * time.Second  // TCP keepalive interval; idle connections are not pinged
+	keepAlive        = 5 * time.Second  // TCP keepalive interval
 	pingAfter        = 2 * time.Second  // a server that owes a response is pinged after this much silence
 	pingTimeout      = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
 	// If servers report different cluster instance IDs, the client pings them all. This is the timeout of that ping.
@@ -63,5 +70,22 @@ const (
 	maxBackoff      = time.Second
 	tlsBackoff      = time.Second            // backoff after a certificate was rejected
 	reconnectJitter = 250 * time.Millisecond // waiters spread their TLS handshakes over this time after a server fails
-	lookupGap       = time.Second            // minimum interval between DNS lookups of a host name that is unreachable
+	lookupGap       = time.Second            // minimum interval between DNS lookups of a host name
+)
+
+// Stalls of the client's own process; see runClock.
+const (
+	minStall  = 100 * time.Millisecond // a timer that fires this late shows that the process was not running
+	readGrace = 100 * time.Millisecond // time to read the sockets after a stall, before a timeout may expire
+	// Running time that a stall counts as. It is not zero, so that a starved process still gives up on a dead server.
+	runPerStall = 50 * time.Millisecond
+)
+
+// Events and logging.
+const (
+	maxPendingEvents  = 1 << 16                // events that may wait for a slow hook; further ones are dropped
+	eventOrderTimeout = 50 * time.Millisecond  // how long a call waits for the delivery of earlier events
+	eventCloseTimeout = 500 * time.Millisecond // how long Close waits for the delivery of the last events
+	logBurst          = 5                      // records with the same message per logPeriod
+	logPeriod         = 30 * time.Second
 )

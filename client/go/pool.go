@@ -6,6 +6,7 @@ import (
 	"context"
 	"math/rand"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -26,9 +27,14 @@ const (
 // One mutex guards the pool, its servers, its connections and their requests. Nothing blocks while the mutex is held.
 // After changing any state, release the mutex by calling p.unlock, which also dispatches the queued requests.
 type pool struct {
-	name    string
-	tls     *credentials // nil for plain TCP
-	resolve func(ctx context.Context, host string) ([]string, error)
+	name   string
+	tls    *credentials // nil for plain TCP
+	events *reporter    // nil if there is no hook or logger
+
+	// Tests and package loquettest replace these functions.
+	resolve    func(ctx context.Context, host string) ([]string, error)
+	dialSocket func(ctx context.Context, address string) (net.Conn, error)
+	leaseClock func() time.Duration
 
 	closing    chan struct{}   // closed when Close starts
 	drained    chan struct{}   // closed when busy reaches zero, which happens only after Close has started
@@ -38,58 +44,70 @@ type pool struct {
 
 	mu            sync.Mutex
 	busy          int // number of calls and background releases that Close must wait for, plus 1 until Close is called
-	queues        [numClasses][]*request
+	queues        [numKinds]requestQueue
 	conns         [numClasses][]*conn
 	servers       []*server
-	at            int                     // index in servers of the server in use, or of the next one to try
-	failures      uint64                  // total number of server failures so far
-	lookedUp      map[endpoint]time.Time  // when each endpoint's host name was last resolved again
-	waitDialAfter time.Time               // connections for waiting acquires are not dialed before this time
-	mayConflict   bool                    // a server has reported a cluster instance ID that may differ from the others
-	dialTimers    [numClasses]*time.Timer // per class, the timer that starts the next dial
+	at            int                  // index in servers of the server in use, or of the next one to try
+	failures      uint64               // total number of server failures so far
+	lookups       map[endpoint]*lookup // has an entry for each endpoint with a host name
+	waitDialAfter time.Time            // connections for waiting acquires are not dialed before this time
+	mayConflict   bool                 // a server has reported a cluster instance ID that may differ from the others
+	scarceUntil   time.Time            // until this time, requests share the existing connections because a new one was refused
+	timer         *time.Timer          // starts the next dial while requests are queued
+	running       runClock
 }
 
-func newPool(endpoints []endpoint, name string, tls *credentials) *pool {
+func newPool(endpoints []endpoint, name string, tls *credentials, events *reporter) *pool {
 	p := &pool{
-		name: name, tls: tls, resolve: net.DefaultResolver.LookupHost,
+		name: name, tls: tls, events: events,
+		resolve: net.DefaultResolver.LookupHost, dialSocket: dialTCP, leaseClock: leaseClock,
 		closing: make(chan struct{}), drained: make(chan struct{}),
-		busy: 1, at: rand.Intn(len(endpoints)), lookedUp: map[endpoint]time.Time{},
+		busy: 1, at: rand.Intn(len(endpoints)), lookups: map[endpoint]*lookup{},
 	}
 	p.lifetime, p.end = context.WithCancel(context.Background())
-	for _, e := range endpoints {
+	for i, e := range endpoints {
+		if slices.Contains(endpoints[:i], e) && e.isName() {
+			continue // One lookup serves all mentions of a name.
+		}
 		s := &server{endpoint: e}
-		if !e.isName() {
+		if e.isName() {
+			p.lookups[e] = &lookup{}
+		} else {
 			s.ip = e.host
 		}
 		p.servers = append(p.servers, s)
 	}
+	p.at %= len(p.servers)
 	return p
 }
 
 // unlock assigns queued requests to connections, dials new connections for any that are left, and releases p.mu.
 func (p *pool) unlock() {
 	defer p.mu.Unlock()
-	for class := immediateClass; class < numClasses; class++ {
-		for ; len(p.queues[class]) > 0; p.queues[class] = p.queues[class][1:] {
-			if c := p.pick(class); c != nil {
-				c.enqueue(p.queues[class][0])
-			} else if p.lifetime.Err() != nil {
-				p.queues[class][0].finish(closedError())
-			} else {
-				p.dialForQueue(class)
-				break
+	switch {
+	case !p.hasQueued():
+	case p.lifetime.Err() == nil:
+		p.dispatch()
+	default:
+		for kind := range p.queues {
+			for _, r := range p.queues[kind].extract(func(*request) bool { return true }) {
+				r.finish(closedError())
 			}
 		}
 	}
 }
 
-func (p *pool) pick(class connClass) *conn {
-	for _, c := range p.conns[class] {
-		if c.hasRoom() {
-			return c
+func (p *pool) hasQueued() bool {
+	return p.queues[idempotentKind].len()+p.queues[tryKind].len()+p.queues[waitKind].len() > 0
+}
+
+// eachConn calls visit for every connection. visit must not close any. The caller must hold p.mu.
+func (p *pool) eachConn(visit func(*conn)) {
+	for _, conns := range p.conns {
+		for _, c := range conns {
+			visit(c)
 		}
 	}
-	return nil
 }
 
 // spawn runs f in a goroutine that close waits for. The caller must hold p.mu.
@@ -144,11 +162,11 @@ func (p *pool) close() {
 	p.end()
 	for class := immediateClass; class < numClasses; class++ {
 		for len(p.conns[class]) > 0 {
-			p.conns[class][0].close(closedError())
+			p.conns[class][0].closeUnneeded(closedError())
 		}
-		if p.dialTimers[class] != nil {
-			p.dialTimers[class].Stop()
-		}
+	}
+	if p.timer != nil {
+		p.timer.Stop()
 	}
 	p.unlock()
 	<-p.drained

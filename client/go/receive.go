@@ -31,7 +31,7 @@ func (c *conn) read() {
 		a, err := c.next()
 		c.pool.mu.Lock()
 		if err != nil {
-			c.closeFailed(fail(ErrUnavailable, "lost the connection to %s: %v", c.server, err).because(err))
+			c.closeFailed(c.brokenError(err))
 		} else if !c.closed {
 			c.handle(&a)
 		}
@@ -41,8 +41,14 @@ func (c *conn) read() {
 }
 
 func (c *conn) handle(a *response) {
-	c.silentSince, c.pinged = time.Now(), time.Time{}
-	c.received = c.silentSince
+	now := time.Now()
+	if a.op == opPing && a.number == watchNonce && !c.pinged.IsZero() {
+		c.roundTrip = min(c.roundTrip, now.Sub(c.pinged))
+	}
+	if c.suspected && c.isUsable() {
+		c.pool.reached(c.server)
+	}
+	c.silentSince, c.received, c.pinged, c.suspected = now, now, time.Time{}, false
 	if a.op == opInfo {
 		c.level = a.level
 	}
@@ -55,8 +61,7 @@ func (c *conn) handle(a *response) {
 	case a.op == opInfo && a.code == 0:
 		c.suspend(c.noLeader())
 	case a.op == opInfo:
-		c.ready = true
-		c.pool.reached(c.server)
+		c.resume()
 	default:
 		c.handleResponse(a)
 	}
@@ -72,9 +77,12 @@ func (c *conn) match(a *response) *request {
 		return nil
 	}
 	r := requests[i]
-	if len(requests) == 1 {
+	switch {
+	case len(requests) == 1:
 		delete(c.open, t)
-	} else {
+	case i == 0: // Thousands of holder queries for one key can be open, and they are answered in order.
+		requests[0], c.open[t] = nil, requests[1:]
+	default:
 		c.open[t] = without(requests, r)
 	}
 	return r
@@ -176,6 +184,10 @@ func (c *conn) noLeader() *Error {
 func (c *conn) quarantine() *Error {
 	return fail(ErrUnavailable, "the cluster at %s is in quarantine: locks granted before its restore or restart may still be held",
 		c.server).because(errNoLeader, errQuarantine)
+}
+
+func (c *conn) brokenError(err error) *Error {
+	return fail(ErrUnavailable, "lost the connection to %s: %v", c.server, err).because(err)
 }
 
 func (c *conn) timeoutError() *Error {

@@ -15,13 +15,13 @@ import (
 // duration is guaranteed.
 func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	if err := checkLease(lease); err != nil {
-		return err
+		return err.withKey(l.key)
 	}
 	select {
 	case l.renewalSlot <- struct{}{}:
 		defer func() { <-l.renewalSlot }()
 	case <-ctx.Done():
-		return checkContext(ctx)
+		return checkContext(ctx).withKey(l.key)
 	}
 	if err := l.Err(); err != nil {
 		return err
@@ -35,7 +35,7 @@ func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 		err = unansweredRenewalError(l.key)
 	}
 	if err != nil && l.Err() == nil {
-		return err
+		return err.withKey(l.key)
 	}
 	return l.Err()
 }
@@ -57,11 +57,12 @@ func (l *Lock) renew(ctx context.Context, r request) *Error {
 	lease := r.extend
 	l.mu.Lock()
 	before := l.validity
-	l.validity.shorten(lease, leaseClock())
+	began := l.client.pool.leaseClock()
+	l.validity.shorten(lease, began)
 	left := l.schedule()
 	l.mu.Unlock()
 
-	got := l.client.pool.callWithin(ctx, r, min(left, callTimeout))
+	got := l.client.pool.callWithin(ctx, r, left)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -72,40 +73,90 @@ func (l *Lock) renew(ctx context.Context, r request) *Error {
 		l.validity = before
 	}
 	l.validity.recordRenewal(lease, &got)
-	l.renewErr = got.err
-	l.schedule()
+	if l.renewErr = got.err; got.isRenewed() {
+		now := l.client.pool.leaseClock()
+		l.recordStall(now)
+		l.blocked = min(l.blocked, now-got.sentAt) // Only stalls since the request was sent still matter.
+	}
+	if l.schedule() > 0 {
+		l.reportRenewal(got.server, got.err, began)
+	}
 	return got.err
+}
+
+// reportRenewal reports the outcome of a renewal that started at began. The caller must hold l.mu.
+func (l *Lock) reportRenewal(s *server, err *Error, began time.Duration) {
+	if l.client.events == nil {
+		return
+	}
+	kind := EventRenewed
+	if err != nil {
+		kind = EventRenewFailed
+	}
+	l.client.events.post(l.values, l.event(kind, s, err, l.client.pool.leaseClock()-began))
 }
 
 // schedule sets l.timer if the lock is still held, and returns how much longer the lock is guaranteed to be held. The
 // caller must hold l.mu.
 func (l *Lock) schedule() time.Duration {
-	left := l.remaining()
+	now := l.client.pool.leaseClock()
+	left := l.remaining(now)
 	if left > 0 {
-		l.timer.Reset(l.timerDelay())
+		l.recordStall(now)
+		l.timerDue = l.nextDue(now)
+		l.timer.Reset(l.timerDue - now)
 	}
 	return left
 }
 
-// timerDelay returns the time until the next renewal or the expiry, at most maxTimerDelay. The caller must hold l.mu.
-func (l *Lock) timerDelay() time.Duration {
-	due := l.validity.lostAt
-	if !l.manual && !l.autoRenewing {
+// nextDue returns when the timer must fire next, which is within maxTimerDelay. The caller must hold l.mu.
+func (l *Lock) nextDue(now time.Duration) time.Duration {
+	due := min(l.validity.lostAt, now+maxTimerDelay)
+	switch {
+	case l.autoRenewing && l.overdueAt != 0:
+		due = min(due, l.overdueAt)
+	case !l.manual && !l.autoRenewing:
 		due = min(due, l.validity.renewAt)
 	}
-	return min(due-leaseClock(), maxTimerDelay)
+	return max(due, now)
 }
 
 // tick runs when the timer fires. It rearms the timer before renewing, so that expiry is detected on time even if the
 // renewal hangs.
 func (l *Lock) tick() {
 	l.mu.Lock()
-	due := !l.manual && !l.autoRenewing && leaseClock() >= l.validity.renewAt
-	l.autoRenewing = l.autoRenewing || due
+	now := l.client.pool.leaseClock()
+	stall := l.recordStall(now)
+	// A long stall is often followed by another, so renew while the process is running.
+	due := !l.manual && !l.autoRenewing && (now >= l.validity.renewAt || stall >= l.validity.lease/10)
+	if due {
+		l.autoRenewing, l.renewalBegan = true, now
+	}
+	if due || stall > 0 && l.overdueAt != 0 {
+		l.overdueAt = now + (l.validity.lostAt-now)/2
+	}
+	overdue := l.autoRenewing && l.overdueAt != 0 && now >= l.overdueAt
+	if overdue {
+		l.overdueAt = 0
+	}
 	held := l.schedule() > 0
 	l.mu.Unlock()
-	if due && held {
+	if held && due {
 		l.autoRenew()
+	} else if held && overdue {
+		l.reportOverdue()
+	}
+}
+
+// reportOverdue reports an automatic renewal that has used half of its time without success. With a short lease, the
+// lock would otherwise be lost before the renewal fails.
+func (l *Lock) reportOverdue() {
+	why := l.client.pool.whyPending()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.autoRenewing && l.ctx.Err() == nil {
+		l.renewErr = why
+		l.reportRenewal(nil, why, l.renewalBegan)
 	}
 }
 
@@ -125,7 +176,7 @@ func (l *Lock) autoRenew() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
-		l.validity.postpone(leaseClock())
+		l.validity.postpone(l.client.pool.leaseClock())
 	}
 	l.autoRenewing = false
 	l.schedule()

@@ -3,6 +3,7 @@
 package loquet
 
 import (
+	"container/list"
 	"slices"
 	"time"
 )
@@ -19,8 +20,9 @@ import (
 // From submit until the request is done or abandoned, its fields are guarded by pool.mu.
 type request struct {
 	requestFrame
-	deadline time.Time // the request is not sent after this time, and an acquire stops waiting at this time
-	once     bool      // try each server only once, instead of retrying until the deadline
+	deadline time.Time     // the request is not sent after this time, and an acquire stops waiting at this time
+	timeout  time.Duration // if nonzero, all attempts of an idempotent request are also limited to this much running time
+	once     bool          // try each server only once, instead of retrying until the deadline
 	// An extend-only renewal may leave a longer lease than requested. If that happens and mustShorten is set, the
 	// client sends a second renewal, of the kind that can shorten a lease.
 	mustShorten bool
@@ -29,23 +31,42 @@ type request struct {
 	noResend bool
 	tries    int // number of earlier attempts in the same call
 
+	beganRun time.Duration // when the first attempt was submitted, in running time
+
 	done      chan struct{}
-	since     uint64 // pool.failures (the count of server failures) when the request was submitted
+	due       time.Time // the deadline, or the end of the timeout if that is earlier and the process does not stall
+	since     uint64    // pool.failures (the count of server failures) when the request was submitted
 	conn      *conn
 	abandoned bool
 	sent      bool          // a server may have executed the request, or may execute it later
 	sentAt    time.Duration // when the request was sent, read from leaseClock
+	sentRun   time.Duration // the same moment in running time
+
+	element        *list.Element // position in a requestQueue
+	heapIndex      int           // position in the heap of that requestQueue
+	previous, next *request      // neighbors in a sendQueue
 
 	response response
 	err      *Error // set if there was no response, or the response was FAILED
 	retry    bool   // a retry, on another server or later, may succeed
 }
 
-func (r *request) class() connClass {
-	if r.wait > 0 {
-		return waitClass
+func (r *request) kind() requestKind {
+	switch {
+	case r.wait > 0:
+		return waitKind
+	case r.acquires():
+		return tryKind
 	}
-	return immediateClass
+	return idempotentKind
+}
+
+// server returns the server to which the completed request was assigned, or nil.
+func (r *request) server() *server {
+	if r.conn == nil {
+		return nil
+	}
+	return r.conn.server
 }
 
 // await waits until r is done, the duration maximum has passed, or stop or stopToo is closed. It reports whether r is
@@ -86,26 +107,54 @@ func without[T any](list []*T, item *T) []*T {
 	return rest
 }
 
-// submit sends r as soon as a connection is available.
-func (p *pool) submit(r *request) {
+// submit sends r as soon as a connection is available. It returns the time that r has left.
+func (p *pool) submit(r *request) time.Duration {
 	p.mu.Lock()
 	defer p.unlock()
-	r.done, r.since = make(chan struct{}), p.failures
-	if c := p.pick(r.class()); c != nil && c.isQuiet() {
+	now := time.Now()
+	if r.tries == 0 {
+		r.beganRun = p.running.read(now)
+	}
+	left := p.timeLeft(r, now)
+	r.done, r.since, r.due = make(chan struct{}), p.failures, now.Add(left)
+	switch c := p.route(r, now, left); {
+	case c == nil:
+		if r.tries == 0 && !p.hasQueued() {
+			p.resetBackoff()
+		}
+		p.queues[r.kind()].push(r)
+	case c.isQuiet():
 		c.flush(r)
-		return
+	default:
+		// A request that has to borrow a connection from waits is not delayed, but later ones get their own.
+		if c.class != r.kind().class() && !p.isScarce(now) && !p.isClosing() {
+			p.race(immediateClass, now)
+		}
+		c.enqueue(r)
 	}
-	if r.tries == 0 && len(p.queues[immediateClass])+len(p.queues[waitClass]) == 0 {
-		p.resetBackoff()
+	return left
+}
+
+// timeLeft returns the time until the deadline or timeout of r. The caller must hold p.mu.
+func (p *pool) timeLeft(r *request, now time.Time) time.Duration {
+	if r.timeout == 0 {
+		return r.deadline.Sub(now)
 	}
-	p.queues[r.class()] = append(p.queues[r.class()], r)
+	return min(r.deadline.Sub(now), p.running.left(now, r.beganRun, r.timeout))
+}
+
+// hasTimeLeft reports whether another attempt may follow r.
+func (p *pool) hasTimeLeft(r *request) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.timeLeft(r, time.Now()) > 0
 }
 
 // submitTo sends r on c, or fails r if c is draining or closed.
 func (p *pool) submitTo(c *conn, r *request) {
 	p.mu.Lock()
 	defer p.unlock()
-	r.done = make(chan struct{})
+	r.done, r.due = make(chan struct{}), r.deadline
 	if c.draining {
 		r.finish(c.timeoutError())
 	} else {
@@ -119,10 +168,10 @@ func (p *pool) withdraw(r *request) bool {
 		return r.isDone()
 	}
 	if c := r.conn; c != nil {
-		c.queue = without(c.queue, r)
+		c.queue.remove(r)
 		c.callers--
 	} else {
-		p.queues[r.class()] = without(p.queues[r.class()], r)
+		p.queues[r.kind()].remove(r)
 	}
 	r.finish(p.unsentError())
 	return true
@@ -161,26 +210,29 @@ func (p *pool) abandon(r *request) {
 	}
 }
 
-// checkProgress checks a pending idempotent request, and returns the delay until the next check. If there has been no
-// response within timeout, it abandons the request so that another server can be tried. If there is no other server, it
-// keeps the request and sends a ping to find out whether the connection is dead.
+// checkProgress checks a pending idempotent request, and returns the delay until the next check. The delay is not
+// positive if r has no time left. If there has been no response within timeout in running time, checkProgress abandons
+// the request so that another server can be tried. If there is no other server, it keeps the request and sends a ping
+// to find out whether the connection is dead.
 func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.unlock()
+	now := time.Now()
+	pause := min(p.timeLeft(r, now), watchEvery)
 	if r.isDone() || !r.sent || r.noResend {
-		return timeout
+		return pause
 	}
-	switch c, waited := r.conn, leaseClock()-r.sentAt; {
-	case waited < timeout:
-		return timeout - waited
+	switch c, left := r.conn, p.running.left(now, r.sentRun, timeout); {
+	case left > 0:
+		return min(pause, left)
 	case len(p.servers) > 1:
 		r.retry = true
 		c.abandon(r)
 		p.drainServer(c.server)
-	case c.pinged.IsZero():
-		c.ping()
-	case time.Since(c.pinged) >= minAttemptTimeout:
+	case c.pongOverdue(now, minAttemptTimeout):
 		c.closeUnresponsive()
+	case now.Sub(c.received) >= minAttemptTimeout:
+		c.ping(now)
 	}
-	return timeout
+	return pause
 }

@@ -11,14 +11,15 @@ import (
 
 // A server is one address of an endpoint. The pool picks a server at random and keeps using it while it works. A server
 // that fails is skipped with exponential backoff. A server that is slow to connect is also skipped, but its dial
-// continues, and the first connection to succeed is used. All pool methods in this file require pool.mu to be held.
+// continues, and the first connection to succeed is used. Unless noted, pool methods in this file require pool.mu to
+// be held.
 type server struct {
 	endpoint
 	ip string // empty until the host name is resolved
 
 	works    bool
 	dials    [numClasses]int       // number of dials in progress
-	dialedAt [numClasses]time.Time // when the most recent dial started
+	dialedAt [numClasses]time.Time // when those dials started, or when one of them last succeeded
 	backoff  time.Duration
 	resumeAt time.Time
 	failure  uint64 // value of the counter pool.failures when this server last failed
@@ -30,58 +31,58 @@ func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS
 // jitter returns a random duration below maximum.
 func jitter(maximum time.Duration) time.Duration { return time.Duration(rand.Int63n(int64(maximum))) }
 
-// dialForQueue dials a server on behalf of the queued requests that need a connection of the given class. It also sets
-// a timer for the next dial attempt.
-func (p *pool) dialForQueue(class connClass) {
-	now := time.Now()
-	if class == waitClass && now.Before(p.waitDialAfter) {
-		p.setDialTimer(class, p.waitDialAfter.Sub(now))
-		return
+// race dials a server for a connection of the given class, unless an earlier dial has not had its stagger yet. It
+// returns the delay until it should be called again.
+func (p *pool) race(class connClass, now time.Time) time.Duration {
+	p.refreshNames(now)
+	if class == waitClass && now.Before(p.waitDialAfter) && p.shortestTimeLeft(now) > 8*reconnectJitter {
+		return p.waitDialAfter.Sub(now)
 	}
-	pause := probeTimeout
+	pause, stagger := maxTimerDelay, p.stagger(now, maxStagger)
 	for i := range p.servers {
 		at := (p.at + i) % len(p.servers)
-		s := p.servers[at]
+		s, stagger := p.servers[at], stagger
+		if p.tls != nil && s.ip != "" {
+			stagger = p.stagger(now, maxTLSStagger)
+		}
 		if now.Before(s.resumeAt) {
 			pause = min(pause, s.resumeAt.Sub(now))
-		} else if s.dials[class] == 0 || now.Sub(s.dialedAt[class]) < probeTimeout {
+		} else if s.dials[class] == 0 || now.Sub(s.dialedAt[class]) < stagger {
 			p.at = at
-			p.startDials(s, class)
-			pause = probeTimeout - now.Sub(s.dialedAt[class])
-			break
+			p.startDials(s, class, now)
+			return stagger - now.Sub(s.dialedAt[class])
 		}
 	}
-	p.setDialTimer(class, pause)
+	return pause
 }
 
-func (p *pool) startDials(s *server, class connClass) {
-	wanted, alone := 1, len(p.servers) == 1
+// startDials makes sure that a dial to s is in progress. If s works, it starts enough dials for the queued waits.
+func (p *pool) startDials(s *server, class connClass, now time.Time) {
+	wanted, timeout := 1, probeTimeout
 	if class == waitClass && s.works {
-		wanted = min((len(p.queues[class])+waitsPerConn-1)/waitsPerConn, maxDials)
+		room := p.waitConnsLeft()
+		for _, other := range p.servers {
+			if other != s {
+				room -= other.dials[class]
+			}
+		}
+		wanted = max(min((p.queues[waitKind].len()+waitsPerConn-1)/waitsPerConn, maxDials, room), 1)
+	}
+	if p.tls != nil {
+		timeout = handshakeTimeout
+	} else if len(p.servers) == 1 {
+		timeout = pingTimeout
+	}
+	if s.dials[class] == 0 {
+		s.dialedAt[class] = now
 	}
 	for ; s.dials[class] < wanted; s.dials[class]++ {
-		s.dialedAt[class] = time.Now()
-		switch {
-		case s.ip == "":
-			p.spawn(func() { p.lookUpFirst(s, class) })
-		case p.tls != nil:
-			p.spawn(func() { p.dial(s, class, handshakeTimeout) })
-		case alone:
-			p.spawn(func() { p.dial(s, class, pingTimeout) })
-		default:
-			p.spawn(func() { p.dial(s, class, probeTimeout) })
+		if s.ip == "" {
+			p.resolveName(s, now)
+		} else {
+			p.spawn(func() { p.dial(s, class, timeout) })
 		}
 	}
-}
-
-func (p *pool) setDialTimer(class connClass, after time.Duration) {
-	if p.dialTimers[class] != nil {
-		p.dialTimers[class].Stop()
-	}
-	p.dialTimers[class] = time.AfterFunc(after, func() {
-		p.mu.Lock()
-		p.unlock() // p.unlock calls dialForQueue again if requests are still queued.
-	})
 }
 
 // resetBackoff clears the backoff of every server whose last failure was not a TLS failure. The pool calls it when a
@@ -107,6 +108,9 @@ func (p *pool) skipServer(s *server) {
 	if s.works && p.tls != nil {
 		p.waitDialAfter = time.Now().Add(jitter(reconnectJitter))
 	}
+	if state := p.lookups[s.endpoint]; state != nil && s.works {
+		state.after = time.Time{} // The name may have just moved.
+	}
 	s.works = false
 	if p.servers[p.at] == s {
 		p.at = (p.at + 1) % len(p.servers)
@@ -116,13 +120,11 @@ func (p *pool) skipServer(s *server) {
 // drainServer stops sending new requests on all connections to a slow server.
 func (p *pool) drainServer(s *server) {
 	p.skipServer(s)
-	for _, conns := range p.conns {
-		for _, c := range conns {
-			if c.server == s {
-				c.drain()
-			}
+	p.eachConn(func(c *conn) {
+		if c.server == s {
+			c.drain(c.timeoutError())
 		}
-	}
+	})
 }
 
 // failed records a failure of s and starts its backoff.
@@ -137,9 +139,8 @@ func (p *pool) failed(s *server, why *Error) {
 		s.backoff = min(max(2*s.backoff, minBackoff), maxBackoff)
 		s.resumeAt = now.Add(s.backoff/2 + jitter(s.backoff/2))
 	}
-	if s.ip != "" && s.isName() && now.Sub(p.lookedUp[s.endpoint]) >= lookupGap {
-		p.lookedUp[s.endpoint] = now
-		p.spawn(func() { _ = p.lookUp(s.endpoint) }) // If the lookup fails, the old addresses are kept.
+	if p.hasQueued() && p.lifetime.Err() == nil {
+		p.refreshNames(now)
 	}
 	p.failHopeless()
 }
@@ -156,25 +157,28 @@ func (p *pool) allRefuseTLS() bool {
 	return true
 }
 
-// failHopeless fails the queued requests that are not worth retrying. A request is failed if both of these hold:
+// failHopeless fails the queued requests that are not worth retrying. A request is failed if all of these hold:
+//   - No connection could carry it, and no lookup may yet find another address.
 //   - Every server has failed since the request was queued.
 //   - The request tries each server only once, or TLS has failed with every endpoint.
 func (p *pool) failHopeless() {
-	oldest, refused := p.failures, p.allRefuseTLS()
+	if p.isRefreshing() {
+		return
+	}
+	now, oldest, refused := time.Now(), p.failures, p.allRefuseTLS()
 	for _, s := range p.servers {
 		oldest = min(oldest, s.failure)
 	}
 	why := p.unsentError()
-	for class := immediateClass; class < numClasses; class++ {
-		if p.pick(class) != nil {
+	for kind := idempotentKind; kind < numKinds; kind++ {
+		conns, shared := p.candidates(kind, now)
+		mayCarry := func(c *conn) bool { return c.accepts(shared) || c.isUsable() && c.suspected }
+		if kind == waitKind && !refused || slices.ContainsFunc(conns, mayCarry) {
 			continue
 		}
-		p.queues[class] = slices.DeleteFunc(p.queues[class], func(r *request) bool {
-			if r.since < oldest && (r.once || refused) {
-				r.finish(why)
-			}
-			return r.isDone()
-		})
+		for _, r := range p.queues[kind].extract(func(r *request) bool { return r.since < oldest && (r.once || refused) }) {
+			r.finish(why)
+		}
 	}
 }
 
@@ -195,23 +199,23 @@ func (p *pool) unsentError() *Error {
 			why = s.why
 		}
 	}
+	p.eachConn(func(c *conn) {
+		if why == nil && !c.pinged.IsZero() {
+			why = c.timeoutError()
+		}
+	})
 	if why == nil {
 		return fail(ErrUnavailable, "timed out connecting to %s", p.servers[p.at])
 	}
 	return &Error{Kind: kind, text: why.text, cause: why.cause}
 }
 
-// setAddresses gives endpoint e one server for each address in ips. Servers whose address is still listed keep their
-// state.
-func (p *pool) setAddresses(e endpoint, ips []string) {
-	current := p.servers[p.at]
-	p.servers = slices.DeleteFunc(p.servers, func(s *server) bool { return s.endpoint == e && !slices.Contains(ips, s.ip) })
-	for _, i := range rand.Perm(len(ips)) {
-		if !slices.ContainsFunc(p.servers, func(s *server) bool { return s.endpoint == e && s.ip == ips[i] }) {
-			p.servers = append(p.servers, &server{endpoint: e, ip: ips[i]})
-		}
+// whyPending explains why an idempotent request has no response yet. The caller must not hold p.mu.
+func (p *pool) whyPending() *Error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if c := p.idempotentConn(time.Now(), true); c != nil {
+		return c.timeoutError()
 	}
-	if p.at = slices.Index(p.servers, current); p.at < 0 {
-		p.at = len(p.servers) - 1
-	}
+	return p.unsentError()
 }

@@ -25,8 +25,33 @@ type credentials struct {
 	config *tls.Config // built from pems
 }
 
+// proxyCipherSuites are the TLS 1.2 suites with ECDHE and AEAD. Servers always use TLS 1.3, but a proxy that terminates
+// TLS may not.
+var proxyCipherSuites = []uint16{
+	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+	tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+	tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+}
+
+// tlsSwitch reports whether $LOQUET_TLS enables TLS. An unrecognized value is an error, so that a typo cannot disable
+// encryption.
+func tlsSwitch() (bool, *Error) {
+	switch value := strings.TrimSpace(os.Getenv("LOQUET_TLS")); strings.ToLower(value) {
+	case "1", "true", "yes", "on":
+		return true, nil
+	case "", "0", "false", "no", "off":
+		return false, nil
+	default:
+		return false, fail(ErrInvalid, "LOQUET_TLS must be 1 or 0, not %s", quote(value))
+	}
+}
+
 // newCredentials loads the TLS settings in config. It returns nil if the client does not use TLS.
 func newCredentials(config Config) (*credentials, *Error) {
+	useTLS, err := tlsSwitch()
+	if err != nil && config.TLS == nil {
+		return nil, err
+	}
 	c := &credentials{base: config.TLS.Clone(), cert: config.CertFile, key: config.KeyFile, ca: config.CAFile}
 	if c.key == "" {
 		c.key = c.cert
@@ -34,10 +59,10 @@ func newCredentials(config Config) (*credentials, *Error) {
 	switch {
 	case c.cert == "" && c.key != "":
 		return nil, fail(ErrInvalid, "a TLS key is set without its certificate: set CertFile or LOQUET_TLS_CERT")
-	case c.base == nil && c.cert == "" && c.ca == "":
+	case c.base == nil && c.cert == "" && c.ca == "" && !config.UseTLS && !useTLS:
 		return nil, nil
 	case c.base == nil:
-		c.base = &tls.Config{MinVersion: tls.VersionTLS13}
+		c.base = &tls.Config{MinVersion: tls.VersionTLS12, CipherSuites: proxyCipherSuites}
 	}
 	if err := c.load(); err != nil {
 		return nil, fail(ErrInvalid, "TLS: %v", err).because(err)
@@ -60,7 +85,7 @@ func (c *credentials) load() error {
 			if err != nil {
 				return err
 			}
-			pems[i] = string(pem)
+			pems[i] = strings.TrimPrefix(string(pem), "\ufeff") // Some editors add a byte order mark.
 		}
 	}
 	if c.config != nil && pems == c.pems {
@@ -152,7 +177,7 @@ var alerts = map[string]string{
 	"protocol version not supported": "requires a different TLS version",
 }
 
-var errNeedsTLS = errors.New("requires TLS: set CAFile or LOQUET_TLS_CA")
+var errNeedsTLS = errors.New("requires TLS: set CAFile or LOQUET_TLS_CA, or for the system trust store UseTLS or LOQUET_TLS=1")
 
 // dialError returns an error that explains why connecting to e failed.
 func dialError(e endpoint, err error) *Error {

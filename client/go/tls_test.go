@@ -123,3 +123,19 @@ func TestInvalidTLSFiles(t *testing.T) {
 		failsWith(t, err, text, ErrInvalid)
 	}
 }
+
+func TestTLSSwitch(t *testing.T) {
+	for value, want := range map[string]bool{"1": true, " True\r\n": true, "on": true, "": false, "0": false, "NO": false} {
+		t.Setenv("LOQUET_TLS", value)
+		if got := open(t, Config{}).pool.tls != nil; got != want {
+			t.Errorf("with LOQUET_TLS=%q, TLS is %v", value, got)
+		}
+	}
+	t.Setenv("LOQUET_TLS", "0")
+	if open(t, Config{UseTLS: true}).pool.tls == nil {
+		t.Error("the environment overrode UseTLS")
+	}
+	t.Setenv("LOQUET_TLS", "ture")
+	_, err := New(Config{})
+	failsWith(t, err, "LOQUET_TLS must be 1 or 0, not 'ture'", ErrInvalid)
+}

@@ -87,6 +87,7 @@ func run(ctx context.Context, command string, f fields) (string, error) {
 	case "open":
 		client, err := loquet.New(loquet.Config{
 			Endpoints: f["endpoints"], Name: f["name"], CertFile: f["cert"], KeyFile: f["key"], CAFile: f["ca"],
+			UseTLS: f["tls"] == "1",
 		})
 		clients.Store(f["client"], client)
 		return "ok", err

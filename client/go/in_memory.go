@@ -1,0 +1,34 @@
+// Creates the clients of package loquettest.
+
+package loquet
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"loquet/internal/inmemory"
+)
+
+func init() {
+	inmemory.NewClient = func(config any, server inmemory.Server) any { return newInMemory(config.(Config), server) }
+	inmemory.Revoke = func(client any, key string, token uint64) {
+		for _, l := range client.(*Client).locks.on(key) {
+			if l.token == token {
+				l.end(l.notHeldError())
+			}
+		}
+	}
+}
+
+// newInMemory returns a client of server. It ignores the environment, and measures leases with package time, so that
+// it follows the fake clock of testing/synctest.
+func newInMemory(config Config, server inmemory.Server) *Client {
+	c := newClient(config, []endpoint{{defaultHost, defaultPort}}, nil)
+	c.pool.servers[0].host = "loquettest"
+	began := time.Now()
+	c.fake = server
+	c.pool.leaseClock = func() time.Duration { return time.Since(began) }
+	c.pool.dialSocket = func(context.Context, string) (net.Conn, error) { return server.Dial(), nil }
+	return c
+}

@@ -1,0 +1,23 @@
+// Package inmemory connects package loquet to package loquettest, without adding to the public API of either.
+package inmemory
+
+import "net"
+
+// A Server stands in for the network and the servers behind it.
+type Server interface {
+	// Dial returns a new connection.
+	Dial() net.Conn
+	// Holds reports whether token holds key.
+	Holds(key string, token uint64) bool
+	// DropsAcquire reports whether the acquire that is about to be sent gets no response. Breaking its connection
+	// would have the same result, but would also affect other requests.
+	DropsAcquire() bool
+}
+
+// Package loquet sets these functions. It imports this package, so its types appear here as any.
+var (
+	// NewClient takes a loquet.Config and returns a *loquet.Client that uses server.
+	NewClient func(config any, server Server) any
+	// Revoke makes a *loquet.Client lose its lock with the given key and token, if it has one.
+	Revoke func(client any, key string, token uint64)
+)

@@ -1,0 +1,209 @@
+// Chooses the connection for each request, and probes idle connections before they carry an acquire.
+//
+// An acquire that was sent to a dead server has an unknown outcome, whereas an unsent one can go elsewhere. So an
+// acquire is assigned only to a connection on which the server was heard recently:
+//
+//	fresh --(a second of silence)--> stale --(an acquire arrives: ping)--> probing --(no pong in time)--> suspected
+//
+// Any frame makes the connection fresh again. Once every candidate is suspected, the pool dials as well, and the acquire
+// takes whichever connection responds first. All methods in this file require pool.mu to be held.
+
+package loquet
+
+import (
+	"slices"
+	"time"
+)
+
+// A requestKind determines on which connections a request may be sent. Each kind has its own queue, so that acquires
+// that are held back delay no other requests.
+type requestKind int
+
+const (
+	idempotentKind requestKind = iota
+	tryKind                    // an acquire that does not wait
+	waitKind
+	numKinds
+)
+
+func (k requestKind) class() connClass {
+	if k == waitKind {
+		return waitClass
+	}
+	return immediateClass
+}
+
+// isUsable reports whether the connection accepts requests.
+func (c *conn) isUsable() bool { return c.ready && !c.draining }
+
+func (c *conn) isResponsive() bool { return c.isUsable() && !c.suspected }
+
+// isFresh reports whether a frame arrived recently. It also compares the wall clock, because the monotonic clock may
+// stop while the machine is suspended.
+func (c *conn) isFresh(now time.Time) bool {
+	return now.Sub(c.received) < probeAfter && now.UnixNano()-c.received.UnixNano() < int64(probeAfter)
+}
+
+// dispatch assigns queued requests to connections. If any are left, it probes or dials for them, and sets the timer for
+// the next step.
+func (p *pool) dispatch() {
+	now, pause := time.Now(), maxTimerDelay
+	stagger := p.stagger(now, maxStagger)
+	p.suspectSilent(now, stagger)
+	for kind := range p.queues {
+		q, kind := &p.queues[kind], requestKind(kind)
+		for q.len() > 0 {
+			r := q.first()
+			c := p.route(r, now, century)
+			if c == nil {
+				break
+			}
+			q.remove(r)
+			c.enqueue(r)
+		}
+		if q.len() == 0 {
+			continue
+		}
+		if next := p.probe(kind, now, stagger); next > 0 {
+			pause = min(pause, next)
+		} else {
+			pause = min(pause, p.race(kind.class(), now))
+		}
+	}
+	if p.timer == nil {
+		p.timer = time.AfterFunc(pause, func() {
+			p.mu.Lock()
+			defer p.unlock() // p.unlock calls dispatch again if requests are still queued.
+		})
+	} else {
+		p.timer.Reset(pause)
+	}
+}
+
+// route returns the connection on which to send r now, or nil if there is none. If timeLeft is too short for a ping, an
+// acquire may use a stale connection.
+func (p *pool) route(r *request, now time.Time, timeLeft time.Duration) *conn {
+	if r.kind() == idempotentKind {
+		return p.idempotentConn(now, r.tries == 0)
+	}
+	var best *conn
+	conns, shared := p.candidates(r.kind(), now)
+	for _, c := range conns {
+		switch {
+		case !c.accepts(shared):
+		case !shared && c.isFresh(now):
+			return c
+		case best == nil || c.callers < best.callers:
+			best = c
+		}
+	}
+	if best != nil && (best.isFresh(now) || timeLeft < 3*best.roundTrip) {
+		return best
+	}
+	return nil
+}
+
+// idempotentConn returns the connection for a release, renewal or query. Without a connection of their own class, such
+// requests borrow the least loaded one for waits, so that the first renewal after a wait needs no dial. A retry borrows
+// only a fresh connection, because whatever broke the first connection has probably broken the other idle ones.
+func (p *pool) idempotentConn(now time.Time, isFirstTry bool) *conn {
+	own := p.conns[immediateClass]
+	if i := slices.IndexFunc(own, (*conn).isResponsive); i >= 0 {
+		return own[i]
+	}
+	var best *conn
+	for _, c := range p.conns[waitClass] {
+		if c.isResponsive() && (best == nil || c.callers < best.callers) && (isFirstTry || p.isScarce(now) || c.isFresh(now)) {
+			best = c
+		}
+	}
+	if i := slices.IndexFunc(own, (*conn).isUsable); i >= 0 && best == nil {
+		return own[i]
+	}
+	return best
+}
+
+// candidates returns the connections that acquires of the given kind may use. The result shared is true if no more
+// connections should be opened, in which case waitsPerConn does not apply.
+func (p *pool) candidates(kind requestKind, now time.Time) (conns []*conn, shared bool) {
+	immediate, waiting := p.conns[immediateClass], p.conns[waitClass]
+	switch {
+	case kind != waitKind && p.isScarce(now) && !slices.ContainsFunc(immediate, (*conn).isUsable):
+		return waiting, true
+	case kind != waitKind:
+		return immediate, false
+	case p.isScarce(now) && !slices.ContainsFunc(waiting, (*conn).isUsable):
+		return immediate, true
+	}
+	return waiting, p.isScarce(now) || len(waiting) >= maxWaitConns && p.waitConnsLeft() <= 0
+}
+
+// accepts reports whether the connection can take another acquire once it is fresh.
+func (c *conn) accepts(shared bool) bool {
+	return c.isResponsive() && (shared || c.class == immediateClass || c.callers < waitsPerConn)
+}
+
+// isScarce reports whether a new connection was recently refused for lack of descriptors or because of a quota.
+func (p *pool) isScarce(now time.Time) bool { return now.Before(p.scarceUntil) }
+
+// waitConnsLeft returns how many more connections may be opened for waits. Connections that only finish their earlier
+// waits do not count, up to a limit.
+func (p *pool) waitConnsLeft() int {
+	left := maxWaitConns
+	for _, c := range p.conns[waitClass] {
+		if c.isUsable() {
+			left--
+		}
+	}
+	return min(left, 2*maxWaitConns-len(p.conns[waitClass]))
+}
+
+// probe pings the stale connections that queued acquires could use. It returns how much longer to wait for a pong
+// before dialing, or 0 if there is no such connection.
+func (p *pool) probe(kind requestKind, now time.Time, stagger time.Duration) (pause time.Duration) {
+	if kind == idempotentKind {
+		return 0
+	}
+	conns, shared := p.candidates(kind, now)
+	for _, c := range conns {
+		if c.accepts(shared) && !c.isFresh(now) {
+			c.ping(now)
+			pause = max(pause, stagger-now.Sub(c.pinged))
+		}
+	}
+	return pause
+}
+
+// suspectSilent marks the connections whose pong is overdue, and the other stale connections to the same servers.
+// Nothing is closed yet, so a pong that was merely slow costs only a dial.
+func (p *pool) suspectSilent(now time.Time, stagger time.Duration) {
+	p.eachConn(func(c *conn) {
+		if !c.isResponsive() || c.pinged.IsZero() || now.Sub(c.pinged) < stagger || c.isFresh(now) {
+			return
+		}
+		p.skipServer(c.server)
+		p.eachConn(func(other *conn) {
+			if other.server == c.server && other.isResponsive() && !other.isFresh(now) {
+				other.suspected = true
+				other.ping(now)
+			}
+		})
+	})
+}
+
+// shortestTimeLeft returns the time until the most urgent queued request times out.
+func (p *pool) shortestTimeLeft(now time.Time) time.Duration {
+	left := century
+	for kind := range p.queues {
+		if q := &p.queues[kind]; q.len() > 0 {
+			left = min(left, q.earliestDue().Sub(now))
+		}
+	}
+	return left
+}
+
+// stagger returns how long to wait for one server before also trying the next. It is short enough to try every address
+// in half of the time that is left.
+func (p *pool) stagger(now time.Time, maximum time.Duration) time.Duration {
+	return max(min(maximum, p.shortestTimeLeft(now)/time.Duration(2*len(p.servers))), minStagger)
+}

@@ -1,0 +1,156 @@
+// Tests the parts of connection management that the conformance suite cannot control: names, clocks and queues.
+
+package loquet
+
+import (
+	"context"
+	"fmt"
+	"math/rand"
+	"net"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestASlowNameDelaysNoOtherAddress(t *testing.T) {
+	t.Parallel()
+	endpoint, _ := serve(t)
+	c := open(t, Config{Endpoints: "slow.invalid," + endpoint})
+	c.pool.at = 0
+	c.pool.resolve = func(ctx context.Context, _ string) ([]string, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	acquire(t, c, "k")
+}
+
+func TestTheFirstAttemptFollowsANameThatMoved(t *testing.T) {
+	t.Parallel()
+	endpoint, old := serve(t)
+	_, port, _ := net.SplitHostPort(endpoint)
+	moved, _ := serve(t)
+	var hasMoved atomic.Bool
+	c := open(t, Config{Endpoints: "locks.invalid:" + port})
+	c.pool.resolve = func(context.Context, string) ([]string, error) {
+		if !hasMoved.Load() {
+			return []string{"127.0.0.1"}, nil
+		}
+		time.Sleep(50 * time.Millisecond) // The dial to the old address fails first.
+		return []string{"127.0.0.2"}, nil
+	}
+	c.pool.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
+		if address != endpoint {
+			return dialTCP(ctx, moved)
+		} else if hasMoved.Load() {
+			return nil, net.ErrClosed
+		}
+		return dialTCP(ctx, address)
+	}
+	acquire(t, c, "k")
+	hasMoved.Store(true)
+	old.kill()
+	eventually(timeout, func() bool { return connCount(c) == 0 })
+	acquire(t, c, "other")
+}
+
+func connCount(c *Client) (n int) {
+	c.pool.mu.Lock()
+	defer c.pool.mu.Unlock()
+	c.pool.eachConn(func(*conn) { n++ })
+	return n
+}
+
+func TestWaitsAndReleasesShareOneConnectionAtTheQuota(t *testing.T) {
+	c, _ := setUp(t, "--connection-quota", "1")
+	lock := acquire(t, c, "k", WaitForever())
+	results := make(chan error, 100)
+	for i := 0; i < cap(results); i++ {
+		go func() {
+			results <- c.Do(background, "k", func(context.Context, uint64) error { return nil }, WaitForever())
+		}()
+	}
+	waitForCounts(t, c, "k", 1, cap(results))
+	acquire(t, c, "without a wait")
+	ok(t, lock.Release())
+	for i := 0; i < cap(results); i++ {
+		ok(t, receive(t, results))
+	}
+}
+
+func TestRouteSkipsThePingOnlyWithoutTimeForIt(t *testing.T) {
+	p, now := newPool([]endpoint{{defaultHost, defaultPort}}, "", nil, nil), time.Now()
+	c := &conn{ready: true, received: now, roundTrip: 10 * time.Millisecond}
+	p.conns[immediateClass] = []*conn{c}
+	r, later := &request{requestFrame: requestFrame{op: opAcquire}}, now.Add(probeAfter)
+	if p.route(r, later.Add(-1), time.Second) != c || p.route(r, later, 30*time.Millisecond) != nil || p.route(r, later, 29*time.Millisecond) != c {
+		t.Fatal("wrong route")
+	}
+}
+
+func TestRunClock(t *testing.T) {
+	var k runClock
+	now := time.Now()
+	since := k.read(now)
+	after := func(d, want time.Duration) {
+		t.Helper()
+		if now = now.Add(d); k.left(now, since, 500*time.Millisecond) != want {
+			t.Fatal(k.left(now, since, 500*time.Millisecond))
+		}
+	}
+	after(watchEvery, 250*time.Millisecond)
+	after(time.Hour, 250*time.Millisecond-runPerStall)
+	after(190*time.Millisecond, 10*time.Millisecond)
+	after(time.Minute, readGrace) // The timeout has expired, but the sockets have not been read since the stall.
+	after(readGrace, 0)
+	for i := 0; k.left(now, since, time.Second) > 0; i++ {
+		if now = now.Add(time.Second); i == 20 {
+			t.Fatal("a timeout never expires in a starved process")
+		}
+	}
+}
+
+func TestOnlyALongStallIsBlamedForALoss(t *testing.T) {
+	for stall, text := range map[time.Duration]string{
+		time.Second:      "no renewal was confirmed in time: a:1 is down",
+		20 * time.Second: "this process was blocked for at least 20.0 s (stopped, suspended or starved of CPU), so no renewal was confirmed in time",
+	} {
+		l := &Lock{client: &Client{}, key: "k", validity: newValidity(30*time.Second, 0), timer: time.NewTimer(century)}
+		l.ctx, l.cancel = context.WithCancelCause(background)
+		l.timerDue, l.renewErr = l.validity.lostAt-stall, fail(ErrUnavailable, "a:1 is down")
+		l.remaining(l.validity.lostAt)
+		if got := context.Cause(l.ctx); fmt.Sprint(got) != "loquet: lock 'k' is no longer held: "+text {
+			t.Fatal(got)
+		}
+	}
+}
+
+func TestQueuesAgainstASlice(t *testing.T) {
+	random, now := rand.New(rand.NewSource(1)), time.Now()
+	var queue requestQueue
+	var sends sendQueue
+	var model []*request
+	for i := 0; i < 3000; i++ {
+		if len(model) == 0 || random.Intn(2) == 0 {
+			r := &request{due: now.Add(time.Duration(random.Intn(1000)))}
+			model = append(model, r)
+			queue.push(r)
+			sends.push(r)
+		} else {
+			r := model[random.Intn(len(model))]
+			model = without(model, r)
+			queue.remove(r)
+			sends.remove(r)
+		}
+		if len(model) == 0 {
+			if queue.len() != 0 || sends != (sendQueue{}) {
+				t.Fatal("not empty at step", i)
+			}
+			continue
+		}
+		urgent := slices.MinFunc(model, func(a, b *request) int { return a.due.Compare(b.due) })
+		if queue.first() != model[0] || queue.earliestDue() != urgent.due || sends.first != model[0] || sends.last != model[len(model)-1] {
+			t.Fatal("wrong order at step", i)
+		}
+	}
+}
