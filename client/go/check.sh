@@ -1,16 +1,19 @@
 #!/bin/bash
-# Checks the Go client: runs gofmt, go vet, and the tests under the race detector. The tests include the install
-# commands and example programs of docs/go.md.
+# Checks the Go client: runs gofmt, go vet, staticcheck, and the tests under the race detector. The tests include the
+# install commands and example programs of docs/go.md.
 #
 # usage: client/go/check.sh
 #
 # The server is $LOQUETD, or the release build in $LQ_BUILD. LQ_LONG=1 also fuzzes, and vets other platforms.
-# Requires the packages from `deploy/install-deps.sh build clients`.
+# Requires the packages from `deploy/install-deps.sh build clients`. The first run installs staticcheck into
+# $LQ_BUILD, through the Go module proxy.
 set -uo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 driver=$root/tests/conformance/drivers/go
 LOQUETD=$(realpath -m "${LOQUETD:-${LQ_BUILD:-$root/build}/release/server/loquetd}")
+tools=$(realpath -m "${LQ_BUILD:-$root/build}/go-tools")
+proxy=${GOPROXY:-}
 # Every step uses -race, so that the standard library is compiled only once.
 export LOQUETD GOFLAGS='-race -buildvcs=false' GOPROXY=off GOTOOLCHAIN=local GOWORK=off GORACE=atexit_sleep_ms=0
 passed=0 failed=0
@@ -34,18 +37,37 @@ is_formatted() {
     return 1
 }
 
+# Runs staticcheck. Each of its releases supports only two versions of Go, so the pinned release depends on Go's.
+lint() {
+    local version
+    case $(go env GOVERSION) in
+    go1.21*) version=v0.4.7 ;;
+    go1.22*) version=v0.5.1 ;;
+    go1.2[34]*) version=v0.6.1 ;;
+    go1.2[56]*) version=v0.7.0 ;;
+    *) version=v0.8.2 ;;
+    esac
+    local directory
+    directory=$tools/staticcheck-$version-$(go env GOVERSION)
+    if [ ! -x "$directory/staticcheck" ]; then
+        GOFLAGS='' GOPROXY=$proxy GOBIN=$directory go install "honnef.co/go/tools/cmd/staticcheck@$version" || return
+    fi
+    STATICCHECK_CACHE=$tools/cache "$directory/staticcheck" ./... &&
+        (cd "$driver" && STATICCHECK_CACHE=$tools/cache "$directory/staticcheck" .)
+}
+
 # Runs the tests. Counts the tests that pass, and prints the output of only those that do not.
 run_tests() {
     local log status=0
-    log=$(go test -v -count=1 -vet=off -parallel 16 -timeout 5m . 2>&1) || status=$?
+    log=$(go test -v -count=1 -vet=off -parallel 16 -p 1 -timeout 5m ./... 2>&1) || status=$?
     passed=$((passed + $(grep -c '^--- PASS' <<<"$log")))
-    sed -E '/^ *(=== |--- PASS|PASS$)/d; s/^ *--- SKIP: (\S+).*/skipped \1: see the log/' <<<"$log"
+    sed -E '/^ *(=== |--- PASS|PASS$|\? )/d; s/^ *--- SKIP: (\S+).*/skipped \1: see the log/' <<<"$log"
     return "$status"
 }
 
 fuzz() {
     local copy status=0
-    copy=$(mktemp -d) && cp ./*.go go.mod "$copy" || return # Fuzz a copy, because findings are written to the source directory.
+    copy=$(mktemp -d) && cp -r ./*.go internal go.mod "$copy" || return # Fuzz a copy, because findings are written to the source directory.
     GOFLAGS='' go -C "$copy" test -run '^$' -fuzz FuzzResponses -fuzztime 30s || status=$?
     rm -rf "$copy"
     return "$status"
@@ -56,13 +78,14 @@ command -v go >/dev/null || give_up "go is not in PATH: run deploy/install-deps.
 cd "$root/client/go" || exit 1
 
 check is_formatted . "$driver"
-check go vet .
+check go vet ./...
 check go -C "$driver" vet .
+check lint
 check run_tests
 if [ "${LQ_LONG:-}" = 1 ]; then
     check fuzz
     for target in darwin/arm64 windows/amd64 linux/386; do
-        check env GOFLAGS= GOOS="${target%/*}" GOARCH="${target#*/}" go vet .
+        check env GOFLAGS= GOOS="${target%/*}" GOARCH="${target#*/}" go vet ./...
     done
 fi
 echo "$passed passed, $failed failed"

@@ -38,7 +38,7 @@ func TestDocumentationExamples(t *testing.T) {
 	u := &user{dir: t.TempDir()}
 	u.endpoint, _ = serve(t)
 	u.client = open(t, Config{Endpoints: u.endpoint})
-	programs := map[string]func(*testing.T){"report": u.report, "worker": u.worker, "election": u.election}
+	programs := map[string]func(*testing.T){"report": u.report, "worker": u.worker, "election": u.election, "testing": u.testing}
 	page, err := os.ReadFile("../../docs/go.md")
 	ok(t, err)
 	u.run(t, "go mod init example", "")
@@ -52,7 +52,11 @@ func TestDocumentationExamples(t *testing.T) {
 			t.Fatalf("this example has no test or is not formatted:\n%s", block[2])
 		}
 		ok(t, os.Mkdir(filepath.Join(u.dir, name), 0o700))
-		ok(t, os.WriteFile(filepath.Join(u.dir, name, "main.go"), []byte(block[2]), 0o600))
+		file := "main.go"
+		if name == "testing" {
+			file = "example_test.go"
+		}
+		ok(t, os.WriteFile(filepath.Join(u.dir, name, file), []byte(block[2]), 0o600))
 	}
 	u.run(t, "go mod tidy; go doc -all loquet", `func \(c \*Client\) Acquire`)
 	u.run(t, "go build -o bin/ ./...; go mod vendor; go list -deps ./report", "(?m)^loquet$")
@@ -63,6 +67,10 @@ func TestDocumentationExamples(t *testing.T) {
 
 func (u *user) report(t *testing.T) {
 	u.run(t, "bin/report; bin/report", `^(writing the report with token \d+\n){2}$`)
+}
+
+func (u *user) testing(t *testing.T) {
+	u.run(t, "go test -vet=off ./testing", `^ok `)
 }
 
 func (u *user) worker(t *testing.T) {

@@ -1,0 +1,187 @@
+// Runs the same random operations against the fake server and a real loquetd, and compares every result.
+
+package loquettest_test
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"loquet"
+	"loquet/loquettest"
+)
+
+// serve starts the loquetd in $LOQUETD, or in PATH, and returns its endpoint.
+func serve(t *testing.T) string {
+	program := os.Getenv("LOQUETD")
+	if program == "" {
+		program = "loquetd"
+	}
+	server := exec.Command(program, "--listen", "127.0.0.1:0", "--admin", "")
+	server.Env = []string{}
+	log, err := server.StderrPipe()
+	is(t, err, nil)
+	is(t, server.Start(), nil)
+	t.Cleanup(func() {
+		server.Process.Kill()
+		server.Wait()
+	})
+	defer time.AfterFunc(timeout, func() { server.Process.Kill() }).Stop()
+	for lines := bufio.NewScanner(log); lines.Scan(); {
+		if match := regexp.MustCompile(`msg=listening .*?address=(\S+)`).FindStringSubmatch(lines.Text()); match != nil {
+			go io.Copy(io.Discard, log)
+			return match[1]
+		}
+	}
+	t.Fatal("loquetd did not start")
+	return ""
+}
+
+// A scenario performs operations on one key, one at a time, and records what it observes. Leases and waits are so long
+// that timing plays no part.
+type scenario struct {
+	t       *testing.T
+	random  *rand.Rand
+	key     string
+	clients []*loquet.Client
+	locks   []*loquet.Lock // all grants, including those that have ended
+	waits   []wait         // oldest first
+	trace   []string
+}
+
+type wait struct {
+	done   chan result
+	cancel context.CancelFunc
+}
+
+func pick[T any](random *rand.Rand, from ...T) T { return from[random.Intn(len(from))] }
+
+func (s *scenario) record(operation string, err error) {
+	var failure *loquet.Error
+	if errors.As(err, &failure) {
+		err = failure.Kind
+	}
+	s.trace = append(s.trace, fmt.Sprint(operation, ": ", err))
+}
+
+func (s *scenario) who(index int) loquet.Holder {
+	h, err := s.clients[0].Who(background, s.key, index)
+	is(s.t, err, nil)
+	return h
+}
+
+// settle collects the waits that have ended, and records the state of the key.
+func (s *scenario) settle() {
+	var h loquet.Holder
+	var ended []bool
+	until(s.t, "the waits to reach the server or end", func() bool {
+		pending := 0
+		h, ended = s.who(0), nil
+		for _, w := range s.waits {
+			if ended = append(ended, len(w.done) > 0); !ended[len(ended)-1] {
+				pending++
+			}
+		}
+		// An acquire that is still on its way counts as pending, but not as a waiter.
+		return pending == h.Waiters
+	})
+	var rest []wait
+	for i, w := range s.waits {
+		if !ended[i] {
+			rest = append(rest, w)
+			continue
+		}
+		got := <-w.done
+		if s.record(fmt.Sprint("acquire ", i), got.err); got.err == nil {
+			if n := len(s.locks); n > 0 && got.lock.Token() <= s.locks[n-1].Token() {
+				s.t.Fatal("the tokens do not grow")
+			}
+			s.locks = append(s.locks, got.lock)
+		}
+		w.cancel()
+	}
+	s.waits, h = rest, s.who(0)
+	s.record(fmt.Sprint(h.Holders, " holders, ", h.Waiters, " waiters"), nil)
+	for i := 0; i < h.Holders; i++ {
+		h := s.who(i)
+		s.record(fmt.Sprint(h.Name, " limit ", h.Limit, " lease ", h.Left.Round(20*time.Minute)), nil)
+	}
+}
+
+func (s *scenario) step() {
+	client := pick(s.random, s.clients...)
+	lease := pick(s.random, 20*time.Minute, 20*time.Minute, 40*time.Minute, time.Hour, 2*time.Hour)
+	switch choice := s.random.Intn(10); {
+	case choice < 4 || len(s.locks) == 0:
+		ctx, cancel := context.WithCancel(background)
+		limit, patience := pick(s.random, 1, 2, 3, 65535), pick(s.random, 0, time.Hour, time.Hour)
+		done := begin(ctx, client, s.key, loquet.Limit(limit), loquet.Wait(patience), loquet.Lease(lease), loquet.NoRenewal())
+		s.waits = append(s.waits, wait{done, cancel})
+	case choice == 4 && len(s.waits) > 0:
+		i := s.random.Intn(len(s.waits))
+		s.waits[i].cancel()
+		is(s.t, receive(s.t, s.waits[i].done).err, context.Canceled)
+		s.waits = slices.Delete(s.waits, i, i+1)
+	case choice == 5:
+		s.record("renew", s.recentLock().Renew(background, lease))
+	case choice == 6:
+		lock, err := client.Adopt(background, s.key, s.recentLock().Token(), loquet.Lease(lease), loquet.NoRenewal())
+		if s.record("adopt", err); err == nil {
+			s.record("release the adopted lock", lock.Release())
+		}
+	default:
+		s.record("release", s.recentLock().Release())
+	}
+	s.settle()
+}
+
+func (s *scenario) recentLock() *loquet.Lock {
+	return pick(s.random, s.locks[max(len(s.locks)-3, 0):]...)
+}
+
+func play(t *testing.T, seed int64, newClient func(loquet.Config) *loquet.Client) []string {
+	s := &scenario{t: t, random: rand.New(rand.NewSource(seed)), key: fmt.Sprint("key-", seed)}
+	for _, name := range []string{"ann", "bob", "eve"} {
+		client := newClient(loquet.Config{Name: name})
+		defer client.Close()
+		s.clients = append(s.clients, client)
+	}
+	for i := 0; i < 40; i++ {
+		s.step()
+	}
+	return s.trace
+}
+
+func TestSameResultsAsARealServer(t *testing.T) {
+	endpoint, fake, seeds := serve(t), loquettest.NewFakeServer(t), int64(12)
+	if os.Getenv("LQ_LONG") == "1" {
+		seeds = 500
+	}
+	connect := func(config loquet.Config) *loquet.Client {
+		config.Endpoints = endpoint
+		client, err := loquet.New(config)
+		is(t, err, nil)
+		return client
+	}
+	for seed := int64(1); seed <= seeds; seed++ {
+		want, got := play(t, seed, connect), play(t, seed, fake.NewClient)
+		for i := range want {
+			if i == len(got) || got[i] != want[i] {
+				t.Fatalf("seed %d: loquetd gave\n%s\nbut the fake went on with %q", seed, strings.Join(want[:i+1], "\n"), got[i:min(i+1, len(got))])
+			}
+		}
+		if len(got) != len(want) {
+			t.Fatalf("seed %d: the fake also gave %q", seed, got[len(want):])
+		}
+	}
+}

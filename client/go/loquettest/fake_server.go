@@ -1,0 +1,221 @@
+// Package loquettest provides an in-memory Loquet server for testing code that uses locks.
+//
+//	server := loquettest.NewFakeServer(t)
+//	server.Hold("nightly")
+//	err := runReport(ctx, server.Client()) // errors.Is(err, loquet.ErrHeld)
+//
+// Its clients are real [loquet.Client] values, which reach it without a socket. It has the FIFO queues, limits, fencing
+// tokens and leases of a real server with the default settings, but no ACLs or quotas.
+//
+// Inside a testing/synctest bubble, waits and leases follow the bubble's fake clock. Create the server in the bubble.
+package loquettest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"loquet"
+	"loquet/internal/inmemory"
+)
+
+// TB is the part of [testing.TB] that this package uses.
+type TB interface {
+	Helper()
+	Cleanup(func())
+	Fatalf(format string, args ...any)
+}
+
+// A FakeServer is an in-memory lock server. It is safe for concurrent use.
+type FakeServer struct {
+	t TB
+
+	mu          sync.Mutex
+	changed     sync.Cond // signaled when a client has handled all responses on a connection
+	table       table
+	conns       map[*conn]struct{}
+	clients     []*loquet.Client
+	unavailable bool
+	failures    []error // outcomes of the next acquires, from FailNextAcquire
+}
+
+// NewFakeServer returns a server that is closed, with all its clients, when the test ends. Outside a test, pass nil and
+// call [FakeServer.Close]; misuse then causes a panic instead of failing the test.
+func NewFakeServer(t TB) *FakeServer {
+	if t == nil {
+		t = noTest{}
+	}
+	s := &FakeServer{t: t, conns: map[*conn]struct{}{}}
+	s.changed.L = &s.mu
+	s.table = table{mu: &s.mu, keys: map[string]*entry{}}
+	t.Cleanup(s.Close)
+	return s
+}
+
+type noTest struct{}
+
+func (noTest) Helper()                           {}
+func (noTest) Cleanup(func())                    {}
+func (noTest) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
+
+// Client returns a new client of the server. Clients are named "client-1", "client-2" and so on.
+func (s *FakeServer) Client() *loquet.Client { return s.NewClient(loquet.Config{}) }
+
+// NewClient is like [FakeServer.Client], but applies the Name, Logger and Hook of config. It ignores the other fields
+// and the environment, so a test can pass the application's own configuration.
+func (s *FakeServer) NewClient(config loquet.Config) *loquet.Client {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if config.Name == "" {
+		config.Name = fmt.Sprint("client-", len(s.clients)+1)
+	}
+	client := inmemory.NewClient(config, transport{s}).(*loquet.Client)
+	s.clients = append(s.clients, client)
+	return client
+}
+
+// Close closes all clients and frees all keys. No goroutine or timer remains.
+func (s *FakeServer) Close() {
+	s.mu.Lock()
+	clients := slices.Clone(s.clients)
+	s.mu.Unlock()
+	for _, client := range clients {
+		client.Close()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key := range s.table.keys {
+		s.table.removeHolders(key, func(*holder) {})
+	}
+}
+
+// Hold makes a client named "another client" hold key exclusively, until release is called or the key is expired. It
+// fails the test if the key is not free. To hold a key in any other way, acquire it with a second client.
+func (s *FakeServer) Hold(key string) (release func()) {
+	s.t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var token uint64
+	s.table.acquire(key, &claim{name: "another client", limit: 1, respond: func(granted uint64) { token = granted }}, 0)
+	if token == 0 {
+		s.t.Fatalf("loquettest: cannot hold %q: it is already held", key)
+	}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.table.release(key, token)
+	}
+}
+
+// Expire ends the leases of all holders of key, and returns their number. Before it returns, and before the key passes
+// to a waiter, their locks are lost and their contexts are canceled. With a real server, a holder would find out only
+// at its next renewal. The context that [loquet.Client.Do] passes to its work is canceled at the same moment.
+func (s *FakeServer) Expire(key string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.table.removeHolders(key, func(h *holder) {
+		for _, client := range s.clients {
+			inmemory.Revoke(client, key, h.token)
+		}
+	})
+}
+
+// ForceRelease simulates the command "loquet force-release". To a client, that is the same as [FakeServer.Expire].
+func (s *FakeServer) ForceRelease(key string) int { return s.Expire(key) }
+
+// SetAvailable starts or ends an outage, in which the server behaves like a cluster without a leader. An acquire that
+// does not wait fails with [loquet.ErrUnavailable] at once. Other calls retry until their deadline or timeout, and
+// leases keep running out.
+func (s *FakeServer) SetAvailable(available bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unavailable = !available
+	for c := range s.conns {
+		c.sendInfo()
+	}
+	if !available {
+		s.table.withdraw(func(w *claim) bool { return true }, func(w *claim) { w.refuse() })
+	}
+	// Wait until the clients have noticed, so that the next call sees the new state.
+	for s.hasUnhandledResponses() {
+		s.changed.Wait()
+	}
+}
+
+func (s *FakeServer) hasUnhandledResponses() bool {
+	for c := range s.conns {
+		if c.hasUnhandledInfo {
+			return true
+		}
+	}
+	return false
+}
+
+// FailNextAcquire makes the next acquire of any client fail without taking the lock. kind must be [loquet.ErrBusy] or
+// [loquet.ErrUnknown]. Repeated calls apply to successive acquires.
+func (s *FakeServer) FailNextAcquire(kind error) {
+	s.t.Helper()
+	if !errors.Is(kind, loquet.ErrBusy) && !errors.Is(kind, loquet.ErrUnknown) {
+		s.t.Fatalf("loquettest: FailNextAcquire needs loquet.ErrBusy or loquet.ErrUnknown, not %v", kind)
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failures = append(s.failures, kind)
+}
+
+// takeFailure reports whether the next acquire must fail with kind, and if so, consumes that failure. The caller must
+// hold s.mu.
+func (s *FakeServer) takeFailure(kind error) bool {
+	if len(s.failures) == 0 || !errors.Is(s.failures[0], kind) {
+		return false
+	}
+	s.failures = s.failures[1:]
+	return true
+}
+
+// A Holder is one grant of a key.
+type Holder struct {
+	Name  string // the name of the client that acquired it
+	Token uint64
+	Limit int           // 1 for an exclusive lock
+	Left  time.Duration // time left on the lease
+}
+
+// Holders returns the holders of key, oldest first.
+func (s *FakeServer) Holders(key string) []Holder {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var all []Holder
+	for _, h := range s.table.lookUp(key).holders {
+		all = append(all, Holder{Name: h.name, Token: h.token, Limit: h.limit, Left: h.left()})
+	}
+	return all
+}
+
+// Waiters returns the names of the clients that wait for key, in the order of the queue.
+func (s *FakeServer) Waiters(key string) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var names []string
+	for _, w := range s.table.lookUp(key).waiters {
+		names = append(names, w.name)
+	}
+	return names
+}
+
+// Keys returns the keys that are held, sorted. It is empty if the code under test has released all its locks.
+func (s *FakeServer) Keys() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var keys []string
+	for key := range s.table.keys {
+		if len(s.table.lookUp(key).holders) > 0 {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}

@@ -1,0 +1,169 @@
+// Executes the request frames of docs/protocol.md, and encodes their responses.
+
+package loquettest
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"time"
+
+	"loquet"
+)
+
+const (
+	maxHolders   = 65535
+	maxLease     = time.Hour // the default of max_lease
+	maxName      = 200       // bytes, including the address
+	address      = "loquettest"
+	featureLevel = 3
+	probeNonce   = 0x6c6f717565743f32 // "loquet?2"
+
+	reasonRange    = 2
+	reasonNoLeader = 4
+)
+
+// A request is a decoded frame from a client.
+type request struct {
+	op          byte
+	number      uint64 // owner ID, token, nonce or holder index
+	key         string
+	wait, lease time.Duration
+	limit       int
+}
+
+// parseRequest decodes the frame at the start of b, and returns the bytes after it. The frames come from package loquet,
+// so a malformed one is a bug and causes a panic.
+func parseRequest(b []byte) (q request, rest []byte) {
+	q, rest = request{op: b[0], limit: 1}, b[1:]
+	take := func(size int) (value uint64) {
+		for _, digit := range rest[:size] {
+			value = value<<8 | uint64(digit)
+		}
+		rest = rest[size:]
+		return value
+	}
+	seconds := func() time.Duration { return time.Duration(take(1)) * time.Second }
+	milliseconds := func() time.Duration { return time.Duration(take(4)) * time.Millisecond }
+	switch q.op {
+	case 'A':
+		q.wait, q.lease, q.number = seconds(), seconds(), take(8)
+	case 'S':
+		q.wait, q.lease, q.limit, q.number = milliseconds(), milliseconds(), int(take(2)), take(8)
+	case 'K':
+		q.lease, q.number = seconds(), take(8)
+	case 'L', 'X':
+		q.lease, q.number = milliseconds(), take(8)
+	case 'R', 'C', 'P':
+		q.number = take(8)
+	case 'W':
+		q.number = take(2)
+	case 'I':
+	default:
+		panic(fmt.Sprintf("loquettest: unknown opcode %q", q.op))
+	}
+	key, rest, _ := bytes.Cut(rest, []byte{'\n'})
+	q.key = string(key)
+	return q, rest
+}
+
+// send queues a response. The header fields must be integers of fixed size, or byte slices.
+func (c *conn) send(op byte, key string, header ...any) {
+	c.output.WriteByte(op)
+	for _, field := range header {
+		_ = binary.Write(&c.output, binary.BigEndian, field) // Writing to a buffer cannot fail.
+	}
+	c.output.WriteString(key + "\n")
+	c.readable.Broadcast()
+}
+
+func (c *conn) fail(q request, reason byte) { c.send('F', q.key, q.op, reason, q.number) }
+
+// sendInfo reports whether the server is ready, if the client has sent the probe.
+func (c *conn) sendInfo() {
+	if c.isProbed {
+		c.hasUnhandledInfo = true
+		c.send('I', address, byte(featureLevel), !c.server.unavailable)
+	}
+}
+
+func (c *conn) execute(q request) {
+	t := &c.server.table
+	switch {
+	case q.op == 'I':
+		c.name = strings.ToValidUTF8(q.key[:min(len(q.key), maxName-len(address)-1)], "")
+	case q.op == 'P':
+		if q.number == probeNonce {
+			c.isProbed = true
+			c.sendInfo()
+		}
+		c.send('P', "", q.number)
+	case q.op == 'C':
+		t.cancel(q.key, func(w *claim) bool { return w.conn == c && w.owner == q.number })
+	case c.server.unavailable:
+		c.fail(q, reasonNoLeader)
+	case q.lease > maxLease:
+		c.fail(q, reasonRange)
+	case q.op == 'A' || q.op == 'S':
+		c.acquire(q)
+	case q.op == 'W':
+		c.describe(q)
+	case q.op != 'R':
+		c.send(c.renew(q), q.key, q.number)
+	case t.release(q.key, q.number):
+		c.send('R', q.key, q.number)
+	default:
+		c.send('N', q.key, q.number)
+	}
+}
+
+func (c *conn) acquire(q request) {
+	if c.server.takeFailure(loquet.ErrBusy) {
+		c.send('B', q.key, q.number)
+		return
+	}
+	w := &claim{name: c.name, limit: q.limit, lease: q.lease, conn: c, owner: q.number}
+	w.refuse = func() { c.fail(q, reasonNoLeader) }
+	w.respond = func(token uint64) {
+		if token == 0 {
+			c.send('T', q.key, q.number)
+		} else {
+			c.send('A', q.key, token, q.number)
+		}
+	}
+	c.server.table.acquire(q.key, w, q.wait)
+}
+
+// renew executes a renewal and returns the opcode of its response.
+func (c *conn) renew(q request) byte {
+	h := c.server.table.find(q.key, q.number)
+	if h == nil {
+		return 'N'
+	}
+	if q.lease == 0 {
+		q.lease = h.lease
+	}
+	if q.op == 'X' && h.left() > q.lease {
+		return 'X'
+	}
+	c.server.table.startLease(q.key, h, q.lease)
+	return 'K'
+}
+
+// describe responds to a holder query.
+func (c *conn) describe(q request) {
+	e := c.server.table.lookUp(q.key)
+	var name []byte
+	var held, left int64
+	if q.number < uint64(len(e.holders)) {
+		h := e.holders[q.number]
+		name, held, left = []byte(address+" "+h.name), time.Since(h.grantedAt).Milliseconds(), h.left().Milliseconds()
+	}
+	limit := 0
+	if len(e.holders) > 0 {
+		limit = e.limit()
+	}
+	c.send('W', q.key, uint16(q.number), uint16(len(e.holders)), uint16(limit), uint32(len(e.waiters)),
+		uint64(held), uint32(max(left, 0)), byte(len(name)), name)
+}

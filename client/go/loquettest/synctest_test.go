@@ -1,0 +1,96 @@
+//go:build go1.25
+
+// Package synctest needs the timer channels of Go 1.23, but go.mod names an older version.
+//go:debug asynctimerchan=0
+
+// Tests the fake server, and the client's timing, on the fake clock of testing/synctest. A bubble fails if a goroutine
+// outlives it, so these tests also detect leaks.
+
+package loquettest_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"loquet"
+	"loquet/loquettest"
+)
+
+func inBubble(t *testing.T, test func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration))) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		test(t, loquettest.NewFakeServer(t), func(want time.Duration) {
+			t.Helper()
+			if got := time.Since(began); got != want {
+				t.Fatalf("%v have passed, want %v", got, want)
+			}
+		})
+	})
+}
+
+func TestRenewalOutlastsAWait(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+		lock := acquire(t, s.Client(), "k")
+		is(t, (<-begin(background, s.Client(), "k", loquet.Wait(10*time.Minute))).err, loquet.ErrHeld)
+		after(10 * time.Minute)
+		is(t, lock.Release(), nil)
+	})
+}
+
+func TestALeaseRunsOut(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+		lock := acquire(t, s.Client(), "k", loquet.NoRenewal())
+		waits := begin(background, s.Client(), "k", loquet.Wait(time.Minute))
+		<-lock.Context().Done()
+		after(26 * time.Second)
+		is(t, (<-waits).err, nil)
+		after(30 * time.Second)
+	})
+}
+
+func TestEventsOfAnOutage(t *testing.T) {
+	for lease, lostAfter := range map[time.Duration]time.Duration{time.Second: 800 * time.Millisecond, 30 * time.Second: 26 * time.Second} {
+		inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+			events := make(chan loquet.EventKind, 1000)
+			c := s.NewClient(loquet.Config{Hook: loquet.HookFunc(func(_ context.Context, e loquet.Event) { events <- e.Kind })})
+			lock := acquire(t, c, "k", loquet.Lease(lease))
+			s.SetAvailable(false)
+			<-lock.Context().Done()
+			if after(lostAfter); !strings.Contains(lock.Err().Error(), "no leader") {
+				t.Fatal(lock.Err())
+			}
+			synctest.Wait()
+			s.SetAvailable(true)
+			synctest.Wait()
+			var got []loquet.EventKind
+			for len(events) > 0 {
+				got = append(got, <-events)
+			}
+			want := []loquet.EventKind{"connected", "acquired", "disconnected", "renew_failed", "lost", "connected"}
+			if !slices.Equal(slices.Compact(got), want) {
+				t.Fatal(got)
+			}
+		})
+	}
+}
+
+func TestConcurrentCallsDoNotStopTheClock(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+		c := s.Client()
+		lock := acquire(t, c, "k")
+		s.SetAvailable(false)
+		errs := make(chan error, 2)
+		for i := 0; i < cap(errs); i++ {
+			go func() { errs <- lock.Release() }()
+		}
+		is(t, <-errs, loquet.ErrUnavailable)
+		after(5 * time.Second)
+		go c.Close()
+		is(t, c.Close(), nil)
+		<-errs
+	})
+}

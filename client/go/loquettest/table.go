@@ -1,0 +1,188 @@
+// The lock table of the fake server. It follows docs/protocol.md, and expires leases exactly, as a cluster does.
+
+package loquettest
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// A table holds the state of all keys. Its methods require mu to be held.
+type table struct {
+	mu        *sync.Mutex
+	keys      map[string]*entry
+	lastToken uint64
+}
+
+// An entry is the state of one key. A key without holders has no entry.
+type entry struct {
+	holders []*holder // oldest first
+	waiters []*claim
+}
+
+// A claim is an acquire that has not been granted.
+type claim struct {
+	name  string
+	limit int
+	lease time.Duration // 0 if the lease never ends
+	conn  *conn
+	owner uint64
+	timer *time.Timer // ends the wait
+
+	respond func(token uint64) // reports a grant, or a timeout if token is 0
+	refuse  func()             // reports that the server is unavailable
+}
+
+type holder struct {
+	name              string
+	limit             int
+	token             uint64
+	lease             time.Duration // 0 if the lease never ends
+	grantedAt, endsAt time.Time
+	timer             *time.Timer // ends the lease
+}
+
+func (h *holder) left() time.Duration {
+	if h.lease == 0 {
+		return maxLease
+	}
+	return time.Until(h.endsAt)
+}
+
+// limit returns the smallest limit among the holders.
+func (e *entry) limit() int {
+	limit := maxHolders
+	for _, h := range e.holders {
+		limit = min(limit, h.limit)
+	}
+	return limit
+}
+
+func (e *entry) admits(w *claim) bool { return len(e.holders) < min(e.limit(), w.limit) }
+
+func stop(timer *time.Timer) {
+	if timer != nil {
+		timer.Stop()
+	}
+}
+
+// after runs f with t.mu held once d has passed.
+func (t *table) after(d time.Duration, f func()) *time.Timer {
+	return time.AfterFunc(d, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		f()
+	})
+}
+
+// lookUp returns the current state of key, after it has removed expired holders and granted the key to the waiters
+// that fit. The result is never nil.
+func (t *table) lookUp(key string) *entry {
+	e := t.keys[key]
+	if e == nil {
+		return &entry{}
+	}
+	e.holders = slices.DeleteFunc(e.holders, func(h *holder) bool { return h.left() <= 0 })
+	for ; len(e.waiters) > 0 && e.admits(e.waiters[0]); e.waiters = e.waiters[1:] {
+		stop(e.waiters[0].timer)
+		t.grant(key, e, e.waiters[0])
+	}
+	if len(e.holders) == 0 {
+		delete(t.keys, key)
+	}
+	return e
+}
+
+func (t *table) grant(key string, e *entry, w *claim) {
+	t.lastToken++
+	h := &holder{name: w.name, limit: w.limit, token: t.lastToken, grantedAt: time.Now()}
+	e.holders, t.keys[key] = append(e.holders, h), e
+	t.startLease(key, h, w.lease)
+	w.respond(h.token)
+}
+
+func (t *table) startLease(key string, h *holder, lease time.Duration) {
+	stop(h.timer)
+	if h.lease, h.endsAt = lease, time.Now().Add(lease); lease > 0 {
+		h.timer = t.after(lease, func() { t.lookUp(key) })
+	}
+}
+
+func (t *table) acquire(key string, w *claim, wait time.Duration) {
+	switch e := t.lookUp(key); {
+	case len(e.waiters) == 0 && e.admits(w):
+		t.grant(key, e, w)
+	case wait == 0:
+		w.respond(0)
+	default:
+		e.waiters = append(e.waiters, w)
+		w.timer = t.after(wait, func() { t.cancel(key, func(other *claim) bool { return other == w }) })
+	}
+}
+
+// cancel ends the oldest matching wait for key with a timeout.
+func (t *table) cancel(key string, matches func(*claim) bool) {
+	e := t.keys[key]
+	if e == nil {
+		return
+	}
+	if i := slices.IndexFunc(e.waiters, matches); i >= 0 {
+		stop(e.waiters[i].timer)
+		e.waiters[i].respond(0)
+		e.waiters = slices.Delete(e.waiters, i, i+1)
+		t.lookUp(key)
+	}
+}
+
+// withdraw removes the matching waiters of all keys, and calls notify for each.
+func (t *table) withdraw(matches func(*claim) bool, notify func(*claim)) {
+	for key, e := range t.keys {
+		e.waiters = slices.DeleteFunc(e.waiters, func(w *claim) bool {
+			if !matches(w) {
+				return false
+			}
+			stop(w.timer)
+			notify(w)
+			return true
+		})
+		t.lookUp(key)
+	}
+}
+
+// find returns the holder of key that has the given token, or nil.
+func (t *table) find(key string, token uint64) *holder {
+	for _, h := range t.lookUp(key).holders {
+		if h.token == token {
+			return h
+		}
+	}
+	return nil
+}
+
+// release reports whether token held key.
+func (t *table) release(key string, token uint64) bool {
+	h := t.find(key, token)
+	if h == nil {
+		return false
+	}
+	stop(h.timer)
+	e := t.keys[key]
+	e.holders = slices.DeleteFunc(e.holders, func(other *holder) bool { return other == h })
+	t.lookUp(key)
+	return true
+}
+
+// removeHolders removes all holders of key and returns their number. It calls notify for each before it grants the key
+// to any waiter.
+func (t *table) removeHolders(key string, notify func(*holder)) int {
+	e := t.lookUp(key)
+	removed := e.holders
+	for _, h := range removed {
+		stop(h.timer)
+		notify(h)
+	}
+	e.holders = nil
+	t.lookUp(key)
+	return len(removed)
+}
