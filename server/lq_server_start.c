@@ -215,12 +215,14 @@ static int exit_status(const struct lq_server *server, bool is_started)
     return is_started ? 0 : 1;
 }
 
-/* Returns the exit status, or RESTART. */
-static int run_once(const struct lq_config *config)
+/* Returns the exit status, or RESTART. Leaves the results of reloads in both arguments, so that a
+ * restart does not undo them. */
+static int run_once(struct lq_config *config, struct lq_reload_status *reload_status)
 {
     struct lq_server *server = new_server(config);
     bool is_started;
     int status;
+    server->reload_status = *reload_status;
     if (!lq_server_init_loop(server)) {
         free_server(server);
         return 1;
@@ -241,15 +243,19 @@ static int run_once(const struct lq_config *config)
         lq_server_log_counters(server, "stopped");
     }
     status = exit_status(server, is_started);
+    *config = server->options;
+    *reload_status = server->reload_status;
     free_server(server);
     return status;
 }
 
 int lq_server_run(const struct lq_config *config)
 {
+    struct lq_config current = *config;
+    struct lq_reload_status reload_status = {0};
     int status;
     do {
-        status = run_once(config);
+        status = run_once(&current, &reload_status);
     } while (status == RESTART);
     return status;
 }

@@ -135,7 +135,8 @@ static bool resembles_node(const struct lq_conn *conn)
                            lq_tls_identity(&conn->stream)->names);
 }
 
-/* A joining node knows no member, so it must trust its first contact. */
+/* A joining node knows no member, or only those from the start of the log, so it must trust its
+ * first contact. */
 static bool is_plausible_first_contact(const struct lq_conn *conn)
 {
     const struct lq_config *config = &conn->links->options.security->config;
@@ -155,7 +156,8 @@ static bool is_plausible_member(const struct lq_conn *conn, uint32_t node)
     const struct lq_config *config = &links->options.security->config;
     return config->peer_ca[0] != '\0' || names_any_host_of(conn, &links->members) ||
            is_listed(conn, node, &config->initial_members) ||
-           (links->members.n == 0 && is_plausible_first_contact(conn));
+           (lq_members_find(&links->members, links->options.node) == NULL &&
+            is_plausible_first_contact(conn));
 }
 
 /* ---- Decisions. */

@@ -140,9 +140,10 @@ static void warn_of_expiry(struct lq_security *security, bool repeats)
     if (is_news(security->trust->expiry, since_s, now_s)) {
         log_expiry("cert", NULL, security->trust->expiry.ends_s);
     }
-    if (is_news(cas, since_s, now_s)) {
+    if (is_news(cas, cas.ends_s == security->warned_ca_ends_s ? since_s : INT64_MIN, now_s)) {
         log_expiry("ca", NULL, cas.ends_s);
     }
+    security->warned_ca_ends_s = cas.ends_s;
     for (size_t i = 0; i < LQ_EXPIRY_HOLDERS; i++) {
         struct lq_expiry_holder *holder = &security->holders.items[i];
         if (lq_expiry_is_lapsing(holder) && (repeats || !holder->is_logged)) {

@@ -41,7 +41,8 @@ struct lq_security {
     uv_timer_t timer;
     int64_t recheck_after_s; /* no open connection needs a recheck until this time has passed */
     uint64_t warn_at_ms;
-    int64_t warned_s; /* the wall clock time of the latest check for warnings */
+    int64_t warned_s;         /* the wall clock time of the latest check for warnings */
+    int64_t warned_ca_ends_s; /* the expiry of the CAs at that check */
     struct lq_tls_watch watch;
     bool is_reading;
     const struct lq_config *requested; /* the options of an explicit reload that has yet to start */

@@ -1,9 +1,12 @@
 /* Fuzzes the data that is parsed before a peer is authenticated. The first byte selects how the
- * rest is used: sent to a listening port, sent to a dialing node, parsed as a certificate or a PEM
- * file, or injected into an encrypted stream. No input may authenticate, and every rejection must
+ * rest is used: sent to a listening port, sent to a dialing node, parsed as a certificate, a CRL, a
+ * name or a PEM file, or injected into an encrypted stream. No input may authenticate, and every rejection must
  * have a reason. make_tls_seeds.py creates the server's files in LQ_FUZZ_FILES. */
 #include "lq_check.h"
+#include "lq_crl.h"
+#include "lq_distinguished_name.h"
 #include "lq_mem.h"
+#include "lq_name_constraints.h"
 #include "lq_tls.h"
 
 #include <string.h>
@@ -104,8 +107,23 @@ static void verify_certificate(const gnutls_datum_t *input)
                                   : strcmp(identity->names, "localhost") == 0);
         LQ_CHECK(strpbrk(fault.names, "\n\r\t\x1b") == NULL);
         lq_free(identity);
+        (void)lq_name_constraints_allow(cert, cert, true);
     }
     gnutls_x509_crt_deinit(cert);
+}
+
+static void read_crl(const gnutls_datum_t *input)
+{
+    gnutls_x509_crl_t crl;
+    struct lq_buffer ids = {0};
+    size_t n = 0;
+    LQ_CHECK(gnutls_x509_crl_init(&crl) == 0);
+    if (gnutls_x509_crl_import(crl, input, GNUTLS_X509_FMT_DER) == 0 &&
+        lq_crl_add_ids(crl, &get_trust_store()->clients.pem, 1, &ids, &n)) {
+        LQ_CHECK(ids.len >= n * sizeof(struct lq_cert_id));
+    }
+    lq_buffer_done(&ids);
+    gnutls_x509_crl_deinit(crl);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
@@ -118,6 +136,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     input = (gnutls_datum_t){memcpy(lq_malloc(len - 1), bytes + 1, len - 1), (unsigned)len - 1};
     if (bytes[0] == 'c') {
         verify_certificate(&input);
+    } else if (bytes[0] == 'r') {
+        read_crl(&input);
+    } else if (bytes[0] == 'n') {
+        (void)lq_distinguished_name_id((struct lq_der){input.data, input.size});
     } else if (bytes[0] == 'p') {
         (void)lq_pem_read(&pem, &input);
         lq_pem_done(&pem);

@@ -9,6 +9,9 @@ import shutil
 import ssl
 import sys
 
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 import lqpki  # noqa: E402
 
@@ -28,6 +31,17 @@ def handshake(files, version):
     return said
 
 
+def parser_inputs(ca, node):
+    """Returns a CRL, a name, and a certificate that has both names and name constraints."""
+    crl = x509.load_pem_x509_crl(pathlib.Path(ca.crl(node)).read_bytes())
+    names = [x509.DNSName("a.example"), x509.UniformResourceIdentifier("spiffe://a.example:1/b"), x509.DirectoryName(crl.issuer)]
+    constraints = x509.NameConstraints([names[0], x509.UniformResourceIdentifier("a.example"), names[2]], [x509.DNSName("b.a.example")])
+    draft = x509.CertificateBuilder(crl.issuer, crl.issuer, ca.key.public_key(), 1, crl.last_update, crl.next_update)
+    cert = draft.add_extension(x509.SubjectAlternativeName(names), False).add_extension(constraints, True).sign(ca.key, hashes.SHA256())
+    der = serialization.Encoding.DER
+    return [b"r" + crl.public_bytes(der), b"n" + crl.issuer.public_bytes(), b"c" + cert.public_bytes(der)]
+
+
 def main(seeds, folder):
     folder.mkdir(parents=True, exist_ok=True)
     ca = lqpki.Authority(folder)
@@ -38,7 +52,7 @@ def main(seeds, folder):
         inputs += [b"0" + client, b"1" + client, b"2" + client, b"d" + server]
     for files in (node, ca.wrong("expired", "a b,c"), ca.wrong("self-signed", names=("spiffe://a/b", "a.example"))):
         inputs.append(b"c" + ssl.PEM_cert_to_DER_cert(pathlib.Path(files.cert).read_text()))
-    for number, content in enumerate(inputs):
+    for number, content in enumerate(inputs + parser_inputs(ca, node)):
         (seeds / str(number)).write_bytes(content)
     for name, path in node.given().items():
         shutil.copyfile(path, folder / name)

@@ -85,6 +85,10 @@ class SecureCase(lqcase.LoquetCase):
         line = server.wait_for_log(lambda pairs: wanted <= pairs.items() and why in pairs.get("why", ""), lqadmin.PATIENCE)
         self.assertIsNotNone(line, f"{msg}: {why}, {fields}" + server.story())
 
+    def assertDenied(self, connection):
+        connection.send(lqwire.acquire_frame(b"denied", 1))
+        self.assertEqual(connection.receive(), lqwire.not_done("A", lqwire.REASON_NO_RIGHT, 1, b"denied"))
+
     def assertAlert(self, address, context, alert):
         with self.assertRaisesRegex(ssl.SSLError, "ALERT_" + alert), lqwire.Connection(address, tls=context) as c:
             c.ping()
