@@ -18,7 +18,7 @@
 #define LINE_MAX_BYTES  4096
 #define VALUE_MAX_BYTES 1280
 
-static enum lq_log_level lowest = LQ_LOG_INFO;
+static _Atomic enum lq_log_level lowest = LQ_LOG_INFO;
 
 static const char *const names[] = {"debug", "info", "warn", "error"};
 

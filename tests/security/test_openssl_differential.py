@@ -45,14 +45,14 @@ class Cert:
     def __init__(self, issuer=None, name=None, is_ca=True, days=(-9, 9), key=None, names=(), usage=None, **options):
         self.name, self.issuer = name or name_of(f"CA {next(NUMBERS)}"), issuer or self
         self.key, self.serial = key or ec.generate_private_key(ec.SECP256R1()), x509.random_serial_number()
-        signs = options.get("signs", True)
+        signs, subtrees = options.get("signs", True), (options.get("permitted"), options.get("excluded"))
         extensions = [
             (x509.BasicConstraints(is_ca, options.get("path_length") if is_ca else None), True),
             (x509.KeyUsage(is_ca or signs, False, not signs, False, False, is_ca and signs, is_ca, False, False), True),
             (x509.SubjectKeyIdentifier.from_public_key(self.key.public_key()), False),
             (x509.AuthorityKeyIdentifier.from_issuer_public_key(self.issuer.key.public_key()), False),
             (names and x509.SubjectAlternativeName(names), False), (usage and x509.ExtendedKeyUsage(usage), False),
-            ((options.get("permitted") or options.get("excluded")) and x509.NameConstraints(options.get("permitted"), options.get("excluded")), True),
+            (any(subtrees) and x509.NameConstraints(*subtrees), True),
             (options.get("unknown") and x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.4.1.32473.1"), b"\5\0"), True),
         ]
         draft = x509.CertificateBuilder(options.get("issuer_name", self.issuer.name), self.name, self.key.public_key(), self.serial)
@@ -129,7 +129,8 @@ class DifferentialCase(SecureCase):
             key = chain[0].key.private_bytes(lqpki.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
             texts = {"root": root.pem, "chain": "".join(cert.pem for cert in chain), "key": key.decode(), "crl": crl}
             self.write(**{f"{number}.{kind}": text for kind, text in texts.items()})
-            command = "openssl verify -purpose sslclient -auth_level 2 -partial_chain -no-CApath -no-CAstore -CAfile {0}.root -untrusted {0}.chain"
+            command = "openssl verify -purpose sslclient -auth_level 2 -partial_chain -no-CApath -no-CAstore"
+            command += " -CAfile {0}.root -untrusted {0}.chain"
             command += " -crl_check -CRLfile {0}.crl {0}.chain" if crl else " {0}.chain"
             result = self.run_tool(*command.format(number).split())
             return self.is_accepted(server, f"{number}.chain", f"{number}.key"), result.returncode == 0, result.stderr
@@ -184,7 +185,8 @@ class Differential(DifferentialCase):
             for title, verdict in zip(cases, self.verdicts(list(cases.values()))):
                 with self.subTest(title):
                     self.assertEqual(verdict[:2], expected, verdict)
-        listed = [revoking(0, days=-1), revoking(0, key=Cert().key), revoking(0, name_of("Other"), has_key_id=True), revoking(0, name_of("Other"))]
+        other = name_of("Other")
+        listed = [revoking(0, days=-1), revoking(0, key=Cert().key), revoking(0, other, has_key_id=True), revoking(0, other)]
         self.assertEqual([verdict[0] for verdict in self.verdicts(listed)], [False] * 4)
 
     def test_a_constrained_root_may_issue_bare_names(self):

@@ -12,6 +12,7 @@ import lqwire
 import test_peer_port
 
 WRONG_CLUSTER, WRONG_NODE, NOT_MEMBER, WRONG_HOST = 1, 2, 3, 10
+CLOSED = 0
 PROBE, PROBE_NODE = 4, 0xFFFFFFFF
 
 
@@ -52,6 +53,8 @@ class PeerCase(SecureCase):
             with files.context().wrap_socket(raw, server_hostname=node.peer[0]) as sock:
                 sock.sendall(test_peer_port.hello(cluster, claimed, PROBE_NODE if flags == PROBE else node.id, 1, flags))
                 data = sock.recv(4096)
+        if not data:  # a node that has only just started cannot send a HELLO yet
+            return CLOSED
         return None if data[4:8] == b"LQND" else test_peer_port.REFUSAL.unpack(data)[3]
 
 
@@ -74,14 +77,15 @@ class Strangers(PeerCase):
         node = self.nodes[1].start()
         for files in self.workloads:
             self.assertEqual(self.response(node, files, 9), WRONG_NODE)
-            self.assertIsNone(self.response(node, files, PROBE_NODE, PROBE, cluster=7))
+            wait_until("it responds to the probe", lambda: self.response(node, files, PROBE_NODE, PROBE, cluster=7) is None)
         self.nodes[2].start()
         self.nodes[3].start()
         self.nodes.wait_ready()
         for files in self.workloads:
             self.assertIsNone(self.response(node, files, PROBE_NODE, PROBE, cluster=7))
         self.assertIsNone(node.see("status")["replaced_by"])
-        self.assertIsNone(self.response(node, self.ca.node(hosts=("spiffe://example.org/loquet/n7", "restored.example")), PROBE_NODE, PROBE, 7))
+        restored = self.ca.node(hosts=("spiffe://example.org/loquet/n7", "restored.example"))
+        self.assertIsNone(self.response(node, restored, PROBE_NODE, PROBE, cluster=7))
         self.assertIsNotNone(node.see("status")["replaced_by"])
 
     def test_a_joining_node_refuses_other_services(self):
@@ -120,7 +124,7 @@ class Changes(PeerCase):
         self.nodes.start()[3].stop()
         self.loquet("member", "remove", 3)
         for node in self.nodes.running():
-            wait_until("it has applied the removal", lambda: self.response(node, self.nodes[3].files, 3, test_peer_port.BLANK) == NOT_MEMBER)
+            wait_until("it knows", lambda: self.response(node, self.nodes[3].files, 3, test_peer_port.BLANK) == NOT_MEMBER)
 
     def test_a_moved_leader_reaches_a_lagging_and_a_joining_node(self):
         self.nodes.start()
