@@ -3,9 +3,9 @@
 # is already installed, it changes nothing and does not use the network.
 #
 # usage: deploy/install-deps.sh [GROUP]...
-#   build test bench admin clients packages site roots tarball smoke     default: all of these
-#   arm64                                                                for cross-compiling; adds the architecture to dpkg
-#   zookeeper                                                            for tests/bench/measure.sh, which compares with it
+#   build test bench admin clients apps packages site roots tarball smoke   default: all of these
+#   arm64                                                                   for cross-compiling; adds the architecture to dpkg
+#   zookeeper                                                               for tests/bench/measure.sh, which compares with it
 #
 # Packages come from the system's configured apt sources. Debian 12 needs backports for libraft and Go; if backports are
 # not configured, the script adds them using the system's Debian mirror. Requires root or sudo. On a system without apt,
@@ -32,6 +32,8 @@ clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8
 # A Node.js installed from another source includes npm and conflicts with Debian's packages.
 command -v node >/dev/null || clients+=(nodejs)
 command -v npm >/dev/null || clients+=(npm)
+# For tests/apps: uWSGI is compiled from PyPI, Redis is Celery's broker, and pip and npm verify their registries.
+apps=("${clients[@]}" python3-dev redis-server ca-certificates git)
 packages=(build-essential debhelper dh-python pybuild-plugin-pyproject python3-setuptools python3-wheel)
 site=(mkdocs mkdocs-material python3-markdown-it python3-pygments)
 # For testing packages and container images in clean root file systems.
@@ -205,7 +207,7 @@ disable_service() {
 }
 
 groups=("$@")
-[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients packages site roots tarball smoke)
+[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients apps packages site roots tarball smoke)
 wanted=()
 for group in "${groups[@]}"; do
     case $group in
@@ -215,6 +217,7 @@ for group in "${groups[@]}"; do
     zookeeper) wanted+=("${zookeeper[@]}") ;;
     admin) wanted+=("${admin[@]}") ;;
     clients) wanted+=("${clients[@]}") ;;
+    apps) wanted+=("${apps[@]}") ;;
     packages) wanted+=("${packages[@]}") ;;
     site) wanted+=("${site[@]}") ;;
     roots) wanted+=("${roots[@]}") ;;

@@ -441,6 +441,17 @@ conformance() {
     LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "tests/conformance/$1" "${@:2}"
 }
 
+app_frameworks() {
+    LQ_BUILD=$out tests/apps/install_frameworks.sh
+}
+
+# apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.
+apps() {
+    export LQ_BUILD=$out LOQUET_TEST_JOBS=${LOQUET_TEST_JOBS:-4}
+    tests/apps/install_clients.sh
+    admin apps "$@"
+}
+
 fencing() {
     LQ_BUILD=$out tests/fencing/test_fencing.py
 }

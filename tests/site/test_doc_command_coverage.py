@@ -22,6 +22,8 @@ ELSEWHERE = {
     "docs/python.md": "client/python/tests/test_doc_examples.py",
     "docs/security.md": "tests/security/test_manual_examples.py",
 }
+# Sections whose commands tests/apps/test_install.py runs.
+INSTALL_SECTIONS = {("docs/client-library.md", "Install")}
 # tests/packages/manual.py runs the commands under headings with this prefix.
 DEBIAN_HEADING = "Debian: "
 # The commands on these pages take hours, and some of them run this test.
@@ -31,7 +33,7 @@ OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 
 def covered():
     sys.path.append(str(ROOT / "tests/containers"))
-    places = set()
+    places = set(INSTALL_SECTIONS)
     for path in (*ROOT.glob("tests/site/test_*.py"), *ROOT.glob("tests/containers/test_*.py")):
         for _, case in inspect.getmembers(importlib.import_module(path.stem), inspect.isclass):
             places.update(place for member in vars(case).values() for place in getattr(member, "covers", ()))

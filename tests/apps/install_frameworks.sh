@@ -1,0 +1,44 @@
+#!/bin/bash
+# Installs the pinned frameworks of the application tests under LQ_BUILD/apps (default: build/apps). Does nothing, and
+# needs no network, if they are up to date.
+#
+# usage: tests/apps/install_frameworks.sh
+#
+# Requires the packages from `deploy/install-deps.sh apps`. LQ_PYTHON is the interpreter to test with.
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+out=$(realpath -m "${LQ_BUILD:-$here/../../build}")/apps
+python=${LQ_PYTHON:-/usr/bin/python3}
+mkdir -p "$out"
+
+# update NAME STAMP: runs install_NAME in a new directory, unless that directory was installed with the same STAMP.
+update() {
+    if [ "$(cat "$out/$1/stamp" 2>/dev/null)" != "$2" ]; then
+        rm -rf "${out:?}/$1"
+        mkdir "$out/$1"
+        cd "$out/$1"
+        "install_$1"
+        echo "$2" >stamp
+    fi
+}
+
+install_python() {
+    local pip=(bin/python -m pip --quiet --disable-pip-version-check)
+    "$python" -m venv .
+    "${pip[@]}" install --no-deps --constraint "$here/requirements.txt" setuptools wheel packaging
+    # uWSGI has no wheel. pip must not cache the build, which is linked against this interpreter and this system.
+    "${pip[@]}" install --no-deps --no-build-isolation --no-cache-dir --requirement "$here/requirements.txt"
+    "${pip[@]}" check
+    # test_install.py builds the client offline, in isolation.
+    "${pip[@]}" download --no-deps --constraint "$here/requirements.txt" --dest wheels setuptools
+}
+
+install_node() {
+    cp "$here/package.json" "$here/package-lock.json" .
+    npm ci --include=dev --ignore-scripts --prefer-offline --no-audit --no-fund --no-update-notifier --loglevel=error
+}
+
+# A virtual environment cannot be moved, so its path is part of the stamp.
+update python "$out $("$python" -VV) $(cat "$here/requirements.txt" "$here/install_frameworks.sh" | sha256sum)"
+update node "$(sha256sum <"$here/package-lock.json")"
