@@ -5,14 +5,15 @@
 #include "lq_api_args.h"
 #include "lq_blocking_lock_handle.h"
 #include "lq_check.h"
-#include "lq_dns_refresh.h"
+#include "lq_error_class.h"
 #include "lq_holder_description.h"
 #include "lq_mem.h"
+#include "lq_thread.h"
 #include "lq_time.h"
+#include "lq_transport.h"
 
 #include <errno.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -56,13 +57,12 @@ const char *loquet_result_text(enum loquet_result result)
     return "unknown";
 }
 
-/* ---- Opening. */
-
-static void set_why(struct loquet_why *why, const char *text)
+enum loquet_error loquet_why_error(const struct loquet_why *why)
 {
-    (void)snprintf(why->text, sizeof why->text, "%s", text);
-    why->endpoint[0] = '\0';
+    return lq_error_class_get(why);
 }
+
+/* ---- Opening. */
 
 static struct loquet_client *make(void)
 {
@@ -72,6 +72,8 @@ static struct loquet_client *make(void)
     LQ_CHECK(pthread_mutex_init(&client->mutex, NULL) == 0);
     LQ_CHECK(pthread_cond_init(&client->changed, NULL) == 0);
     lq_driver_init(&client->driver);
+    lq_events_init(&client->events, &client->driver.cluster);
+    lq_held_keys_init(&client->held);
     lq_list_init(&client->callers);
     lq_list_init(&client->tickets);
     lq_list_init(&client->lost);
@@ -94,6 +96,7 @@ static void free_client(struct loquet_client *client)
     close_fd(client->alarm_fd);
     close_fd(client->wake_fd);
     close_fd(client->worker_fd);
+    lq_events_done(&client->events);
     (void)pthread_cond_destroy(&client->changed);
     (void)pthread_mutex_destroy(&client->mutex);
     lq_free(client);
@@ -106,16 +109,20 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
     int code;
 
     if (client->alarm_fd < 0 || client->wake_fd < 0 || client->worker_fd < 0) {
-        set_why(ret_why, "out of file descriptors");
+        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
         return false;
     }
-    if (lq_driver_set_endpoints(&client->driver, options->endpoints, ret_why) != LOQUET_ALIVE) {
+    if (options->transport != NULL) {
+        lq_driver_set_transport(&client->driver, options->transport);
+        lq_error_class_report(ret_why, LOQUET_ERROR_NONE, "");
+    } else if (lq_driver_set_endpoints(&client->driver, options->endpoints, ret_why) !=
+               LOQUET_ALIVE) {
         return false;
     }
     lq_server_set_use_name(&client->driver.cluster, options->name);
-    code = lq_client_start_thread(&client->worker, lq_worker_main, client);
+    code = lq_thread_start(&client->worker, lq_worker_main, client);
     if (code != 0) {
-        set_why(ret_why, "cannot create a thread");
+        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "cannot create a thread");
     }
     return code == 0;
 }
@@ -132,6 +139,9 @@ struct loquet_client *lq_client_open(const struct loquet_options *options,
         free_client(client);
         return NULL;
     }
+    if (options->transport != NULL) {
+        options->transport->attach(options->transport, client, lq_ticket_revoke);
+    }
     return client;
 }
 
@@ -140,6 +150,15 @@ struct loquet_client *loquet_open(const char *endpoints, struct loquet_why *ret_
     const struct loquet_options options = {.size = sizeof options, .endpoints = endpoints};
 
     return lq_client_open(&options, NULL, ret_why);
+}
+
+void loquet_on_event(struct loquet_client *client, loquet_event_fn *on_event, void *context)
+{
+    if (!lq_client_is_inherited(client)) {
+        lq_client_lock(client);
+        lq_events_subscribe(&client->events, on_event, context);
+        lq_client_unlock(client);
+    }
 }
 
 /* ---- Closing. */
@@ -210,6 +229,9 @@ void loquet_close(struct loquet_client *client)
         abandon(client);
         return;
     }
+    if (client->driver.transport != NULL) {
+        client->driver.transport->detach(client->driver.transport, client);
+    }
     lq_client_lock(client);
     shut(client);
     finish(client);
@@ -219,7 +241,6 @@ void loquet_close(struct loquet_client *client)
     /* A thread in loquet_ticket_free may have been waiting for a callback to finish. Let that
      * thread return before freeing the client. */
     wait_for_callers(client);
-    lq_dns_refresh_forget(client);
     detach_tickets(client);
     lq_driver_done(&client->driver);
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
@@ -256,6 +277,7 @@ static struct loquet_ticket *make_ticket(struct loquet_client *client,
         lq_ticket_new(client, params->key, params->key_len, outcome->token);
 
     lq_lock_state_granted(&ticket->lock_state, params->lease_ms, outcome);
+    lq_held_keys_add(&client->held, &ticket->lock_state);
     return ticket;
 }
 
@@ -264,13 +286,13 @@ static enum loquet_result acquire(struct loquet_client *client, struct lq_reques
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
     uint32_t limit_ms = params->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : params->wait_ms;
-    uint64_t deadline_ms = lq_time_now_ms() + limit_ms;
+    uint64_t began_ms = lq_time_now_ms(), deadline_ms = began_ms + limit_ms;
     struct lq_operation_outcome outcome;
     enum loquet_result result;
 
     lq_client_lock(client);
     if (call->cancel != NULL && call->cancel->fired) {
-        set_why(ret_why, "the request was canceled");
+        lq_error_class_report(ret_why, LOQUET_ERROR_CANCELED, "the request was canceled");
         result = LOQUET_TIMEOUT;
     } else {
         result = lq_client_run(client, params, call, &outcome, ret_why);
@@ -279,7 +301,15 @@ static enum loquet_result acquire(struct loquet_client *client, struct lq_reques
         result = LOQUET_INDETERMINATE;
     } else if (result == LOQUET_ACQUIRED) {
         *ret_ticket = make_ticket(client, params, &outcome);
+        params->token = outcome.token;
     }
+    if (params->holder != NULL) {
+        lq_holder_report(params->holder, params, call->ret_holder, ret_why);
+    }
+    if (result == LOQUET_TIMEOUT) {
+        lq_held_keys_explain(&client->held, params, lq_time_now_ms(), ret_why);
+    }
+    lq_client_report(client, params, began_ms, ret_why);
     lq_client_unlock(client);
     return result;
 }
@@ -311,7 +341,6 @@ enum loquet_result loquet_lock(struct loquet_client *client,
     const char *problem = lq_api_args_read_lock(request, lq_time_now_ms(), &known, &params);
     struct lq_holder holder = {.is_known = false};
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
-    enum loquet_result result;
 
     if (lq_client_is_inherited(client)) {
         return lq_fork_refuse(ret_why);
@@ -320,12 +349,9 @@ enum loquet_result loquet_lock(struct loquet_client *client,
         return lq_api_args_refuse(problem, ret_why);
     }
     params.holder = known.holder == NULL ? NULL : &holder;
-    result = acquire(client, &params, &(struct lq_call_context){.cancel = known.cancel}, ret_ticket,
-                     why);
-    if (known.holder != NULL) {
-        lq_holder_report(&holder, &params, known.holder, why);
-    }
-    return result;
+    return acquire(client, &params,
+                   &(struct lq_call_context){.cancel = known.cancel, .ret_holder = known.holder},
+                   ret_ticket, why);
 }
 
 enum loquet_result loquet_who(struct loquet_client *client, const char *key, size_t key_len,

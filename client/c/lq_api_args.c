@@ -1,11 +1,11 @@
 #include "lq_api_args.h"
 
 #include "lq_client_limits.h"
+#include "lq_error_class.h"
 #include "lq_key.h"
 #include "lq_limits.h"
 #include "lq_tls_backoff.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* ---- Public structs whose first field is their own size. */
@@ -124,8 +124,7 @@ struct lq_request_params lq_api_args_who(const char *key, size_t key_len, uint32
 enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why)
 {
     if (ret_why != NULL) {
-        (void)snprintf(ret_why->text, sizeof ret_why->text, "%s", problem);
-        ret_why->endpoint[0] = '\0';
+        lq_error_class_report(ret_why, LOQUET_ERROR_INVALID, problem);
     }
     return LOQUET_INVALID;
 }

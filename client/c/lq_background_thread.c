@@ -18,8 +18,13 @@ static void begin_work(struct loquet_client *client)
 
 static void end_work(struct loquet_client *client)
 {
+    if (lq_client_is_inherited(client)) {
+        /* a callback called fork, and this is the child process, where no other thread exists */
+        _exit(0);
+    }
     lq_client_lock(client);
     client->busy = false;
+    (void)pthread_cond_broadcast(&client->changed);
 }
 
 static void run_loss_callback(struct loquet_client *client)
@@ -33,13 +38,17 @@ static void run_loss_callback(struct loquet_client *client)
     client->in_callback = ticket;
     begin_work(client);
     on_lost(ticket, loss, context);
-    if (lq_client_is_inherited(client)) {
-        /* a callback called fork, and this is the child process, where no other thread exists */
-        _exit(0);
-    }
     end_work(client);
     client->in_callback = NULL;
-    (void)pthread_cond_broadcast(&client->changed);
+}
+
+static void deliver_event(struct loquet_client *client)
+{
+    struct lq_event *event = lq_events_take(&client->events);
+
+    begin_work(client);
+    lq_event_deliver(event);
+    end_work(client);
 }
 
 /* Sleeps until another thread wakes this one or the client's timer fires. */
@@ -67,9 +76,11 @@ void *lq_worker_main(void *argument)
 
     (void)prctl(PR_SET_NAME, "loquet");
     lq_client_lock(client);
-    while (!client->closing) {
+    while (!client->closing || client->events.n_queued > 0) {
         if (!lq_list_is_empty(&client->lost)) {
             run_loss_callback(client);
+        } else if (client->events.n_queued > 0) {
+            deliver_event(client);
         } else if (!client->polling && lq_client_has_to_poll(client)) {
             lq_client_poll(client);
         } else {

@@ -4,11 +4,9 @@
 #include "lq_api_args.h"
 #include "lq_blocking_lock_handle.h"
 #include "lq_check.h"
-#include "lq_dns_refresh.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 
-#include <signal.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -29,18 +27,6 @@ struct lq_caller {
     bool over, sleeping, polling;
     pthread_cond_t outcome_came;
 };
-
-int lq_client_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *argument)
-{
-    sigset_t all, before;
-    int code;
-
-    LQ_CHECK(sigfillset(&all) == 0);
-    LQ_CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    code = pthread_create(ret_thread, NULL, run, argument);
-    LQ_CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
-    return code;
-}
 
 void lq_client_lock(struct loquet_client *client)
 {
@@ -180,10 +166,7 @@ void lq_client_iterate(struct loquet_client *client)
             lq_ticket_lose(LQ_CONTAINER(lease, struct loquet_ticket, lock_state.lease), loss);
         }
     } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_ITERATION);
-    if (lq_core_wants_lookup(core)) {
-        lq_dns_refresh_start(client);
-    }
-    if (!lq_list_is_empty(&client->lost)) {
+    if (!lq_list_is_empty(&client->lost) || client->events.n_queued > 0) {
         lq_client_wake_worker(client);
     }
     if (driver->changes != client->polled_changes) {
@@ -286,6 +269,20 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request
     *ret_outcome = caller.outcome;
     lq_server_set_explain(&client->driver.cluster, ret_outcome, ret_why);
     return call != NULL && call->is_legacy ? ret_outcome->result : lq_api_args_result(ret_outcome);
+}
+
+void lq_client_report(struct loquet_client *client, const struct lq_request_params *request,
+                      uint64_t began_ms, const struct loquet_why *why)
+{
+    struct lq_event *event = lq_events_of_call(&client->events, request, began_ms, why);
+
+    if (event != NULL) {
+        lq_client_enter(client);
+        lq_client_unlock(client);
+        lq_event_deliver(event);
+        lq_client_lock(client);
+        lq_client_leave(client);
+    }
 }
 
 /* ---- Cancellation. */

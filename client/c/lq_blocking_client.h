@@ -16,7 +16,7 @@
  * The worker is the client's background thread (lq_background_thread.c). It is idle while nothing
  * is pending or a caller is polling. It polls on behalf of sleeping callers, automatic renewals and
  * cleanup releases. It also runs callbacks, without holding the mutex, and a caller polls in its
- * place meanwhile. Host names are resolved again in a separate thread (lq_dns_refresh.h), because
+ * place meanwhile. Host names are resolved in separate threads (lq_name_lookup.h), because
  * that may take a long time.
  *
  * All threads share one alarm timer. It is set to the earliest deadline and is never postponed
@@ -24,13 +24,13 @@
 #ifndef LQ_BLOCKING_CLIENT_H
 #define LQ_BLOCKING_CLIENT_H
 
+#include "lq_events.h"
 #include "lq_fork.h"
+#include "lq_held_keys.h"
 #include "lq_list.h"
 #include "lq_poll_driver.h"
 
 #include <pthread.h>
-
-struct lq_dns_refresh;
 
 struct loquet_client {
     unsigned process;      /* lq_fork_generation() of the opening process; constant */
@@ -56,7 +56,8 @@ struct loquet_client {
     struct lq_list lost; /* tickets of lost locks whose callback has yet to run */
     struct loquet_ticket *in_callback; /* the ticket whose callback is running, or NULL */
 
-    struct lq_dns_refresh *lookup; /* the DNS lookup in progress, or NULL */
+    struct lq_events events;
+    struct lq_held_keys held;
 
     bool closing;
     uint64_t close_by_ms;   /* deadline for closing; LQ_NEVER unless the client is closing */
@@ -79,6 +80,7 @@ struct lq_call_context {
     struct loquet_cancel *cancel;
     /* The lock being released or renewed. It is updated as soon as the outcome arrives. */
     struct lq_lock_state *lock_state;
+    struct loquet_holder *ret_holder; /* receives the holder of a lock that was not acquired */
     bool is_legacy; /* called through the API of release 0.1.0, which never returns LOQUET_DENIED */
 };
 
@@ -126,9 +128,10 @@ bool lq_client_has_to_poll(const struct loquet_client *client);
 /* Wakes the background thread so that it checks for work. */
 void lq_client_wake_worker(struct loquet_client *client);
 
-/* Starts a thread with all signals blocked, so that signals go to the application's threads.
- * Returns the result of pthread_create. */
-int lq_client_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *argument);
+/* Delivers the event for a finished acquire, release or renewal in the calling thread, with the
+ * mutex released meanwhile. See lq_events_of_call. */
+void lq_client_report(struct loquet_client *client, const struct lq_request_params *request,
+                      uint64_t began_ms, const struct loquet_why *why);
 
 /* The background thread's main function (lq_background_thread.c). `argument` is the client. */
 void *lq_worker_main(void *argument);

@@ -41,6 +41,7 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
 {
     lq_lock_state_lose(&ticket->lock_state, loss);
+    lq_events_add_loss(&ticket->client->events, &ticket->lock_state, loss);
     ticket->loss = loss;
     lq_list_remove(&ticket->in_lost); /* the callback for an earlier loss may still be queued */
     if (ticket->on_lost != NULL) {
@@ -63,8 +64,28 @@ void lq_ticket_detach(struct loquet_ticket *ticket)
 {
     lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
     lq_list_remove(&ticket->in_client);
+    lq_list_remove(&ticket->lock_state.by_key);
     lq_list_remove(&ticket->in_lost);
     ticket->client = NULL;
+}
+
+void lq_ticket_revoke(void *context, uint64_t token)
+{
+    struct loquet_client *client = context;
+    struct lq_list *tickets = &client->tickets;
+
+    lq_client_lock(client);
+    for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
+        struct loquet_ticket *ticket = LQ_CONTAINER(at, struct loquet_ticket, in_client);
+        if (ticket->lock_state.token == token) {
+            lq_lock_state_revoke(&ticket->lock_state, core_of(ticket));
+        }
+    }
+    lq_client_iterate(client);
+    while (!lq_list_is_empty(&client->lost) || client->events.n_queued > 0 || client->busy) {
+        (void)pthread_cond_wait(&client->changed, &client->mutex);
+    }
+    lq_client_unlock(client);
 }
 
 bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *context)
@@ -90,11 +111,22 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 
 /* ---- Releasing and renewing a lock. */
 
+/* Runs a release or renewal, and reports its event. */
+static enum loquet_result run(struct loquet_client *client, struct lq_request_params *params,
+                              const struct lq_call_context *call, struct loquet_why *ret_why)
+{
+    struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
+    struct lq_operation_outcome outcome;
+    enum loquet_result result = lq_client_run(client, params, call, &outcome, why);
+
+    lq_client_report(client, params, params->deadline_ms - LQ_REQUEST_TIMEOUT_MS, why);
+    return result;
+}
+
 enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why)
 {
     struct loquet_client *client = ticket->client;
     const struct lq_call_context call = {.lock_state = &ticket->lock_state, .is_legacy = true};
-    struct lq_operation_outcome outcome;
     struct lq_request_params params;
     enum loquet_result result;
 
@@ -105,7 +137,7 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
     lq_list_remove(&ticket->in_lost);
     params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
                                   lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
-    result = lq_client_run(client, &params, &call, &outcome, ret_why);
+    result = run(client, &params, &call, ret_why);
     lq_client_unlock(client);
     return result;
 }
@@ -114,7 +146,6 @@ static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
                                 const struct lq_call_context *call, struct loquet_why *ret_why)
 {
     struct loquet_client *client = ticket->client;
-    struct lq_operation_outcome outcome;
     struct lq_request_params params;
     enum loquet_result result;
 
@@ -127,7 +158,7 @@ static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
     if (lease_ms > 0) {
         params.lease_ms = lease_ms;
     }
-    result = lq_client_run(client, &params, call, &outcome, ret_why);
+    result = run(client, &params, call, ret_why);
     lq_client_unlock(client);
     return result;
 }

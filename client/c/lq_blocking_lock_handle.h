@@ -32,4 +32,8 @@ void lq_ticket_stop_all_renewals(struct loquet_client *client);
 /* Detaches a ticket from its client. Afterwards the ticket can only be freed. */
 void lq_ticket_detach(struct loquet_ticket *ticket);
 
+/* Implements lq_transport_revoke_fn, and returns once the ticket's callback has run. Unlike the
+ * functions above, it takes the client's mutex itself. */
+void lq_ticket_revoke(void *context, uint64_t token);
+
 #endif

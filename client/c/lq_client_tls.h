@@ -9,6 +9,9 @@
 #include "lq_api_args.h"
 #include "lq_core.h"
 
+/* The cipher suites for TLS 1.2, which only a proxy in front of the servers would choose. */
+#define LQ_CLIENT_TLS_CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20:!aNULL:!PSK"
+
 struct lq_client_tls;
 struct lq_client_tls_session; /* the TLS state of one connection */
 
@@ -49,8 +52,9 @@ static inline bool lq_client_tls_is_given(const char *option)
 
 static inline bool lq_client_tls_is_wanted(const struct loquet_options *options)
 {
-    return lq_client_tls_is_given(options->cert) || lq_client_tls_is_given(options->key) ||
-           lq_client_tls_is_given(options->ca) || lq_client_tls_is_given(options->server_name);
+    return options->tls || lq_client_tls_is_given(options->cert) ||
+           lq_client_tls_is_given(options->key) || lq_client_tls_is_given(options->ca) ||
+           lq_client_tls_is_given(options->server_name);
 }
 
 /* Loads the files that the options name. The caller owns `*ret_tls`, which is NULL if the options

@@ -1,6 +1,7 @@
 #include "lq_endpoints.h"
 
 #include <netdb.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,6 +41,7 @@ static bool copy_host(struct lq_endpoint *endpoint, const char *host, size_t len
     }
     memcpy(endpoint->host, host, len);
     endpoint->host[len] = '\0';
+    endpoint->is_name = false;
     return true;
 }
 
@@ -165,17 +167,25 @@ void lq_endpoints_add(struct lq_endpoints *endpoints, size_t i, const struct add
     }
 }
 
-void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct lq_endpoints *old)
+static void copy_addresses(struct lq_endpoints *endpoints, size_t i, const struct lq_endpoints *old)
 {
     size_t room = room_for(endpoints, i);
 
     for (size_t j = 0; j < old->n_addresses && room > 0; j++) {
         if (old->addresses[j].endpoint == i) {
-            struct lq_endpoint_address *address = &endpoints->addresses[endpoints->n_addresses++];
-            *address = old->addresses[j];
-            address->is_missing = address->len == 0;
+            endpoints->addresses[endpoints->n_addresses++] = old->addresses[j];
             room--;
         }
+    }
+}
+
+void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct lq_endpoints *old)
+{
+    size_t first = endpoints->n_addresses;
+
+    copy_addresses(endpoints, i, old);
+    for (size_t j = first; j < endpoints->n_addresses; j++) {
+        endpoints->addresses[j].is_missing = endpoints->addresses[j].len == 0;
     }
 }
 
@@ -199,7 +209,8 @@ size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints)
 
     endpoints->n_addresses = 0;
     for (size_t i = 0; i < endpoints->n; i++) {
-        if (resolve_one(endpoints, i, AI_NUMERICHOST) != 0) {
+        endpoints->items[i].is_name = resolve_one(endpoints, i, AI_NUMERICHOST) != 0;
+        if (endpoints->items[i].is_name) {
             endpoints->addresses[endpoints->n_addresses++] =
                 (struct lq_endpoint_address){.endpoint = i};
             n_names++;
@@ -224,18 +235,34 @@ bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_
     return endpoints->n_addresses > 0;
 }
 
-static bool has_address(const struct lq_endpoints *endpoints,
-                        const struct lq_endpoint_address *address)
+void lq_endpoints_update(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found)
+{
+    const struct lq_endpoints old = *endpoints;
+
+    endpoints->n_addresses = 0;
+    for (size_t j = 0; j < endpoints->n; j++) {
+        if (j != i) {
+            copy_addresses(endpoints, j, &old);
+        } else if (found != NULL) {
+            lq_endpoints_add(endpoints, i, found);
+        } else {
+            lq_endpoints_add_old(endpoints, i, &old);
+        }
+    }
+}
+
+size_t lq_endpoints_find(const struct lq_endpoints *endpoints,
+                         const struct lq_endpoint_address *address)
 {
     for (size_t i = 0; i < endpoints->n_addresses; i++) {
         const struct lq_endpoint_address *other = &endpoints->addresses[i];
         if (other->endpoint == address->endpoint && other->len == address->len &&
             other->is_missing == address->is_missing &&
             memcmp(&other->socket_address, &address->socket_address, address->len) == 0) {
-            return true;
+            return i;
         }
     }
-    return false;
+    return SIZE_MAX;
 }
 
 bool lq_endpoints_are_same(const struct lq_endpoints *one, const struct lq_endpoints *other)
@@ -244,7 +271,8 @@ bool lq_endpoints_are_same(const struct lq_endpoints *one, const struct lq_endpo
         return false;
     }
     for (size_t i = 0; i < one->n_addresses; i++) {
-        if (!has_address(other, &one->addresses[i]) || !has_address(one, &other->addresses[i])) {
+        if (lq_endpoints_find(other, &one->addresses[i]) == SIZE_MAX ||
+            lq_endpoints_find(one, &other->addresses[i]) == SIZE_MAX) {
             return false;
         }
     }

@@ -15,6 +15,7 @@
 struct lq_endpoint {
     char host[LQ_HOST_MAX + 1];
     char port[6];
+    bool is_name; /* the host needs a DNS lookup; set by lq_endpoints_resolve_numeric */
 };
 
 struct lq_endpoint_address {
@@ -55,6 +56,14 @@ void lq_endpoints_add(struct lq_endpoints *endpoints, size_t i, const struct add
 /* Copies the addresses of endpoint `i` from the previous list `old`. Call this if the endpoint's
  * new DNS lookup has failed. If `old` has no address for the endpoint either, sets `is_missing`. */
 void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct lq_endpoints *old);
+
+/* Replaces the addresses of endpoint `i` with the result of a DNS lookup. If `found` is NULL, the
+ * lookup has failed, and the endpoint keeps its addresses. */
+void lq_endpoints_update(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found);
+
+/* Returns the index of an address in the list, or SIZE_MAX. */
+size_t lq_endpoints_find(const struct lq_endpoints *endpoints,
+                         const struct lq_endpoint_address *address);
 
 /* Returns whether both lists have the same addresses. Order is ignored, because DNS servers often
  * rotate their records. */

@@ -1,6 +1,7 @@
 /* Formats the error messages for failed requests. */
 #include "lq_error_text.h"
 
+#include "lq_duration.h"
 #include "lq_frame.h"
 #include "lq_printable.h"
 #include "lq_tls_backoff.h"
@@ -243,6 +244,20 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
     } else if (!describe_connection(outcome, where, ret_text, cap)) {
         describe_server(outcome, where, ret_text, cap);
     }
+}
+
+bool lq_error_text_stall(uint64_t stall_ms, uint32_t lease_ms, char *ret_text, size_t cap)
+{
+    char duration[LQ_DURATION_TEXT_MAX];
+
+    if (stall_ms == 0 || stall_ms < lease_ms / 10) {
+        return false;
+    }
+    lq_duration_approx(duration, sizeof duration, stall_ms);
+    (void)snprintf(ret_text, cap,
+                   "this process was blocked for at least %s, so no renewal was confirmed in time",
+                   duration);
+    return true;
 }
 
 bool lq_error_text_is_tls(const struct lq_operation_outcome *outcome)

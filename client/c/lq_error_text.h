@@ -20,6 +20,10 @@ void lq_error_text_denied(const struct lq_denied *denied, const char *name, char
 void lq_error_text_conflict(const struct lq_conflict *conflict, const char *first,
                             const char *second, char *ret_text, size_t cap);
 
+/* If a stall of the client was long enough to explain the loss of a lease, writes a message that
+ * says so and returns true. */
+bool lq_error_text_stall(uint64_t stall_ms, uint32_t lease_ms, char *ret_text, size_t cap);
+
 /* Returns whether the error is a TLS failure: a certificate was rejected, or only one side uses
  * TLS. Reads only the outcome's `why`. */
 bool lq_error_text_is_tls(const struct lq_operation_outcome *outcome);

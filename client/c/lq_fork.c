@@ -1,10 +1,10 @@
 /* Detects that a client is being used in a forked child of the process that opened it. */
 #include "lq_fork.h"
 
+#include "lq_api_args.h"
 #include "lq_check.h"
 
 #include <pthread.h>
-#include <stdio.h>
 
 /* `generation` needs no lock. It changes only in a child right after fork, when the child has a
  * single thread. */
@@ -35,10 +35,5 @@ bool lq_fork_is_current(unsigned number)
 
 enum loquet_result lq_fork_refuse(struct loquet_why *ret_why)
 {
-    if (ret_why != NULL) {
-        (void)snprintf(ret_why->text, sizeof ret_why->text,
-                       "this client was opened before fork: open one in the child");
-        ret_why->endpoint[0] = '\0';
-    }
-    return LOQUET_INVALID;
+    return lq_api_args_refuse("this client was opened before fork: open one in the child", ret_why);
 }

@@ -11,6 +11,7 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
     state->token = token;
     state->known.stray_ms = state->unanswered_ms = UINT32_MAX;
     state->cap_ms = LQ_NEVER;
+    lq_list_init(&state->by_key);
     state->key_len = key_len;
     state->key = lq_malloc(key_len + 1);
     memcpy(state->key, key, key_len);
@@ -82,6 +83,7 @@ bool lq_lock_state_start_auto_renew(struct lq_lock_state *state, struct lq_core 
     if (state->kept || !lq_lock_state_is_certain(state, now_ms)) {
         return false;
     }
+    lq_core_wake(core, now_ms); /* a first renewal that is overdue does not indicate a stall */
     keep(state, core);
     return true;
 }
@@ -102,6 +104,12 @@ void lq_lock_state_lose(struct lq_lock_state *state, enum loquet_loss loss)
     state->lost = true;
     state->loss_confirmed |= loss == LOQUET_LOSS_CERTAIN;
     record_automatic_strays(state);
+}
+
+void lq_lock_state_revoke(struct lq_lock_state *state, struct lq_core *core)
+{
+    state->lost = state->loss_confirmed = true;
+    lq_core_revoke(core, &state->lease);
 }
 
 /* ---- Manual renewals and releases. */

@@ -32,6 +32,7 @@ struct lq_lock_state {
      * that such a renewal could cause, or LQ_NEVER. */
     uint64_t cap_ms;
     struct lq_lease lease;
+    struct lq_list by_key; /* link in the client's struct lq_held_keys */
     size_t key_len;
     char *key; /* NUL-terminated */
 };
@@ -61,6 +62,10 @@ void lq_lock_state_stop_auto_renew(struct lq_lock_state *state, struct lq_core *
 
 /* Records that an auto-renewed lock was lost. */
 void lq_lock_state_lose(struct lq_lock_state *state, enum loquet_loss loss);
+
+/* Marks the lock as lost because a test double has taken it away. If the lock is being renewed
+ * automatically, lq_core_take_lost returns its lease. */
+void lq_lock_state_revoke(struct lq_lock_state *state, struct lq_core *core);
 
 /* Records the start of a manual renewal, which may take effect at any time from `now_ms` on.
  * Automatic renewal pauses until it ends. `lease_ms` is 0 only if the lease is unknown. */

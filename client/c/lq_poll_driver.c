@@ -6,9 +6,11 @@
  * already arrived wins over a deadline that has just passed. */
 #include "lq_poll_driver.h"
 
+#include "lq_error_class.h"
 #include "lq_mem.h"
 #include "lq_socket.h"
 #include "lq_time.h"
+#include "lq_transport.h"
 
 #include <errno.h>
 #include <string.h>
@@ -97,6 +99,7 @@ void lq_driver_drop(struct lq_driver *driver)
 void lq_driver_done(struct lq_driver *driver)
 {
     lq_driver_drop(driver);
+    lq_name_lookups_done(&driver->lookups);
     lq_server_set_done(&driver->cluster);
     lq_free(driver->links);
     lq_free(driver->pollfds);
@@ -111,17 +114,34 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
 {
     struct lq_endpoints endpoints;
 
-    ret_why->endpoint[0] = '\0';
+    lq_error_class_report(ret_why, LOQUET_ERROR_INVALID, "");
     if (!lq_endpoints_parse(&endpoints, text, LQ_ENDPOINTS_PORT, ret_why->text,
                             sizeof ret_why->text)) {
         return LOQUET_INVALID;
     }
-    if (!lq_endpoints_resolve(&endpoints, ret_why->text, sizeof ret_why->text)) {
+    if (!lq_name_lookups_resolve(&driver->lookups, &endpoints)) {
+        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, driver->lookups.error);
         return LOQUET_CLOSED;
     }
     ret_why->text[0] = '\0';
     lq_driver_resolved(driver, &endpoints);
+    for (size_t i = 0; i < endpoints.n; i++) {
+        if (endpoints.items[i].is_name) {
+            lq_core_resolved(driver->cluster.core, lq_time_now_ms());
+        }
+    }
     return LOQUET_ALIVE;
+}
+
+void lq_driver_set_transport(struct lq_driver *driver, struct loquet_transport *transport)
+{
+    const struct lq_endpoints endpoints = {.n = 1,
+                                           .n_addresses = 1,
+                                           .items = {{.host = "fake", .port = LQ_ENDPOINTS_PORT}},
+                                           .addresses = {{.len = sizeof(sa_family_t)}}};
+
+    driver->transport = transport;
+    lq_driver_resolved(driver, &endpoints);
 }
 
 struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
@@ -137,7 +157,16 @@ bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_o
 
 uint64_t lq_driver_due_ms(const struct lq_driver *driver)
 {
-    return driver->cluster.core == NULL ? LQ_NEVER : lq_core_due_ms(driver->cluster.core);
+    const struct lq_core *core = driver->cluster.core;
+
+    if (core == NULL) {
+        return LQ_NEVER;
+    }
+    if (driver->lookups.n_pending > 0 && lq_core_is_waiting(core)) {
+        return lq_earlier(lq_core_due_ms(core),
+                          lq_time_now_ms() + lq_name_lookups_pause_ms(&driver->lookups));
+    }
+    return lq_core_due_ms(core);
 }
 
 /* ---- Event loop iterations. */
@@ -215,7 +244,12 @@ static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
     struct lq_driver_link *link = add_link(driver, channel);
 
     link->endpoint = address->endpoint;
-    if (address->len > 0) {
+    if (driver->transport != NULL) {
+        set_socket(driver, link, driver->transport->connect(driver->transport));
+        if (link->fd < 0) {
+            lq_core_lost(driver->cluster.core, channel, lq_time_now_ms(), LQ_WHY_DIAL, errno);
+        }
+    } else if (address->len > 0) {
         set_socket(driver, link, lq_socket_dial(driver->cluster.core, channel, address));
     } else if (address->is_missing) { /* the host name lookup has failed, so fail the dial now */
         lq_core_lost(driver->cluster.core, channel, lq_time_now_ms(), LQ_WHY_DIAL, EHOSTUNREACH);
@@ -224,7 +258,7 @@ static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
 
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints)
 {
-    /* If the addresses changed, this aborts all dials, and the next iteration restarts them. */
+    /* This aborts dials to addresses that are gone, and the next iteration starts others. */
     lq_server_set_endpoints(&driver->cluster, endpoints);
 }
 
@@ -269,28 +303,45 @@ static void read_links(struct lq_driver *driver, bool all)
     }
 }
 
+static void collect_names(struct lq_driver *driver)
+{
+    struct lq_endpoints endpoints = driver->cluster.endpoints;
+
+    lq_name_lookups_collect(&driver->lookups, &endpoints);
+    lq_driver_resolved(driver, &endpoints);
+    if (driver->lookups.n_pending == 0) {
+        lq_core_resolved(driver->cluster.core, lq_time_now_ms());
+    }
+}
+
 static void run_turn(struct lq_driver *driver, bool read_all)
 {
     struct lq_core *core = driver->cluster.core;
-    uint64_t due_ms;
+    uint64_t now_ms;
 
     if (core == NULL) {
         return;
     }
+    now_ms = lq_time_now_ms();
     driver->iteration++;
-    read_links(driver, read_all);
-    due_ms = lq_core_due_ms(core);
-    /* Run the core's timers if one is due. A `due_ms` of 0 is not a timer: it means that output is
-     * pending. */
-    if (due_ms > 0 && due_ms <= lq_time_now_ms()) {
+    lq_core_wake(core, now_ms);
+    if (lq_name_lookups_have_result(&driver->lookups)) {
+        collect_names(driver);
+    }
+    if (lq_core_timer_ms(core) <= now_ms) {
         read_links(driver, true);
         lq_core_tick(core, lq_time_now_ms());
+    } else {
+        read_links(driver, read_all);
     }
     do {
         close_links(driver);
     } while (serve_core(driver));
     close_links(driver);
     update_watchers(driver);
+    if (driver->watch == NULL && lq_core_wants_lookup(core)) {
+        lq_name_lookups_start(&driver->lookups, &driver->cluster.endpoints);
+    }
 }
 
 void lq_driver_iterate(struct lq_driver *driver)

@@ -1,4 +1,4 @@
-/* The I/O layer that connects the core to sockets, using poll(2). It has no threads or event loop
+/* The I/O layer that connects the core to sockets, using poll(2). It has no event loop
  * of its own, and is not thread-safe. The blocking client or the CLI runs it like this:
  *
  *     lq_driver_submit(&driver, &params, &why);
@@ -11,6 +11,7 @@
 #ifndef LQ_POLL_DRIVER_H
 #define LQ_POLL_DRIVER_H
 
+#include "lq_name_lookup.h"
 #include "lq_server_set.h"
 
 #include <poll.h>
@@ -35,8 +36,10 @@ struct lq_driver {
     struct lq_server_set cluster;
     struct lq_driver_link **links;
     size_t n_links, cap_links;
-    const struct lq_loop_hooks *watch; /* NULL unless an external event loop watches the sockets */
-    struct pollfd *pollfds;            /* the array last returned by lq_driver_pollfds */
+    const struct lq_loop_hooks *watch;  /* NULL unless an external event loop watches the sockets */
+    struct lq_name_lookups lookups;     /* unused with `watch`, whose owner resolves the names */
+    struct loquet_transport *transport; /* NULL unless connections go to a test double */
+    struct pollfd *pollfds;             /* the array last returned by lq_driver_pollfds */
     size_t cap_pollfds;
     uint64_t iteration; /* number of the current event loop iteration */
     uint64_t changes;   /* incremented whenever the descriptors or events to poll change */
@@ -58,6 +61,9 @@ void lq_driver_drop(struct lq_driver *driver);
  * or LOQUET_CLOSED if no name resolves. */
 enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char *text,
                                            struct loquet_why *ret_why);
+
+/* Makes all connections go to a test double. Use this instead of lq_driver_set_endpoints. */
+void lq_driver_set_transport(struct lq_driver *driver, struct loquet_transport *transport);
 
 /* Sets or replaces the resolved endpoints. An address of length 0 stands for a host name that is
  * still being resolved. Connecting to such an address is postponed until this function is called

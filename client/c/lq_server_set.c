@@ -2,6 +2,7 @@
 
 #include "lq_api_args.h"
 #include "lq_check.h"
+#include "lq_error_class.h"
 #include "lq_error_text.h"
 
 #include <errno.h>
@@ -33,14 +34,19 @@ void lq_server_set_done(struct lq_server_set *cluster)
 
 void lq_server_set_endpoints(struct lq_server_set *cluster, const struct lq_endpoints *endpoints)
 {
+    size_t moved[LQ_ADDRESSES_MAX] = {0};
+
     if (cluster->core != NULL && lq_endpoints_are_same(&cluster->endpoints, endpoints)) {
         return;
+    }
+    for (size_t i = 0; i < cluster->endpoints.n_addresses; i++) {
+        moved[i] = lq_endpoints_find(endpoints, &cluster->endpoints.addresses[i]);
     }
     cluster->endpoints = *endpoints;
     if (cluster->core == NULL) {
         cluster->core = lq_core_new(endpoints->n_addresses, random_u64());
     } else {
-        lq_core_set_addresses(cluster->core, endpoints->n_addresses);
+        lq_core_set_addresses(cluster->core, endpoints->n_addresses, moved);
     }
     for (size_t i = 0; i < endpoints->n_addresses; i++) {
         lq_core_set_endpoint(cluster->core, i, endpoints->addresses[i].endpoint);
@@ -132,6 +138,7 @@ void lq_server_set_explain(const struct lq_server_set *cluster,
     const struct lq_endpoints *endpoints = &cluster->endpoints;
 
     ret_why->text[0] = ret_why->endpoint[0] = '\0';
+    lq_error_class_set(ret_why, lq_error_class_of(outcome));
     if (outcome->address < endpoints->n_addresses) {
         lq_endpoints_text(endpoints, endpoints->addresses[outcome->address].endpoint,
                           ret_why->endpoint, sizeof ret_why->endpoint);

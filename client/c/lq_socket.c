@@ -61,7 +61,7 @@ static bool is_self_connected(int fd)
 
     return getsockname(fd, (struct sockaddr *)&ours, &our_len) == 0 &&
            getpeername(fd, (struct sockaddr *)&theirs, &their_len) == 0 && our_len == their_len &&
-           memcmp(&ours, &theirs, our_len) == 0;
+           ours.ss_family != AF_UNIX && memcmp(&ours, &theirs, our_len) == 0;
 }
 
 bool lq_socket_is_writable(int fd)

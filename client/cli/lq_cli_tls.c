@@ -148,6 +148,7 @@ bool lq_cli_tls_apply(SSL_CTX *context, struct lq_handshake *handshake)
     return SSL_CTX_set1_verify_cert_store(context, SSL_CTX_get_cert_store(model)) == 1 &&
            SSL_CTX_set_app_data(context, handshake) == 1 &&
            SSL_CTX_set_min_proto_version(context, SSL_CTX_get_min_proto_version(model)) == 1 &&
+           SSL_CTX_set_cipher_list(context, LQ_CLIENT_TLS_CIPHERS) == 1 &&
            SSL_CTX_set1_param(context, SSL_CTX_get0_param(model)) == 1 &&
            expect_host(SSL_CTX_get0_param(context), handshake->host) &&
            copy_certificate(context, model);

@@ -340,7 +340,7 @@ static enum lq_why why_broken(const struct wire *wire, struct input *input)
     static const enum lq_why whys[] = {LQ_WHY_BROKEN, LQ_WHY_EOF, LQ_WHY_TLS_ALERT,
                                        LQ_WHY_UNTRUSTED};
 
-    if (lq_channel_is_secure(wire->channel)) {
+    if (wire->channel->is_secure) {
         return whys[take(input) % 4];
     }
     return wire->is_connecting ? LQ_WHY_DIAL : whys[take(input) % 2];
@@ -353,7 +353,7 @@ static void play_on_wire(enum event event, struct wire *wire, struct input *inpu
     bool is_open = !wire->is_connecting && lq_core_is_open(wire->channel);
     switch (event) {
     case EVENT_ACCEPT:
-        if (wire->is_connecting && is_secure && !lq_channel_is_secure(wire->channel)) {
+        if (wire->is_connecting && is_secure && !wire->channel->is_secure) {
             lq_core_tls_started(core, wire->channel, now_ms);
         } else if (wire->is_connecting) {
             wire->is_connecting = false;
@@ -426,7 +426,7 @@ static void play_event(struct input *input)
         to_due();
         break;
     case EVENT_ADDRESSES:
-        lq_core_set_addresses(core, 1 + take(input) % ADDRESSES);
+        lq_core_set_addresses(core, 1 + take(input) % ADDRESSES, NULL);
         (void)lq_core_wants_lookup(core);
         break;
     case EVENT_SHUT:

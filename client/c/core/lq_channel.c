@@ -15,6 +15,7 @@ struct lq_channel *lq_channel_new(size_t address)
     /* Zero only the fields before `in`. The 20 KiB of buffers need no initialization. */
     memset(channel, 0, offsetof(struct lq_channel, in));
     channel->address = address;
+    channel->stagger_ms = LQ_NEVER;
     channel->timer.place = LQ_HEAP_OUT;
     lq_list_init(&channel->link);
     lq_list_init(&channel->ready);
@@ -36,9 +37,14 @@ bool lq_channel_is_dialing(const struct lq_channel *channel)
     return channel->phase == LQ_CHANNEL_DIALING || channel->phase == LQ_CHANNEL_PROBING;
 }
 
-bool lq_channel_is_secure(const struct lq_channel *channel)
+bool lq_channel_is_reached(const struct lq_channel *channel)
 {
-    return channel->handshake_by_ms > 0;
+    return channel->phase == LQ_CHANNEL_PROBING || channel->is_secure;
+}
+
+bool lq_channel_is_usable(const struct lq_channel *channel)
+{
+    return channel->phase == LQ_CHANNEL_OPEN && !channel->is_draining && !channel->is_suspended;
 }
 
 /* ---- Tracking queued and sent requests. */
@@ -239,8 +245,7 @@ size_t lq_channel_room(const struct lq_channel *channel)
     size_t used = channel->n_queued + channel->n_sent_acquires;
     size_t max = LQ_PLANTED(LQ_PLANT_CLIENT_ONE_CHANNEL) ? SIZE_MAX : LQ_CHANNEL_WAITS;
 
-    if (channel->phase != LQ_CHANNEL_OPEN || channel->is_draining || channel->is_full ||
-        channel->is_suspended) {
+    if (!lq_channel_is_usable(channel) || channel->is_full) {
         return 0;
     }
     return used < max ? max - used : 0;
@@ -276,9 +281,37 @@ bool lq_channel_put_control(struct lq_channel *channel, const struct lq_frame *f
     return true;
 }
 
+void lq_channel_cancel(struct lq_channel *channel, struct lq_operation *request)
+{
+    struct lq_frame frame = {.op = LQ_OP_CANCEL,
+                             .owner = request->outcome.owner,
+                             .key = request->key,
+                             .key_len = request->key_len};
+
+    request->owes_cancel = !lq_channel_put_control(channel, &frame);
+    channel->owes_cancels |= request->owes_cancel;
+}
+
+static void put_owed_cancels(struct lq_channel *channel)
+{
+    channel->owes_cancels = false;
+    for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
+        struct lq_list *list = &channel->sent[i];
+        for (struct lq_list *at = list->next; at != list && !channel->owes_cancels; at = at->next) {
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            if (request->owes_cancel) {
+                lq_channel_cancel(channel, request);
+            }
+        }
+    }
+}
+
 void lq_channel_begin_output(struct lq_channel *channel)
 {
     keep_fixed(channel);
+    if (channel->owes_cancels) {
+        put_owed_cancels(channel);
+    }
 }
 
 bool lq_channel_append(struct lq_channel *channel, struct lq_operation *request, uint64_t now_ms)
@@ -325,8 +358,8 @@ void lq_channel_wrote(struct lq_core *core, struct lq_channel *channel, size_t l
 
 bool lq_channel_has_output(const struct lq_channel *channel)
 {
-    return lq_channel_is_connected(channel) &&
-           (channel->n_queued > 0 || channel->out_sent < channel->out_fixed);
+    return lq_channel_is_connected(channel) && (channel->n_queued > 0 || channel->owes_cancels ||
+                                                channel->out_sent < channel->out_fixed);
 }
 
 /* ---- Input. */
@@ -344,8 +377,8 @@ void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms
 {
     LQ_CHECK(len <= sizeof channel->in - channel->in_len);
     channel->in_len += len;
-    channel->received_ms = now_ms;
-    channel->check_by_ms = 0;
+    channel->received_ms = channel->heard_ms = now_ms;
+    channel->check_by_ms = channel->excused_until_ms = 0;
 }
 
 enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret_frame)
@@ -390,6 +423,11 @@ void lq_channel_send_name(struct lq_channel *channel, const char *name)
     LQ_CHECK(lq_channel_put_control(channel, &info));
 }
 
+bool lq_channel_is_stale(const struct lq_channel *channel, uint64_t now_ms)
+{
+    return channel->is_quiet || now_ms >= channel->heard_ms + LQ_QUIET_MS;
+}
+
 void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_frame ping = {.op = LQ_OP_PING, .owner = core->nonce + 1};
@@ -410,7 +448,9 @@ bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce)
     if (!channel->ping_pending || nonce != channel->ping_nonce) {
         return false;
     }
-    channel->ping_pending = false;
+    channel->ping_pending = channel->is_quiet = false;
+    channel->stagger_ms = LQ_NEVER;
+    channel->rtt_ms = lq_earlier(channel->rtt_ms, channel->heard_ms - channel->pinged_ms);
     return true;
 }
 
@@ -421,7 +461,8 @@ uint64_t lq_channel_silence_ms(const struct lq_channel *channel)
     }
     if (channel->ping_pending) {
         uint64_t received_ms = channel->received_ms, pinged_ms = channel->pinged_ms;
-        return (received_ms > pinged_ms ? received_ms : pinged_ms) + LQ_PING_TIMEOUT_MS;
+        uint64_t by_ms = (received_ms > pinged_ms ? received_ms : pinged_ms) + LQ_PING_TIMEOUT_MS;
+        return by_ms > channel->excused_until_ms ? by_ms : channel->excused_until_ms;
     }
     return channel->received_ms + LQ_PING_AFTER_MS;
 }

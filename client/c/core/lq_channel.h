@@ -63,10 +63,16 @@ struct lq_channel {
     bool is_full;      /* the socket's send buffer is full */
     bool is_draining;  /* accepts no new requests, and closes when the current ones finish */
     bool is_suspended; /* the server is not ready */
-    /* The TLS handshake is slow. It continues while other addresses are
-     * tried (lq_slow_handshake.h). */
+    bool is_secure;    /* a TLS handshake was started */
+    /* The attempt to connect is slow. It continues while other addresses are
+     * tried (lq_dial_race.h). */
     bool is_parked;
-    bool is_probed; /* the server has answered the handshake PING */
+    /* the connection was quiet, so it takes no acquires until a PING is answered */
+    bool is_quiet;
+    /* the channel is suspended only because that PING was not answered within the stagger */
+    bool is_suspect;
+    bool owes_cancels; /* a CANCEL did not fit in the output buffer */
+    bool is_probed;    /* the server has answered the handshake PING */
     /* the server sends INFO and FAILED, so it also supports SHARE, EXTEND and WHO */
     bool has_extensions;
     /* the server's last INFO frame reported feature level 3, so the server supports EXTEND_ONLY */
@@ -87,7 +93,10 @@ struct lq_channel {
     void *io;          /* opaque pointer for use by the I/O layer */
 
     uint64_t received_ms; /* when the last byte arrived, or when the wait for a response started */
+    uint64_t dialed_ms;   /* when the attempt to connect began */
+    uint64_t heard_ms;    /* when the last byte arrived */
     uint64_t pinged_ms;   /* when the pending PING was queued */
+    uint64_t rtt_ms;      /* the shortest round trip of a PING */
     uint64_t ping_nonce;
     uint64_t instance; /* the server's cluster instance ID; 0 if none or unknown */
     /* If nonzero, the server must send something by this time, or the channel is closed. This
@@ -96,7 +105,10 @@ struct lq_channel {
     uint64_t check_by_ms;
     /* when the connection attempt or handshake times out; for an idle channel, when to close it */
     uint64_t due_ms;
-    uint64_t handshake_by_ms; /* deadline for the whole TLS and protocol handshake; 0 without TLS */
+    uint64_t stagger_from_ms, stagger_ms; /* when the stagger began, and its end or LQ_NEVER */
+    /* After a stall of the client, silence is tolerated until this time (lq_stall.c). It is 0 if
+     * there was no stall since the last byte arrived. */
+    uint64_t excused_until_ms;
 
     struct lq_list queued; /* this channel's requests whose frames are still entirely unwritten */
     size_t n_queued;
@@ -121,8 +133,11 @@ bool lq_channel_is_connected(const struct lq_channel *channel);
  * no requests. */
 bool lq_channel_is_dialing(const struct lq_channel *channel);
 
-/* Returns whether a TLS handshake was started on the channel. */
-bool lq_channel_is_secure(const struct lq_channel *channel);
+/* Returns whether the TCP connection of a dialing channel is established. */
+bool lq_channel_is_reached(const struct lq_channel *channel);
+
+/* Returns whether the channel is open and accepts new requests. */
+bool lq_channel_is_usable(const struct lq_channel *channel);
 
 /* ---- Tracking queued and sent requests. */
 
@@ -158,6 +173,9 @@ size_t lq_channel_room(const struct lq_channel *channel);
 /* Appends a control frame, such as CANCEL, PING or INFO, to the output. It precedes the frames of
  * queued requests. Returns false if it does not fit. */
 bool lq_channel_put_control(struct lq_channel *channel, const struct lq_frame *frame);
+
+/* Appends the CANCEL for a sent acquire to the output, now or as soon as it fits. */
+void lq_channel_cancel(struct lq_channel *channel, struct lq_operation *request);
 
 /* Discards the encoded frames of queued requests, so that they can be encoded again. */
 void lq_channel_begin_output(struct lq_channel *channel);
@@ -197,6 +215,9 @@ void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *r
 
 /* Queues the INFO frame that sets the client's name for all later requests. */
 void lq_channel_send_name(struct lq_channel *channel, const char *name);
+
+/* Returns whether the connection has been quiet for so long that it may be dead. */
+bool lq_channel_is_stale(const struct lq_channel *channel, uint64_t now_ms);
 
 /* Queues a PING, unless one is already pending. */
 void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);

@@ -3,13 +3,15 @@
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
-#include "lq_slow_handshake.h"
+#include "lq_dial_race.h"
+
+#include <errno.h>
 
 /* Returns whether an idle connection turned out to be dead when it was reused. It may have died
  * long ago, so this says nothing about the server's current health. */
 static bool was_stale(const struct lq_channel *channel, enum lq_why why)
 {
-    return channel->phase == LQ_CHANNEL_OPEN && channel->is_reused &&
+    return channel->phase == LQ_CHANNEL_OPEN && (channel->is_reused || channel->is_quiet) &&
            (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_CERT_WITHDRAWN);
 }
 
@@ -19,6 +21,7 @@ static bool record_address_failure(struct lq_core *core, struct lq_channel *chan
                                    enum lq_why why, uint64_t now_ms)
 {
     if (was_stale(channel, why)) {
+        core->wants_lookup |= channel->is_quiet;
         return false;
     }
     lq_tls_backoff_add_jitter(core, channel, now_ms);
@@ -28,7 +31,7 @@ static bool record_address_failure(struct lq_core *core, struct lq_channel *chan
     }
     if (channel->is_parked) {
         lq_dial_failed_at(&core->dial, channel->address);
-        core->wants_lookup |= why == LQ_WHY_PING_TIMEOUT;
+        core->wants_lookup |= why == LQ_WHY_PING_TIMEOUT || why == LQ_WHY_DIAL;
         return true;
     }
     if (channel->attempt != core->dial.attempt) {
@@ -61,40 +64,61 @@ static void lose_sent(struct lq_core *core, struct lq_channel *channel,
     }
 }
 
-/* Turns an idle channel for waiting acquires into the common channel. At the connection quota, a
- * client could otherwise neither renew nor release the lock that it has just waited for. */
-static void reuse_idle_channel(struct lq_core *core)
+/* Returns whether a connection failed only because the client may not have another one, and has
+ * others that its requests can share. */
+static bool is_one_too_many(const struct lq_core *core, const struct lq_channel *channel,
+                            const struct lq_fault *fault)
 {
-    for (struct lq_list *at = core->open.next; at != &core->open && core->common == NULL;
-         at = at->next) {
-        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (channel->is_idle && !channel->is_suspended && !channel->is_draining) {
-            lq_channel_pool_set_idle(core, channel, false);
-            channel->kind = LQ_CHANNEL_COMMON;
-            core->common = channel;
-            lq_channel_pool_refresh(core, channel);
+    bool is_scarce =
+        fault->why == LQ_WHY_CONNECTION_QUOTA ||
+        (fault->why == LQ_WHY_DIAL && (fault->code == EMFILE || fault->code == ENFILE));
+
+    for (struct lq_list *at = core->open.next; is_scarce && at != &core->open; at = at->next) {
+        const struct lq_channel *other = LQ_CONTAINER(at, struct lq_channel, link);
+        if (other != channel &&
+            (lq_channel_is_usable(other) || (lq_channel_is_dialing(other) && !other->is_parked))) {
+            return true;
         }
     }
-    lq_channel_pool_assign(core);
+    return false;
+}
+
+static void notify_disconnected(const struct lq_core *core, const struct lq_fault *fault)
+{
+    const struct lq_operation_outcome outcome = {.result = LOQUET_CLOSED,
+                                                 .why = fault->why,
+                                                 .error_code = fault->error_code,
+                                                 .code = fault->code,
+                                                 .address = fault->address};
+
+    lq_core_notify(core,
+                   &(struct lq_notice){.kind = LOQUET_EVENT_DISCONNECTED, .outcome = &outcome});
 }
 
 void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, struct lq_fault fault,
                           uint64_t now_ms)
 {
+    bool must_share = is_one_too_many(core, channel, &fault);
+
     if (channel->phase == LQ_CHANNEL_CLOSED) {
         return;
     }
     fault.address = channel->address;
     if (lq_channel_is_dialing(channel)) {
         lq_tls_backoff_record(core, &fault, now_ms);
+    } else {
+        notify_disconnected(core, &fault);
     }
-    fault.is_counted = record_address_failure(core, channel, fault.why, now_ms);
+    fault.is_counted = !must_share && record_address_failure(core, channel, fault.why, now_ms);
     lq_channel_pool_mark_closed(core, channel);
+    if (must_share) {
+        core->scarce_until_ms = now_ms + LQ_CHANNEL_SCARCE_MS;
+    }
+    if (must_share && channel->kind == LQ_CHANNEL_COMMON) {
+        lq_channel_pool_promote_any(core);
+    }
     lq_channel_pool_requeue_unsent(core, channel);
     lose_sent(core, channel, &fault, now_ms);
-    if (fault.why == LQ_WHY_CONNECTION_QUOTA && channel->kind == LQ_CHANNEL_COMMON) {
-        reuse_idle_channel(core);
-    }
     if (fault.is_counted) {
         lq_operation_notify_queued(core, &fault, now_ms);
     }
@@ -130,8 +154,11 @@ static void suspend(struct lq_core *core, struct lq_channel *channel, uint64_t n
     }
     lq_channel_pool_set_idle(core, channel, false);
     channel->is_suspended = true;
+    channel->stagger_ms = LQ_NEVER;
     lq_channel_pool_requeue_unsent(core, channel);
-    assign_step(core, channel, LQ_OP_PING); /* pings do not need a leader */
+    if (!channel->is_suspect) {
+        assign_step(core, channel, LQ_OP_PING); /* pings do not need a leader */
+    }
     if (channel->accepts_releases) {
         channel->accepts_releases = false;
         assign_step(core, channel, LQ_OP_RELEASE);
@@ -156,7 +183,7 @@ static void suspend_siblings(struct lq_core *core, struct lq_channel *channel, u
         if (other == channel || other->address != channel->address) {
             continue;
         }
-        is_spare |= other->is_suspended && other->is_idle;
+        is_spare |= other->is_suspended && !other->is_suspect && other->is_idle;
         if (other->phase == LQ_CHANNEL_OPEN && !other->is_suspended && core->dial.n > 1) {
             suspend(core, other, now_ms);
         }
@@ -171,6 +198,7 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
 {
     struct lq_fault fault = {.why = why, .address = channel->address};
 
+    channel->is_suspect = false; /* the response to a PING must not resume the channel now */
     if (!lq_channel_is_connected(channel) || channel->is_suspended) {
         return;
     }
@@ -190,7 +218,7 @@ void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, ui
         return;
     }
     lq_channel_pool_set_idle(core, channel, false);
-    channel->is_suspended = false;
+    channel->is_suspended = channel->is_suspect = false;
     if (!core->dial.is_proven && channel->address != SIZE_MAX) {
         lq_dial_use(&core->dial, channel->address);
         lq_channel_pool_stop_dialing(core);
@@ -209,6 +237,33 @@ void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, ui
 }
 
 /* ---- Closing and timeouts. */
+
+/* Handles a quiet channel whose PING was not answered within the stagger. Sets aside all quiet
+ * channels to its server, which resume if they respond before a new connection does. */
+static void suspect(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    const struct lq_fault silence = {.why = LQ_WHY_PING_TIMEOUT, .address = channel->address};
+    struct lq_list *at = core->open.next;
+
+    channel->stagger_ms = LQ_NEVER;
+    lq_channel_pool_refresh(core, channel);
+    while (at != &core->open) {
+        struct lq_channel *other = LQ_CONTAINER(at, struct lq_channel, link);
+        at = at->next;
+        if (other->address == silence.address && lq_channel_is_usable(other) &&
+            lq_channel_is_stale(other, now_ms)) {
+            other->is_quiet = other->is_suspect = true;
+            lq_channel_ping(core, other, now_ms);
+            suspend(core, other, now_ms);
+        }
+    }
+    if (silence.address == core->dial.at) {
+        lq_dial_try(&core->dial, lq_dial_next(&core->dial));
+    }
+    core->wants_lookup = true;
+    lq_channel_pool_assign(core);
+    lq_operation_notify_queued(core, &silence, now_ms);
+}
 
 void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
@@ -237,16 +292,18 @@ static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint6
 
 void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    if (lq_channel_is_dialing(channel)) {
-        bool reached = channel->phase == LQ_CHANNEL_PROBING || lq_channel_is_secure(channel);
-        struct lq_fault fault = {.why = reached ? LQ_WHY_PING_TIMEOUT : LQ_WHY_DIAL};
-        if (!lq_slow_handshake_park(core, channel, now_ms)) {
-            lq_channel_pool_lose(core, channel, fault, now_ms);
-        }
+    if (lq_channel_is_dialing(channel) && now_ms < channel->due_ms) {
+        lq_dial_race_park(core, channel, now_ms);
+    } else if (lq_channel_is_dialing(channel)) {
+        enum lq_why why = lq_channel_is_reached(channel) ? LQ_WHY_PING_TIMEOUT : LQ_WHY_DIAL;
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = why}, now_ms);
+    } else if (now_ms >= channel->stagger_ms) {
+        suspect(core, channel, now_ms);
     } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
     } else if (channel->is_idle) {
         lq_channel_pool_drop(core, channel, now_ms);
+        lq_channel_pool_assign(core);
     } else {
         tick_silence(core, channel, now_ms);
     }

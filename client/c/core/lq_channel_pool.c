@@ -1,10 +1,10 @@
-/* Assigns requests to channels (connections to servers), and decides when to dial new ones. */
+/* Keeps the lists and timers of channels (connections to servers), and decides when to dial. */
 #include "lq_channel_pool.h"
 
 #include "lq_check.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
+#include "lq_stagger.h"
 
 /* ---- Lists and timers. */
 
@@ -26,9 +26,10 @@ static uint64_t due_ms(const struct lq_channel *channel)
     switch (channel->phase) {
     case LQ_CHANNEL_DIALING:
     case LQ_CHANNEL_PROBING:
-        return channel->due_ms;
+        return lq_earlier(channel->due_ms, channel->stagger_ms);
     case LQ_CHANNEL_OPEN:
-        return lq_earlier(channel->check_by_ms == 0 ? LQ_NEVER : channel->check_by_ms,
+        return lq_earlier(lq_earlier(channel->check_by_ms == 0 ? LQ_NEVER : channel->check_by_ms,
+                                     channel->stagger_ms),
                           channel->is_idle ? channel->due_ms : lq_channel_silence_ms(channel));
     case LQ_CHANNEL_CLOSED:
         return LQ_NEVER;
@@ -98,6 +99,10 @@ void lq_channel_pool_mark_closed(struct lq_core *core, struct lq_channel *channe
     if (core->common == channel) {
         core->common = NULL;
     }
+    if (channel->is_quiet) {
+        core->is_held_back[LQ_CHANNEL_COMMON] = core->is_held_back[LQ_CHANNEL_WAITING] = false;
+    }
+    core->scarce_until_ms = 0; /* this channel's descriptor becomes available */
     channel->phase = LQ_CHANNEL_CLOSED;
     lq_channel_pool_refresh(core, channel);
     lq_list_remove(&channel->link);
@@ -122,6 +127,25 @@ void lq_channel_pool_close_unused(struct lq_core *core, struct lq_channel *chann
     }
 }
 
+void lq_channel_pool_promote(struct lq_core *core, struct lq_channel *channel)
+{
+    if (core->common == NULL && channel->is_idle && lq_channel_is_usable(channel) &&
+        !channel->is_quiet && channel->address == core->dial.at) {
+        lq_channel_pool_set_idle(core, channel, false);
+        channel->kind = LQ_CHANNEL_COMMON;
+        core->common = channel;
+        lq_channel_pool_refresh(core, channel);
+    }
+}
+
+void lq_channel_pool_promote_any(struct lq_core *core)
+{
+    for (struct lq_list *at = core->open.next; at != &core->open && core->common == NULL;
+         at = at->next) {
+        lq_channel_pool_promote(core, LQ_CONTAINER(at, struct lq_channel, link));
+    }
+}
+
 void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (channel->phase == LQ_CHANNEL_CLOSED) {
@@ -131,6 +155,9 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
         channel->is_reused = true;
     }
     update_idleness(core, channel, now_ms);
+    if (core->leases.count > 0) {
+        lq_channel_pool_promote(core, channel);
+    }
     if ((channel->is_draining && !lq_channel_is_busy(channel)) ||
         (channel->is_idle && !channel->is_suspended && core->n_idle > LQ_CHANNEL_IDLE_MAX)) {
         lq_channel_pool_close_unused(core, channel);
@@ -139,162 +166,7 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
     lq_channel_pool_refresh(core, channel);
 }
 
-/* ---- Assigning requests to channels. */
-
-static enum lq_channel_kind kind_of(const struct lq_operation *request)
-{
-    bool waits = request->step == LQ_OP_ACQUIRE && request->wait_ms > 0;
-    return waits ? LQ_CHANNEL_WAITING : LQ_CHANNEL_COMMON;
-}
-
-/* Returns the first queued request that the channel's server supports, or NULL. */
-static struct lq_operation *first_for(struct lq_core *core, const struct lq_channel *channel)
-{
-    struct lq_list *queue = &core->queues[channel->kind];
-
-    for (struct lq_list *at = queue->next; at != queue; at = at->next) {
-        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-        if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
-            /* The servers may belong to two different clusters, which could both grant the lock.
-             * Leave acquires in the queue for now. */
-            continue;
-        }
-        if (channel->has_extensions || !lq_operation_needs_extensions(request) ||
-            LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL)) {
-            return request;
-        }
-        core->has_unsupported = true;
-    }
-    return NULL;
-}
-
-static void assign_request(struct lq_core *core, struct lq_channel *channel,
-                           struct lq_operation *request)
-{
-    lq_list_remove(&request->link);
-    core->n_queued_waits -= channel->kind == LQ_CHANNEL_WAITING;
-    lq_channel_queue(channel, request);
-}
-
-static void assign_common(struct lq_core *core)
-{
-    struct lq_channel *channel = core->common;
-    struct lq_operation *request;
-
-    if (channel == NULL || channel->phase != LQ_CHANNEL_OPEN ||
-        lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON])) {
-        return;
-    }
-    while ((request = first_for(core, channel)) != NULL) {
-        assign_request(core, channel, request);
-    }
-    lq_channel_pool_refresh(core, channel);
-}
-
-/* Returns a channel to the current address that has room, or NULL. Channels to other addresses are
- * marked as draining along the way. */
-static struct lq_channel *channel_with_room(struct lq_core *core)
-{
-    while (!lq_list_is_empty(&core->with_room)) {
-        struct lq_channel *channel =
-            LQ_CONTAINER(core->with_room.next, struct lq_channel, with_room);
-        if (channel->address == core->dial.at) {
-            return channel;
-        }
-        channel->is_draining = true;
-        /* Make the timer expire at once. Use 1, because lq_core_due_ms returns 0 to mean that
-         * output is pending. */
-        channel->due_ms = 1;
-        lq_channel_pool_refresh(core, channel);
-    }
-    return NULL;
-}
-
-void lq_channel_pool_assign(struct lq_core *core)
-{
-    struct lq_list *queue = &core->queues[LQ_CHANNEL_WAITING];
-    struct lq_channel *channel;
-    struct lq_operation *request;
-
-    assign_common(core);
-    while (!lq_list_is_empty(queue) && (channel = channel_with_room(core)) != NULL &&
-           (request = first_for(core, channel)) != NULL) {
-        assign_request(core, channel, request);
-        lq_channel_pool_set_idle(core, channel, false);
-        lq_channel_pool_refresh(core, channel);
-    }
-}
-
-/* Inserts a request into its queue in submission order. A request that is requeued from a channel
- * gets its original position, because a release must not overtake an earlier renewal. */
-static void insert(struct lq_core *core, struct lq_operation *request)
-{
-    enum lq_channel_kind kind = kind_of(request);
-    struct lq_list *queue = &core->queues[kind], *next = queue;
-
-    while (next->prev != queue &&
-           LQ_CONTAINER(next->prev, struct lq_operation, link)->number > request->number) {
-        next = next->prev;
-    }
-    lq_list_append(next, &request->link); /* insert before `next` */
-    if (kind == LQ_CHANNEL_WAITING) {
-        core->n_queued_waits++;
-        lq_tls_backoff_limit_jitter(core, request);
-    }
-}
-
-void lq_channel_pool_enqueue(struct lq_core *core, struct lq_operation *request)
-{
-    LQ_CHECK(request->phase == LQ_PHASE_QUEUED && request->channel == NULL);
-    insert(core, request);
-    lq_channel_pool_assign(core);
-}
-
-void lq_channel_pool_requeue_unsent(struct lq_core *core, struct lq_channel *channel)
-{
-    struct lq_list *member;
-
-    while ((member = lq_list_take(&channel->queued)) != NULL) {
-        struct lq_operation *request = LQ_CONTAINER(member, struct lq_operation, link);
-        request->channel = NULL;
-        insert(core, request);
-    }
-    channel->n_queued = 0;
-}
-
-void lq_channel_pool_withdraw(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
-{
-    struct lq_channel *channel = request->channel;
-
-    if (channel != NULL) {
-        lq_channel_remove(request);
-        lq_channel_pool_settle(core, channel, now_ms);
-    } else if (!lq_list_is_empty(&request->link)) {
-        lq_list_remove(&request->link);
-        core->n_queued_waits -= kind_of(request) == LQ_CHANNEL_WAITING;
-    }
-}
-
-/* ---- Changes in a channel's state, such as a full socket or a response. */
-
-void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel)
-{
-    channel->is_full = true;
-    if (channel->kind == LQ_CHANNEL_WAITING) {
-        lq_channel_pool_requeue_unsent(core, channel);
-    }
-    lq_channel_pool_refresh(core, channel);
-    lq_channel_pool_assign(core);
-}
-
-void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel)
-{
-    if (channel->phase != LQ_CHANNEL_CLOSED && channel->is_full) {
-        channel->is_full = false;
-        lq_channel_pool_refresh(core, channel);
-        lq_channel_pool_assign(core);
-    }
-}
+/* ---- Choosing the server. */
 
 const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *core)
 {
@@ -319,20 +191,6 @@ void lq_channel_pool_record_response(struct lq_core *core, struct lq_channel *ch
     }
 }
 
-void lq_channel_pool_drain(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
-{
-    if (channel->phase == LQ_CHANNEL_CLOSED) {
-        return;
-    }
-    channel->is_draining = true;
-    if (core->common == channel) {
-        core->common = NULL;
-    }
-    lq_channel_pool_requeue_unsent(core, channel);
-    lq_channel_pool_settle(core, channel, now_ms);
-    lq_channel_pool_assign(core);
-}
-
 void lq_channel_pool_stop_dialing(struct lq_core *core)
 {
     struct lq_list *at = core->open.next;
@@ -355,14 +213,33 @@ void lq_channel_pool_avoid(struct lq_core *core, const struct lq_channel *channe
 
 /* ---- Dialing. */
 
+bool lq_channel_pool_is_at_limit(const struct lq_core *core)
+{
+    size_t n = 0;
+    bool has_usable = core->n_dialing[LQ_CHANNEL_WAITING] > 0;
+
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->kind == LQ_CHANNEL_WAITING && !channel->is_parked) {
+            n++;
+            has_usable |= lq_channel_is_usable(channel);
+        }
+    }
+    return n >= LQ_CHANNEL_WAITING_MAX && has_usable;
+}
+
 static bool wants(const struct lq_core *core, enum lq_channel_kind kind)
 {
+    if (core->is_held_back[kind]) {
+        return false;
+    }
     switch (kind) {
     case LQ_CHANNEL_COMMON:
         return core->common == NULL && !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]);
     case LQ_CHANNEL_WAITING:
         return !core->has_conflict &&
-               core->n_queued_waits > core->n_dialing[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS;
+               core->n_queued_waits > core->n_dialing[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS &&
+               !lq_channel_pool_is_at_limit(core);
     }
     return false;
 }
@@ -371,7 +248,8 @@ uint64_t lq_channel_pool_dial_ms(const struct lq_core *core)
 {
     size_t max = core->dial.is_proven ? LQ_CHANNEL_DIALS : 1;
     size_t n = core->n_dialing[LQ_CHANNEL_COMMON] + core->n_dialing[LQ_CHANNEL_WAITING];
-    uint64_t from_ms = core->dial.not_before_ms;
+    uint64_t from_ms = core->dial.not_before_ms > core->scarce_until_ms ? core->dial.not_before_ms
+                                                                        : core->scarce_until_ms;
 
     if (n < max && wants(core, LQ_CHANNEL_COMMON)) {
         return from_ms;
@@ -400,6 +278,8 @@ struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms)
     lq_channel_pool_count_dial(core, channel);
     channel->due_ms = now_ms + LQ_DIAL_MS;
     lq_list_append(&core->open, &channel->link);
-    set_timer(core, channel, channel->due_ms);
+    channel->dialed_ms = now_ms;
+    lq_stagger_start(core, channel, now_ms);
+    set_timer(core, channel, due_ms(channel));
     return channel;
 }

@@ -25,6 +25,18 @@ void lq_channel_pool_withdraw(struct lq_core *core, struct lq_operation *request
 /* Assigns queued requests to channels that have room. */
 void lq_channel_pool_assign(struct lq_core *core);
 
+/* Assigns a renewal that is still queued to any open channel to the current address, so that it
+ * need not wait for a new connection. */
+void lq_channel_pool_borrow(struct lq_core *core, struct lq_operation *request);
+
+/* If there is no common channel, turns an idle channel for waiting acquires into one. The first
+ * function considers only `channel`. */
+void lq_channel_pool_promote(struct lq_core *core, struct lq_channel *channel);
+void lq_channel_pool_promote_any(struct lq_core *core);
+
+/* Returns whether the client has as many channels for waiting acquires as it may open. */
+bool lq_channel_pool_is_at_limit(const struct lq_core *core);
+
 /* Updates a channel's list memberships and timer. Closes the channel if it has finished draining or
  * is no longer needed. Call this after every change to the channel's requests. Do not call it while
  * a frame from that channel is being handled. */

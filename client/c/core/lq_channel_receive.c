@@ -3,7 +3,7 @@
 #include "lq_channel_pool.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
-#include "lq_slow_handshake.h"
+#include "lq_dial_race.h"
 #include "lq_split_brain_guard.h"
 
 /* Opens the channel for requests. */
@@ -11,6 +11,7 @@ static void open_channel(struct lq_core *core, struct lq_channel *channel)
 {
     core->n_dialing[channel->kind]--;
     channel->phase = LQ_CHANNEL_OPEN;
+    channel->stagger_ms = LQ_NEVER;
     if (channel->attempt == core->dial.attempt) {
         lq_dial_connected(&core->dial);
     }
@@ -21,12 +22,12 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
     if (channel->phase != LQ_CHANNEL_DIALING) {
         return;
     }
-    channel->received_ms = now_ms;
+    core->now_ms = channel->received_ms = channel->heard_ms = channel->pinged_ms = now_ms;
     lq_channel_send_probes(channel);
-    if (lq_channel_is_secure(channel)) {
+    if (channel->is_secure) {
         channel->phase = LQ_CHANNEL_PROBING;
-        lq_slow_handshake_progress(core, channel, now_ms);
-    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
+        lq_dial_race_progress(core, channel, now_ms);
+    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING) || channel->is_parked) {
         channel->phase = LQ_CHANNEL_PROBING;
         channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_REQUEST_TIMEOUT_MS);
     } else {
@@ -39,7 +40,14 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
 /* Opens the channel for requests, because the server has answered the handshake PING. */
 static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
+    const struct lq_operation_outcome outcome = {.result = LOQUET_ALIVE,
+                                                 .address = channel->address};
+
     channel->is_probed = true;
+    channel->rtt_ms = now_ms - channel->pinged_ms;
+    lq_core_notify(core, &(struct lq_notice){.kind = LOQUET_EVENT_CONNECTED,
+                                             .outcome = &outcome,
+                                             .duration_ms = now_ms - channel->dialed_ms});
     lq_tls_backoff_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
     if (channel->address != SIZE_MAX) {
         core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
@@ -48,7 +56,7 @@ static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64
         /* the server is alive, but may not be ready to execute requests */
         open_channel(core, channel);
         if (core->dial.is_proven) {
-            lq_slow_handshake_close_parked(core);
+            lq_dial_race_close_parked(core);
         }
     }
 }
@@ -254,6 +262,9 @@ static bool handle_frame(struct lq_core *core, struct lq_channel *channel,
         return true;
     }
     if (frame->op == LQ_OP_PING && lq_channel_pong(channel, frame->owner)) {
+        if (channel->is_suspect) {
+            lq_channel_pool_resume(core, channel, now_ms);
+        }
         lq_channel_pool_record_response(core, channel);
         return true;
     }
@@ -265,9 +276,10 @@ void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t l
     enum lq_decoded decoded = LQ_DECODED_MORE;
     struct lq_frame frame;
 
+    core->now_ms = now_ms;
     lq_channel_received(channel, len, now_ms);
     if (channel->is_parked) {
-        lq_slow_handshake_progress(core, channel, now_ms);
+        lq_dial_race_progress(core, channel, now_ms);
     }
     while (lq_channel_is_connected(channel) &&
            (decoded = lq_channel_next(channel, &frame)) == LQ_DECODED_FRAME) {

@@ -35,10 +35,38 @@
  * LQ_REQUEST_TIMEOUT_MS. */
 #define LQ_INSTANCE_CHECK_MS 2000
 
-/* The maximum number of waiting acquires per connection. It is small, because aborting an acquire
- * may require closing its connection, which makes the other acquires on it fail. With this value,
- * 1,000 waiting acquires need 125 connections. */
+/* The usual maximum of waiting acquires per connection. It is small, because aborting an acquire
+ * may require closing its connection, which makes the other acquires on it fail. */
 #define LQ_CHANNEL_WAITS 8
+
+/* The maximum number of connections for waiting acquires. Further acquires share them, so that the
+ * client uses only a small part of the usual limit of 1,024 file descriptors. */
+#define LQ_CHANNEL_WAITING_MAX 64
+
+/* After running out of file descriptors or reaching the connection quota, the client shares its
+ * connections for this long before it tries to open another. */
+#define LQ_CHANNEL_SCARCE_MS 1000
+
+/* A connection that has been quiet for this long is pinged before it carries an acquire, unless the
+ * acquire has fewer than LQ_QUIET_RTTS round trips left. An acquire that is written to a dead
+ * connection cannot be resent. */
+#define LQ_QUIET_MS   1000
+#define LQ_QUIET_RTTS 3
+
+/* The bounds of the stagger (lq_stagger.h). The upper bound is the one that RFC 8305 recommends. A
+ * TLS handshake gets longer, so that a storm of reconnects does not multiply the servers' work. */
+#define LQ_STAGGER_MIN_MS 5
+#define LQ_STAGGER_MS     250
+#define LQ_TLS_STAGGER_MS 1000
+
+/* A timer that is late by LQ_STALL_MIN_MS shows that the client was not running. Its servers then
+ * get up to LQ_STALL_CREDIT_MS more to respond, which allows for one lost packet. */
+#define LQ_STALL_MIN_MS    100
+#define LQ_STALL_CREDIT_MS 500
+
+/* A request that has found no server waits this long for the host names to be resolved again,
+ * unless they were resolved within this time. */
+#define LQ_LOOKUP_MS 1000
 
 /* A connection for waiting acquires stays open when it becomes idle, so that a caller that acquires
  * in a loop can reuse it. To avoid burdening the server, these constants limit how long such a
@@ -61,8 +89,7 @@
 
 /* Timeout for the handshake PING on a new connection, if there are other addresses to try. A live
  * server responds in milliseconds. The timeout allows for two TCP retransmissions, after 200 ms and
- * a further 400 ms. It is still short enough for a non-waiting acquire to try four frozen servers
- * within LQ_REQUEST_TIMEOUT_MS. */
+ * a further 400 ms. */
 #define LQ_PROBE_TIMEOUT_MS 1000
 
 /* If a release or renewal gets no response within a third of its timeout, it is resent on another

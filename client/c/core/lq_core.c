@@ -6,10 +6,11 @@
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
+#include "lq_dial_race.h"
 #include "lq_lease.h"
 #include "lq_mem.h"
-#include "lq_slow_handshake.h"
 #include "lq_split_brain_guard.h"
+#include "lq_stagger.h"
 
 #include <string.h>
 
@@ -76,20 +77,40 @@ void lq_core_set_name(struct lq_core *core, const char *name)
     core->name[len] = '\0';
 }
 
-void lq_core_set_addresses(struct lq_core *core, size_t n_addresses)
+static size_t moved_to(const size_t *moved, size_t address)
 {
-    lq_dial_set(&core->dial, n_addresses);
+    return moved == NULL || address == SIZE_MAX ? SIZE_MAX : moved[address];
+}
+
+void lq_core_set_addresses(struct lq_core *core, size_t n_addresses, const size_t *moved)
+{
+    struct lq_list *at = core->open.next;
+
+    lq_dial_set(&core->dial, n_addresses, moved_to(moved, core->dial.at));
     lq_tls_backoff_reset(core);
     memset(core->old_ms, 0, sizeof core->old_ms);
-    lq_channel_pool_stop_dialing(core);
-    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
-        channel_at(at)->address = SIZE_MAX;
+    while (at != &core->open) {
+        struct lq_channel *channel = channel_at(at);
+        at = at->next;
+        channel->address = moved_to(moved, channel->address);
+        if (lq_channel_is_dialing(channel) && channel->address == SIZE_MAX) {
+            lq_channel_pool_mark_closed(core, channel);
+        } else if (lq_channel_is_dialing(channel) && channel->stagger_ms == LQ_NEVER) {
+            lq_stagger_start(core, channel, channel->stagger_from_ms); /* it may have rivals now */
+            lq_channel_pool_refresh(core, channel);
+        }
     }
-    for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
+    for (at = core->all.next; at != &core->all; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
-        request->outcome.address = SIZE_MAX;
+        request->outcome.address = moved_to(moved, request->outcome.address);
         request->failures_seen = core->dial.failures; /* none of the new addresses has been tried */
     }
+}
+
+void lq_core_on_notice(struct lq_core *core, lq_core_notice_fn *on_notice, void *context)
+{
+    core->on_notice = on_notice;
+    core->notice_context = context;
 }
 
 bool lq_core_wants_lookup(struct lq_core *core)
@@ -191,13 +212,14 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
 {
     struct lq_channel *channel;
 
+    core->now_ms = now_ms;
     lq_split_brain_guard_check(core, now_ms);
     lq_channel_pool_reroute_unsupported(core, now_ms);
     do {
         if (now_ms < lq_channel_pool_dial_ms(core)) {
             return NULL;
         }
-    } while (lq_slow_handshake_skip_dial(core, now_ms));
+    } while (lq_dial_race_skip_dial(core, now_ms));
     channel = lq_channel_pool_dial(core, now_ms);
     *ret_address = channel->address;
     return channel;
@@ -206,6 +228,7 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
 void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                   enum lq_why why, int code)
 {
+    core->now_ms = now_ms;
     lq_channel_pool_lose(core, channel, (struct lq_fault){.why = why, .code = code}, now_ms);
 }
 
@@ -333,6 +356,7 @@ void *lq_core_io(const struct lq_channel *channel)
 
 void lq_core_tick(struct lq_core *core, uint64_t now_ms)
 {
+    core->now_ms = now_ms;
     while (lq_heap_first_ms(&core->operations) <= now_ms) {
         lq_operation_tick(
             core, LQ_CONTAINER(lq_heap_first(&core->operations), struct lq_operation, timer),
@@ -348,16 +372,20 @@ void lq_core_tick(struct lq_core *core, uint64_t now_ms)
     }
 }
 
+uint64_t lq_core_timer_ms(const struct lq_core *core)
+{
+    return lq_earlier(
+        lq_heap_first_ms(&core->operations),
+        lq_earlier(lq_heap_first_ms(&core->channels), lq_heap_first_ms(&core->leases)));
+}
+
 uint64_t lq_core_due_ms(const struct lq_core *core)
 {
     bool must_close = core->is_shut && lq_core_is_idle(core) && !lq_list_is_empty(&core->open);
-    uint64_t due_ms =
-        lq_earlier(lq_heap_first_ms(&core->operations),
-                   lq_earlier(lq_heap_first_ms(&core->channels), lq_heap_first_ms(&core->leases)));
 
     if (must_close || !lq_list_is_empty(&core->done) || !lq_list_is_empty(&core->lost) ||
         !lq_list_is_empty(&core->ready) || !lq_list_is_empty(&core->closed)) {
         return 0;
     }
-    return lq_earlier(due_ms, lq_channel_pool_dial_ms(core));
+    return lq_earlier(lq_core_timer_ms(core), lq_channel_pool_dial_ms(core));
 }

@@ -42,7 +42,8 @@
  * Each connection is a channel (lq_channel.h). The common channel pipelines releases, renewals,
  * pings and acquires without a wait. Waiting acquires use separate channels, at most
  * LQ_CHANNEL_WAITS per channel, because an unanswered acquire is aborted by closing its channel
- * (the "cancel at the deadline" rule). New channels go to the address that last worked (lq_dial.h).
+ * (the "cancel at the deadline" rule). lq_channel_assign.c lists the exceptions. New channels go to
+ * the address that last worked (lq_dial.h), and race others if it is slow (lq_dial_race.h).
  * A new channel carries no request until its server has answered a probe, which shows that the
  * server is not frozen and which features it supports. A channel is suspended while its server
  * reports that it is not ready, and other addresses are tried in the meantime.
@@ -64,6 +65,7 @@
 struct lq_core;
 struct lq_operation; /* a request in progress */
 struct lq_channel;   /* a connection */
+struct lq_lease;     /* the renewal state of one lock (lq_lease.h), in the caller's memory */
 
 enum lq_goal { LQ_GOAL_ACQUIRE, LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING, LQ_GOAL_WHO };
 
@@ -198,16 +200,34 @@ void lq_core_free(struct lq_core *core);
  * keep the old name. */
 void lq_core_set_name(struct lq_core *core, const char *name);
 
-/* Replaces the address list after host names were resolved again. Open channels stay open. */
-void lq_core_set_addresses(struct lq_core *core, size_t n_addresses);
+/* Replaces the address list after host names were resolved again. Open channels stay open. `moved`
+ * gives the new index of each old address, or SIZE_MAX if it is gone. NULL means that all are. */
+void lq_core_set_addresses(struct lq_core *core, size_t n_addresses, const size_t *moved);
 
 /* Records which configured endpoint (HOST:PORT) an address was resolved from. By default each
  * address counts as a separate endpoint. */
 void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint);
 
-/* Returns true if the driver should resolve the host names again, because every address has failed.
- * After returning true, it returns false until every address has failed again. */
+/* Returns true if the driver should resolve the host names again, because addresses have failed or
+ * fallen silent. After returning true, it returns false until that happens again. */
 bool lq_core_wants_lookup(struct lq_core *core);
+
+/* Reports that all host names have been resolved. A driver without host names never calls this. */
+void lq_core_resolved(struct lq_core *core, uint64_t now_ms);
+
+/* An event that is not the outcome of a caller's request. */
+struct lq_notice {
+    enum loquet_event_kind kind; /* CONNECTED, DISCONNECTED, RENEWED or RENEW_FAILED */
+    const struct lq_operation_outcome *outcome; /* the address, and the error if there is one */
+    const struct lq_lease *lease;               /* NULL for events of connections */
+    uint64_t duration_ms;                       /* how long connecting or renewing took */
+};
+
+/* Receives events. It runs inside the core, and so must not call the core. */
+typedef void lq_core_notice_fn(void *context, const struct lq_notice *notice);
+
+/* Sets the function that receives events, or NULL. */
+void lq_core_on_notice(struct lq_core *core, lq_core_notice_fn *on_notice, void *context);
 
 /* ---- Requests. */
 
@@ -324,6 +344,17 @@ void *lq_core_io(const struct lq_channel *channel);
 
 /* ---- Timers. */
 
+/* Starts an event loop iteration. If timers are overdue, the client has stalled, and its servers get
+ * more time to respond. */
+void lq_core_wake(struct lq_core *core, uint64_t now_ms);
+
+/* Returns a lower bound for the length of the client's latest stall, or 0 if it has not stalled
+ * since `since_ms`. */
+uint64_t lq_core_stall_ms(const struct lq_core *core, uint64_t since_ms);
+
+/* Returns when the next timer expires, or LQ_NEVER. */
+uint64_t lq_core_timer_ms(const struct lq_core *core);
+
 void lq_core_tick(struct lq_core *core, uint64_t now_ms);
 
 /* Returns when lq_core_tick should next be called, or LQ_NEVER. Returns 0 if the core has output or
@@ -331,10 +362,6 @@ void lq_core_tick(struct lq_core *core, uint64_t now_ms);
 uint64_t lq_core_due_ms(const struct lq_core *core);
 
 /* ---- Automatic renewal (lq_lease.h). */
-
-/* The renewal state of one lock. The caller owns the memory, and only the core writes
- * the fields. */
-struct lq_lease;
 
 /* What the client knows about the lease of a held lock. */
 struct lq_lease_info {
@@ -358,6 +385,9 @@ void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lo
 
 /* Stops automatic renewal. Does nothing if the lock is not being renewed. */
 void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease);
+
+/* Declares an auto-renewed lock certainly lost. Does nothing if the lock is not being renewed. */
+void lq_core_revoke(struct lq_core *core, struct lq_lease *lease);
 
 /* Returns the next lost lease, or NULL. The core no longer renews that lease. */
 struct lq_lease *lq_core_take_lost(struct lq_core *core, uint64_t now_ms,

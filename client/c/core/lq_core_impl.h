@@ -5,17 +5,20 @@
  *   Entry points
  *     lq_core.c                the driver's calls, timers and output
  *     lq_channel_receive.c     the protocol handshake, and dispatch of received frames
+ *     lq_stall.c               allowance for time in which the client was not running
  *     lq_split_brain_guard.c   detection of connections to different cluster instances
  *   Policy
  *     lq_operation_deadline.c  deadlines, cancellation and failover of slow requests
  *     lq_channel_failure.c     lost, silent, unready and outdated servers
- *     lq_slow_handshake.c      setting slow TLS handshakes aside to try other servers
+ *     lq_dial_race.c           setting slow connection attempts aside to try other servers
  *     lq_retry.c               whether an unanswered or failed request is retried
  *     lq_operation_response.c  what each response means, and completion of requests
  *     lq_lease.c               automatic renewal
  *   Mechanism
  *     lq_operation_submit.c    creation of requests, and queueing of their steps
- *     lq_channel_pool.c        assignment of requests to channels, and dialing
+ *     lq_channel_assign.c      assignment of requests to channels
+ *     lq_channel_pool.c        the lists and timers of channels, and dialing
+ *     lq_stagger.c             how long to wait for one server before trying the next
  *     lq_tls_backoff.c         backoff after TLS rejections, and reconnect jitter
  *     lq_channel.c             the buffers and sent requests of one connection
  *     lq_operation.c           the timer and phases of one request, and the `done` list
@@ -56,6 +59,15 @@ struct lq_core {
     struct lq_channel *forgotten; /* the channel last returned by lq_core_next_closed */
     size_t n_dialing[LQ_CHANNEL_N_KINDS];
     size_t n_idle; /* number of idle LQ_CHANNEL_WAITING channels that are not suspended */
+    bool is_held_back[LQ_CHANNEL_N_KINDS]; /* the queue awaits the PING of a quiet channel */
+    uint64_t scarce_until_ms;              /* no further connection can be opened until this time */
+
+    uint64_t now_ms;                 /* the time of the driver's latest call */
+    uint64_t woken_ms;               /* the time of the latest lq_core_wake */
+    uint64_t stall_ms, stall_end_ms; /* the length and the end of the client's latest stall */
+    uint64_t resolved_ms;            /* when host names were last resolved; 0 if there are none */
+    lq_core_notice_fn *on_notice;
+    void *notice_context;
 
     struct lq_dial dial;
     struct lq_tls_backoff_address addresses[LQ_ADDRESSES_MAX];
@@ -76,5 +88,13 @@ struct lq_core {
     bool is_checking;
     bool is_shut;
 };
+
+/* Reports an event to the driver, if it has asked for events. */
+static inline void lq_core_notify(const struct lq_core *core, const struct lq_notice *notice)
+{
+    if (core->on_notice != NULL) {
+        core->on_notice(core->notice_context, notice);
+    }
+}
 
 #endif

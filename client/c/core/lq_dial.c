@@ -23,12 +23,16 @@ static void begin_attempt(struct lq_dial *dial, size_t at)
     dial->is_proven = false;
 }
 
-void lq_dial_set(struct lq_dial *dial, size_t n_addresses)
+void lq_dial_set(struct lq_dial *dial, size_t n_addresses, size_t at)
 {
     LQ_CHECK(n_addresses > 0 && n_addresses <= LQ_ADDRESSES_MAX);
     dial->n = n_addresses;
     dial->failed = 0;
-    begin_attempt(dial, (size_t)(lq_dial_random(dial) % n_addresses));
+    if (at == SIZE_MAX) {
+        begin_attempt(dial, (size_t)(lq_dial_random(dial) % n_addresses));
+    } else {
+        dial->at = at;
+    }
 }
 
 void lq_dial_choose_direction(struct lq_dial *dial)

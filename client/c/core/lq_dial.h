@@ -38,8 +38,9 @@ struct lq_dial {
 /* Initializes the state. `random` seeds the choice of the first address and the jitter. */
 void lq_dial_init(struct lq_dial *dial, size_t n_addresses, uint64_t random);
 
-/* Replaces the addresses. A backoff in progress continues. */
-void lq_dial_set(struct lq_dial *dial, size_t n_addresses);
+/* Replaces the addresses. `at` is the new index of the current address, or SIZE_MAX if it is gone.
+ * A backoff in progress continues. */
+void lq_dial_set(struct lq_dial *dial, size_t n_addresses, size_t at);
 
 /* Decides at random, once, whether the address list is traversed forwards or backwards. When a
  * server dies, its clients then move to both of its neighbors in the list instead of all to the

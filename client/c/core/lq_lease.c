@@ -1,5 +1,6 @@
 #include "lq_lease.h"
 
+#include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_core_impl.h"
@@ -78,11 +79,14 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
                                .lease_ms = lock->lease_ms,
                                .stray_ms = known->stray_ms,
                                .lost_ms = LQ_NEVER,
+                               .confirmed_ms = known->sent_ms,
                                .state = LQ_LEASE_AUTO_RENEWED};
     memcpy(lease->key, lock->key, lock->key_len);
     lq_list_init(&lease->link);
     lq_renewal_plan_init(&lease->plan, certain_ms(lease), known->sent_ms, known->ends_ms);
     lq_heap_insert(&core->leases, &lease->timer, due_ms(lease));
+    lq_channel_pool_promote_any(core); /* keep a connection open for the renewals */
+    lq_channel_pool_assign(core);
 }
 
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms)
@@ -90,6 +94,13 @@ void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lo
     if (lease->state == LQ_LEASE_AUTO_RENEWED) {
         lease->lost_ms = lost_ms;
         lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
+    }
+}
+
+void lq_core_revoke(struct lq_core *core, struct lq_lease *lease)
+{
+    if (lease->state == LQ_LEASE_AUTO_RENEWED) {
+        lose(core, lease, LOQUET_LOSS_CERTAIN);
     }
 }
 
@@ -128,6 +139,8 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
     lease->renewal = lq_operation_begin(core, &params, LQ_OPERATION_LEASE, now_ms);
     lease->renewal->lease = lease;
     lease->renewal->is_capped = lease->is_capped;
+    lease->began_ms = now_ms;
+    lq_channel_pool_borrow(core, lease->renewal);
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }
 
@@ -143,14 +156,23 @@ void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms
 void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
                            const struct lq_operation_outcome *outcome, uint64_t now_ms)
 {
+    bool is_renewed = outcome->result == LOQUET_RENEWED;
+
     lease->renewal = NULL;
+    lease->n_failures = is_renewed ? 0 : lease->n_failures + 1;
+    lq_core_notify(core, &(struct lq_notice){.kind = is_renewed ? LOQUET_EVENT_RENEWED
+                                                                : LOQUET_EVENT_RENEW_FAILED,
+                                             .outcome = outcome,
+                                             .lease = lease,
+                                             .duration_ms = now_ms - lease->began_ms});
     if (outcome->result == LOQUET_NOT_HELD) {
         lose(core, lease, LOQUET_LOSS_CERTAIN);
         return;
     }
     record_stray(lease, outcome);
-    if (outcome->result == LOQUET_RENEWED) {
+    if (is_renewed) {
         uint32_t duration_ms = certain_ms(lease);
+        lease->confirmed_ms = outcome->sent_ms;
         lq_renewal_plan_renewed(&lease->plan, duration_ms, outcome->sent_ms,
                                 outcome->sent_ms + lq_renewal_plan_safe_ms(duration_ms));
     } else {

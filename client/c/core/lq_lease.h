@@ -30,6 +30,9 @@ struct lq_lease {
     uint8_t *key;                 /* an allocated copy, valid while the lock is being renewed */
     size_t key_len;
     uint64_t token;
+    uint64_t began_ms;     /* when the latest renewal began */
+    uint64_t confirmed_ms; /* when the latest confirmed renewal, or the acquire, was sent */
+    unsigned n_failures;   /* failed renewals since then */
     uint32_t lease_ms;
     uint32_t stray_ms; /* shortest lease of any unanswered renewal, or UINT32_MAX */
     /* While a manual renewal is in progress, the lock counts as lost once this time is reached. The

@@ -56,6 +56,8 @@ struct lq_operation {
     uint8_t op;
     enum lq_phase phase;
     bool is_given_up;
+    bool owes_cancel;   /* the request's CANCEL has yet to fit in the channel's output buffer */
+    bool awaits_lookup; /* the request has found no server, and was given time for a DNS lookup */
     /* the renewal must set the requested lease even if the current lease ends later */
     bool must_shorten;
     /* The lease must be shortened, which EXTEND_ONLY cannot do. The current frame is therefore a

@@ -22,16 +22,9 @@ static void abandon(struct lq_core *core, struct lq_operation *request, uint64_t
  * deadline" rule in docs/protocol.md. */
 static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t until_ms)
 {
-    struct lq_frame frame = {.op = LQ_OP_CANCEL,
-                             .owner = request->outcome.owner,
-                             .key = request->key,
-                             .key_len = request->key_len};
-
     LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
     if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CANCEL)) {
-        /* This fails if the output buffer is full. Ignore the failure: such a connection is
-         * stalled, so the CANCEL would get no response anyway. */
-        (void)lq_channel_put_control(request->channel, &frame);
+        lq_channel_cancel(request->channel, request);
     }
     request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
     request->phase = LQ_PHASE_CANCELING;

@@ -101,6 +101,7 @@ static void renew_grant(struct lq_core *core, struct lq_operation *request, uint
 
     request->redial_until_ms = is_long(request) ? by_ms : 0;
     lq_operation_start(core, request, LQ_OP_RENEW, by_ms);
+    lq_channel_pool_borrow(core, request);
 }
 
 static void granted(struct lq_core *core, struct lq_operation *request, uint64_t token,

@@ -59,6 +59,7 @@ struct lq_operation *lq_operation_begin(struct lq_core *core,
 
     LQ_CHECK(params->key_len <= LQ_KEY_MAX && params->wait_ms <= LQ_WAIT_MAX_MS);
     LQ_CHECK(params->lease_ms <= LQ_LEASE_MAX_MS);
+    core->now_ms = now_ms;
     if (acquire && params->wait_ms == 0 && LQ_PLANTED(LQ_PLANT_CLIENT_ZERO_FOREVER)) {
         limit_ms = LOQUET_WAIT_MAX;
     }

@@ -193,6 +193,33 @@ static bool explains_less(const struct lq_operation *request, const struct lq_fa
            fault->address != request->outcome.address;
 }
 
+/* Gives a request that has found no server time for one DNS lookup, because the servers may have
+ * moved since their names were resolved. */
+static void await_lookup(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    bool is_unreached =
+        request->outcome.why == LQ_WHY_DIAL || request->outcome.why == LQ_WHY_PING_TIMEOUT;
+
+    if (is_unreached && !request->awaits_lookup && core->resolved_ms != 0 &&
+        now_ms >= core->resolved_ms + LQ_LOOKUP_MS) {
+        request->awaits_lookup = core->wants_lookup = true;
+        request->redial_until_ms = now_ms + LQ_LOOKUP_MS;
+    }
+}
+
+void lq_core_resolved(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON];
+
+    core->resolved_ms = now_ms;
+    for (struct lq_list *at = queue->next; at != queue; at = at->next) {
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+        if (request->awaits_lookup) {
+            request->redial_until_ms = 0;
+        }
+    }
+}
+
 /* Handles a failed connection attempt for a request that is waiting for a connection. Records the
  * error, and fails the request if no attempts are left. */
 static void not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
@@ -212,6 +239,9 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
     }
     if (!is_acquired && has_no_leader(request)) {
         return; /* retry until the deadline, because elections are short */
+    }
+    if (all_tried && now_ms >= request->redial_until_ms) {
+        await_lookup(core, request, now_ms);
     }
     if (all_tried && (is_hopeless || now_ms >= request->redial_until_ms)) {
         lq_channel_pool_withdraw(core, request, now_ms);

@@ -61,7 +61,7 @@ void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_channel *ch
 {
     bool was_used = channel->phase == LQ_CHANNEL_OPEN && !channel->is_suspended;
 
-    if (lq_channel_is_secure(channel) && was_used && core->n_queued_waits == 0) {
+    if (channel->is_secure && was_used && core->n_queued_waits == 0) {
         core->waits_from_ms = now_ms + lq_dial_random(&core->dial) % LQ_JITTER_MS;
     }
 }
@@ -79,7 +79,7 @@ void lq_tls_backoff_await_leader(struct lq_core *core, uint64_t now_ms)
     }
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (channel->is_suspended && lq_channel_is_secure(channel)) {
+        if (channel->is_suspended && !channel->is_suspect && channel->is_secure) {
             dial->not_before_ms = now_ms + half_ms + lq_dial_random(dial) % half_ms;
             return;
         }

@@ -131,11 +131,11 @@ const char *loquet_result_text(enum loquet_result result);
  * and holds at most 16 entries. HOST is a host name, an IPv4 address, or an IPv6 address in
  * brackets. The default port is 7311.
  *
- * This call resolves the host names, which may block, but does not connect yet. Whenever no address
- * responds, a separate thread resolves the names again. If the system resolver hangs, that thread
- * may safely outlive the client. The client picks a server at random and uses it until it fails,
- * then fails over to another. It identifies itself as "HOST/PID PROGRAM", which is shown to anyone
- * who finds one of its locks held. Use loquet_open_with to choose a different name.
+ * This call blocks until at least one address is known, but does not connect yet. Whenever servers
+ * do not respond, separate threads resolve the names again. If the system resolver hangs, those
+ * threads may safely outlive the client. The client picks a server at random and uses it until it
+ * fails or is slow, then tries others. It identifies itself as "HOST/PID PROGRAM", which is shown to
+ * anyone who finds one of its locks held. Use loquet_open_with to choose a different name.
  *
  * Returns NULL if the list is invalid, if no name could be resolved, or if the process is out of
  * file descriptors or threads. `ret_why`, which may be NULL, receives the reason. Free the client
@@ -265,6 +265,9 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 #define LOQUET_READER       65535    /* the `limit` for a read lock: any number of readers */
 #define LOQUET_UNKNOWN_MS   UINT64_MAX
 
+/* The connection to a test double. See loquet_testing.h. */
+struct loquet_transport;
+
 /* The options of loquet_open_with. */
 struct loquet_options {
     size_t size;           /* sizeof(struct loquet_options) */
@@ -280,13 +283,17 @@ struct loquet_options {
     const char *ca;
     /* The name that server certificates must match. NULL selects each endpoint's host. */
     const char *server_name;
+    bool tls;                           /* use TLS even if no other TLS option is set */
+    struct loquet_transport *transport; /* NULL, unless loquet_fake_use has set it */
 };
 
 /* Creates a client with options such as TLS. It otherwise behaves like loquet_open. Setting an
  * option that this version of the library does not know is an error.
  *
- * If `ca`, `cert` or `server_name` is set, every connection uses TLS 1.3, with no fallback. Set
- * `cert` for mutual TLS (mTLS). For these options "" is the same as NULL. The call fails if a file
+ * If `tls`, `ca`, `cert` or `server_name` is set, every connection uses TLS. That is TLS 1.3, or for
+ * a proxy that lacks it, TLS 1.2 with ECDHE and an AEAD cipher.
+ *
+ * Set `cert` for mutual TLS (mTLS). For these options "" is the same as NULL. The call fails if a file
  * is unusable or if the library was built without OpenSSL. Files that have changed are reloaded
  * before the next connection. If the new files are unusable, the client keeps using the old ones.
  *
@@ -389,6 +396,80 @@ enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_
 enum loquet_result loquet_who(struct loquet_client *client, const char *key, size_t key_len,
                               uint32_t index, struct loquet_holder *ret_holder,
                               struct loquet_why *ret_why);
+
+/* ---- Error classes and events. */
+
+/* The class of an error. The classes are the same in all of Loquet's clients. */
+enum loquet_error {
+    LOQUET_ERROR_NONE = 0,        /* The call succeeded. */
+    LOQUET_ERROR_HELD = 1,        /* The lock stayed held. */
+    LOQUET_ERROR_BUSY = 2,        /* A server is at a limit or quota. */
+    LOQUET_ERROR_UNAVAILABLE = 3, /* No server was reachable and ready. */
+    LOQUET_ERROR_UNKNOWN = 4,     /* The request may or may not have been executed. */
+    LOQUET_ERROR_LOST = 5,        /* The token does not hold the lock, or may not. */
+    LOQUET_ERROR_DENIED = 6,      /* The ACL denies the request. */
+    LOQUET_ERROR_TLS = 7,         /* A certificate was rejected, or only one side uses TLS. */
+    LOQUET_ERROR_INVALID = 8,     /* An argument is invalid, or the servers do not allow it. */
+    LOQUET_ERROR_CLOSED = 9,      /* The client is closing. */
+    LOQUET_ERROR_CANCELED = 10,   /* The caller canceled the acquire. */
+};
+
+/* Returns the class of the error that a call has reported. It tells apart the causes that share a
+ * result, such as a held lock and an outage (TIMEOUT), or the ACL and TLS (DENIED). `why` must be
+ * the struct that the call filled in, or a copy of the whole struct.
+ *
+ *     if (loquet_lock(client, &deploy, &ticket, &why) == LOQUET_DENIED &&
+ *         loquet_why_error(&why) == LOQUET_ERROR_TLS) {
+ *         check_certificates();
+ *     } */
+enum loquet_error loquet_why_error(const struct loquet_why *why);
+
+/* The kinds of event. Later versions may add kinds. */
+enum loquet_event_kind {
+    LOQUET_EVENT_CONNECTED = 1,    /* A server has responded on a new connection. */
+    LOQUET_EVENT_DISCONNECTED = 2, /* A connection has failed, or the server has closed it. */
+    LOQUET_EVENT_ACQUIRED = 3,
+    LOQUET_EVENT_ACQUIRE_FAILED = 4,
+    LOQUET_EVENT_RENEWED = 5,
+    LOQUET_EVENT_RENEW_FAILED = 6,
+    LOQUET_EVENT_LOST = 7,     /* An automatically renewed lock is lost, or may be lost. */
+    LOQUET_EVENT_RELEASED = 8, /* A release has finished. `error` says whether it failed. */
+};
+
+/* An event, for logs, metrics and traces. Fields that do not apply are 0 or "". */
+struct loquet_event {
+    size_t size; /* sizeof(struct loquet_event) in the library; later versions may add fields */
+    enum loquet_event_kind kind;
+    /* The syslog priority of `message`: 3 (error) for a loss, 4 (warning) for the first of a lock's
+     * consecutive failed renewals, 6 (info) for a reconnect, and otherwise 7 (debug). */
+    int priority;
+    const char *name;    /* the kind as text, such as "acquire_failed" */
+    const char *message; /* one line for a log, without control characters or the token */
+    const char *key;     /* NUL-terminated */
+    size_t key_len;
+    uint64_t token;
+    const char *server;   /* HOST:PORT */
+    uint64_t duration_ms; /* how long the request, or connecting, took */
+    enum loquet_error error;
+    enum loquet_loss loss; /* for LOST */
+};
+
+/* The callback for events. `event` is valid only during the call.
+ *
+ * The events of an acquire, a release or a manual renewal are delivered in the calling thread,
+ * before the call returns. All others are delivered in the client's background thread, where a
+ * callback that blocks delays automatic renewals. The callback may thus run in several threads at
+ * once. It may call any function except loquet_close. */
+typedef void loquet_event_fn(const struct loquet_event *event, void *context);
+
+/* Sets the client's event callback, or removes it if `on_event` is NULL. Events that have already
+ * occurred still go to the previous callback.
+ *
+ *     static void log_event(const struct loquet_event *event, void *context)
+ *     {
+ *         syslog(event->priority, "%s", event->message);
+ *     } */
+void loquet_on_event(struct loquet_client *client, loquet_event_fn *on_event, void *context);
 
 /* ---- Tickets. */
 

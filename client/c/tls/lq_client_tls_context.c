@@ -166,7 +166,9 @@ static bool configure(SSL_CTX *context, const struct lq_client_tls_client *clien
      * unavailable, the call fails and the system's list stays in effect. */
     (void)SSL_CTX_set1_groups_list(context, (char[]){"X25519:P-256:P-384"});
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-    return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
+    (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+    return SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
+           SSL_CTX_set_cipher_list(context, LQ_CLIENT_TLS_CIPHERS) == 1 &&
            X509_VERIFY_PARAM_set_flags(checks, X509_V_FLAG_PARTIAL_CHAIN) == 1 &&
            (client->paths[LQ_CLIENT_TLS_CA] != NULL ||
             SSL_CTX_set_default_verify_paths(context) == 1);

@@ -80,7 +80,7 @@ static void explain_alert(const struct lq_client_tls_client *client, int alert, 
         (void)snprintf(ret_text, cap,
                        "%.100s requires a certificate: set cert and key on the client", where);
     } else if (alert == SSL_AD_PROTOCOL_VERSION) {
-        (void)snprintf(ret_text, cap, "%.100s does not speak TLS 1.3", where);
+        (void)snprintf(ret_text, cap, "%.100s does not speak TLS 1.3 or 1.2", where);
     } else if (problem != NULL) {
         (void)snprintf(ret_text, cap, "%.100s refuses this client's certificate: %s", where,
                        problem);

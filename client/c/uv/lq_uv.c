@@ -1,10 +1,11 @@
 #include "lq_uv.h"
 
 #include "lq_check.h"
+#include "lq_error_class.h"
 #include "lq_mem.h"
 #include "lq_time.h"
+#include "lq_transport.h"
 
-#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -141,6 +142,13 @@ static void deliver_refused(struct loquet_uv *client)
     }
 }
 
+static void deliver_events(struct loquet_uv *client)
+{
+    while (client->events.n_queued > 0) {
+        lq_event_deliver(lq_events_take(&client->events));
+    }
+}
+
 /* Runs all callbacks that are due. A callback may call any API function.
  *
  * While the client is closing, a new request fails immediately, but its callback runs only in the
@@ -153,6 +161,7 @@ static void deliver(struct loquet_uv *client)
     struct lq_lease *lease;
     enum loquet_loss loss;
 
+    deliver_events(client);
     deliver_refused(client);
     for (unsigned n = client->n_waits; n > 0 && lq_driver_take(&client->driver, &outcome); n--) {
         if (outcome.user != NULL) {
@@ -191,7 +200,9 @@ static void detach_tickets(struct loquet_uv *client)
     struct lq_list *member;
 
     while ((member = lq_list_take(&client->tickets)) != NULL) {
-        LQ_CONTAINER(member, struct loquet_uv_ticket, in_client)->client = NULL;
+        struct loquet_uv_ticket *ticket = LQ_CONTAINER(member, struct loquet_uv_ticket, in_client);
+        lq_list_remove(&ticket->lock_state.by_key);
+        ticket->client = NULL;
     }
 }
 
@@ -210,6 +221,7 @@ static void end(struct loquet_uv *client)
         deliver(client);
     }
     detach_tickets(client);
+    lq_events_done(&client->events);
     lq_driver_done(&client->driver);
     (void)close(client->alarm_fd);
     lq_free(client);
@@ -256,6 +268,12 @@ static void on_check(uv_check_t *check)
     }
     lq_driver_iterate(&client->driver);
     deliver(client);
+    if (lq_core_next_output(core) != NULL && !lq_uv_is_inherited(client)) {
+        /* Write what the callbacks have submitted now, because the loop's next iteration may be a
+         * long time away. */
+        lq_driver_iterate(&client->driver);
+    }
+    deliver_events(client);
     if (lq_core_wants_lookup(core)) {
         lq_uv_lookup_start(client);
     }
@@ -297,6 +315,8 @@ static struct loquet_uv *make(uv_loop_t *loop)
     lq_list_init(&client->refused);
     lq_list_init(&client->tickets);
     lq_driver_init(&client->driver);
+    lq_events_init(&client->events, &client->driver.cluster);
+    lq_held_keys_init(&client->held);
     client->driver.watch = &client->watch;
     return client;
 }
@@ -307,10 +327,10 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
     struct lq_endpoints parsed;
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     struct loquet_uv *client;
-    size_t n_names;
 
-    why->endpoint[0] = '\0';
-    if (!lq_endpoints_parse(&parsed, options->endpoints, LQ_ENDPOINTS_PORT, why->text,
+    lq_error_class_report(why, LOQUET_ERROR_INVALID, "");
+    if (options->transport == NULL &&
+        !lq_endpoints_parse(&parsed, options->endpoints, LQ_ENDPOINTS_PORT, why->text,
                             sizeof why->text)) {
         lq_client_tls_close(tls);
         return NULL;
@@ -318,17 +338,20 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
     client = make(loop);
     lq_server_set_use_tls(&client->driver.cluster, tls);
     if (!open_alarm(client)) {
-        (void)snprintf(why->text, sizeof why->text, "out of file descriptors");
+        lq_error_class_report(why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
         lq_driver_done(&client->driver);
         lq_free(client);
         return NULL;
     }
-    n_names = lq_endpoints_resolve_numeric(&parsed);
-    lq_driver_resolved(&client->driver, &parsed);
-    lq_server_set_use_name(&client->driver.cluster, options->name);
-    if (n_names > 0) {
-        lq_uv_lookup_start(client);
+    if (options->transport != NULL) {
+        lq_driver_set_transport(&client->driver, options->transport);
+        options->transport->attach(options->transport, client, lq_uv_ticket_revoke);
+    } else {
+        (void)lq_endpoints_resolve_numeric(&parsed);
+        lq_driver_resolved(&client->driver, &parsed);
     }
+    lq_server_set_use_name(&client->driver.cluster, options->name);
+    lq_uv_lookup_start(client);
     why->text[0] = '\0';
     return client;
 }
@@ -340,11 +363,19 @@ struct loquet_uv *loquet_uv_open(uv_loop_t *loop, const char *endpoints, struct 
     return lq_uv_open(loop, &options, NULL, ret_why);
 }
 
+void loquet_uv_on_event(struct loquet_uv *client, loquet_event_fn *on_event, void *context)
+{
+    lq_events_subscribe(&client->events, on_event, context);
+}
+
 void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, void *context)
 {
     struct lq_list *tickets = &client->tickets;
 
     LQ_CHECK(!client->closing);
+    if (client->driver.transport != NULL && !lq_uv_is_inherited(client)) {
+        client->driver.transport->detach(client->driver.transport, client);
+    }
     client->closing = true;
     client->on_closed = on_closed;
     client->context = context;

@@ -15,7 +15,9 @@
 
 #include "loquet_uv.h"
 
+#include "lq_events.h"
 #include "lq_fork.h"
+#include "lq_held_keys.h"
 #include "lq_list.h"
 #include "lq_lock_state.h"
 #include "lq_poll_driver.h"
@@ -27,8 +29,11 @@ struct loquet_uv {
     unsigned process; /* fork generation of the process that opened the client (lq_fork.h) */
     struct lq_driver driver;
     struct lq_loop_hooks watch;
-    struct lq_uv_lookup *lookup; /* NULL if no lookup is in progress */
-    struct lq_list refused;      /* rejected requests whose callbacks have yet to run */
+    struct lq_uv_lookup *lookups[LQ_ENDPOINTS_MAX]; /* by endpoint; NULL if none is in progress */
+    size_t n_lookups;
+    struct lq_events events;
+    struct lq_held_keys held;
+    struct lq_list refused; /* rejected requests whose callbacks have yet to run */
     struct lq_list tickets;
     uv_poll_t alarm;
     uv_idle_t idle; /* keeps the loop from blocking while work is scheduled */
@@ -99,11 +104,14 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
 /* Marks an auto-renewed ticket as lost, and runs its callback. */
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss);
 
+/* Implements lq_transport_revoke_fn. The ticket's callback runs in the next loop iteration. */
+void lq_uv_ticket_revoke(void *context, uint64_t token);
+
 /* Creates a ticket (the handle of a held lock) whose lease length and expiry are not known yet. */
 struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *key, size_t key_len,
                                           uint64_t token);
 
-/* Starts resolving all host names, unless a lookup is already in progress. */
+/* Starts resolving each host name that has no lookup in progress. */
 void lq_uv_lookup_start(struct loquet_uv *client);
 
 /* Cancels or detaches any lookup in progress, because the client no longer needs the result. */

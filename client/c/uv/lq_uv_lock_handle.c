@@ -36,9 +36,24 @@ bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost,
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss)
 {
     lq_lock_state_lose(&ticket->lock_state, loss);
+    lq_events_add_loss(&ticket->client->events, &ticket->lock_state, loss);
     if (ticket->on_lost != NULL) {
         ticket->on_lost(ticket, loss, ticket->context);
     }
+}
+
+void lq_uv_ticket_revoke(void *context, uint64_t token)
+{
+    struct loquet_uv *client = context;
+    struct lq_list *tickets = &client->tickets;
+
+    for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
+        struct loquet_uv_ticket *ticket = LQ_CONTAINER(at, struct loquet_uv_ticket, in_client);
+        if (ticket->lock_state.token == token) {
+            lq_lock_state_revoke(&ticket->lock_state, client->driver.cluster.core);
+        }
+    }
+    lq_uv_wake(client);
 }
 
 /* ---- Creation, destruction and accessors. */
@@ -64,6 +79,7 @@ void loquet_uv_ticket_free(struct loquet_uv_ticket *ticket)
     if (ticket->client != NULL) {
         lq_lock_state_stop_auto_renew(&ticket->lock_state, ticket->client->driver.cluster.core);
         lq_list_remove(&ticket->in_client);
+        lq_list_remove(&ticket->lock_state.by_key);
     }
     while ((member = lq_list_take(&ticket->waits)) != NULL) {
         LQ_CONTAINER(member, struct loquet_uv_wait, in_ticket)->ticket = NULL;

@@ -1,94 +1,78 @@
-/* Resolves all host names concurrently in libuv's thread pool. The results are merged when the last
- * one arrives, and a name that fails to resolve keeps its previous addresses. Closing the client
- * does not wait for the lookups. Those that have not started are canceled, and the others finish on
- * their own. */
+/* Resolves all host names concurrently in libuv's thread pool. Each result is used as soon as it
+ * arrives, and a name that fails to resolve keeps its previous addresses. Closing the client does
+ * not wait for the lookups. Those that have not started are canceled, and the others finish on their
+ * own. */
 #include "lq_mem.h"
+#include "lq_time.h"
 #include "lq_uv.h"
 
-struct name {
-    uv_getaddrinfo_t request;
-    struct lq_uv_lookup *lookup;
-    struct addrinfo *found; /* NULL if the lookup failed */
-};
-
 struct lq_uv_lookup {
+    uv_getaddrinfo_t request;
     struct loquet_uv *client; /* NULL once the client is closed */
-    size_t n, n_pending;
-    struct name names[LQ_ENDPOINTS_MAX];
+    size_t endpoint;
 };
 
-static void finish(struct lq_uv_lookup *lookup)
+static void apply(struct loquet_uv *client, size_t endpoint, const struct addrinfo *found)
 {
-    struct loquet_uv *client = lookup->client;
+    struct lq_endpoints endpoints = client->driver.cluster.endpoints;
 
-    if (client != NULL) {
-        struct lq_endpoints endpoints = client->driver.cluster.endpoints;
-        endpoints.n_addresses = 0;
-        for (size_t i = 0; i < lookup->n; i++) {
-            if (lookup->names[i].found != NULL) {
-                lq_endpoints_add(&endpoints, i, lookup->names[i].found);
-            } else {
-                lq_endpoints_add_old(&endpoints, i, &client->driver.cluster.endpoints);
-            }
-        }
-        client->lookup = NULL;
-        lq_driver_resolved(&client->driver, &endpoints);
-        lq_uv_wake(client);
+    client->lookups[endpoint] = NULL;
+    lq_endpoints_update(&endpoints, endpoint, found);
+    lq_driver_resolved(&client->driver, &endpoints);
+    if (--client->n_lookups == 0) {
+        lq_core_resolved(client->driver.cluster.core, lq_time_now_ms());
     }
-    for (size_t i = 0; i < lookup->n; i++) {
-        uv_freeaddrinfo(lookup->names[i].found);
-    }
-    lq_free(lookup);
+    lq_uv_wake(client);
 }
 
 static void on_found(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
 {
-    struct name *name = LQ_CONTAINER(request, struct name, request);
+    struct lq_uv_lookup *lookup = LQ_CONTAINER(request, struct lq_uv_lookup, request);
 
-    name->found = status == 0 ? found : NULL;
-    if (--name->lookup->n_pending == 0) {
-        finish(name->lookup);
+    if (lookup->client != NULL) {
+        apply(lookup->client, lookup->endpoint, status == 0 ? found : NULL);
+    }
+    uv_freeaddrinfo(found);
+    lq_free(lookup);
+}
+
+static void start(struct loquet_uv *client, size_t i)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+    const struct lq_endpoint *endpoint = &client->driver.cluster.endpoints.items[i];
+    struct lq_uv_lookup *lookup = lq_malloc(sizeof *lookup);
+    int status;
+
+    *lookup = (struct lq_uv_lookup){.client = client, .endpoint = i};
+    client->lookups[i] = lookup;
+    client->n_lookups++;
+    status = uv_getaddrinfo(client->loop, &lookup->request, on_found, endpoint->host,
+                            endpoint->port, &hints);
+    if (status != 0) {
+        on_found(&lookup->request, status, NULL);
     }
 }
 
 void lq_uv_lookup_start(struct loquet_uv *client)
 {
     const struct lq_endpoints *endpoints = &client->driver.cluster.endpoints;
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    struct lq_uv_lookup *lookup;
 
-    if (client->lookup != NULL || client->closing) {
-        return;
-    }
-    lookup = lq_calloc(1, sizeof *lookup);
-    lookup->client = client;
-    lookup->n = endpoints->n;
-    for (size_t i = 0; i < endpoints->n; i++) {
-        struct name *name = &lookup->names[i];
-        name->lookup = lookup;
-        if (uv_getaddrinfo(client->loop, &name->request, on_found, endpoints->items[i].host,
-                           endpoints->items[i].port, &hints) == 0) {
-            lookup->n_pending++;
+    for (size_t i = 0; i < endpoints->n && !client->closing; i++) {
+        if (endpoints->items[i].is_name && client->lookups[i] == NULL) {
+            start(client, i);
         }
-    }
-    if (lookup->n_pending == 0) {
-        finish(lookup);
-    } else {
-        client->lookup = lookup;
     }
 }
 
 void lq_uv_lookup_forget(struct loquet_uv *client)
 {
-    struct lq_uv_lookup *lookup = client->lookup;
-
-    if (lookup == NULL) {
-        return;
+    for (size_t i = 0; i < LQ_ENDPOINTS_MAX; i++) {
+        struct lq_uv_lookup *lookup = client->lookups[i];
+        if (lookup != NULL) {
+            /* Canceling fails harmlessly if the lookup is running or has finished. */
+            (void)uv_cancel((uv_req_t *)&lookup->request);
+            lookup->client = NULL;
+            client->lookups[i] = NULL;
+        }
     }
-    for (size_t i = 0; i < lookup->n; i++) {
-        /* Canceling fails harmlessly if the lookup is running, finished or was never submitted. */
-        (void)uv_cancel((uv_req_t *)&lookup->names[i].request);
-    }
-    lookup->client = NULL;
-    client->lookup = NULL;
 }

@@ -1,6 +1,7 @@
 /* Requests of the libuv client, from the API call to the callback. */
 #include "lq_api_args.h"
 #include "lq_check.h"
+#include "lq_error_class.h"
 #include "lq_holder_description.h"
 #include "lq_mem.h"
 #include "lq_time.h"
@@ -197,20 +198,38 @@ static void end_who(const struct loquet_uv_wait *wait, enum loquet_result result
     wait->on_holder(wait->context, result, &holder, &wait->why);
 }
 
+/* Delivers the event for an acquire, release or renewal. */
+static void report(const struct loquet_uv_wait *wait)
+{
+    struct lq_request_params request = {.goal = wait->goal};
+
+    if (wait->ticket != NULL) {
+        request = lq_lock_state_params(&wait->ticket->lock_state, wait->goal, 0);
+    }
+    lq_event_deliver(
+        lq_events_of_call(&wait->client->events, &request, wait->began_ms, &wait->why));
+}
+
 static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_outcome *outcome)
 {
     struct loquet_uv_ticket *ticket = wait->ticket;
+    struct lq_request_params params = {0};
 
+    if (ticket != NULL) {
+        params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_ACQUIRE, 0);
+    }
     if (wait->ret_holder != NULL) {
-        struct lq_request_params params = {0};
-        if (ticket != NULL) {
-            params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_ACQUIRE, 0);
-        }
         lq_holder_report(wait->holder, &params, wait->ret_holder, &wait->why);
     }
     if (outcome->result == LOQUET_ACQUIRED) {
         lq_lock_state_granted(&ticket->lock_state, wait->lease_ms, outcome);
-    } else {
+        lq_held_keys_add(&wait->client->held, &ticket->lock_state);
+    } else if (ticket != NULL) {
+        lq_held_keys_explain(&wait->client->held, &params, lq_time_now_ms(), &wait->why);
+    }
+    wait->request = NULL; /* the event callback may call loquet_uv_give_up */
+    report(wait);
+    if (outcome->result != LOQUET_ACQUIRED) {
         loquet_uv_ticket_free(ticket);
         ticket = NULL;
     }
@@ -240,6 +259,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
         (void)lq_fork_refuse(&wait->why);
         /* in a forked child, the response goes only to the parent process */
         outcome->result = LOQUET_INDETERMINATE;
+        lq_error_class_set(&wait->why, LOQUET_ERROR_UNKNOWN);
     } else if (wait->request != NULL) {
         lq_server_set_explain(&wait->client->driver.cluster, outcome, &wait->why);
     }
@@ -251,6 +271,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
         if (wait->ticket != NULL) {
             lq_lock_state_end_release(&wait->ticket->lock_state, outcome->result);
         }
+        report(wait);
         break;
     case LQ_GOAL_RENEW:
         if (wait->ticket != NULL && wait->request != NULL) {
@@ -261,6 +282,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
             }
             lq_uv_wake(wait->client);
         }
+        report(wait);
         break;
     case LQ_GOAL_WHO:
         end_who(wait, result_of(wait, outcome));

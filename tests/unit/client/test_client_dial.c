@@ -220,7 +220,7 @@ START_TEST(addresses_are_replaced)
     frame = written(channel, 1000);
     (void)acquire(60000, 30, 1000);
     (void)dial(1000);
-    lq_core_set_addresses(core, 1);
+    lq_core_set_addresses(core, 1, NULL);
     ck_assert_uint_eq(closed(), 1); /* the dial in progress is aborted */
     other = dial(1001);
     ck_assert_uint_eq(other->address, 0);
@@ -238,7 +238,7 @@ START_TEST(each_address_is_tried_after_a_replacement)
     (void)acquire(0, 30, 1000);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
-    lq_core_set_addresses(core, 3);
+    lq_core_set_addresses(core, 3, NULL);
     for (int i = 0; i < 3; i++) {
         expect_nothing(1000);
         lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);

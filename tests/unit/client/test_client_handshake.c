@@ -190,7 +190,7 @@ START_TEST(new_addresses_while_probing)
     struct lq_channel *channel;
     (void)acquire(0, 30, 1000);
     (void)expect_ping(connect_probing(1000), 1000);
-    lq_core_set_addresses(core, 1);
+    lq_core_set_addresses(core, 1, NULL);
     ck_assert_uint_eq(closed(), 1);
     channel = connect_now(1001);
     ck_assert_int_eq(written(channel, 1001).op, 'A');

@@ -1,26 +1,25 @@
-/* Lets a slow TLS handshake continue in the background while the client tries other servers. */
-#include "lq_slow_handshake.h"
+/* Lets a slow connection attempt continue in the background while the client tries other servers.
+ */
+#include "lq_dial_race.h"
 
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
+#include "lq_stagger.h"
 
-static void extend_deadline(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void restart_stagger(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    uint64_t duration_ms =
-        channel->phase == LQ_CHANNEL_PROBING ? LQ_TLS_VERIFY_MS : LQ_PROBE_TIMEOUT_MS;
-    uint64_t until_ms = core->dial.n > 1 && !channel->is_parked ? now_ms + duration_ms : LQ_NEVER;
-
-    channel->due_ms = lq_earlier(until_ms, channel->handshake_by_ms);
+    lq_stagger_start(core, channel, now_ms);
     lq_channel_pool_refresh(core, channel);
 }
 
 void lq_core_tls_started(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    if (channel->phase == LQ_CHANNEL_DIALING && !lq_channel_is_secure(channel)) {
+    if (channel->phase == LQ_CHANNEL_DIALING && !channel->is_secure) {
         lq_dial_choose_direction(&core->dial);
-        channel->handshake_by_ms = now_ms + LQ_HANDSHAKE_MS;
-        extend_deadline(core, channel, now_ms);
+        channel->is_secure = true;
+        channel->due_ms = now_ms + LQ_HANDSHAKE_MS;
+        restart_stagger(core, channel, now_ms);
     }
 }
 
@@ -32,7 +31,7 @@ static void park(struct lq_core *core, struct lq_channel *channel, uint64_t now_
         core->common = NULL;
     }
     channel->is_parked = true;
-    extend_deadline(core, channel, now_ms);
+    restart_stagger(core, channel, now_ms);
 }
 
 static void unpark(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
@@ -40,52 +39,40 @@ static void unpark(struct lq_core *core, struct lq_channel *channel, uint64_t no
     LQ_CHECK(channel->is_parked && channel->address == core->dial.at);
     channel->is_parked = false;
     lq_channel_pool_count_dial(core, channel);
-    extend_deadline(core, channel, now_ms);
+    restart_stagger(core, channel, now_ms);
 }
 
-/* Switches to another address. TLS handshakes in progress continue in the background (they are
- * "parked"), and channels that have not reached the handshake are closed. */
+/* Switches to another address, and parks all attempts in progress. */
 static void switch_address(struct lq_core *core, size_t address, uint64_t now_ms)
 {
-    struct lq_list *at = core->open.next;
-
     lq_dial_try(&core->dial, address);
-    while (at != &core->open) {
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        at = at->next;
-        if (!lq_channel_is_dialing(channel) || channel->is_parked) {
-            continue;
-        }
-        if (lq_channel_is_secure(channel)) {
+        if (lq_channel_is_dialing(channel) && !channel->is_parked) {
             park(core, channel, now_ms);
-        } else {
-            lq_channel_pool_close_unused(core, channel);
         }
     }
 }
 
-bool lq_slow_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_dial_race_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     const struct lq_fault silence = {.why = LQ_WHY_PING_TIMEOUT, .address = channel->address};
 
-    if (now_ms >= channel->handshake_by_ms) {
-        return false;
-    }
     park(core, channel, now_ms);
     if (channel->attempt == core->dial.attempt) {
         switch_address(core, lq_dial_next(&core->dial), now_ms);
     }
     /* A previous rejection is more informative than a timeout, so do not replace it. */
-    if (core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) {
+    if (lq_channel_is_reached(channel) &&
+        core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) {
         lq_operation_notify_queued(core, &silence, now_ms);
     }
-    return true;
 }
 
-void lq_slow_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_dial_race_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (!channel->is_parked) {
-        extend_deadline(core, channel, now_ms);
+        restart_stagger(core, channel, now_ms);
         return;
     }
     if (!core->dial.is_proven) {
@@ -98,7 +85,7 @@ void lq_slow_handshake_progress(struct lq_core *core, struct lq_channel *channel
     }
 }
 
-void lq_slow_handshake_close_parked(struct lq_core *core)
+void lq_dial_race_close_parked(struct lq_core *core)
 {
     struct lq_list *at = core->open.next;
 
@@ -111,7 +98,7 @@ void lq_slow_handshake_close_parked(struct lq_core *core)
     }
 }
 
-bool lq_slow_handshake_skip_dial(struct lq_core *core, uint64_t now_ms)
+bool lq_dial_race_skip_dial(struct lq_core *core, uint64_t now_ms)
 {
     const struct lq_tls_backoff_address *address = &core->addresses[core->dial.at];
 

@@ -1,0 +1,38 @@
+/* Races connection attempts. This module does no I/O.
+ *
+ * To the client, a frozen server looks the same as a busy server with thousands of handshakes in
+ * its queue. The client must leave a frozen server quickly. But a client that reconnects to a busy
+ * server loses its place in the queue.
+ *
+ * So if a server has not responded within the stagger (lq_stagger.h), the client "parks" the
+ * channel (the connection to that server) and tries the next address. A parked channel no longer
+ * counts as dialing. Its attempt continues in the background until it times out.
+ *
+ * The client returns to a parked channel if its server is the first to respond, or if its address
+ * is next to be tried again. The client closes a parked channel once another server is usable. */
+
+#ifndef LQ_DIAL_RACE_H
+#define LQ_DIAL_RACE_H
+
+#include "lq_channel.h"
+
+/* Parks a channel whose stagger has expired, and switches to the next address. */
+void lq_dial_race_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+
+/* Called when the server has responded during the handshake on `channel`. Restarts the stagger.
+ *
+ * The client may have switched to another server in the meantime. If that other server is known to
+ * work, `channel` is closed. Otherwise the client switches back to `channel`. */
+void lq_dial_race_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+
+/* Closes the parked channels to other addresses. Called once the current address is known to
+ * work. */
+void lq_dial_race_close_parked(struct lq_core *core);
+
+/* Returns true if there is no need to dial the current address. That happens in two cases:
+ * - An earlier attempt to connect to the address is still in progress. The client uses that
+ *   connection.
+ * - The address rejected a handshake recently. It counts as failed without a new attempt. */
+bool lq_dial_race_skip_dial(struct lq_core *core, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,66 @@
+/* Notices that the client itself was not running, which is no evidence against a server.
+ *
+ * Deadlines and leases count real time, so a stall does not move them. The timers by which the
+ * client gives up on a server are postponed instead, because the stall may also have kept requests
+ * or responses from moving, as when a virtual machine is paused. They are postponed only once until
+ * the server responds, so that a client that stalls all the time still leaves a dead server. */
+#include "lq_channel_pool.h"
+#include "lq_core_impl.h"
+
+static void postpone(uint64_t *at_ms, uint64_t until_ms)
+{
+    *at_ms = *at_ms < until_ms ? until_ms : *at_ms;
+}
+
+static void excuse_requests(struct lq_core *core, struct lq_channel *channel, uint64_t until_ms)
+{
+    for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
+        struct lq_list *sent = &channel->sent[i];
+        for (struct lq_list *at = sent->next; at != sent; at = at->next) {
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            if (request->role != LQ_OPERATION_PLACEHOLDER) {
+                postpone(&request->failover_ms, until_ms);
+                lq_operation_set_timer(core, request);
+            }
+        }
+    }
+}
+
+static void excuse(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    uint64_t until_ms = now_ms + lq_earlier(core->stall_ms, LQ_STALL_CREDIT_MS);
+
+    channel->excused_until_ms = until_ms;
+    if (lq_channel_is_dialing(channel)) {
+        postpone(&channel->due_ms, until_ms);
+    }
+    if (channel->check_by_ms != 0) {
+        postpone(&channel->check_by_ms, until_ms);
+    }
+    excuse_requests(core, channel, until_ms);
+    lq_channel_pool_refresh(core, channel);
+}
+
+void lq_core_wake(struct lq_core *core, uint64_t now_ms)
+{
+    uint64_t due_ms = lq_core_timer_ms(core);
+
+    postpone(&due_ms, core->woken_ms);
+    core->woken_ms = core->now_ms = now_ms;
+    if (due_ms > now_ms || now_ms - due_ms < LQ_STALL_MIN_MS) {
+        return;
+    }
+    core->stall_ms = now_ms - due_ms;
+    core->stall_end_ms = now_ms;
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->excused_until_ms == 0) {
+            excuse(core, channel, now_ms);
+        }
+    }
+}
+
+uint64_t lq_core_stall_ms(const struct lq_core *core, uint64_t since_ms)
+{
+    return core->stall_end_ms > since_ms ? core->stall_ms : 0;
+}

@@ -1,0 +1,18 @@
+/* Classifies errors (enum loquet_error).
+ *
+ * Programs allocate struct loquet_why, so the struct cannot grow. The class is therefore stored in
+ * the last byte of its `endpoint`, which no endpoint is long enough to reach. */
+#ifndef LQ_ERROR_CLASS_H
+#define LQ_ERROR_CLASS_H
+
+#include "lq_core.h"
+
+enum loquet_error lq_error_class_of(const struct lq_operation_outcome *outcome);
+
+void lq_error_class_set(struct loquet_why *why, enum loquet_error error);
+enum loquet_error lq_error_class_get(const struct loquet_why *why);
+
+/* Fills in `ret_why` for an error that involves no server. */
+void lq_error_class_report(struct loquet_why *ret_why, enum loquet_error error, const char *text);
+
+#endif

@@ -1,0 +1,220 @@
+#include "lq_events.h"
+
+#include "lq_error_class.h"
+#include "lq_error_text.h"
+#include "lq_mem.h"
+#include "lq_printable.h"
+#include "lq_time.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <syslog.h>
+
+/* The maximum number of queued events, which take about 1 kB each. Further events are dropped. The
+ * queue fills up only if the callback blocks. */
+#define QUEUE_MAX 65536
+
+/* At most one disconnect and one reconnect are logged in this time. */
+#define QUIET_MS 10000
+
+struct lq_event {
+    struct lq_list link;
+    loquet_event_fn *on_event;
+    void *context;
+    struct loquet_event fields;
+    char server[LQ_ENDPOINT_TEXT_MAX];
+    char message[LQ_ENDPOINT_TEXT_MAX + 320];
+    char key[];
+};
+
+/* The name of each kind, and the words that start its message. */
+static const struct {
+    char name[16], words[24];
+} kinds[] = {
+    [LOQUET_EVENT_CONNECTED] = {"connected", "connected to"},
+    [LOQUET_EVENT_DISCONNECTED] = {"disconnected", "disconnected from"},
+    [LOQUET_EVENT_ACQUIRED] = {"acquired", "acquired"},
+    [LOQUET_EVENT_ACQUIRE_FAILED] = {"acquire_failed", "could not acquire"},
+    [LOQUET_EVENT_RENEWED] = {"renewed", "renewed"},
+    [LOQUET_EVENT_RENEW_FAILED] = {"renew_failed", "could not renew"},
+    [LOQUET_EVENT_LOST] = {"lost", "lost"},
+    [LOQUET_EVENT_RELEASED] = {"released", "released"},
+};
+
+/* ---- Recording. */
+
+static void write_message(struct lq_event *event, const char *reason)
+{
+    const struct loquet_event *fields = &event->fields;
+    const char *words = kinds[fields->kind].words;
+    char key[LQ_KEY_SHOWN_MAX + 1], subject[LQ_ENDPOINT_TEXT_MAX];
+
+    if (fields->kind == LOQUET_EVENT_RELEASED && reason[0] != '\0') {
+        words = "could not release";
+    } else if (fields->loss == LOQUET_LOSS_POSSIBLE) {
+        words = "may have lost";
+    }
+    if (fields->kind <= LOQUET_EVENT_DISCONNECTED) {
+        (void)snprintf(subject, sizeof subject, "%s",
+                       event->server[0] != '\0' ? event->server : "a server");
+    } else {
+        lq_printable_copy(key, sizeof key, fields->key, fields->key_len);
+        (void)snprintf(subject, sizeof subject, "'%s%s'", key,
+                       fields->key_len > LQ_KEY_SHOWN_MAX ? "..." : "");
+    }
+    (void)snprintf(event->message, sizeof event->message, "%s %s%s%.255s", words, subject,
+                   reason[0] != '\0' ? ": " : "", reason);
+}
+
+/* Copies `fields`, and completes them from `why`. */
+static struct lq_event *record(const struct lq_events *events, const struct loquet_event *fields,
+                               const struct loquet_why *why)
+{
+    struct lq_event *event = lq_malloc(sizeof *event + fields->key_len + 1);
+
+    event->on_event = events->on_event;
+    event->context = events->context;
+    if (fields->key_len > 0) {
+        memcpy(event->key, fields->key, fields->key_len);
+    }
+    event->key[fields->key_len] = '\0';
+    lq_printable_copy(event->server, sizeof event->server, why->endpoint, strlen(why->endpoint));
+    event->fields = *fields;
+    event->fields.size = sizeof *fields;
+    event->fields.name = kinds[fields->kind].name;
+    event->fields.message = event->message;
+    event->fields.key = event->key;
+    event->fields.server = event->server;
+    event->fields.error = lq_error_class_get(why);
+    write_message(event, why->text);
+    return event;
+}
+
+static void add(struct lq_events *events, const struct loquet_event *fields,
+                const struct loquet_why *why)
+{
+    if (events->n_queued < QUEUE_MAX) {
+        lq_list_append(&events->queue, &record(events, fields, why)->link);
+        events->n_queued++;
+    }
+}
+
+static int priority_of(struct lq_events *events, const struct lq_notice *notice)
+{
+    uint64_t now_ms = lq_time_now_ms();
+
+    if (notice->kind == LOQUET_EVENT_DISCONNECTED && now_ms >= events->quiet_until_ms) {
+        events->quiet_until_ms = now_ms + QUIET_MS;
+        events->awaits_reconnect = true;
+        return LOG_INFO;
+    }
+    if (notice->kind == LOQUET_EVENT_CONNECTED && events->awaits_reconnect) {
+        events->awaits_reconnect = false;
+        return LOG_INFO;
+    }
+    return notice->lease != NULL && notice->lease->n_failures == 1 ? LOG_WARNING : LOG_DEBUG;
+}
+
+static void add_notice(void *context, const struct lq_notice *notice)
+{
+    struct lq_events *events = context;
+    struct loquet_event fields = {.kind = notice->kind,
+                                  .priority = priority_of(events, notice),
+                                  .duration_ms = notice->duration_ms};
+    struct loquet_why why;
+
+    if (notice->lease != NULL) {
+        fields.key = (const char *)notice->lease->key;
+        fields.key_len = notice->lease->key_len;
+        fields.token = notice->lease->token;
+    }
+    lq_server_set_explain(events->cluster, notice->outcome, &why);
+    add(events, &fields, &why);
+}
+
+struct lq_event *lq_events_of_call(const struct lq_events *events,
+                                   const struct lq_request_params *request, uint64_t began_ms,
+                                   const struct loquet_why *why)
+{
+    bool has_failed = why->text[0] != '\0';
+    struct loquet_event fields;
+
+    if (events->on_event == NULL) {
+        return NULL;
+    }
+    fields = (struct loquet_event){.kind = LOQUET_EVENT_RELEASED,
+                                   .priority = LOG_DEBUG,
+                                   .token = request->token,
+                                   .duration_ms = lq_time_now_ms() - began_ms};
+    if (request->key != NULL && request->key_len <= LOQUET_KEY_MAX) {
+        fields.key = request->key;
+        fields.key_len = request->key_len;
+    }
+    if (request->goal == LQ_GOAL_ACQUIRE) {
+        fields.kind = has_failed ? LOQUET_EVENT_ACQUIRE_FAILED : LOQUET_EVENT_ACQUIRED;
+    } else if (request->goal == LQ_GOAL_RENEW) {
+        fields.kind = has_failed ? LOQUET_EVENT_RENEW_FAILED : LOQUET_EVENT_RENEWED;
+    }
+    return record(events, &fields, why);
+}
+
+void lq_events_add_loss(struct lq_events *events, const struct lq_lock_state *state,
+                        enum loquet_loss loss)
+{
+    const struct loquet_event fields = {.kind = LOQUET_EVENT_LOST,
+                                        .priority = LOG_ERR,
+                                        .key = state->key,
+                                        .key_len = state->key_len,
+                                        .token = state->token,
+                                        .loss = loss};
+    struct loquet_why why;
+
+    if (events->on_event == NULL) {
+        return;
+    }
+    lq_error_class_report(&why, LOQUET_ERROR_LOST,
+                          loss == LOQUET_LOSS_CERTAIN ? "the server reports that it is not held"
+                                                      : "no renewal was confirmed in time");
+    (void)lq_error_text_stall(lq_core_stall_ms(events->cluster->core, state->lease.confirmed_ms),
+                              state->lease_ms, why.text, sizeof why.text);
+    add(events, &fields, &why);
+}
+
+/* ---- Delivering. */
+
+void lq_events_init(struct lq_events *events, const struct lq_server_set *cluster)
+{
+    *events = (struct lq_events){.cluster = cluster};
+    lq_list_init(&events->queue);
+}
+
+void lq_events_done(struct lq_events *events)
+{
+    while (events->n_queued > 0) {
+        lq_free(lq_events_take(events));
+    }
+}
+
+void lq_events_subscribe(struct lq_events *events, loquet_event_fn *on_event, void *context)
+{
+    events->on_event = on_event;
+    events->context = context;
+    lq_core_on_notice(events->cluster->core, on_event == NULL ? NULL : add_notice, events);
+}
+
+struct lq_event *lq_events_take(struct lq_events *events)
+{
+    if (events->n_queued == 0) {
+        return NULL;
+    }
+    events->n_queued--;
+    return LQ_CONTAINER(lq_list_take(&events->queue), struct lq_event, link);
+}
+
+void lq_event_deliver(struct lq_event *event)
+{
+    if (event != NULL) {
+        event->on_event(&event->fields, event->context);
+        lq_free(event);
+    }
+}
