@@ -3,6 +3,7 @@
 #   lq_client_driver   sockets and TLS (tls/); both libraries contain this and the core
 #   lq_client_block    the blocking client of loquet.h
 #   lq_client_uv       the client of loquet_uv.h, the only part that needs libuv
+#   lq_client_testing  the test double of loquet_testing.h
 add_subdirectory(core)
 
 add_library(lq_client_driver OBJECT
@@ -35,6 +36,9 @@ if(UV_FOUND)
     target_link_libraries(lq_client_uv PUBLIC lq_client_driver PkgConfig::UV)
 endif()
 
+add_library(lq_client_testing OBJECT testing/loquet_testing.c testing/lq_fake_table.c)
+target_link_libraries(lq_client_testing PUBLIC lq_client_driver)
+
 set(core $<TARGET_OBJECTS:lq_client_core> $<TARGET_OBJECTS:lq_client_driver> $<TARGET_OBJECTS:lq_protocol_client>)
 
 # libloquet.a includes the protocol objects, so it is the only archive to link. libloquet_uv.a depends on it.
@@ -48,11 +52,14 @@ if(UV_FOUND)
     set_target_properties(loquet_client_uv PROPERTIES OUTPUT_NAME loquet_uv)
     target_link_libraries(loquet_client_uv PUBLIC loquet_client PkgConfig::UV)
 endif()
+add_library(loquet_client_testing STATIC $<TARGET_OBJECTS:lq_client_testing>)
+set_target_properties(loquet_client_testing PROPERTIES OUTPUT_NAME loquet_testing)
+target_link_libraries(loquet_client_testing PUBLIC loquet_client)
 
 # The shared libraries export only the functions of the public headers.
 function(loquet_shared_library target name)
     set(map ${CMAKE_CURRENT_SOURCE_DIR}/package/lib${name}.map)
-    add_library(${target} SHARED ${ARGN} ${core})
+    add_library(${target} SHARED ${ARGN})
     set_target_properties(${target} PROPERTIES
         OUTPUT_NAME ${name} VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINK_DEPENDS ${map})
     target_link_options(${target} PRIVATE -Wl,--version-script=${map})
@@ -61,9 +68,11 @@ function(loquet_shared_library target name)
     endif()
     target_link_libraries(${target} PRIVATE lq_strict lq_unistring lq_client_openssl Threads::Threads)
 endfunction()
-loquet_shared_library(loquet_shared loquet $<TARGET_OBJECTS:lq_client_block>)
+loquet_shared_library(loquet_shared loquet $<TARGET_OBJECTS:lq_client_block> ${core})
+loquet_shared_library(loquet_shared_testing loquet_testing $<TARGET_OBJECTS:lq_client_testing> $<TARGET_OBJECTS:lq_protocol_client>)
+target_link_libraries(loquet_shared_testing PRIVATE loquet_shared)
 if(UV_FOUND)
-    loquet_shared_library(loquet_shared_uv loquet_uv $<TARGET_OBJECTS:lq_client_uv>)
+    loquet_shared_library(loquet_shared_uv loquet_uv $<TARGET_OBJECTS:lq_client_uv> ${core})
     target_link_libraries(loquet_shared_uv PRIVATE PkgConfig::UV)
 endif()
 
@@ -83,6 +92,7 @@ function(loquet_for_others name archive shared)
     endif()
 endfunction()
 loquet_for_others(loquet loquet_client loquet_shared)
+loquet_for_others(testing loquet_client_testing loquet_shared_testing loquet::loquet)
 if(UV_FOUND)
     loquet_for_others(uv loquet_client_uv loquet_shared_uv PkgConfig::UV loquet::loquet)
 endif()

@@ -54,6 +54,7 @@ struct lq_cli {
     /* The option or other setting that supplied `endpoints` and `admin`, for error messages. */
     const char *endpoints_origin, *admin_origin;
     const char *cert, *key, *ca; /* TLS file paths, or NULL */
+    bool tls;                    /* use TLS even without any of these files */
     bool json, no_json, verbose, quiet, help, no_wait, no_renew;
     enum lq_cli_on_lost on_lost;
     uint64_t began_ms; /* program start time */
@@ -98,7 +99,7 @@ enum lq_cli_option_set {
     LQ_CLI_ADMIN = 16, /* --admin */
     LQ_CLI_NO_WAIT = 32,
     LQ_CLI_RUN = 64,          /* --no-renew, --on-lost, --keep-at-least */
-    LQ_CLI_CONFIG = 128,      /* --config, --no-json, --cert, --key, --ca; for network commands */
+    LQ_CLI_CONFIG = 128,      /* --config, --no-json and the TLS options; for network commands */
     LQ_CLI_BENCH = 256,       /* --seconds, --connections, --key-prefix */
     LQ_CLI_LIMIT_QUIET = 512, /* --limit, --quiet */
     LQ_CLI_NAME = 1024,       /* --name */

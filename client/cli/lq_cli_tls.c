@@ -8,11 +8,36 @@
 #include <curl/curl.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <stdlib.h>
 #include <string.h>
+
+#define BLANKS " \t\r\n"
 
 static struct lq_client_tls *process_tls; /* NULL if TLS is disabled */
 
 /* ---- Loading certificates. */
+
+bool lq_cli_tls_read_switch(const struct lq_cli *cli, bool *is_on)
+{
+    static const char *const words[] = {"0", "1", "false", "true", "no", "yes", "off", "on"};
+    const char *text = getenv("LOQUET_TLS");
+    size_t len;
+
+    text = text == NULL ? "" : text + strspn(text, BLANKS);
+    len = strcspn(text, BLANKS);
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (len == strlen(words[i]) && strncasecmp(text, words[i], len) == 0 &&
+            text[len + strspn(text + len, BLANKS)] == '\0') {
+            *is_on = i % 2 == 1;
+            return true;
+        }
+    }
+    if (len > 0) {
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                          "LOQUET_TLS: invalid value '%.40s': expected 1 or 0", text);
+    }
+    return len == 0;
+}
 
 struct loquet_options lq_cli_tls_options(const struct lq_cli *cli)
 {
@@ -20,7 +45,8 @@ struct loquet_options lq_cli_tls_options(const struct lq_cli *cli)
                                    .endpoints = lq_server_addresses_endpoints(cli),
                                    .cert = cli->cert,
                                    .key = cli->key,
-                                   .ca = cli->ca};
+                                   .ca = cli->ca,
+                                   .tls = cli->tls};
 }
 
 bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls)

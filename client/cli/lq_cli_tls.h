@@ -9,6 +9,10 @@
 
 #include <openssl/types.h>
 
+/* Sets `*is_on` from LOQUET_TLS, unless that variable is unset or blank. If its value is invalid,
+ * prints the error and returns false. */
+bool lq_cli_tls_read_switch(const struct lq_cli *cli, bool *is_on);
+
 /* Returns the configured endpoints and TLS files as client library options. */
 struct loquet_options lq_cli_tls_options(const struct lq_cli *cli);
 

@@ -9,6 +9,7 @@
  * their order does not matter. */
 #include "lq_config_defaults.h"
 
+#include "lq_cli_tls.h"
 #include "lq_conf_file.h"
 #include "lq_conf_preprocess.h"
 #include "lq_endpoints.h"
@@ -45,7 +46,7 @@ struct settings {
     char cert[PATH_MAX_BYTES], key[PATH_MAX_BYTES], ca[PATH_MAX_BYTES]; /* empty if not set */
     bool is_key_from_this_file; /* `key` was set by the file being read */
     struct lq_cli numbers;      /* holds the parsed `lease` and `wait` */
-    bool json, has_lease, has_wait;
+    bool json, tls, has_lease, has_wait;
     unsigned seen; /* bitmap of the settings in the current file, indexed like the `keys` table */
 };
 
@@ -156,10 +157,20 @@ static const char *parse_ca(struct settings *settings, const struct value *value
     return parse_path(settings->ca, value);
 }
 
+static const char *parse_bool(bool *ret_flag, const struct value *value)
+{
+    *ret_flag = strcmp(value->text, "true") == 0;
+    return *ret_flag || strcmp(value->text, "false") == 0 ? NULL : "expected true or false";
+}
+
 static const char *parse_json(struct settings *settings, const struct value *value)
 {
-    settings->json = strcmp(value->text, "true") == 0;
-    return settings->json || strcmp(value->text, "false") == 0 ? NULL : "expected true or false";
+    return parse_bool(&settings->json, value);
+}
+
+static const char *parse_tls(struct settings *settings, const struct value *value)
+{
+    return parse_bool(&settings->tls, value);
 }
 
 static const struct key {
@@ -175,6 +186,7 @@ static const struct key {
     {"ca", parse_ca},
     {"cert", parse_cert},
     {"key", parse_key},
+    {"tls", parse_tls},
 };
 
 static const struct key *find_key(const char *name)
@@ -430,6 +442,10 @@ enum lq_exit lq_settings_fill(struct lq_cli *cli)
     fill_list(&settings.admin, "LOQUET_ADMIN", &cli->admin, &cli->admin_origin);
     fill_tls(cli, getenv("LOQUET_TLS_CERT"), getenv("LOQUET_TLS_KEY"), getenv("LOQUET_TLS_CA"));
     fill_tls(cli, settings.cert, settings.key, settings.ca);
+    if (!lq_cli_tls_read_switch(cli, &settings.tls)) {
+        return LQ_EXIT_USAGE;
+    }
+    cli->tls = cli->tls || settings.tls;
     if (settings.has_lease && (cli->used & LQ_CLI_LEASE) == 0) {
         cli->lease_ms = settings.numbers.lease_ms;
     }

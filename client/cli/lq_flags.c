@@ -170,6 +170,13 @@ static const char *parse_ca(struct lq_cli *cli, const char *value)
     return parse_path(value, &cli->ca);
 }
 
+static const char *parse_tls(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->tls = true;
+    return NULL;
+}
+
 static const char *parse_state(struct lq_cli *cli, const char *value)
 {
     return parse_path(value, &cli->state);
@@ -441,9 +448,12 @@ const struct lq_cli_option lq_cli_options[] = {
      "admin addresses of the nodes (default: LOQUET_ADMIN, then the configuration, then "
      "127.0.0.1:7313; commands that inspect locks try that port on the hosts of the endpoints)",
      LQ_CLI_ADMIN, parse_admin},
+    {"tls", NULL,
+     "use TLS even without --ca or --cert (default: LOQUET_TLS, then the configuration)",
+     LQ_CLI_CONFIG, parse_tls},
     {"ca", "FILE",
      "use TLS and verify servers against these CAs (default: LOQUET_TLS_CA, then the "
-     "configuration, then the system trust store if a client certificate is set)",
+     "configuration, then the system trust store)",
      LQ_CLI_CONFIG, parse_ca},
     {"cert", "FILE",
      "use mTLS and present this client certificate (default: LOQUET_TLS_CERT, then the "

@@ -46,6 +46,7 @@ nav:
       - client-library.md
       - api/loquet.md
       - api/loquet_uv.md
+      - api/loquet_testing.md
       - python.md
       - node.md
       - go.md

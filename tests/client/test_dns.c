@@ -22,8 +22,15 @@ static sem_t let_go;
 int look_up(const char *host, const char *port, const struct addrinfo *hints,
             struct addrinfo **ret_found)
 {
-    if (strcmp(host, "cluster.test") != 0) {
+    if ((hints->ai_flags & AI_NUMERICHOST) != 0 || strstr(host, ".test") == NULL) {
         return look_up_really(host, port, hints, ret_found);
+    }
+    if (strcmp(host, "missing.test") == 0) {
+        return EAI_NONAME;
+    }
+    if (strcmp(host, "slow.test") == 0) {
+        (void)sem_wait(&let_go);
+        return look_up_really("127.0.0.1", port, hints, ret_found);
     }
     if (n_lookups++ == 0 && !is_found_at_once) {
         return look_up_really("127.0.0.2", port, hints, ret_found);
@@ -105,18 +112,23 @@ static size_t count_lookups(void)
     return n;
 }
 
-/* Unblocks the hanging DNS lookup that a closed client left behind, and checks that the lookup's
- * thread exits. */
-static void end_lookup(void)
+static void await_lookups(void)
 {
     uint64_t began_ms = loquet_now_ms();
 
-    ck_assert_uint_eq(count_lookups(), 1);
-    ck_assert_int_eq(sem_post(&let_go), 0);
     while (count_lookups() > 0) {
         ck_assert_uint_lt(loquet_now_ms() - began_ms, 15000);
         pause_ms(5);
     }
+}
+
+/* Unblocks the hanging DNS lookup that a closed client left behind, and checks that the lookup's
+ * thread exits. */
+static void end_lookup(void)
+{
+    ck_assert_uint_eq(count_lookups(), 1);
+    ck_assert_int_eq(sem_post(&let_go), 0);
+    await_lookups();
 }
 
 /* Neither a call nor loquet_close waits for a hanging resolver. */
@@ -134,6 +146,37 @@ START_TEST(lookup_that_hangs)
     loquet_close(client);
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 3000);
     end_lookup();
+}
+END_TEST
+
+/* The slow name resolves only after the call has returned. */
+START_TEST(slow_name_delays_no_other)
+{
+    struct loquet_client *client;
+    char endpoints[128];
+    uint64_t unused;
+
+    is_found_at_once = true;
+    (void)snprintf(endpoints, sizeof endpoints, "slow.test:1,missing.test,cluster.test%s",
+                   strrchr(server.endpoint, ':'));
+    client = open_client(endpoints, NULL);
+    ck_assert_int_eq(loquet_ping(client, &unused, NULL), LOQUET_ALIVE);
+    loquet_close(client);
+    ck_assert_int_eq(sem_post(&let_go), 0);
+    await_lookups();
+}
+END_TEST
+
+/* The name has moved while the client was not looking. */
+START_TEST(single_attempt_finds_a_moved_name)
+{
+    struct loquet_client *client = open_by_name();
+    uint64_t unused;
+
+    pause_ms(550);
+    pause_ms(550);
+    ck_assert_int_eq(loquet_ping(client, &unused, NULL), LOQUET_ALIVE);
+    loquet_close(client);
 }
 END_TEST
 
@@ -184,6 +227,8 @@ int main(void)
     tcase_set_timeout(tcase, 20);
     tcase_add_test(tcase, looked_up_again_when_nobody_answers);
     tcase_add_test(tcase, lookup_that_hangs);
+    tcase_add_test(tcase, slow_name_delays_no_other);
+    tcase_add_test(tcase, single_attempt_finds_a_moved_name);
     tcase_add_test(tcase, lost_while_a_lookup_hangs);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -79,16 +79,34 @@ int main(void)
     return loquet_open_with(&options, &why) != NULL || puts(why.text) < 0;
 }
 """
+WITH_FAKE = r"""
+#include <loquet_testing.h>
+#include <stdio.h>
+int main(void)
+{
+    struct loquet_fake *fake = loquet_fake_new();
+    struct loquet_client *client = loquet_fake_open(fake, NULL);
+    struct loquet_request request = {.key = "k", .lease_s = 5};
+    struct loquet_ticket *ticket;
+    loquet_fake_hold(fake, "k", 600000);
+    puts(loquet_result_text(loquet_acquire(client, &request, &ticket, NULL)));
+    loquet_close(client);
+    loquet_fake_free(fake);
+    return 0;
+}
+"""
 # What programs that were built with a release rely on: each function in the version that it came with, and the structs that
 # callers allocate. Releases only add to this.
 RELEASED = {
     "libloquet.so": {
         "LOQUET_0.1": """version now_ms result_text open close ping acquire release renew keep ticket_make ticket_free
             ticket_token ticket_owner ticket_key ticket_lease_s ticket_ends_ms ticket_is_held cancel_new cancel_fire cancel_free""",
+        "LOQUET_0.2": "open_with lock renew_ms who ticket_lease_ms",
     },
     "libloquet_uv.so": {
         "LOQUET_0.1": """uv_open uv_close uv_acquire uv_give_up uv_release uv_renew uv_ping uv_keep uv_ticket_make
             uv_ticket_free uv_ticket_token uv_ticket_owner uv_ticket_key uv_ticket_lease_s uv_ticket_ends_ms uv_ticket_is_held""",
+        "LOQUET_0.2": "uv_open_with uv_lock uv_renew_ms uv_who uv_ticket_lease_ms",
     },
 }
 LAYOUTS = """
@@ -152,6 +170,7 @@ class Libraries(unittest.TestCase):
     def test_exported_names(self):
         self.assertEqual(self.exported("libloquet.so"), declared("loquet.h"))
         self.assertEqual(self.exported("libloquet_uv.so"), declared("loquet_uv.h"))
+        self.assertEqual(self.exported("libloquet_testing.so"), declared("loquet_testing.h"))
 
     def test_released_names(self):
         for name, versions in RELEASED.items():
@@ -234,6 +253,12 @@ class Programs(unittest.TestCase):
         program = self.folder / "program"
         run("cc", "-x", "c", "-", "-o", program, *self.flags("--static", "--cflags", "--libs", "loquet"), input=WITH_TLS)
         self.assertIn("no certificate in PEM form", run(program))
+
+    def test_program_with_the_test_double(self):
+        program = self.folder / "program"
+        for how in ((), ("--static",)):
+            run("cc", "-x", "c", "-", "-o", program, *self.flags(*how, "--cflags", "--libs", "loquet-testing"), input=WITH_FAKE)
+            self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}), "timeout\n")
 
     def test_released_program_links_without_openssl(self):
         self.compile(("cc",), "blocking.c", (self.libdir / "libloquet.a", "-lunistring", "-pthread"))

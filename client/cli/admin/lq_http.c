@@ -29,6 +29,9 @@
 #define REPEATS_MAX 7
 #define REPEAT_MS   1500
 
+/* How long lq_http_survey waits for the other nodes once it has the response that it needs. */
+#define SURVEY_GRACE_MS 500
+
 #define TOO_LATE "no response in time"
 
 struct lq_http {
@@ -386,6 +389,31 @@ void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const c
         LQ_CHECK(lq_http_next(http, LQ_NEVER) != NULL);
     }
     lq_http_free(http);
+}
+
+void lq_http_survey(const struct lq_endpoints *endpoints, const char *path,
+                    struct lq_http_call *calls, bool (*is_enough)(const struct lq_http_call *call))
+{
+    struct lq_http *http = lq_http_new(NULL);
+    const struct lq_http_call *call;
+    uint64_t until_ms = LQ_NEVER;
+
+    for (size_t i = 0; i < endpoints->n; i++) {
+        char address[LQ_ENDPOINT_TEXT_MAX];
+        lq_endpoints_text(endpoints, i, address, sizeof address);
+        lq_http_begin(http, address, path, &calls[i]);
+    }
+    while ((call = lq_http_next(http, until_ms)) != NULL) {
+        if (until_ms == LQ_NEVER && is_enough(call)) {
+            until_ms = lq_time_now_ms() + SURVEY_GRACE_MS;
+        }
+    }
+    lq_http_free(http);
+    for (size_t i = 0; i < endpoints->n; i++) {
+        if (calls[i].status == 0 && calls[i].reason[0] == '\0') {
+            (void)snprintf(calls[i].reason, sizeof calls[i].reason, "%s", TOO_LATE);
+        }
+    }
 }
 
 const char *lq_http_why(const struct lq_http_call *call)

@@ -50,6 +50,11 @@ struct lq_http_call {
 void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
                      struct lq_http_call *calls, size_t n);
 
+/* Like lq_http_perform for all endpoints, but does not let a frozen node hold up the command. Once
+ * `is_enough` has accepted a response, the other calls get only a short time to finish. */
+void lq_http_survey(const struct lq_endpoints *endpoints, const char *path,
+                    struct lq_http_call *calls, bool (*is_enough)(const struct lq_http_call *call));
+
 /* Creates an empty set of concurrent calls. Use it instead of lq_http_perform if you do not need to
  * wait for every call to finish. `interrupt` may be NULL. */
 struct lq_http *lq_http_new(const struct lq_interrupt *interrupt);

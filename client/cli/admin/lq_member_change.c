@@ -100,14 +100,41 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
     }
 }
 
+static bool has_responded(const struct lq_http_call *call)
+{
+    return call->status != 0;
+}
+
+/* Returns the order in which to ask the nodes, starting at `first`. Nodes that do not respond come
+ * last, because a frozen node would hold up the command, and might execute the change later. */
+static void order_nodes(const struct lq_endpoints *admins, size_t first, size_t *ret_order)
+{
+    static struct lq_http_call calls[LQ_ENDPOINTS_MAX];
+    size_t n = 0;
+
+    memset(calls, 0, sizeof calls);
+    if (admins->n > 1) {
+        lq_http_survey(admins, "/livez", calls, has_responded);
+    }
+    for (size_t i = 0; i < 2 * admins->n; i++) {
+        size_t at = (first + i) % admins->n;
+        if (has_responded(&calls[at]) == (i < admins->n)) {
+            ret_order[n++] = at;
+            lq_http_done(&calls[at]);
+        }
+    }
+}
+
 /* Sends the change to each node in turn, until one accepts or refuses it. */
 static struct round run_round(struct run *run)
 {
     struct round round = {.kind = LQ_REPLY_UNEXPECTED};
-    size_t n = run->change->admins->n, first = run->at;
-    for (size_t i = 0; i < n; i++) {
+    size_t order[LQ_ENDPOINTS_MAX] = {0};
+
+    order_nodes(run->change->admins, run->at, order);
+    for (size_t i = 0; i < run->change->admins->n; i++) {
         struct lq_http_call call = {.body = run->change->body};
-        size_t at = (first + i) % n;
+        size_t at = order[i];
         lq_http_perform(run->change->admins, at, run->change->path, &call, 1);
         handle_reply(run, &round, at, &call);
         lq_http_done(&call);

@@ -137,12 +137,21 @@ static void download(struct run *run, size_t at)
 
 /* ---- Trying each node in turn, and retrying. */
 
+/* The leader has the highest commit index, so the other nodes' statuses are not needed. */
+static bool is_from_leader(const struct lq_http_call *call)
+{
+    struct lq_reply_status status;
+
+    return call->status == 200 && lq_reply_status(call->json, &status) && status.is_ready &&
+           lq_reply_is_leader(&status);
+}
+
 static void poll_statuses(struct run *run)
 {
     const char *cluster_id = ""; /* a node that is waiting for init has no cluster ID */
     uint64_t index = 0;
 
-    lq_http_perform(run->admins, 0, "/v1/status", run->calls, run->admins->n);
+    lq_http_survey(run->admins, "/v1/status", run->calls, is_from_leader);
     for (size_t i = 0; i < run->admins->n; i++) {
         struct lq_reply_status *status = &run->statuses[i];
         char admin[LQ_ENDPOINT_TEXT_MAX];

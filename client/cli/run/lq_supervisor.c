@@ -203,7 +203,7 @@ static uint64_t due_ms(const struct lq_supervisor *supervisor)
     return lq_earlier(due, supervisor->plan.renew_ms);
 }
 
-static void await_events(const struct lq_supervisor *supervisor)
+static void await_events(struct lq_supervisor *supervisor)
 {
     struct pollfd own[4] = {
         {.fd = supervisor->frontend_gone ? -1 : supervisor->link_fd, .events = POLLIN},
@@ -211,8 +211,16 @@ static void await_events(const struct lq_supervisor *supervisor)
         {.fd = supervisor->group.id == 0 ? -1 : supervisor->group.exec_fd, .events = POLLIN},
         {.fd = supervisor->alarm_fd, .events = POLLIN},
     };
-    lq_alarm_set(supervisor->alarm_fd, due_ms(supervisor));
+    uint64_t wake_ms = due_ms(supervisor), now_ms = lq_time_now_ms();
+
+    wake_ms = wake_ms > now_ms ? wake_ms : now_ms;
+    lq_alarm_set(supervisor->alarm_fd, wake_ms);
     lq_driver_poll(supervisor->run->driver, own, 4);
+    now_ms = lq_time_now_ms();
+    if (now_ms > wake_ms && now_ms - wake_ms >= LQ_STALL_MIN_MS) {
+        supervisor->stall_ms = now_ms - wake_ms;
+        supervisor->stall_end_ms = now_ms;
+    }
 }
 
 static void run_iteration(struct lq_supervisor *supervisor)

@@ -30,6 +30,7 @@ struct lq_supervisor {
     bool term_passed_on;             /* TERM from the frontend was forwarded to the command */
     struct lq_operation *renewal;    /* the renewal in flight, or NULL */
     struct loquet_why renewal_error; /* why the last renewal failed */
+    uint64_t stall_ms, stall_end_ms; /* the latest stall since the last confirmed renewal */
     bool ending_leftover;
 };
 

@@ -1,6 +1,7 @@
 /* Renews and releases the lock of `loquet run` in the supervisor process, and handles its loss. */
 #include "lq_blocking_request.h"
 #include "lq_check.h"
+#include "lq_error_text.h"
 #include "lq_supervisor_impl.h"
 #include "lq_time.h"
 
@@ -52,7 +53,10 @@ const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor)
     if (supervisor->run->cli->no_renew) {
         return "its lease expired and was not renewed (--no-renew)";
     }
-    if (supervisor->renewal != NULL) {
+    if (!lq_error_text_stall(supervisor->stall_ms, supervisor->run->held.lease_ms,
+                             supervisor->renewal_error.text,
+                             sizeof supervisor->renewal_error.text) &&
+        supervisor->renewal != NULL) {
         lq_core_last_error(supervisor->renewal, &outcome);
         lq_server_set_explain(&supervisor->run->driver->cluster, &outcome,
                               &supervisor->renewal_error);
@@ -89,6 +93,9 @@ static void handle_renewal(struct lq_supervisor *supervisor,
             lq_min_hold_certain_ms(&supervisor->run->min_hold, lease_ms, outcome->sent_ms);
         lq_renewal_plan_renewed(&supervisor->plan, lease_ms, outcome->sent_ms,
                                 outcome->sent_ms + lq_renewal_plan_safe_ms(certain_ms));
+        if (outcome->sent_ms >= supervisor->stall_end_ms) {
+            supervisor->stall_ms = 0;
+        }
     } else if (outcome->result == LOQUET_NOT_HELD) {
         lq_supervisor_mark_lost(supervisor,
                                 "the server reports that this client no longer holds it");

@@ -148,6 +148,7 @@ START_TEST(idle_connections_end)
     ck_assert_uint_eq(closed(), 1);
     (void)acquire(60000, 30, 11110);
     expect_no_dial(11110);
+    answer(channels[1], written(channels[1], 11110), 'P', 11110); /* the channel was quiet */
     ck_assert_uint_eq(write_acquires(channels[1], 11110, frames[1]), 1);
     lq_core_tick(core, 11115 + LQ_CHANNEL_IDLE_MS);
     ck_assert_uint_eq(closed(), 0); /* the channel is in use again */

@@ -156,6 +156,7 @@ START_TEST(silent_instance_is_dropped)
     lq_core_tick(core, 100 + LQ_INSTANCE_CHECK_MS);
     ck_assert(lq_core_is_closed(old));
     expect_no_dial(2100);
+    answer_ping(new, 2100); /* the channel was quiet */
     ck_assert_int_eq(written(new, 2100).op, 'A');
 }
 END_TEST

@@ -38,8 +38,8 @@ START_TEST(requests_wait_for_the_handshake_response)
     channel = connect_probing(1000);
     ping = expect_ping(channel, 1000);
     ck_assert(lq_core_is_open(channel) && lq_core_is_waiting(core));
-    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_PROBE_TIMEOUT_MS);
-    expect_no_dial(1500);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_STAGGER_MS);
+    expect_no_dial(1249);
     answer(channel, ping, 'P', 1500);
     frame = written(channel, 1500);
     ck_assert_int_eq(frame.op, 'A');

@@ -121,7 +121,7 @@ static struct lq_frame confirming(uint32_t lease_s, uint64_t waited_ms,
     struct lq_channel *channel = acquire_sent(60000, lease_s, 1000, &frame);
     answer(channel, frame, 'A', 1000 + waited_ms);
     expect_nothing(1000 + waited_ms);
-    *ret_channel = connect_now(1000 + waited_ms);
+    *ret_channel = channel; /* the renewal does not wait for another connection */
     frame = written(*ret_channel, 1002 + waited_ms);
     ck_assert_int_eq(frame.op, 'K');
     ck_assert_uint_eq(frame.token, TOKEN);
@@ -181,15 +181,14 @@ START_TEST(cancel_during_confirmation_releases_the_grant)
 {
     struct lq_frame frame;
     struct lq_operation *request = acquire(60000, 30, 1000);
-    struct lq_channel *channel = connect_now(1000), *common;
+    struct lq_channel *channel = connect_now(1000);
     frame = written(channel, 1000);
     answer(channel, frame, 'A', 17000);
-    common = connect_now(17000);
-    frame = written(common, 17000);
+    frame = written(channel, 17000);
     lq_core_cancel(core, request, 17001);
     expect(LOQUET_INDETERMINATE, 17001);
-    answer(common, frame, 'K', 17001);
-    expect_cleanup_release(common, 17002);
+    answer(channel, frame, 'K', 17001);
+    expect_cleanup_release(NULL, 17002);
 }
 END_TEST
 

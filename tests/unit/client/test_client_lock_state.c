@@ -323,12 +323,10 @@ START_TEST(unanswered_grant_confirmation_may_still_execute)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
-    struct lq_channel *common;
 
     answer(channel, frame, 'A', 17000);
-    common = connect_now(17000);
-    (void)written(common, 17000);
-    lq_core_lost(core, common, 17001, LQ_WHY_EOF, 0);
+    (void)written(channel, 17000);
+    lq_core_lost(core, channel, 17001, LQ_WHY_EOF, 0);
     expect(LOQUET_ACQUIRED, 17001);
     ck_assert_uint_eq(outcome.n_stray, 1);
     lq_lock_state_granted(&state, 30000, &outcome);

@@ -96,7 +96,7 @@ END_TEST
 
 START_TEST(handshake_progress_extends_deadline)
 {
-    (void)acquire(0, 30, 1000);
+    (void)acquire(60000, 30, 1000);
     lq_core_connected(core, start_handshake(1000), 1900);
     lq_core_tick(core, 1899 + LQ_TLS_VERIFY_MS);
     expect_no_dial(1899 + LQ_TLS_VERIFY_MS);

@@ -10,29 +10,26 @@
 
 /* ---- Results. */
 
-static bool contains(const struct loquet_why *why, const char *phrase)
-{
-    return strstr(why->text, phrase) != NULL;
-}
-
 /* Returns the word that this driver reports ("held", "busy" and so on) for a request that was
- * definitely not executed. One result code of the library can stand for several words, so the error
- * text is checked too. */
-static const char *refusal(enum loquet_result result, const struct loquet_why *why)
+ * definitely not executed. */
+static const char *refusal(const struct loquet_why *why)
 {
-    if (result == LOQUET_TIMEOUT && contains(why, "is held")) {
+    switch ((int)loquet_why_error(why)) {
+    case LOQUET_ERROR_HELD:
         return "held";
-    }
-    if (result == LOQUET_BUSY && contains(why, "at a limit")) {
+    case LOQUET_ERROR_BUSY:
         return "busy";
-    }
-    if (result == LOQUET_DENIED || contains(why, "lacks the right")) {
+    case LOQUET_ERROR_DENIED:
+    case LOQUET_ERROR_TLS:
         return "denied";
-    }
-    if (contains(why, "being closed") || contains(why, "was canceled")) {
+    case LOQUET_ERROR_CLOSED:
+    case LOQUET_ERROR_CANCELED:
         return "closed";
+    case LOQUET_ERROR_INVALID:
+        return "invalid";
+    default:
+        return "unavailable";
     }
-    return result == LOQUET_INVALID ? "invalid" : "unavailable";
 }
 
 static const char *result_word(const struct lq_command *command, enum loquet_result result,
@@ -47,7 +44,7 @@ static const char *result_word(const struct lq_command *command, enum loquet_res
     if (result == LOQUET_NOT_HELD) {
         return "lost";
     }
-    return result == LOQUET_TIMEOUT && command->is_cancelled ? "cancelled" : refusal(result, why);
+    return result == LOQUET_TIMEOUT && command->is_cancelled ? "cancelled" : refusal(why);
 }
 
 static void report_result(const struct lq_command *command, enum loquet_result result,
@@ -59,20 +56,36 @@ static void report_result(const struct lq_command *command, enum loquet_result r
     lq_line_write(why->text, "%s %s text=", command->line.number, is_none ? "none" : word);
 }
 
-static void report_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
+static void report_loss(const struct lq_command *command, const char *text)
 {
-    const struct lq_command *command = context;
+    lq_line_write(text, "* lost lock=%s text=", lq_line_field(&command->line, "lock").value);
+}
 
+/* The locks whose loss callbacks have run in this thread, oldest first. The events that follow, in
+ * the same order, have the messages. */
+static _Thread_local const struct lq_command *losses[CALLERS_MAX];
+static _Thread_local size_t n_losses, n_reported;
+
+static void on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
+{
     (void)ticket;
-    lq_line_write(loss == LOQUET_LOSS_CERTAIN ? "certain" : "possible",
-                  "* lost lock=%s text=", lq_line_field(&command->line, "lock").value);
+    (void)loss;
+    losses[n_losses++ % CALLERS_MAX] = context;
+}
+
+static void on_event(const struct loquet_event *event, void *context)
+{
+    (void)context;
+    if (event->kind == LOQUET_EVENT_LOST && n_reported < n_losses) {
+        report_loss(losses[n_reported++ % CALLERS_MAX], event->message);
+    }
 }
 
 static void report_lock(struct lq_command *command, struct loquet_ticket *ticket)
 {
     command->ticket = ticket;
-    if (lq_line_number(&command->line, "keep") == 1 && !loquet_keep(ticket, report_loss, command)) {
-        report_loss(ticket, LOQUET_LOSS_POSSIBLE, command);
+    if (lq_line_number(&command->line, "keep") == 1 && !loquet_keep(ticket, on_lost, command)) {
+        report_loss(command, "it is not held");
     }
     lq_line_write("", "%s ok token=%" PRIu64, command->line.number, loquet_ticket_token(ticket));
 }
@@ -92,10 +105,14 @@ static void run_open(struct lq_command *command)
                                      .name = lq_line_field(line, "name").value,
                                      .cert = lq_line_field(line, "cert").value,
                                      .key = lq_line_field(line, "key").value,
-                                     .ca = lq_line_field(line, "ca").value};
+                                     .ca = lq_line_field(line, "ca").value,
+                                     .tls = lq_line_number(line, "tls") == 1};
     struct loquet_why why = {0};
 
     command->client = loquet_open_with(&options, &why);
+    if (command->client != NULL) {
+        loquet_on_event(command->client, on_event, NULL);
+    }
     lq_line_write(why.text, "%s %s text=", line->number,
                   command->client != NULL ? "ok" : "invalid");
 }
@@ -238,6 +255,7 @@ static void run_pairs(struct lq_command *command)
     if (n > CALLERS_MAX) {
         lq_line_die("too many callers");
     }
+    loquet_on_event(command->subject->client, NULL, NULL);
     for (uint32_t i = 0; i < n; i++) {
         callers[i] = (struct caller){.client = command->subject->client, .until_ms = until_ms};
         (void)snprintf(callers[i].key, sizeof callers[i].key, "%.100s%u",

@@ -1,0 +1,418 @@
+/* The functions of loquet_testing.h, and the thread that serves a fake's connections. */
+#include "loquet_testing.h"
+
+#include "lq_fake_table.h"
+#include "lq_heap.h" /* for lq_earlier */
+#include "lq_key.h"
+#include "lq_mem.h"
+#include "lq_thread.h"
+#include "lq_transport.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* The longest sleep of the thread, so that the timeout fits in an int. */
+#define SLEEP_MAX_MS 60000
+
+struct connection {
+    struct lq_list link;
+    struct lq_fake_session session;
+    int fd;
+    size_t in_len;
+    uint8_t in[4 * LQ_FRAME_MAX];
+};
+
+struct client {
+    struct lq_list link;
+    void *client;
+    lq_transport_revoke_fn *revoke;
+};
+
+/* The locking order is `clients_mutex`, a client's own mutex, `mutex`. */
+struct loquet_fake {
+    struct loquet_transport transport;
+    pthread_t thread;
+    int wake_fd;
+    pthread_mutex_t clients_mutex;
+    struct lq_list clients;
+
+    pthread_mutex_t mutex; /* guards the remaining fields */
+    struct lq_fake_table table;
+    struct lq_list connections;
+    size_t n_connections;
+    enum loquet_result failure; /* for the next acquire; LOQUET_ACQUIRED for none */
+    bool is_down, is_closing;
+};
+
+static void enter(struct loquet_fake *fake)
+{
+    LQ_CHECK(pthread_mutex_lock(&fake->mutex) == 0);
+    (void)lq_fake_table_advance(&fake->table, loquet_now_ms());
+}
+
+/* Unlocks the fake, and wakes its thread to send any new responses. */
+static void leave(struct loquet_fake *fake)
+{
+    LQ_CHECK(eventfd_write(fake->wake_fd, 1) == 0);
+    LQ_CHECK(pthread_mutex_unlock(&fake->mutex) == 0);
+}
+
+/* ---- Connections. */
+
+static struct connection *connection_at(struct lq_list *link)
+{
+    return LQ_CONTAINER(link, struct connection, link);
+}
+
+static void flush(struct connection *connection)
+{
+    struct lq_fake_session *session = &connection->session;
+    ssize_t n = 0;
+
+    if (session->out_len > 0) {
+        n = send(connection->fd, session->out, session->out_len, MSG_NOSIGNAL);
+    }
+    if (n > 0) {
+        session->out_len -= (size_t)n;
+        memmove(session->out, session->out + n, session->out_len);
+    }
+}
+
+static void disconnect(struct loquet_fake *fake, struct connection *connection)
+{
+    flush(connection);
+    lq_fake_table_forget(&fake->table, &connection->session);
+    lq_list_remove(&connection->link);
+    fake->n_connections--;
+    (void)shutdown(connection->fd, SHUT_RDWR); /* a poll in progress would delay the close */
+    (void)close(connection->fd);
+    lq_free(connection->session.out);
+    lq_free(connection);
+}
+
+/* Executes a request, or injects the failure. Returns false if the connection must break. */
+static bool execute(struct loquet_fake *fake, struct lq_fake_session *session,
+                    struct lq_frame *request)
+{
+    enum loquet_result failure = LOQUET_ACQUIRED;
+    size_t out_len = session->out_len;
+
+    if (request->op == LQ_OP_ACQUIRE || request->op == LQ_OP_SHARE) {
+        failure = fake->failure;
+        fake->failure = LOQUET_ACQUIRED;
+    }
+    if (failure == LOQUET_BUSY) {
+        request->op = LQ_OP_BUSY;
+        lq_fake_session_send(session, request);
+        return true;
+    }
+    lq_fake_table_execute(&fake->table, session, request);
+    if (failure == LOQUET_INDETERMINATE) {
+        session->out_len = out_len;
+    }
+    return failure != LOQUET_INDETERMINATE;
+}
+
+/* Executes the requests that have arrived. Returns false if the connection has ended. */
+static bool receive(struct loquet_fake *fake, struct connection *connection)
+{
+    ssize_t n = recv(connection->fd, connection->in + connection->in_len,
+                     sizeof connection->in - connection->in_len, 0);
+    struct lq_frame request;
+    size_t at = 0, used;
+
+    if (n <= 0) {
+        return n < 0 && errno == EAGAIN;
+    }
+    connection->in_len += (size_t)n;
+    while (lq_request_decode(connection->in + at, connection->in_len - at, &request, &used) ==
+           LQ_DECODED_FRAME) {
+        at += used;
+        if (!execute(fake, &connection->session, &request)) {
+            return false;
+        }
+    }
+    connection->in_len -= at;
+    memmove(connection->in, connection->in + at, connection->in_len);
+    return true;
+}
+
+/* Sends the pending responses, and then sleeps with the mutex released until there is work. */
+static void await_work(struct loquet_fake *fake)
+{
+    uint64_t now_ms = loquet_now_ms(), due_ms = lq_fake_table_advance(&fake->table, now_ms);
+    struct pollfd *pollfds = lq_calloc(1 + fake->n_connections, sizeof *pollfds);
+    eventfd_t unused;
+    nfds_t n = 0;
+
+    pollfds[n++] = (struct pollfd){.fd = fake->wake_fd, .events = POLLIN};
+    for (struct lq_list *at = fake->connections.next; at != &fake->connections; at = at->next) {
+        struct connection *connection = connection_at(at);
+        flush(connection);
+        pollfds[n++] =
+            (struct pollfd){.fd = connection->fd,
+                            .events = connection->session.out_len > 0 ? POLLIN | POLLOUT : POLLIN};
+    }
+    LQ_CHECK(pthread_mutex_unlock(&fake->mutex) == 0);
+    (void)poll(pollfds, n, (int)lq_earlier(due_ms - now_ms, SLEEP_MAX_MS));
+    (void)eventfd_read(fake->wake_fd, &unused);
+    lq_free(pollfds);
+    enter(fake);
+}
+
+static void *serve(void *argument)
+{
+    struct loquet_fake *fake = argument;
+
+    enter(fake);
+    while (!fake->is_closing) {
+        struct lq_list *at = fake->connections.next;
+        while (at != &fake->connections) {
+            struct connection *connection = connection_at(at);
+            at = at->next;
+            if (!receive(fake, connection)) {
+                disconnect(fake, connection);
+            }
+        }
+        await_work(fake);
+    }
+    leave(fake);
+    return NULL;
+}
+
+/* ---- The transport, which clients call. */
+
+static struct loquet_fake *fake_of(struct loquet_transport *transport)
+{
+    return LQ_CONTAINER(transport, struct loquet_fake, transport);
+}
+
+static int connect_client(struct loquet_transport *transport)
+{
+    struct loquet_fake *fake = fake_of(transport);
+    int fds[2], code = 0;
+
+    enter(fake);
+    if (fake->is_down) {
+        code = ECONNREFUSED;
+    } else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) != 0) {
+        code = errno;
+    } else {
+        struct connection *connection = lq_calloc(1, sizeof *connection);
+        connection->fd = fds[1];
+        lq_list_append(&fake->connections, &connection->link);
+        fake->n_connections++;
+        leave(fake);
+        return fds[0];
+    }
+    leave(fake);
+    errno = code;
+    return -1;
+}
+
+static void attach(struct loquet_transport *transport, void *client, lq_transport_revoke_fn *revoke)
+{
+    struct loquet_fake *fake = fake_of(transport);
+    struct client *entry = lq_malloc(sizeof *entry);
+
+    *entry = (struct client){.client = client, .revoke = revoke};
+    LQ_CHECK(pthread_mutex_lock(&fake->clients_mutex) == 0);
+    lq_list_append(&fake->clients, &entry->link);
+    LQ_CHECK(pthread_mutex_unlock(&fake->clients_mutex) == 0);
+}
+
+static void detach(struct loquet_transport *transport, void *client)
+{
+    struct loquet_fake *fake = fake_of(transport);
+
+    LQ_CHECK(pthread_mutex_lock(&fake->clients_mutex) == 0);
+    for (struct lq_list *at = fake->clients.next; at != &fake->clients; at = at->next) {
+        struct client *entry = LQ_CONTAINER(at, struct client, link);
+        if (entry->client == client) {
+            lq_list_remove(at);
+            lq_free(entry);
+            break;
+        }
+    }
+    LQ_CHECK(pthread_mutex_unlock(&fake->clients_mutex) == 0);
+}
+
+static void revoke_everywhere(struct loquet_fake *fake, uint64_t token)
+{
+    LQ_CHECK(pthread_mutex_lock(&fake->clients_mutex) == 0);
+    for (struct lq_list *at = fake->clients.next; at != &fake->clients; at = at->next) {
+        const struct client *entry = LQ_CONTAINER(at, struct client, link);
+        entry->revoke(entry->client, token);
+    }
+    LQ_CHECK(pthread_mutex_unlock(&fake->clients_mutex) == 0);
+}
+
+/* ---- Creating fakes and clients. */
+
+static void destroy(struct loquet_fake *fake)
+{
+    while (fake->n_connections > 0) {
+        disconnect(fake, connection_at(fake->connections.next));
+    }
+    lq_fake_table_done(&fake->table);
+    if (fake->wake_fd >= 0) {
+        (void)close(fake->wake_fd);
+    }
+    (void)pthread_mutex_destroy(&fake->mutex);
+    (void)pthread_mutex_destroy(&fake->clients_mutex);
+    lq_free(fake);
+}
+
+struct loquet_fake *loquet_fake_new(void)
+{
+    struct loquet_fake *fake = lq_calloc(1, sizeof *fake);
+
+    fake->transport =
+        (struct loquet_transport){.connect = connect_client, .attach = attach, .detach = detach};
+    LQ_CHECK(pthread_mutex_init(&fake->mutex, NULL) == 0);
+    LQ_CHECK(pthread_mutex_init(&fake->clients_mutex, NULL) == 0);
+    lq_list_init(&fake->clients);
+    lq_list_init(&fake->connections);
+    lq_fake_table_init(&fake->table);
+    fake->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (fake->wake_fd < 0 || lq_thread_start(&fake->thread, serve, fake) != 0) {
+        destroy(fake);
+        return NULL;
+    }
+    return fake;
+}
+
+void loquet_fake_free(struct loquet_fake *fake)
+{
+    if (fake != NULL) {
+        LQ_CHECK(lq_list_is_empty(&fake->clients));
+        enter(fake);
+        fake->is_closing = true;
+        leave(fake);
+        (void)pthread_join(fake->thread, NULL);
+        destroy(fake);
+    }
+}
+
+void loquet_fake_use(struct loquet_fake *fake, struct loquet_options *options)
+{
+    *options = (struct loquet_options){
+        .size = sizeof *options, .name = options->name, .transport = &fake->transport};
+}
+
+struct loquet_client *loquet_fake_open(struct loquet_fake *fake, const char *name)
+{
+    struct loquet_options options = {.name = name};
+
+    loquet_fake_use(fake, &options);
+    return loquet_open_with(&options, NULL);
+}
+
+/* ---- Controls. */
+
+static struct lq_frame frame_of(const char *key)
+{
+    return (struct lq_frame){.key = (const uint8_t *)key,
+                             .key_len = (uint16_t)strnlen(key, LQ_KEY_MAX + 1)};
+}
+
+uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t lease_ms)
+{
+    struct lq_fake_session other = {.name = "other"};
+    struct lq_frame request = frame_of(key);
+    uint64_t token = 0;
+
+    request.op = LQ_OP_ACQUIRE;
+    request.lease_s = 1;
+    enter(fake);
+    if (lq_key_is_valid(request.key, request.key_len) &&
+        lq_fake_table_claim(&fake->table, &request, 0) == NULL) {
+        struct lq_fake_claim *holder;
+        lq_fake_table_execute(&fake->table, &other, &request);
+        holder = lq_fake_table_claim(&fake->table, &request, 0);
+        holder->lease_ms = lease_ms;
+        holder->ends_ms = holder->granted_ms + lease_ms;
+        token = holder->token;
+    }
+    leave(fake);
+    lq_free(other.out);
+    return token;
+}
+
+size_t loquet_fake_expire(struct loquet_fake *fake, const char *key)
+{
+    const struct lq_frame request = frame_of(key);
+    uint64_t *tokens;
+    size_t n;
+
+    enter(fake);
+    n = lq_fake_table_lock(&fake->table, &request).n_holders;
+    tokens = lq_calloc(n + 1, sizeof *tokens);
+    for (size_t i = 0; i < n; i++) {
+        struct lq_fake_claim *oldest = lq_fake_table_claim(&fake->table, &request, 0);
+        tokens[i] = oldest->token;
+        lq_fake_table_remove(&fake->table, oldest);
+    }
+    leave(fake);
+    for (size_t i = 0; i < n; i++) {
+        revoke_everywhere(fake, tokens[i]);
+    }
+    lq_free(tokens);
+    return n;
+}
+
+void loquet_fake_set_available(struct loquet_fake *fake, bool is_available)
+{
+    const struct lq_frame goodbye = {
+        .op = LQ_OP_ERROR, .code = LQ_WIRE_SHUTTING_DOWN, .key = (const uint8_t *)""};
+
+    enter(fake);
+    fake->is_down = !is_available;
+    while (fake->is_down && fake->n_connections > 0) {
+        struct connection *connection = connection_at(fake->connections.next);
+        lq_fake_session_send(&connection->session, &goodbye);
+        disconnect(fake, connection);
+    }
+    leave(fake);
+}
+
+void loquet_fake_fail_next(struct loquet_fake *fake, enum loquet_result result)
+{
+    enter(fake);
+    fake->failure = result;
+    leave(fake);
+}
+
+size_t loquet_fake_holders(struct loquet_fake *fake, const char *key,
+                           struct loquet_fake_holder *ret_holders, size_t cap)
+{
+    const struct lq_frame request = frame_of(key);
+    size_t n;
+
+    enter(fake);
+    n = lq_fake_table_lock(&fake->table, &request).n_holders;
+    for (size_t i = 0; i < n && i < cap; i++) {
+        const struct lq_fake_claim *holder = lq_fake_table_claim(&fake->table, &request, i);
+        ret_holders[i].token = holder->token;
+        ret_holders[i].left_ms = (uint32_t)(holder->ends_ms - fake->table.now_ms);
+        (void)snprintf(ret_holders[i].name, sizeof ret_holders[i].name, "%s", holder->name);
+    }
+    leave(fake);
+    return n;
+}
+
+size_t loquet_fake_waiters(struct loquet_fake *fake, const char *key)
+{
+    const struct lq_frame request = frame_of(key);
+    size_t n;
+
+    enter(fake);
+    n = lq_fake_table_lock(&fake->table, &request).n_waiters;
+    leave(fake);
+    return n;
+}

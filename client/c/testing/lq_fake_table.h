@@ -1,0 +1,68 @@
+/* The lock table of the test double, which executes request frames. It does no I/O. It keeps all
+ * claims in one list, because tests use few locks. The server's own table is not used, so that the
+ * client library can be built without the server's dependencies. */
+#ifndef LQ_FAKE_TABLE_H
+#define LQ_FAKE_TABLE_H
+
+#include "lq_frame.h"
+#include "lq_limits.h"
+#include "lq_list.h"
+
+/* A client's connection, as far as the table is concerned. */
+struct lq_fake_session {
+    char name[LQ_NAME_MAX + 1];
+    uint8_t *out; /* the unsent responses; the session's owner frees them */
+    size_t out_len, out_cap;
+};
+
+/* A holder or a waiter. */
+struct lq_fake_claim {
+    struct lq_list link;
+    struct lq_fake_session *session; /* where a waiter's response goes; NULL for a holder */
+    uint64_t owner, token;           /* `token` is 0 for a waiter */
+    uint64_t granted_ms, ends_ms;    /* `ends_ms` is the end of the lease or of the wait */
+    uint32_t lease_ms;
+    uint16_t limit, key_len;
+    char name[LQ_NAME_MAX + 1];
+    uint8_t key[];
+};
+
+struct lq_fake_table {
+    struct lq_list claims; /* in order of arrival, so a key's holders precede its waiters */
+    uint64_t now_ms, last_token;
+};
+
+/* The state of one key. */
+struct lq_fake_lock {
+    size_t n_holders, n_waiters;
+    uint16_t limit; /* the smallest limit among the holders */
+};
+
+void lq_fake_table_init(struct lq_fake_table *table);
+void lq_fake_table_done(struct lq_fake_table *table);
+
+/* Advances the time, and ends the leases and waits that have expired. Returns when the next one
+ * expires, or LQ_NEVER. */
+uint64_t lq_fake_table_advance(struct lq_fake_table *table, uint64_t now_ms);
+
+/* Executes a request. Its response is appended to the session's output, now or later. */
+void lq_fake_table_execute(struct lq_fake_table *table, struct lq_fake_session *session,
+                           const struct lq_frame *request);
+
+/* Removes the waiters of a session that has ended. */
+void lq_fake_table_forget(struct lq_fake_table *table, const struct lq_fake_session *session);
+
+/* Removes a holder or waiter, and grants the lock to the waiters that can now have it. */
+void lq_fake_table_remove(struct lq_fake_table *table, struct lq_fake_claim *claim);
+
+/* These functions look at the key of `request`. The second returns the key's claim at `index`, or
+ * NULL. */
+struct lq_fake_lock lq_fake_table_lock(const struct lq_fake_table *table,
+                                       const struct lq_frame *request);
+struct lq_fake_claim *lq_fake_table_claim(const struct lq_fake_table *table,
+                                          const struct lq_frame *request, size_t index);
+
+/* Appends a response to a session's output. */
+void lq_fake_session_send(struct lq_fake_session *session, const struct lq_frame *response);
+
+#endif

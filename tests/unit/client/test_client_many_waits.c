@@ -1,0 +1,105 @@
+/* Tests that waiting acquires share connections when the client may not open more. */
+#include "support/client_rig.h"
+
+#include <errno.h>
+
+/* Writes all of the channel's output, and returns the number of frames with the opcode `op`. */
+static size_t count_written(struct lq_channel *channel, char op, uint64_t now_ms)
+{
+    size_t n = 0, len;
+
+    while ((void)lq_core_output(core, channel, now_ms, &len), len > 0) {
+        n += written(channel, now_ms).op == op;
+    }
+    return n;
+}
+
+static void acquire_many(size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        (void)acquire(60000, 30, 1000);
+    }
+}
+
+static void refuse_connection(bool is_quota)
+{
+    struct lq_channel *channel = dial(1000);
+
+    lq_core_lost(core, channel, 1000, is_quota ? LQ_WHY_CONNECTION_QUOTA : LQ_WHY_DIAL,
+                 is_quota ? 0 : EMFILE);
+    expect_no_dial(1000);
+    expect_nothing(1000);
+}
+
+START_TEST(waits_are_spread_over_the_maximum)
+{
+    struct lq_channel *channels[LQ_CHANNEL_WAITING_MAX];
+
+    acquire_many((size_t)20 * LQ_CHANNEL_WAITING_MAX);
+    for (size_t i = 0; i < LQ_CHANNEL_WAITING_MAX; i++) {
+        channels[i] = connect_now(1000);
+    }
+    expect_no_dial(1000);
+    for (size_t i = 0; i < LQ_CHANNEL_WAITING_MAX; i++) {
+        ck_assert_uint_eq(count_written(channels[i], 'A', 1000), 20);
+    }
+    (void)submit(LQ_GOAL_RELEASE, 1000); /* a release still gets a connection of its own */
+    ck_assert_int_eq(written(connect_now(1000), 1000).op, 'R');
+}
+END_TEST
+
+/* The bits of `_i` select the limit, and the kind of the only connection. */
+START_TEST(all_requests_share_the_only_connection)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel = acquire_sent((_i & 1) != 0 ? 60000 : 0, 30, 1000, &frame);
+
+    acquire_many(30);
+    refuse_connection((_i & 2) != 0);
+    ck_assert_uint_eq(count_written(channel, 'A', 1000), 30);
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    ck_assert_int_eq(written(channel, 1000).op, 'R');
+    ck_assert_uint_eq(core->dial.failures, 0);
+    (void)acquire(60000, 30, 1000 + LQ_CHANNEL_SCARCE_MS); /* the limit may be gone by now */
+    (void)dial(1000 + LQ_CHANNEL_SCARCE_MS);
+}
+END_TEST
+
+START_TEST(without_any_connection_the_limit_is_an_error)
+{
+    (void)acquire(0, 30, 1000);
+    lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, EMFILE);
+    expect(LOQUET_CLOSED, 1000);
+    ck_assert_int_eq(outcome.code, EMFILE);
+}
+END_TEST
+
+START_TEST(cancels_may_exceed_the_output_buffer)
+{
+    const size_t n = LQ_CHANNEL_OUT_MAX / 8;
+    struct lq_channel *channel;
+
+    acquire_many(n);
+    channel = connect_now(1000);
+    refuse_connection(false);
+    ck_assert_uint_eq(count_written(channel, 'A', 1000), n);
+    lq_core_shutdown(core, 1001);
+    ck_assert_uint_eq(count_written(channel, 'C', 1001), n);
+    ck_assert_ptr_null(lq_core_next_output(core));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client many waits");
+    TCase *tcase = tcase_create("client many waits");
+
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_set_timeout(tcase, 60);
+    tcase_add_test(tcase, waits_are_spread_over_the_maximum);
+    tcase_add_loop_test(tcase, all_requests_share_the_only_connection, 0, 4);
+    tcase_add_test(tcase, without_any_connection_the_limit_is_an_error);
+    tcase_add_test(tcase, cancels_may_exceed_the_output_buffer);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,329 @@
+/* Tests how the client core copes with silence: racing connections, the probe of a quiet
+ * connection, stalls of the client itself, and DNS lookups before a request fails. */
+#include "lq_lease.h"
+#include "support/client_rig.h"
+
+#include <errno.h>
+
+static void setup_three(void)
+{
+    use_addresses(3);
+}
+
+/* Returns a channel whose server has accepted the connection, but does not respond. */
+static struct lq_channel *connect_frozen(uint64_t now_ms, struct lq_frame *ret_probe)
+{
+    struct lq_channel *channel = dial(now_ms);
+
+    lq_core_connected(core, channel, now_ms);
+    *ret_probe = probes_written(channel, now_ms);
+    return channel;
+}
+
+/* Returns a channel that carried an acquire at the time 1000, and has been idle since. */
+static struct lq_channel *used_channel(uint32_t wait_ms)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel = acquire_sent(wait_ms, 30, 1000, &frame);
+
+    answer(channel, frame, 'T', 1000);
+    expect(LOQUET_TIMEOUT, 1000);
+    return channel;
+}
+
+static struct lq_frame only_ping(struct lq_channel *channel, uint64_t now_ms)
+{
+    struct lq_frame ping = written(channel, now_ms);
+
+    ck_assert_int_eq(ping.op, 'P');
+    expect_silence(channel, now_ms);
+    expect_no_dial(now_ms);
+    return ping;
+}
+
+/* ---- Racing. */
+
+START_TEST(stagger_follows_the_wait)
+{
+    static const uint32_t waits_ms[] = {0, 60000, 600, 12}, staggers_ms[] = {250, 250, 100, 5};
+    uint64_t now_ms = 1000 + staggers_ms[_i];
+    struct lq_channel *frozen, *live;
+    struct lq_frame probe;
+
+    (void)acquire(waits_ms[_i], 30, 1000);
+    frozen = connect_frozen(1000, &probe);
+    ck_assert_uint_eq(lq_core_due_ms(core), now_ms);
+    lq_core_tick(core, now_ms);
+    ck_assert(lq_core_is_open(frozen));
+    live = connect_now(now_ms);
+    ck_assert_int_eq(written(live, now_ms).op, 'A');
+    ck_assert(lq_core_is_closed(frozen));
+    ck_assert_uint_eq(core->dial.at, live->address);
+}
+END_TEST
+
+START_TEST(any_attempt_may_win)
+{
+    struct lq_channel *channels[3];
+    struct lq_frame probes[3];
+
+    (void)acquire(0, 30, 1000);
+    for (uint64_t i = 0; i < 3; i++) {
+        lq_core_tick(core, 1000 + 250 * i);
+        channels[i] = connect_frozen(1000 + 250 * i, &probes[i]);
+    }
+    lq_core_tick(core, 1750);
+    expect_no_dial(1750); /* every address has an attempt already */
+    answer(channels[_i], probes[_i], 'P', 1760);
+    ck_assert_int_eq(written(channels[_i], 1760).op, 'A');
+    ck_assert_uint_eq(closed(), 2);
+}
+END_TEST
+
+START_TEST(short_wait_hurries_a_race)
+{
+    (void)acquire(60000, 30, 1000);
+    (void)dial(1000);
+    (void)acquire(50, 30, 1010);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1010);
+}
+END_TEST
+
+START_TEST(unready_server_does_not_win)
+{
+    struct lq_channel *slow, *unready;
+    struct lq_frame slow_probe, probe;
+
+    (void)acquire(60000, 30, 1000);
+    slow = connect_frozen(1000, &slow_probe);
+    lq_core_tick(core, 1250);
+    unready = connect_frozen(1250, &probe);
+    inform(unready, false, 1251);
+    answer(unready, probe, 'P', 1251);
+    (void)dial(1251);
+    answer(slow, slow_probe, 'P', 1252);
+    ck_assert_int_eq(written(slow, 1252).op, 'A');
+}
+END_TEST
+
+/* ---- The probe of a quiet connection. */
+
+START_TEST(one_ping_precedes_all_acquires)
+{
+    uint32_t wait_ms = _i == 0 ? 0 : 9000;
+    struct lq_channel *channel = used_channel(wait_ms);
+
+    (void)acquire(wait_ms, 30, 2000);
+    (void)acquire(wait_ms, 30, 2000);
+    answer(channel, only_ping(channel, 2000), 'P', 2001);
+    ck_assert_int_eq(written(channel, 2001).op, 'A');
+    ck_assert_int_eq(written(channel, 2001).op, 'A');
+}
+END_TEST
+
+START_TEST(busy_connection_is_not_pinged)
+{
+    struct lq_channel *channel = used_channel(0);
+
+    (void)acquire(0, 30, 1999);
+    ck_assert_int_eq(written(channel, 1999).op, 'A');
+}
+END_TEST
+
+START_TEST(release_overtakes_a_held_back_acquire)
+{
+    struct lq_channel *channel = used_channel(0);
+
+    (void)acquire(0, 30, 2000);
+    (void)only_ping(channel, 2000);
+    (void)submit(LQ_GOAL_RELEASE, 2000);
+    ck_assert_int_eq(written(channel, 2000).op, 'R');
+    expect_silence(channel, 2000);
+}
+END_TEST
+
+START_TEST(ping_is_skipped_without_time_for_it)
+{
+    struct lq_channel *channel = used_channel(9000);
+
+    channel->rtt_ms = 40;
+    (void)acquire(_i == 0 ? 119 : 120, 30, 2000);
+    ck_assert_int_eq(written(channel, 2000).op, _i == 0 ? 'A' : 'P');
+}
+END_TEST
+
+START_TEST(reset_leaves_the_acquire_unsent)
+{
+    struct lq_channel *channel;
+
+    use_addresses(1);
+    channel = used_channel(0);
+    (void)acquire(0, 30, 2000);
+    (void)only_ping(channel, 2000);
+    lq_core_lost(core, channel, 2001, LQ_WHY_BROKEN, ECONNRESET);
+    ck_assert(lq_core_wants_lookup(core));
+    ck_assert_int_eq(written(connect_now(2001), 2001).op, 'A');
+}
+END_TEST
+
+/* The bits of `_i` select one address or three, a wait or none, and which connection wins. */
+START_TEST(missing_pong_starts_a_race)
+{
+    uint32_t wait_ms = (_i & 1) != 0 ? 9000 : 0;
+    struct lq_channel *channels[2];
+    struct lq_frame pings[2];
+    int winner = _i >> 2;
+
+    use_addresses((_i & 2) != 0 ? 3 : 1);
+    channels[0] = used_channel(wait_ms);
+    (void)acquire(wait_ms, 30, 2000);
+    pings[0] = only_ping(channels[0], 2000);
+    lq_core_tick(core, 2250);
+    channels[1] = connect_frozen(2250, &pings[1]);
+    ck_assert((channels[0]->address != channels[1]->address) == ((_i & 2) != 0));
+    answer(channels[winner], pings[winner], 'P', 2260);
+    ck_assert_int_eq(written(channels[winner], 2260).op, 'A');
+    expect_silence(channels[1 - winner], 2260);
+}
+END_TEST
+
+START_TEST(held_back_acquire_fails_definitely)
+{
+    struct lq_channel *channel = used_channel(9000);
+
+    (void)acquire(300, 30, 2000);
+    (void)only_ping(channel, 2000);
+    lq_core_tick(core, 2300);
+    expect(LOQUET_TIMEOUT, 2300);
+    ck_assert(!outcome.maybe_sent);
+}
+END_TEST
+
+/* ---- Stalls of the client. */
+
+static void run_at(uint64_t now_ms)
+{
+    lq_core_wake(core, now_ms);
+    lq_core_tick(core, now_ms);
+}
+
+START_TEST(silence_is_excused_once)
+{
+    struct lq_frame frame;
+    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
+
+    run_at(3000);
+    ck_assert_int_eq(written(channel, 3000).op, 'P');
+    ck_assert_uint_eq(lq_core_stall_ms(core, 0), 0);
+    run_at(10000);
+    ck_assert(lq_core_is_open(channel));
+    ck_assert_uint_eq(lq_core_stall_ms(core, 9999), 2000);
+    ck_assert_uint_eq(lq_core_stall_ms(core, 10000), 0);
+    run_at(_i == 0 ? 10000 + LQ_STALL_CREDIT_MS : 20000);
+    ck_assert(lq_core_is_closed(channel));
+}
+END_TEST
+
+START_TEST(stall_moves_the_failover_but_not_the_deadline)
+{
+    struct lq_channel *channel;
+
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    channel = connect_now(1000);
+    (void)written(channel, 1000);
+    run_at(3900);
+    expect_no_dial(3900);
+    run_at(4000);
+    expect(LOQUET_INDETERMINATE, 4000);
+}
+END_TEST
+
+/* The second case has another acquire still waiting on the channel. */
+START_TEST(renewal_uses_the_channel_of_the_grant)
+{
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
+    struct lq_lease lease = {0};
+    struct lq_frame frame;
+    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
+
+    if (_i == 1) {
+        (void)acquire(60000, 30, 1000);
+        (void)written(channel, 1000);
+    }
+    answer(channel, frame, 'A', 1000);
+    expect(LOQUET_ACQUIRED, 1000);
+    lq_core_start_auto_renewal(core, &lease, &lock,
+                               &(struct lq_lease_info){1000, 30000, UINT32_MAX});
+    run_at(12000);
+    expect_no_dial(12000);
+    if (_i == 1) {
+        ck_assert_int_eq(written(channel, 12000).op, 'P');
+    }
+    ck_assert_int_eq(written(channel, 12000).op, 'K');
+    lq_core_stop_auto_renewal(core, &lease);
+}
+END_TEST
+
+/* ---- DNS lookups. */
+
+START_TEST(failure_waits_for_one_lookup)
+{
+    use_addresses(1);
+    lq_core_resolved(core, 1);
+    (void)acquire(0, 30, 2000);
+    lq_core_lost(core, dial(2000), 2000, LQ_WHY_DIAL, ECONNREFUSED);
+    expect_nothing(2000);
+    ck_assert(lq_core_wants_lookup(core));
+    if (_i == 0) { /* the name has moved */
+        lq_core_set_addresses(core, 1, NULL);
+        lq_core_resolved(core, 2010);
+        ck_assert_int_eq(written(connect_now(2020), 2020).op, 'A');
+        return;
+    }
+    if (_i == 1) { /* the name has not moved; otherwise the resolver hangs */
+        lq_core_resolved(core, 2010);
+    }
+    lq_core_lost(core, dial(2020), _i == 1 ? 2020 : 2000 + LQ_LOOKUP_MS, LQ_WHY_DIAL, ECONNREFUSED);
+    expect(LOQUET_CLOSED, 3000);
+}
+END_TEST
+
+START_TEST(late_name_does_not_abort_a_dial)
+{
+    struct lq_channel *channel;
+    struct lq_frame probe;
+
+    (void)acquire(0, 30, 1000);
+    channel = connect_frozen(1000, &probe);
+    lq_core_set_addresses(core, 4, (const size_t[]){1, 2, 3});
+    answer(channel, probe, 'P', 1001);
+    ck_assert_int_eq(written(channel, 1001).op, 'A');
+    ck_assert_uint_eq(core->dial.at, channel->address);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client racing");
+    TCase *tcase = tcase_create("client racing");
+
+    tcase_add_checked_fixture(tcase, setup_three, teardown);
+    tcase_add_loop_test(tcase, stagger_follows_the_wait, 0, 4);
+    tcase_add_loop_test(tcase, any_attempt_may_win, 0, 3);
+    tcase_add_test(tcase, short_wait_hurries_a_race);
+    tcase_add_test(tcase, unready_server_does_not_win);
+    tcase_add_loop_test(tcase, one_ping_precedes_all_acquires, 0, 2);
+    tcase_add_test(tcase, busy_connection_is_not_pinged);
+    tcase_add_test(tcase, release_overtakes_a_held_back_acquire);
+    tcase_add_loop_test(tcase, ping_is_skipped_without_time_for_it, 0, 2);
+    tcase_add_test(tcase, reset_leaves_the_acquire_unsent);
+    tcase_add_loop_test(tcase, missing_pong_starts_a_race, 0, 8);
+    tcase_add_test(tcase, held_back_acquire_fails_definitely);
+    tcase_add_loop_test(tcase, silence_is_excused_once, 0, 2);
+    tcase_add_test(tcase, stall_moves_the_failover_but_not_the_deadline);
+    tcase_add_loop_test(tcase, renewal_uses_the_channel_of_the_grant, 0, 2);
+    tcase_add_loop_test(tcase, failure_waits_for_one_lookup, 0, 3);
+    tcase_add_test(tcase, late_name_does_not_abort_a_dial);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}
