@@ -24,7 +24,6 @@ enum loquet_error lq_error_class_of(const struct lq_operation_outcome *outcome)
     case LQ_WHY_HELD:
         return LOQUET_ERROR_HELD;
     case LQ_WHY_FULL:
-    case LQ_WHY_CONNECTION_QUOTA:
         return LOQUET_ERROR_BUSY;
     case LQ_WHY_NOT_HELD:
         return LOQUET_ERROR_LOST;

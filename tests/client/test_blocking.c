@@ -95,13 +95,13 @@ START_TEST(held_by_another)
     uint64_t began_ms = loquet_now_ms();
 
     ck_assert_int_eq(acquire("k", 0, 30, &other), LOQUET_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(why.text, "held by another"));
+    ck_assert_ptr_nonnull(strstr(why.text, "held by this client"));
     ck_assert_str_eq(why.endpoint, server.endpoint);
+    loquet_ticket_free(ticket); /* the lock stays held, but the client no longer knows of it */
     ck_assert_int_eq(acquire("k", 300, 30, &other), LOQUET_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(why.text, "held by another"));
     ck_assert_uint_ge(loquet_now_ms() - began_ms, 300);
     ck_assert_ptr_null(other);
-    loquet_ticket_free(ticket); /* the lock stays held */
     ck_assert_int_eq(acquire("k", 0, 30, &other), LOQUET_TIMEOUT);
 }
 END_TEST

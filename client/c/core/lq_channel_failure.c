@@ -242,7 +242,7 @@ void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, ui
  * channels to its server, which resume if they respond before a new connection does. */
 static void suspect(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    const struct lq_fault silence = {.why = LQ_WHY_PING_TIMEOUT, .address = channel->address};
+    size_t address = channel->address;
     struct lq_list *at = core->open.next;
 
     channel->stagger_ms = LQ_NEVER;
@@ -250,19 +250,19 @@ static void suspect(struct lq_core *core, struct lq_channel *channel, uint64_t n
     while (at != &core->open) {
         struct lq_channel *other = LQ_CONTAINER(at, struct lq_channel, link);
         at = at->next;
-        if (other->address == silence.address && lq_channel_is_usable(other) &&
+        if (other->address == address && lq_channel_is_usable(other) &&
             lq_channel_is_stale(other, now_ms)) {
             other->is_quiet = other->is_suspect = true;
             lq_channel_ping(core, other, now_ms);
             suspend(core, other, now_ms);
         }
     }
-    if (silence.address == core->dial.at) {
+    if (address == core->dial.at) {
         lq_dial_try(&core->dial, lq_dial_next(&core->dial));
     }
     core->wants_lookup = true;
     lq_channel_pool_assign(core);
-    lq_operation_notify_queued(core, &silence, now_ms);
+    lq_operation_note_silence(core, address);
 }
 
 void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)

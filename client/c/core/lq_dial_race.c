@@ -56,16 +56,12 @@ static void switch_address(struct lq_core *core, size_t address, uint64_t now_ms
 
 void lq_dial_race_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    const struct lq_fault silence = {.why = LQ_WHY_PING_TIMEOUT, .address = channel->address};
-
     park(core, channel, now_ms);
     if (channel->attempt == core->dial.attempt) {
         switch_address(core, lq_dial_next(&core->dial), now_ms);
     }
-    /* A previous rejection is more informative than a timeout, so do not replace it. */
-    if (lq_channel_is_reached(channel) &&
-        core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) {
-        lq_operation_notify_queued(core, &silence, now_ms);
+    if (lq_channel_is_reached(channel)) {
+        lq_operation_note_silence(core, channel->address);
     }
 }
 

@@ -235,6 +235,10 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
 void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault,
                                 uint64_t now_ms);
 
+/* Reports to all queued requests that an address has not responded within the stagger. That may be a
+ * very short time, so it does not replace an earlier error. */
+void lq_operation_note_silence(struct lq_core *core, size_t address);
+
 /* ---- Deadlines and cancellation (lq_operation_deadline.c). */
 
 /* Cancels an acquire. See lq_core_cancel_by. */

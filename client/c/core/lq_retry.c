@@ -260,3 +260,18 @@ void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fau
         }
     }
 }
+
+void lq_operation_note_silence(struct lq_core *core, size_t address)
+{
+    const struct lq_fault silence = {.why = LQ_WHY_PING_TIMEOUT, .address = address};
+
+    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+        struct lq_list *queue = &core->queues[kind];
+        for (struct lq_list *at = queue->next; at != queue; at = at->next) {
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            if (request->outcome.why == LQ_WHY_NOTHING) {
+                record_fault(request, &silence);
+            }
+        }
+    }
+}

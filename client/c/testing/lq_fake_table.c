@@ -226,11 +226,11 @@ static void describe(const struct lq_fake_table *table, struct lq_fake_session *
 
     response.holders = (uint16_t)lock.n_holders;
     response.waiters = (uint32_t)lock.n_waiters;
-    response.limit = lock.n_holders > 0 ? lock.limit : 0;
     if (request->index < lock.n_holders) {
         const struct lq_fake_claim *holder = lq_fake_table_claim(table, request, request->index);
         (void)snprintf(name, sizeof name, "fake%s%s", holder->name[0] != '\0' ? " " : "",
                        holder->name);
+        response.limit = lock.limit;
         response.held_ms = table->now_ms - holder->granted_ms;
         response.lease_ms = (uint32_t)(holder->ends_ms - table->now_ms);
     }

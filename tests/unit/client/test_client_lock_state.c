@@ -327,6 +327,7 @@ START_TEST(unanswered_grant_confirmation_may_still_execute)
     answer(channel, frame, 'A', 17000);
     (void)written(channel, 17000);
     lq_core_lost(core, channel, 17001, LQ_WHY_EOF, 0);
+    lq_core_lost(core, dial(17001), 17001, LQ_WHY_DIAL, 111);
     expect(LOQUET_ACQUIRED, 17001);
     ck_assert_uint_eq(outcome.n_stray, 1);
     lq_lock_state_granted(&state, 30000, &outcome);
