@@ -24,6 +24,17 @@ class Asker(CliCase):
         (asker,) = cluster.askers
         self.assertRegex(asker, r"^\S+@\S+$")
 
+    def test_a_frozen_node_is_not_asked(self):
+        """The node could execute the change after it thaws."""
+        cluster, heard = Cluster().start(self), []
+
+        def script(peer):
+            heard.extend(iter(lambda: peer.sock.recv(4096), b""))
+
+        with FakeServer(script) as frozen:
+            self.output("member", "demote", 2, "--admin", frozen.endpoint + "," + cluster.admins)
+        self.assertNotIn(b"POST", b"".join(heard))
+
 
 class Arguments(CliCase):
     serverless = True

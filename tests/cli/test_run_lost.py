@@ -47,6 +47,14 @@ class Lost(CliCase):
         self.assertEqual(run.returncode, 76)
         self.server.thaw()
 
+    def test_own_stall_is_named(self):
+        run = self.start_group("stubborn", lease=3, count=1)
+        keeper = run.keeper()
+        os.kill(keeper, signal.SIGSTOP)
+        time.sleep(3.5)
+        os.kill(keeper, signal.SIGCONT)
+        self.assertSays(run.end(), 76, "this process was blocked for at least")
+
     def test_killed_server(self):
         run = self.start_group("stubborn")
         self.server.kill()

@@ -61,6 +61,15 @@ class TlsCase(CliCase):
 
 
 class Commands(TlsCase):
+    def test_tls_without_files(self):
+        self.serve()
+        self.assertDenied(["--tls"], "does not speak TLS")
+        for value, code in (("1", 79), (" True\r", 79), ("0", 0), ("off", 0), (" ", 0), ("maybe", 64), ("1 0", 64)):
+            self.environment["LOQUET_TLS"] = value
+            status, _, err = self.loquet("ping")
+            self.assertEqual(status, code, (value, err))
+            self.assertEqual("LOQUET_TLS: invalid value" in err, code == 64)
+
     def test_all_commands_work(self):
         self.protect_node()
         self.environment.update(self.boss.environment())

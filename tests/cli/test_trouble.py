@@ -194,11 +194,9 @@ class Odd(CliCase):
 
         def script(peer):
             request = peer.request()
-            if request.op == "A":
-                time.sleep(0.8)
-                peer.grant(request)
-            else:
-                peer.answer("K", request)
+            time.sleep(0.8)
+            peer.grant(request)
+            peer.answer("K", peer.request())
             peer.idle()
 
         with FakeServer(script) as server:

@@ -96,6 +96,8 @@ static void expect_denied(enum loquet_result old_result, const char *fragment)
     ck_assert_int_eq(loquet_renew_ms(ticket, 1500, NULL), LOQUET_DENIED);
     ck_assert_int_eq(loquet_renew(ticket, 1, NULL), old_result);
     ck_assert_int_eq(loquet_release(ticket, &why), old_result);
+    ck_assert_int_eq(loquet_why_error(&why),
+                     old_result == LOQUET_INVALID ? LOQUET_ERROR_DENIED : LOQUET_ERROR_TLS);
     expect_text(fragment);
     loquet_ticket_free(ticket);
     loquet_close(client);
