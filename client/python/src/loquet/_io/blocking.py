@@ -42,6 +42,7 @@ Ready = Sequence[tuple[int, int]]
 _LINGER = 0.05  # The background thread leaves the sockets to the callers for this long after one of them has polled.
 _FRESH = 0.002  # If nobody has polled for this long, an iteration first reads what arrived in the meantime.
 _RETRY = 0.002  # how often a thread tries again if nobody will wake it
+_BATCH = 4  # Larger batches save little, and leave the server idle while the callers take turns.
 _RECHECK = 1.0  # how often a sleeping caller checks for a fork, for signals, and for the end of the background thread
 
 
@@ -56,7 +57,7 @@ class BlockingDriver(Driver):
         self._poller: dict[int, Caller] = {}
         self._notifier: dict[int, object] = {}
         self._active: dict[Caller, None] = {}  # callers that can take a role
-        self._leaving: dict[Caller, None] = {}  # active callers that have been woken with their result
+        self._leaving: dict[Caller, None] = {}  # active callers whose operation is done
         self._passive: dict[Caller, None] = {}  # callers that depend on the background thread
         self._relays: dict[int, green.Relay] = {}
         self._damaged = False  # An exception has interrupted an iteration.
@@ -157,8 +158,8 @@ class BlockingDriver(Driver):
         poller, scheduler = self._poller, self.core.scheduler
         ready: Ready | None = ()
         while True:
-            # Callers that are about to leave will probably be back at once. The last of them sends everything in one batch.
-            has_run = (ready or not self._leaving) and self._iterate(me, ready)
+            # Callers that are about to leave will probably be back at once, so their requests can share a system call.
+            has_run = (ready or not self._leaving or len(self._inbox) >= _BATCH) and self._iterate(me, ready)
             if operation.done:
                 break
             if has_run and not self._leaving and poller.setdefault(0, me) is me:
@@ -171,7 +172,7 @@ class BlockingDriver(Driver):
                 ready = ()
             else:
                 me[1].acquire(True, _RETRY)
-                self._leaving.clear()
+                self._wake_leaving()
                 ready = None
             if operation.done:
                 break
@@ -183,7 +184,7 @@ class BlockingDriver(Driver):
                 break
         del self._active[me]
         self._leaving.pop(me, None)
-        if self._active and not self._leaving:
+        if self._active and not _wake_first(self._leaving):
             self._hand_over(me)
 
     def _poll_seconds(self, me: Caller) -> float:
@@ -204,15 +205,16 @@ class BlockingDriver(Driver):
     def _hand_over(self, me: Caller) -> None:
         """Makes sure that the remaining callers have a poller, and that their operations are started."""
         if not self._poller:
-            try:
-                open_gate(next(iter(self._active))[1])
-            except (StopIteration, RuntimeError):  # The last caller has left, or a caller has just come or gone.
-                for caller in list(self._active)[:1]:
-                    open_gate(caller[1])
+            _wake_first(self._active)
         elif self._inbox:
             self._iterate(me, ())
             if not self._poller:
                 self._hand_over(me)
+
+    def _wake_leaving(self) -> None:
+        for caller in list(self._leaving):
+            open_gate(caller[1])
+            self._leaving.pop(caller, None)
 
     def _resign(self, me: Caller) -> None:
         if self._runner.get(0) is me:
@@ -310,18 +312,23 @@ class BlockingDriver(Driver):
         self._damaged = False
 
     def _wake_callers(self, me: Caller) -> None:
-        finished = self.core.scheduler.finished
+        """Wakes the first caller that has a result. Each wakes the next as it leaves, so that they do not fight for the GIL."""
+        finished, leaving = self.core.scheduler.finished, self._leaving
+        is_leaving = False
         while finished:
             caller = finished.popleft().waiter
             if caller is me:
+                is_leaving = True
                 continue
-            self._leaving[caller] = None
+            leaving[caller] = None
             if caller not in self._active:
-                self._leaving.pop(caller, None)
+                leaving.pop(caller, None)
                 self._passive.pop(caller, None)
+                open_gate(caller[1])
             elif self._poller.get(0) is caller:
                 self._wake_poller()
-            open_gate(caller[1])
+        if leaving and not is_leaving:
+            _wake_first(leaving)
 
     # Notifying the application, which must never happen inside an iteration.
 
@@ -380,7 +387,7 @@ class BlockingDriver(Driver):
         ready: Ready = ()
         try:
             while not scheduler.stopped and not self.disowned:
-                self._leaving.clear()  # A caller that is slow to leave must not hold up the others.
+                self._wake_leaving()  # A caller that is slow to leave must not hold up the others.
                 self._sleeps_until, self._is_watching = inf, True  # From here on, other threads report every change.
                 if not self._iterate_in_background(me, ready):
                     self._sleeps_until = -inf
@@ -449,6 +456,17 @@ class BlockingDriver(Driver):
     def drain(self) -> None:
         if not self.is_disowned() and not self.is_interrupted() and (self._inbox or self._runner or self.core.scheduler.operations):
             self.call(Drain(self.core))
+
+
+def _wake_first(callers: dict[Caller, None]) -> bool:
+    """Returns False if there is no caller."""
+    while callers:
+        try:
+            open_gate(next(iter(callers))[1])
+            return True
+        except (StopIteration, RuntimeError):  # Another thread has just changed the dictionary.
+            pass
+    return False
 
 
 @atexit.register
