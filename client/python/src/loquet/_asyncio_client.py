@@ -130,16 +130,15 @@ class AsyncLock(BaseLock):
     async def _obtain(self, operation: Operation, began: float) -> AsyncLock:
         try:
             await self._driver.call(operation)
+            if self._driver.reporter.hook:
+                self._report_acquire(began, None)
+            return self
         except LoquetError as error:
             self._report_acquire(began, error)
             raise
-        if self._driver.reporter.hook:
-            try:
-                self._report_acquire(began, None)
-            except BaseException:
-                self._driver.run(operation.abandon)
-                raise
-        return self
+        except BaseException:
+            self._driver.run(operation.abandon)
+            raise
 
     def _notify_loss(self) -> None:
         if self._lost:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import os
+import sys
 import threading
 import weakref
 from collections.abc import Callable
@@ -330,8 +331,9 @@ class Client(BaseClient):
         if self._closed:
             raise Closed()
         new = BlockingDriver(self._settings, self._reporter, self._network)
+        if not sys.is_finalizing():  # finalize() may import a module, which is impossible by then.
+            weakref.finalize(self, new.stop).atexit = False
         new.start()
-        weakref.finalize(self, new.stop).atexit = False
         driver: BlockingDriver = self._drivers.setdefault(os.getpid(), new)
         if driver is not new or self._closed:
             new.stop()

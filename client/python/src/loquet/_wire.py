@@ -25,8 +25,8 @@ def _headers(**layouts: str) -> dict[str, Struct]:
     return {op: Struct(">" + layout) for op, layout in layouts.items()}
 
 
-_REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H")
-_RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB")
+REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H")
+RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB")
 
 
 class ProtocolError(Exception):
@@ -41,7 +41,7 @@ class Response(NamedTuple):
 
 
 def encode(op: str, key: bytes, *numbers: int) -> bytes:
-    return op.encode() + _REQUESTS[op].pack(*numbers) + key + b"\n"
+    return op.encode() + REQUESTS[op].pack(*numbers) + key + b"\n"
 
 
 def decode(data: bytes, at: int) -> tuple[Response, int] | None:
@@ -49,7 +49,7 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
     if at == len(data):
         return None
     op = chr(data[at])
-    header = _RESPONSES.get(op)
+    header = RESPONSES.get(op)
     if header is None:
         raise ProtocolError("an unknown opcode")
     name_at = key_at = at + 1 + header.size

@@ -119,8 +119,7 @@ class AsyncDriver(Driver):
         if not later:
             while pool.changed or pool.lookups:
                 self.network.sync(True)
-                if scheduler.ready or self.network.watched is not self._watched:
-                    scheduler.run()
+                scheduler.run()
             if self.network.watched is not self._watched:
                 self._watch()
         elif not self._is_flush_pending:

@@ -288,8 +288,7 @@ class BlockingDriver(Driver):
         scheduler.run()
         while pool.changed or pool.lookups:
             network.sync(interruptible)
-            if scheduler.ready or network.watched is not watched:
-                scheduler.run()
+            scheduler.run()
         if core.losses or pool.events:
             self._notify()
         if scheduler.finished:

@@ -110,7 +110,7 @@ class Wakeup:
             self._reader.recv(4096)
 
     def close(self) -> None:
-        for sock, expected in zip((self._writer, self._reader), self._identities):
+        for sock, expected in zip((self._reader, self._writer), self._identities):
             close_inherited(sock, expected)
 
 

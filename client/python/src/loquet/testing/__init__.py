@@ -1,0 +1,165 @@
+"""A lock server in memory, for the unit tests of applications.
+
+    with FakeServer() as server:
+        client = server.client()  # a real loquet.Client
+        with server.hold("nightly"):
+            assert client.try_lock("nightly") is None
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import inf
+from typing import TypeVar
+
+from .. import _wire as wire
+from .._arguments import SHARED, Seconds, checked_int, key_of, milliseconds
+from .._asyncio_client import AsyncClient
+from .._blocking_client import Client, Lock
+from .._client import BaseClient
+from .._clock import now
+from .._core.lease import NOT_HELD, Lease
+from .._errors import Busy, Held, Invalid, Unknown
+from .._holder import quoted
+from .._io.aio import AsyncDriver
+from .._io.driver import Driver, drivers
+from .._reporter import OnEvent
+from ._network import MemoryNetwork, MemoryNetworkFactory
+from ._session import State
+from ._table import Claim
+
+__all__ = ["FakeServer", "FakeHolder", "Hold"]
+
+C = TypeVar("C", bound=BaseClient)
+
+
+@dataclass(frozen=True)
+class FakeHolder:
+    name: str
+    token: int
+    limit: int
+
+
+class Hold:
+    """A lock that a simulated other client holds. `with` releases it on exit."""
+
+    def __init__(self, state: State, key: bytes, claim: Claim) -> None:
+        self._state, self._key, self._claim = state, key, claim
+        self.token = claim.token
+
+    def release(self) -> None:
+        with self._state.mutex:
+            self._state.table.remove(self._key, [self._claim], now())
+
+    def __enter__(self) -> Hold:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.release()
+
+
+class FakeServer:
+    """Serves real clients with FIFO queues, limits, growing tokens and leases. It is thread-safe and uses no socket.
+
+    Leases and waits count real time, even while a test freezes the clock. `expire` ends a lease early.
+    """
+
+    def __init__(self, *, max_lease: Seconds = 3600) -> None:
+        self._state = State(milliseconds("max_lease", max_lease, 1) / 1000)
+        self._clients: list[Client] = []
+
+    def client(self, *, name: str | None = None, on_event: OnEvent = None) -> Client:
+        """Returns a new client of this server, which `close` closes."""
+        client = self._connect(Client("fake", name=name, tls=False, on_event=on_event))
+        self._clients.append(client)
+        return client
+
+    def async_client(self, *, name: str | None = None, on_event: OnEvent = None) -> AsyncClient:
+        return self._connect(AsyncClient("fake", name=name, tls=False, on_event=on_event))
+
+    def hold(self, key: str, *, name: str = "other", limit: int = 1, lease: Seconds | None = None) -> Hold:
+        """Acquires the key as another client, or raises Held. Without `lease`, the lock lasts until it is released."""
+        data, seconds = key_of(key), inf if lease is None else milliseconds("lease", lease, 0) / 1000
+        claim = Claim(name, checked_int("limit", limit, 1, SHARED), seconds, bool)
+        with self._state.mutex:
+            if not self._state.table.acquire(data, claim, False, now()):
+                error = Held(f"cannot hold {quoted(data)}: it is already held")
+                error.key = key
+                raise error
+        return Hold(self._state, data, claim)
+
+    def force_release(self, key: str) -> int:
+        """Takes the key from all its holders, and returns their number. Their locks are lost when this method returns."""
+        data = key_of(key)
+        with self._state.mutex:
+            claims = list(self._state.table.entry(data, now()).holders)
+            tokens = {each.token for each in claims}
+            lost = [(driver, lease) for driver in self._drivers() for lease in list(driver.core.leases.get(data, ()))
+                    if lease.token in tokens]
+            for _, lease in lost:  # The old holders must stop before the next waiter starts.
+                lease.loss = lease.loss or NOT_HELD
+            self._state.table.remove(data, claims, now())
+        for driver, lease in lost:
+            _announce_loss(driver, lease)
+        return len(claims)
+
+    def expire(self, key: str) -> int:
+        """Ends the leases of all holders of the key. Clients cannot tell this from `force_release`."""
+        return self.force_release(key)
+
+    def set_available(self, available: bool) -> None:
+        """Starts or ends an outage. Locks outlast it if their leases do."""
+        with self._state.mutex:
+            self._state.available = available
+            for session in [] if available else list(self._state.sessions):
+                session.close(wire.E_STOPPING)
+        for driver in self._drivers() if available else []:
+            assert isinstance(driver.network, MemoryNetwork)
+            driver.post(driver.network.forget_failures)
+
+    def fail_next_acquire(self, error: type[Busy] | type[Unknown]) -> None:
+        """Makes the next acquire raise Busy or Unknown, without a grant. Unknown breaks the acquire's connection."""
+        if error not in (Busy, Unknown):
+            raise Invalid(f"error must be loquet.Busy or loquet.Unknown, not {error!r:.80}")
+        self._state.faults.append(error)
+
+    def holders(self, key: str) -> list[FakeHolder]:
+        """Returns the holders of the key, oldest first."""
+        with self._state.mutex:
+            return [FakeHolder(each.name, each.token, each.limit) for each in self._state.table.entry(key_of(key), now()).holders]
+
+    def waiters(self, key: str) -> int:
+        with self._state.mutex:
+            return len(self._state.table.entry(key_of(key), now()).waiters)
+
+    def close(self) -> None:
+        """Closes the blocking clients, which ends their threads. An AsyncClient has none."""
+        while self._clients:
+            self._clients.pop().close()
+
+    def __enter__(self) -> FakeServer:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def _connect(self, client: C) -> C:
+        client._network = MemoryNetworkFactory(self._state)
+        return client
+
+    def _drivers(self) -> list[Driver]:
+        return [each for each in drivers.members() if isinstance(each.network, MemoryNetwork) and each.network.state is self._state]
+
+
+def _announce_loss(driver: Driver, lease: Lease) -> None:
+    lock = lease.holder
+    if isinstance(driver, AsyncDriver):
+        driver.run(lease.fire)
+        if driver.is_current():
+            driver.deliver_events()
+    else:
+        driver.post(lease.fire)
+        driver.catch_up()
+        driver.deliver_events()
+        if isinstance(lock, Lock):
+            lock.lost.set()
