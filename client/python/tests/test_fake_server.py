@@ -1,0 +1,156 @@
+"""Tests loquet.testing, and compares it with a real server."""
+
+import asyncio
+import os
+import pickle
+import random
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+import loquet
+from loquet.testing import FakeHolder, FakeServer
+from support import TIMEOUT, Case, until
+
+
+class Controls(unittest.TestCase):
+    def setUp(self):
+        self.server = FakeServer()
+        self.addCleanup(self.server.close)
+        self.client = self.server.client(name="app")
+
+    def test_uses_no_socket_and_ignores_the_environment(self):
+        with mock.patch("_socket.socket", None), mock.patch("loquet._io.native._socketpair", None), \
+                mock.patch.dict(os.environ, LOQUET_TLS_CA="missing", LOQUET_ENDPOINTS="'"):
+            client = self.server.client(name="app")
+            with client.lock("k", wait=1) as lock:
+                self.assertEqual(self.server.holders("k"), [FakeHolder("app", lock.token, 1)])
+        self.assertIs(type(client), loquet.Client)
+        self.assertRaisesRegex(TypeError, "FakeServer", pickle.dumps, client)
+
+    def test_contention(self):
+        with ThreadPoolExecutor() as pool, self.server.hold("k", name="rival") as hold:
+            self.assertRaisesRegex(loquet.Held, "by rival", self.client.lock, "k", wait=0.05)
+            self.assertRaises(loquet.Held, self.server.hold, "k")
+            until(lambda: self.server.waiters("k") == 0)
+            waiting = pool.submit(self.client.lock, "k", wait=TIMEOUT)
+            until(lambda: self.server.waiters("k") == 1)
+        self.assertGreater(waiting.result().token, hold.token)
+
+    def test_a_lease_expires_in_favor_of_a_waiter(self):
+        self.server.hold("k", lease=0.1)
+        self.client.lock("k", wait=TIMEOUT).release()
+
+    def test_loss_is_known_at_once(self):
+        for take in (self.server.expire, self.server.force_release):
+            with self.assertRaises(loquet.Lost) as caught, self.client.lock("k") as lock:
+                lost = lock.lost
+                self.assertEqual(take("k"), 1)
+                seen = lost.is_set(), lock.held
+            self.assertEqual((seen, caught.exception.certain, take("k")), ((True, False), True, 0))
+
+    def test_loss_cancels_an_async_block_at_its_next_await(self):
+        async def main():
+            async with self.server.async_client() as client, client.lock("k"):
+                self.server.expire("k")
+                await asyncio.sleep(0)
+                passed.append(True)
+
+        passed = []
+        self.assertRaises(loquet.Lost, asyncio.run, main())
+        self.assertEqual(passed, [])
+
+    def test_outage(self):
+        lock = self.client.lock("held")
+        self.server.set_available(False)
+        for wait in (0, 0.1):
+            self.assertRaises(loquet.Unavailable, self.client.lock, "k", wait=wait)
+        self.server.set_available(True)
+        self.client.lock("k").release()
+        lock.release()
+
+    def test_failing_acquires(self):
+        for error in (loquet.Busy, loquet.Unknown):
+            self.server.fail_next_acquire(error)
+            self.assertRaises(error, self.client.lock, "k")
+            self.client.lock("k").release()
+        self.assertRaises(loquet.Invalid, self.server.fail_next_acquire, loquet.Held)
+
+
+class Player:
+    """Plays a seeded sequence of operations, and records everything that an application could observe."""
+
+    def __init__(self, clients, seed):
+        self.clients, self.random = clients, random.Random(seed)
+        self.locks, self.waits, self.log = [], {"a": [], "b": []}, []
+
+    async def play(self, steps):
+        for _ in range(steps):
+            client, key = self.random.choice(self.clients), self.random.choice("ab")
+            step = self.random.choice([self.attempt, self.attempt, self.wait, self.cancel, self.release, self.release, self.release,
+                                       self.renew, self.steal])
+            try:
+                outcome = await step(client, key)
+            except loquet.LoquetError as error:
+                outcome = type(error).__name__
+            self.log.append((step.__name__, key, outcome, [await self.settle(each) for each in "ab"]))
+        for client in self.clients:
+            await client.aclose()
+        await asyncio.gather(*self.waits["a"], *self.waits["b"], return_exceptions=True)
+        return self.log
+
+    def terms(self):
+        return {"limit": self.random.choice([1, 1, 2, 3, loquet.SHARED]), "lease": self.random.choice([200, 200.5, 600, 4000])}
+
+    def pick(self, items):
+        return items[self.random.randrange(1000) % len(items)] if items else None
+
+    async def attempt(self, client, key):
+        self.locks.append(await client.lock(key, **self.terms()))
+
+    async def wait(self, client, key):
+        self.waits[key].append(asyncio.ensure_future(client.lock(key, wait=200, **self.terms())))
+
+    async def cancel(self, client, key):
+        if task := self.pick(self.waits[key]):
+            task.cancel()
+            await asyncio.wait([task])
+
+    async def release(self, client, key):
+        if lock := self.pick([each for each in self.locks if each.key == key]):
+            self.locks.remove(lock)
+            await lock.release()
+
+    async def renew(self, client, key):
+        if lock := self.pick(self.locks):
+            await lock.renew(self.terms()["lease"])
+
+    async def steal(self, client, key):
+        if lock := self.pick(self.locks):
+            await (await client.adopt(lock.key, lock.token, lease=200)).release()
+
+    async def settle(self, key):
+        """Waits until the clients and the server agree on the number of waiters, and returns the state of the key."""
+        deadline = asyncio.get_running_loop().time() + TIMEOUT
+        while (status := await self.clients[0].status(key)).waiters != sum(not each.done() for each in self.waits[key]):
+            assert asyncio.get_running_loop().time() < deadline, "the waiters did not settle"
+        status = await self.clients[0].status(key)
+        done = [each for each in self.waits[key] if each.done()]
+        ended = [(self.waits[key].index(each), each.cancelled() or type(each.exception()).__name__) for each in done]
+        granted = [each.result() for each in done if not each.cancelled() and not each.exception()]
+        self.waits[key] = [each for each in self.waits[key] if each not in done]
+        self.locks += granted
+        order = sorted(range(len(self.locks)), key=lambda index: self.locks[index].token)
+        holder = status.holder
+        return status.holders, status.waiters, holder and (holder.name, holder.identity, holder.limit), ended, order
+
+
+class Differential(Case):
+    def test_same_outcomes_as_a_real_server(self):
+        for seed in range(int(os.environ.get("LQ_SEEDS", 3))):
+            fake, (_, endpoint) = FakeServer(), self.serve()
+            real, simulated = (asyncio.run(Player([connect(name=name) for name in "xyz"], seed).play(150))
+                               for connect in (lambda name: loquet.AsyncClient(endpoint, name=name), fake.async_client))
+            for number, (expected, actual) in enumerate(zip(real, simulated)):
+                self.assertEqual(actual, expected, f"seed {seed}, step {number}")
+            self.assertLessEqual({"Held", "Lost", "Invalid"}, {entry[2] for entry in real})

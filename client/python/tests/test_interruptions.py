@@ -1,0 +1,175 @@
+"""Interrupts the client at every line that it executes, as a signal handler or the garbage collector can."""
+
+import asyncio
+import contextlib
+import itertools
+import os
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import loquet
+from support import TIMEOUT, Case, until
+
+PACKAGE = os.path.dirname(loquet.__file__)
+
+
+@contextlib.contextmanager
+def at_line(number, handler):
+    """Calls `handler` before the given line event in the client. The list that is yielded then names that line."""
+    def trace(frame, event, _):
+        if not frame.f_code.co_filename.startswith(PACKAGE):
+            return None
+        if event == "line" and next(counter) == number:
+            place.append(f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_code.co_name}:{frame.f_lineno}")
+            handler()
+        return trace
+
+    counter, place = itertools.count(), []
+    sys.settrace(trace)
+    try:
+        yield place
+    finally:
+        sys.settrace(None)
+
+
+def interrupt():
+    raise KeyboardInterrupt
+
+
+def lines():
+    """Yields line numbers to interrupt at. Unless LQ_LONG is set, it skips some."""
+    return range(0, 100_000, 1 if os.environ.get("LQ_LONG") else 5)
+
+
+class Interruptions(Case):
+    def warm_client(self):
+        client = loquet.Client(self.endpoint)
+        client.lock("warm", wait=TIMEOUT).release()
+        client.lock("warm", wait=TIMEOUT).release()
+        return client
+
+    def assert_freed(self, key, place):
+        with self.subTest(place):
+            until(lambda: self.other.status(key) == loquet.Status(0, 0, None))
+
+    def test_an_interrupted_acquire_leaks_no_lock(self):
+        for is_warm, options in ((True, {}), (False, {"wait": TIMEOUT})):
+            for number in lines():
+                with self.warm_client() if is_warm else loquet.Client(self.endpoint) as client:
+                    with contextlib.suppress(KeyboardInterrupt), at_line(number, interrupt) as place:
+                        lock = client.lock("k", lease=200, **options)
+                    if not place:
+                        lock.release()
+                        break
+                    client.lock("k", wait=TIMEOUT).release()
+                    self.assert_freed("k", place)
+            self.assertGreater(number, 100)
+
+    def test_an_interrupted_release_is_completed_or_can_be_repeated(self):
+        for number in lines():
+            with self.warm_client() as client:
+                lock = client.lock("k", lease=200)
+                with contextlib.suppress(KeyboardInterrupt), at_line(number, interrupt) as place:
+                    lock.release()
+                if number < 10:  # The method had not begun its work.
+                    lock.release()
+                self.assert_freed("k", place)
+                client.lock("k").release()
+            if not place:
+                break
+
+    def test_an_interrupted_event_loop_leaks_no_lock(self):
+        for number in lines():
+            loop, client = asyncio.new_event_loop(), loquet.AsyncClient(self.endpoint)
+            loop.run_until_complete(client.who("k"))
+            task = loop.create_task(client.lock(key := f"k{number}", lease=200))
+            with contextlib.suppress(KeyboardInterrupt), at_line(number, interrupt) as place:
+                loop.run_until_complete(task)
+            task.cancel()
+            [result] = loop.run_until_complete(asyncio.gather(task, return_exceptions=True))
+            if isinstance(result, loquet.AsyncLock):
+                loop.run_until_complete(result.release())
+            with self.subTest(place):
+                loop.run_until_complete(loop.run_until_complete(client.lock(key, wait=TIMEOUT)).release())
+            loop.run_until_complete(client.aclose())
+            loop.close()
+            if not place:
+                break
+
+    def test_a_handler_may_use_the_client_at_any_point(self):
+        def handler():
+            held.renew(100)
+            with client.lock("inner", wait=TIMEOUT):
+                held.release()
+            seen.append((self.other.who("held") if threading.current_thread() is threading.main_thread() else None, held.held))
+
+        def cycle(number):
+            with at_line(number, handler) as place:
+                client.lock("k").release()
+            return place
+
+        with ThreadPoolExecutor(1) as pool:
+            for run in (cycle, lambda number: pool.submit(cycle, number).result(TIMEOUT)):
+                for number in lines():
+                    with self.warm_client() as client:
+                        held, seen = client.lock("held", renew=False), []
+                        if not (place := run(number)):
+                            held.release()
+                            break
+                        self.assertEqual(seen, [(None, False)], place)
+                        self.assert_freed("held", place)
+
+    def test_a_handler_may_close_the_client_at_any_point(self):
+        for number in lines():
+            client = self.warm_client()
+            with contextlib.suppress(loquet.Closed), at_line(number, client.close) as place:
+                client.lock(f"k{number}")
+            client.close()
+            if not place:
+                break
+
+    def test_a_slow_handler_in_the_main_thread_holds_up_no_other_lock(self):
+        def handler():
+            pool.submit(held.renew).result(TIMEOUT)
+
+        client = self.open()
+        with ThreadPoolExecutor(1) as pool, client.lock("held") as held:
+            for number in lines():
+                with at_line(number, handler) as place:
+                    client.lock("k").release()
+                if not place:
+                    break
+
+    def test_a_fork_without_hooks_at_any_point_in_another_thread(self):
+        self.finish(self.start("""
+            import asyncio, logging, os, signal, threading
+            os.register_at_fork = lambda **hooks: None  # uWSGI forks without running the hooks.
+            import loquet
+            client, going = loquet.Client(), True
+            parent = client.lock("parent")
+            def churn():
+                while going:
+                    client.lock("busy", wait=30).release()
+                    parent.lost.is_set()
+            def use_in_child():
+                signal.alarm(30)
+                assert not parent.held and parent.lost.is_set()
+                try:
+                    parent.release()
+                except loquet.Lost as error:
+                    assert "forked" in str(error) and not error.certain
+                    client.lock("busy", wait=30).release()
+                    client.close()
+                    os._exit(0)
+            threads = [threading.Thread(target=churn) for _ in range(3)]
+            [each.start() for each in threads]
+            for _ in range(10):
+                if os.fork() == 0:
+                    use_in_child()
+                    os._exit(1)
+                assert os.wait()[1] == 0
+            going = False
+            [each.join() for each in threads]
+            parent.renew()
+        """))
