@@ -12,7 +12,8 @@ from support import Case
 
 EXAMPLES = blocks("python")
 OUTPUTS = {"quick_start": r"working with token \d+", "api": r"exporting orders with token \d+",
-           "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up"}
+           "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
+           "test_your_application": "held: False"}
 
 
 class Page(Case):

@@ -2,11 +2,14 @@
 
 import asyncio
 import contextlib
+import gc
 import itertools
 import os
 import sys
 import threading
+import warnings
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import loquet
 from support import TIMEOUT, Case, until
@@ -26,11 +29,13 @@ def at_line(number, handler):
         return trace
 
     counter, place = itertools.count(), []
+    gc.disable()  # Python would swallow an exception in a finalizer.
     sys.settrace(trace)
     try:
         yield place
     finally:
         sys.settrace(None)
+        gc.enable()
 
 
 def interrupt():
@@ -38,11 +43,18 @@ def interrupt():
 
 
 def lines():
-    """Yields line numbers to interrupt at. Unless LQ_LONG is set, it skips some."""
-    return range(0, 100_000, 1 if os.environ.get("LQ_LONG") else 5)
+    """Returns the line events to interrupt at: all of them with LQ_LONG, and otherwise a sample."""
+    return range(0, 100_000, 1 if os.environ.get("LQ_LONG") else 11)
 
 
 class Interruptions(Case):
+    def setUp(self):
+        super().setUp()
+        warnings.simplefilter("ignore", ResourceWarning)  # An interrupted constructor leaves its socket to the collector.
+        patch = mock.patch("loquet._limits.CLOSE", 0.05)  # An interrupted request may never be sent, so closing would wait.
+        patch.start()
+        self.addCleanup(patch.stop)
+
     def warm_client(self):
         client = loquet.Client(self.endpoint)
         client.lock("warm", wait=TIMEOUT).release()

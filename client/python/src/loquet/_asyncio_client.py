@@ -166,6 +166,8 @@ class Acquiring(Coroutine[Any, Any, AsyncLock]):
 
     def __init__(self, coroutine: Coroutine[Any, Any, AsyncLock]) -> None:
         self._coroutine = coroutine
+        # Bypass the method below. KeyboardInterrupt there would end a task, but leave its acquire running.
+        self.send = coroutine.send  # type: ignore[assignment]
 
     def __await__(self) -> Generator[Any, None, AsyncLock]:
         return self._coroutine.__await__()

@@ -177,7 +177,10 @@ class Connection:
     def watch(self, silence: float, timeout: float) -> None:
         """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
         if self._scheduler.running >= self.pinged_at + timeout:
-            self.fail("did not respond to a ping")
+            if self.suspect and not self.load:
+                self.lost("no response to a ping")  # The race has replaced this connection, perhaps at the same server.
+            else:
+                self.fail("did not respond to a ping")
         elif self._scheduler.running >= self.silent_since + silence:
             self.ping()
 

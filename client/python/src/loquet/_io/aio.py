@@ -117,6 +117,7 @@ class AsyncDriver(Driver):
         """Carries out the pool's outputs, or leaves them until the other tasks of this loop iteration have added theirs."""
         pool, scheduler = self.core.pool, self.core.scheduler
         if not later:
+            self._is_flush_pending = False
             while pool.changed or pool.lookups:
                 self.network.sync(True)
                 scheduler.run()
@@ -124,16 +125,13 @@ class AsyncDriver(Driver):
                 self._watch()
         elif not self._is_flush_pending:
             self._is_flush_pending = True
-            self.loop.call_soon(self._flush, context=self._context)
+            self.loop.call_soon(self._iterate, (), context=self._context)
         due = min(scheduler.due, scheduler.now + limits.RECHECK) if self._must_poll and self._watched else scheduler.due
-        if due < self._timer_due:
+        # An overdue timer may have been lost to KeyboardInterrupt.
+        if due < self._timer_due or (self._timer_due < scheduler.now - limits.STALL and due != inf):
             self._set_timer(due)
         elif scheduler.stopped and self._timer:
             self._timer.cancel()
-
-    def _flush(self) -> None:
-        self._is_flush_pending = False
-        self._iterate(())
 
     def _deliver(self) -> None:
         finished, losses = self.core.scheduler.finished, self.core.losses

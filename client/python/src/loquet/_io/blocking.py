@@ -359,7 +359,9 @@ class BlockingDriver(Driver):
                 return
 
     def _spawn(self, function: Callable[[], object]) -> bool:
-        return any(relay.spawn(function) for relay in list(self._relays.values())[:1]) or start_thread(function)
+        # The hub of another thread, such as a worker of gevent's thread pool, may never run again.
+        relay = max(list(self._relays.values()), key=lambda each: each.in_main_thread, default=None)
+        return (relay is not None and relay.spawn(function)) or start_thread(function)
 
     def relay(self) -> green.Relay | None:
         """Returns the relay of the calling thread's hub, or None without gevent or eventlet."""
@@ -441,7 +443,8 @@ class BlockingDriver(Driver):
         """Closes the driver without waiting."""
         if self._spare:
             self._spare.stop()
-        self.post(Close(self.core).start)
+        if not self.core.scheduler.stopped:
+            self.post(Close(self.core).start)
 
     def disown(self, why: str) -> None:
         if not self.disowned:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import importlib
 import os
 import sys
+import threading
 from collections import deque
 from collections.abc import Callable
 from typing import Any
@@ -43,12 +44,16 @@ class _Eventlet:
         self._hubs.trampoline(descriptor, read=True, timeout=seconds, timeout_exc=TimeoutError)
 
 
+def _has_patched(module: str, function: str, threads: str) -> bool:
+    is_patched = getattr(sys.modules.get(module), function, None)  # The module may be half imported, or gone at exit.
+    return bool(is_patched and (is_patched(threads) or is_patched("socket")))
+
+
 def library() -> type[_Gevent] | type[_Eventlet] | None:
     """Returns the library that has patched threads or sockets, if any."""
-    modules = sys.modules
-    if "gevent.monkey" in modules and any(map(modules["gevent.monkey"].is_module_patched, ("threading", "socket"))):
+    if "gevent.monkey" in sys.modules and _has_patched("gevent.monkey", "is_module_patched", "threading"):
         return _Gevent
-    if "eventlet.patcher" in modules and any(map(modules["eventlet.patcher"].is_monkey_patched, ("thread", "socket"))):
+    if "eventlet.patcher" in sys.modules and _has_patched("eventlet.patcher", "is_monkey_patched", "thread"):
         return _Eventlet
     return None
 
@@ -59,6 +64,7 @@ class Relay:
     def __init__(self, kind: type[_Gevent] | type[_Eventlet]) -> None:
         self._library = kind()
         self._hub, self._pid = self._library.hub(), os.getpid()
+        self.in_main_thread = threading.get_native_id() == self._pid  # known only on Linux
         self._greenlet: object = None
         self._posted: deque[Callable[[], object]] = deque()
         self._wakeup = native.Wakeup()
