@@ -112,8 +112,7 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
         lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
         return false;
     }
-    if (options->transport != NULL) {
-        lq_driver_set_transport(&client->driver, options->transport);
+    if (client->driver.transport != NULL) {
         lq_error_class_report(ret_why, LOQUET_ERROR_NONE, "");
     } else if (lq_driver_set_endpoints(&client->driver, options->endpoints, ret_why) !=
                LOQUET_ALIVE) {
@@ -127,20 +126,39 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
     return code == 0;
 }
 
-struct loquet_client *lq_client_open(const struct loquet_options *options,
-                                     struct lq_client_tls *tls, struct loquet_why *ret_why)
+/* Returns the client, or frees it and returns NULL. */
+static struct loquet_client *finish_opening(struct loquet_client *client,
+                                            const struct loquet_options *options,
+                                            struct loquet_why *ret_why)
 {
-    struct loquet_client *client = make();
     struct loquet_why unused;
 
-    lq_server_set_use_tls(&client->driver.cluster, tls);
     if (!set_up(client, options, ret_why == NULL ? &unused : ret_why)) {
         lq_driver_done(&client->driver);
         free_client(client);
         return NULL;
     }
-    if (options->transport != NULL) {
-        options->transport->attach(options->transport, client, lq_ticket_revoke);
+    return client;
+}
+
+struct loquet_client *lq_client_open(const struct loquet_options *options,
+                                     struct lq_client_tls *tls, struct loquet_why *ret_why)
+{
+    struct loquet_client *client = make();
+
+    lq_server_set_use_tls(&client->driver.cluster, tls);
+    return finish_opening(client, options, ret_why);
+}
+
+struct loquet_client *loquet_open_transport(struct loquet_transport *transport, const char *name,
+                                            struct loquet_why *ret_why)
+{
+    struct loquet_client *client = make();
+
+    lq_driver_set_transport(&client->driver, transport);
+    client = finish_opening(client, &(struct loquet_options){.name = name}, ret_why);
+    if (client != NULL) {
+        transport->attach(transport, client, lq_ticket_revoke);
     }
     return client;
 }

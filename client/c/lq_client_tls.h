@@ -52,9 +52,8 @@ static inline bool lq_client_tls_is_given(const char *option)
 
 static inline bool lq_client_tls_is_wanted(const struct loquet_options *options)
 {
-    return options->tls || lq_client_tls_is_given(options->cert) ||
-           lq_client_tls_is_given(options->key) || lq_client_tls_is_given(options->ca) ||
-           lq_client_tls_is_given(options->server_name);
+    return lq_client_tls_is_given(options->cert) || lq_client_tls_is_given(options->key) ||
+           lq_client_tls_is_given(options->ca) || lq_client_tls_is_given(options->server_name);
 }
 
 /* Loads the files that the options name. The caller owns `*ret_tls`, which is NULL if the options

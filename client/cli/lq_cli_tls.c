@@ -45,8 +45,7 @@ struct loquet_options lq_cli_tls_options(const struct lq_cli *cli)
                                    .endpoints = lq_server_addresses_endpoints(cli),
                                    .cert = cli->cert,
                                    .key = cli->key,
-                                   .ca = cli->ca,
-                                   .tls = cli->tls};
+                                   .ca = cli->ca == NULL && cli->tls ? LOQUET_SYSTEM_CA : cli->ca};
 }
 
 bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls)

@@ -243,7 +243,6 @@ static void on_uv_acquired(void *ret_ticket, enum loquet_result result,
 
 START_TEST(libuv_client)
 {
-    struct loquet_options options = {.size = sizeof options, .ca = "/nonexistent"};
     struct loquet_lock_request request = request_for("job", 0);
     struct loquet_uv_ticket *ticket = NULL;
     struct loquet_uv *async;
@@ -251,8 +250,7 @@ START_TEST(libuv_client)
 
     caller = pthread_self();
     ck_assert_int_eq(uv_loop_init(&loop), 0);
-    loquet_fake_use(fake, &options);
-    async = loquet_uv_open_with(&loop, &options, NULL);
+    async = loquet_uv_open_transport(&loop, loquet_fake_transport(fake), NULL, NULL);
     loquet_uv_on_event(async, count_event, NULL);
     (void)loquet_uv_lock(async, &request, on_uv_acquired, &ticket);
     (void)loquet_uv_lock(async, &request, on_uv_acquired, &ticket);

@@ -265,8 +265,8 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 #define LOQUET_READER       65535    /* the `limit` for a read lock: any number of readers */
 #define LOQUET_UNKNOWN_MS   UINT64_MAX
 
-/* The connection to a test double. See loquet_testing.h. */
-struct loquet_transport;
+/* The `ca` that enables TLS with the system trust store, and so without any file. */
+#define LOQUET_SYSTEM_CA "<system>"
 
 /* The options of loquet_open_with. */
 struct loquet_options {
@@ -283,15 +283,13 @@ struct loquet_options {
     const char *ca;
     /* The name that server certificates must match. NULL selects each endpoint's host. */
     const char *server_name;
-    bool tls;                           /* use TLS even if no other TLS option is set */
-    struct loquet_transport *transport; /* NULL, unless loquet_fake_use has set it */
 };
 
 /* Creates a client with options such as TLS. It otherwise behaves like loquet_open. Setting an
  * option that this version of the library does not know is an error.
  *
- * If `tls`, `ca`, `cert` or `server_name` is set, every connection uses TLS. That is TLS 1.3, or for
- * a proxy that lacks it, TLS 1.2 with ECDHE and an AEAD cipher.
+ * If `ca`, `cert` or `server_name` is set, every connection uses TLS. That is TLS 1.3, or for a
+ * proxy that lacks it, TLS 1.2 with ECDHE and an AEAD cipher. `ca` may be LOQUET_SYSTEM_CA.
  *
  * Set `cert` for mutual TLS (mTLS). For these options "" is the same as NULL. The call fails if a file
  * is unusable or if the library was built without OpenSSL. Files that have changed are reloaded
@@ -311,6 +309,14 @@ struct loquet_options {
  *     struct loquet_client *client = loquet_open_with(&options, &why); */
 struct loquet_client *loquet_open_with(const struct loquet_options *options,
                                        struct loquet_why *ret_why);
+
+/* The connection to a test double. See loquet_testing.h. */
+struct loquet_transport;
+
+/* Creates a client of a test double. `name` is the option of loquet_open_with. The function
+ * otherwise behaves like loquet_open. */
+struct loquet_client *loquet_open_transport(struct loquet_transport *transport, const char *name,
+                                            struct loquet_why *ret_why);
 
 /* One holder of a lock, as reported by the servers. */
 struct loquet_holder {

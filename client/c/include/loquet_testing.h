@@ -40,9 +40,8 @@ void loquet_fake_free(struct loquet_fake *fake);
  * process is out of file descriptors or threads. Free the client with loquet_close. */
 struct loquet_client *loquet_fake_open(struct loquet_fake *fake, const char *name);
 
-/* Changes `options` so that loquet_open_with or loquet_uv_open_with creates a client of the fake.
- * The endpoints and the TLS options are cleared, and the name is kept. */
-void loquet_fake_use(struct loquet_fake *fake, struct loquet_options *options);
+/* Returns the fake's transport, for loquet_uv_open_transport. The fake owns it. */
+struct loquet_transport *loquet_fake_transport(struct loquet_fake *fake);
 
 /* Acquires an exclusive lock as another client, named "other". Returns its token, or 0 if the key is
  * held or invalid. */

@@ -50,6 +50,10 @@ struct loquet_uv_wait;   /* an acquire in progress */
 struct loquet_uv *loquet_uv_open(uv_loop_t *loop, const char *endpoints,
                                  struct loquet_why *ret_why);
 
+/* Creates a client of a test double (loquet_testing.h). See loquet_open_transport. */
+struct loquet_uv *loquet_uv_open_transport(uv_loop_t *loop, struct loquet_transport *transport,
+                                           const char *name, struct loquet_why *ret_why);
+
 /* Sets the client's event callback. See loquet_on_event. The callback runs on the loop, before the
  * callback of the request that the event belongs to, and may call any function. */
 void loquet_uv_on_event(struct loquet_uv *client, loquet_event_fn *on_event, void *context);

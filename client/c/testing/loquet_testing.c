@@ -299,18 +299,14 @@ void loquet_fake_free(struct loquet_fake *fake)
     }
 }
 
-void loquet_fake_use(struct loquet_fake *fake, struct loquet_options *options)
+struct loquet_transport *loquet_fake_transport(struct loquet_fake *fake)
 {
-    *options = (struct loquet_options){
-        .size = sizeof *options, .name = options->name, .transport = &fake->transport};
+    return &fake->transport;
 }
 
 struct loquet_client *loquet_fake_open(struct loquet_fake *fake, const char *name)
 {
-    struct loquet_options options = {.name = name};
-
-    loquet_fake_use(fake, &options);
-    return loquet_open_with(&options, NULL);
+    return loquet_open_transport(&fake->transport, name, NULL);
 }
 
 /* ---- Controls. */

@@ -146,7 +146,9 @@ static struct lq_client_tls_client *make(const struct loquet_options *options)
     client->paths[LQ_CLIENT_TLS_CERT] = absolute_path(options->cert);
     client->paths[LQ_CLIENT_TLS_KEY] =
         absolute_path(lq_client_tls_is_given(options->key) ? options->key : options->cert);
-    client->paths[LQ_CLIENT_TLS_CA] = absolute_path(options->ca);
+    if (options->ca != NULL && strcmp(options->ca, LOQUET_SYSTEM_CA) != 0) {
+        client->paths[LQ_CLIENT_TLS_CA] = absolute_path(options->ca);
+    }
     if (options->server_name != NULL) {
         (void)snprintf(client->server_name, sizeof client->server_name, "%s", options->server_name);
     }

@@ -303,7 +303,9 @@ static bool open_alarm(struct loquet_uv *client)
     return true;
 }
 
-static struct loquet_uv *make(uv_loop_t *loop)
+/* Takes ownership of `tls`, even on failure. */
+static struct loquet_uv *make(uv_loop_t *loop, struct lq_client_tls *tls,
+                              struct loquet_why *ret_why)
 {
     struct loquet_uv *client = lq_calloc(1, sizeof *client);
 
@@ -318,6 +320,14 @@ static struct loquet_uv *make(uv_loop_t *loop)
     lq_events_init(&client->events, &client->driver.cluster);
     lq_held_keys_init(&client->held);
     client->driver.watch = &client->watch;
+    lq_server_set_use_tls(&client->driver.cluster, tls);
+    if (!open_alarm(client)) {
+        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
+        lq_driver_done(&client->driver);
+        lq_free(client);
+        return NULL;
+    }
+    lq_error_class_report(ret_why, LOQUET_ERROR_NONE, "");
     return client;
 }
 
@@ -329,30 +339,32 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
     struct loquet_uv *client;
 
     lq_error_class_report(why, LOQUET_ERROR_INVALID, "");
-    if (options->transport == NULL &&
-        !lq_endpoints_parse(&parsed, options->endpoints, LQ_ENDPOINTS_PORT, why->text,
+    if (!lq_endpoints_parse(&parsed, options->endpoints, LQ_ENDPOINTS_PORT, why->text,
                             sizeof why->text)) {
         lq_client_tls_close(tls);
         return NULL;
     }
-    client = make(loop);
-    lq_server_set_use_tls(&client->driver.cluster, tls);
-    if (!open_alarm(client)) {
-        lq_error_class_report(why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
-        lq_driver_done(&client->driver);
-        lq_free(client);
-        return NULL;
-    }
-    if (options->transport != NULL) {
-        lq_driver_set_transport(&client->driver, options->transport);
-        options->transport->attach(options->transport, client, lq_uv_ticket_revoke);
-    } else {
+    client = make(loop, tls, why);
+    if (client != NULL) {
         (void)lq_endpoints_resolve_numeric(&parsed);
         lq_driver_resolved(&client->driver, &parsed);
+        lq_server_set_use_name(&client->driver.cluster, options->name);
+        lq_uv_lookup_start(client);
     }
-    lq_server_set_use_name(&client->driver.cluster, options->name);
-    lq_uv_lookup_start(client);
-    why->text[0] = '\0';
+    return client;
+}
+
+struct loquet_uv *loquet_uv_open_transport(uv_loop_t *loop, struct loquet_transport *transport,
+                                           const char *name, struct loquet_why *ret_why)
+{
+    struct loquet_why unused;
+    struct loquet_uv *client = make(loop, NULL, ret_why == NULL ? &unused : ret_why);
+
+    if (client != NULL) {
+        lq_driver_set_transport(&client->driver, transport);
+        lq_server_set_use_name(&client->driver.cluster, name);
+        transport->attach(transport, client, lq_uv_ticket_revoke);
+    }
     return client;
 }
 

@@ -105,10 +105,12 @@ static void run_open(struct lq_command *command)
                                      .name = lq_line_field(line, "name").value,
                                      .cert = lq_line_field(line, "cert").value,
                                      .key = lq_line_field(line, "key").value,
-                                     .ca = lq_line_field(line, "ca").value,
-                                     .tls = lq_line_number(line, "tls") == 1};
+                                     .ca = lq_line_field(line, "ca").value};
     struct loquet_why why = {0};
 
+    if (options.ca == NULL && lq_line_number(line, "tls") == 1) {
+        options.ca = LOQUET_SYSTEM_CA;
+    }
     command->client = loquet_open_with(&options, &why);
     if (command->client != NULL) {
         loquet_on_event(command->client, on_event, NULL);
