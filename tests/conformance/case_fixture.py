@@ -34,19 +34,20 @@ class Case(NamedTuple):
     rule: str
     play: Callable
     arguments: dict
+    is_heavy: bool  # The case needs so much CPU time that it would delay concurrent cases.
 
 
 class Skipped(Exception):
     """The client does not support the feature that the case tests."""
 
 
-def case(rule, **choices):
+def case(rule, is_heavy=False, **choices):
     """Returns a decorator that registers one case per combination of `choices`, which are passed as keyword arguments."""
     def register(play):
         for values in itertools.product(*choices.values()):
             arguments = dict(zip(choices, values))
             name = play.__module__.split(".")[-1] + "." + play.__name__ + "".join(f",{key}={value}" for key, value in arguments.items())
-            CASES[name] = Case(name, rule, play, arguments)
+            CASES[name] = Case(name, rule, play, arguments, is_heavy)
         return play
     return register
 

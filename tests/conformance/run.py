@@ -9,6 +9,7 @@ The default is all drivers, including the mutant, "planted". See docs/writing-a-
 import argparse
 import asyncio
 import collections
+import itertools
 import os
 import resource
 import sys
@@ -129,14 +130,20 @@ async def run_driver(driver, chosen, monitor, all_begun):
 
 
 async def run_drivers(chosen_drivers, chosen, monitor):
-    """Runs all drivers. Each driver starts as soon as the previous driver has started its last case."""
+    """Runs all drivers. Each driver starts as soon as the previous driver has started its last case. The heavy cases run
+    afterward, one at a time.
+    """
     monitor.watch_event_loop()
-    tasks = []
-    for driver in chosen_drivers:
+    tasks, light = [], [case for case in chosen if not case.is_heavy]
+    for driver in chosen_drivers if light else []:
         all_begun = asyncio.Event()
-        tasks.append(asyncio.create_task(run_driver(driver, chosen, monitor, all_begun)))
+        tasks.append(asyncio.create_task(run_driver(driver, light, monitor, all_begun)))
         await all_begun.wait()
-    return sum(await together(tasks), collections.Counter())
+    counts = sum(await together(tasks), collections.Counter())
+    for driver, case in itertools.product(chosen_drivers, chosen):
+        if case.is_heavy and checks(driver, [case]):
+            counts += await run_driver(driver, [case], monitor, asyncio.Event())
+    return counts
 
 
 def main():
