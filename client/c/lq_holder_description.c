@@ -84,6 +84,7 @@ void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_
         all.held_ms = holder->held_ms == LQ_HELD_UNKNOWN ? LOQUET_UNKNOWN_MS : holder->held_ms;
         lq_holder_split(holder, all.address, sizeof all.address, &name);
         (void)snprintf(all.name, sizeof all.name, "%s", name);
+        memcpy(all.remote_address, holder->remote_address, sizeof all.remote_address);
     }
     if (len > sizeof all) { /* the program was built against a newer library */
         memset((char *)ret_holder + sizeof all, 0, len - sizeof all);

@@ -215,7 +215,8 @@ func parseResponse(b []byte) response {
 }
 
 func parseHolder(b []byte) *Holder {
-	address, name, _ := bytes.Cut(b[24:], []byte{' '})
+	names, remote, _ := bytes.Cut(b[24:], []byte("  "))
+	address, name, _ := bytes.Cut(names, []byte{' '})
 	h := &Holder{
 		Name:    string(name),
 		Address: string(address),
@@ -224,6 +225,8 @@ func parseHolder(b []byte) *Holder {
 		Holders: int(wire.Uint16(b[3:])),
 		Limit:   int(wire.Uint16(b[5:])),
 		Waiters: int(wire.Uint32(b[7:])),
+
+		RemoteAddress: string(remote),
 	}
 	// ms is how long the lock has been held. Values from 2^43 up do not fit in a Duration and are ignored. This
 	// includes the maximum uint64, which the server sends if it does not know.

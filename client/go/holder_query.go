@@ -18,6 +18,8 @@ type Holder struct {
 	Holders int // number of holders of the key
 	Limit   int // maximum number of holders: the smallest limit that any current holder requested
 	Waiters int // number of waiters for the key
+
+	RemoteAddress string // the holder's address if Address is the name in its certificate, or else empty
 }
 
 // String returns a description such as "web-3/4711 deploy for 12m0s and by 2 more, 1 waiting".

@@ -88,6 +88,8 @@ export interface AcquireOptions extends AdoptOptions {
 export interface Holder {
   /** The name in the holder's certificate, or else its address, as seen by the servers. */
   identity: string;
+  /** The holder's address, if `identity` is the name in its certificate. */
+  remoteAddress?: string;
   /** The name that the holder chose. It is not authenticated. */
   name: string;
   /** The time since the grant, or null if unknown. */

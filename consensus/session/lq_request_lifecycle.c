@@ -206,7 +206,9 @@ static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_a
 static void put_found(const struct lq_request *request)
 {
     const struct lq_who_result *found = request->found;
-    size_t name_len = lq_name_len_without_address(found->name, found->name_len);
+    size_t name_len = request->session->supports_level_3
+                          ? found->name_len
+                          : lq_name_len_without_address(found->name, found->name_len);
     lq_session_put(request->session, &(struct lq_frame){.op = LQ_OP_WHO,
                                                         .index = request->index,
                                                         .holders = found->n_holders,

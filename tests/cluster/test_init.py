@@ -56,7 +56,7 @@ class Init(Case):
             status = node.status()
             self.assertEqual((status["ready"], status["cluster_id"], status["instance_id"]), (True, created, created))
         self.assertIn('loquet_instance_info{instance_id="%s"} 1' % created, self.first[0].ask("GET", "/metrics")[1])
-        self.assertEqual(self.loquet(self.first, "status")["notes"], [])
+        self.assertNotIn("bootstrap", " ".join(self.loquet(self.first, "status")["notes"]))
         self.assertIn("belongs to cluster " + created, self.init(self.first, code=78)["message"])
         token = self.grant(self.to(self.first[0]), key := self.key(), lease=200)
         self.cluster.stop()

@@ -39,6 +39,8 @@ class HolderAddress(SecureCase):
         for holder, keys in (("worker", ["unnamed", "named"]), ("worker web-3 10.6.6.6", ["named"])):
             self.assertEqual([lock["key"] for lock in cluster[2].see("locks", holder=holder)["locks"]], keys)
         self.assertIn(f"worker at {ADDRESS}", self.loquet(cluster[2], "locks"))
+        self.assertIn(f"worker at {ADDRESS}", self.loquet(cluster[2], "who", "unnamed"))
+        self.assertIn(f'"remote_address":"{ADDRESS}"', self.loquet(cluster[2], "who", "--json", "named").replace(": ", ":"))
         cluster[1].force("named", token)
         self.assertLogged(cluster[1], "a lock was released by force", "", name="worker web-3 10.6.6.6", remote_address=ADDRESS)
         self.assertIn(f"(worker at {ADDRESS})", self.loquet(cluster[1], "why", "named", str(token)))

@@ -118,6 +118,7 @@ struct lq_holder {
     uint32_t left_ms;  /* time left on this holder's lease */
     uint16_t name_len; /* 0 if there is no holder at the requested index */
     char name[256];    /* "ADDRESS NAME" of the holder, as NUL-terminated UTF-8 */
+    char remote_address[64]; /* the holder's IP address if it has a certificate, or else "" */
 };
 
 /* The parameters of a request. The core copies the key. */

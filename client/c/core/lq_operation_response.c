@@ -194,6 +194,7 @@ void lq_operation_end_holder_query(struct lq_core *core, struct lq_operation *re
 
 static void record_holder(struct lq_holder *holder, const struct lq_frame *frame)
 {
+    char *suffix;
     *holder = (struct lq_holder){.is_known = true,
                                  .holders = frame->holders,
                                  .limit = frame->limit,
@@ -203,6 +204,13 @@ static void record_holder(struct lq_holder *holder, const struct lq_frame *frame
                                  .name_len = frame->name_len};
     if (frame->name_len > 0) {
         memcpy(holder->name, frame->name, frame->name_len);
+    }
+    suffix = strstr(holder->name, "  ");
+    if (suffix != NULL) {
+        memcpy(holder->remote_address, suffix + 2,
+               strnlen(suffix + 2, sizeof holder->remote_address - 1));
+        holder->name_len = (uint16_t)(suffix - holder->name);
+        *suffix = '\0';
     }
 }
 

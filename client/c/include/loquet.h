@@ -330,6 +330,9 @@ struct loquet_holder {
     /* the holder's address as the servers see it; "" if there is no such holder */
     char address[256];
     char name[256]; /* the name that the holder reported, which is not verified; "" if none */
+    /* With mTLS, `address` is the name in the holder's certificate, and this is its IP address.
+     * Otherwise "". Needs feature level 3. */
+    char remote_address[64];
 };
 
 /* The parameters of loquet_lock. */

@@ -33,7 +33,8 @@ static void fill_row(struct lq_row *row, const struct lq_holder *holder)
     }
     lq_duration_approx(left, sizeof left, holder->left_ms);
     lq_columns_set(row->cells[0], "%s", name[0] != '\0' ? name : "?");
-    lq_columns_set(row->cells[1], "%s", address[0] != '\0' ? address : "?");
+    lq_columns_set(row->cells[1], "%s%s%s", address[0] != '\0' ? address : "?",
+                   holder->remote_address[0] != '\0' ? " at " : "", holder->remote_address);
     lq_columns_set(row->cells[2], "%s", held_for);
     lq_columns_set(row->cells[3], "%s", left);
 }

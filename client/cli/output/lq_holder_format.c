@@ -37,6 +37,9 @@ void lq_holder_format_detail(char *ret_text, size_t cap, const struct lq_holder 
     if (address[0] != '\0') {
         append(ret_text, cap, "; address: %s", address);
     }
+    if (holder->remote_address[0] != '\0') {
+        append(ret_text, cap, " at %s", holder->remote_address);
+    }
     if (name[0] != '\0') {
         append(ret_text, cap, "; name: %s", name);
     }
@@ -69,6 +72,7 @@ json_t *lq_holder_format_object(const struct lq_holder *holder)
     lq_holder_split(holder, address, sizeof address, &name);
     set_text(object, "name", name);
     set_text(object, "address", address);
+    set_text(object, "remote_address", holder->remote_address);
     if (holder->held_ms != LQ_HELD_UNKNOWN) {
         lq_duration_approx(held_for, sizeof held_for, holder->held_ms);
         set(object, "held_ms", json_integer((json_int_t)holder->held_ms));

@@ -14,10 +14,11 @@ const UNKNOWN_AGE = 2n ** 64n - 1n;
 function stateOf(response) {
   if (response?.op !== 'W') return { holder: null, holders: 0, waiters: 0 };
   const { holders, limit, waiters, held, left } = response;
-  const [identity, ...claim] = response.name.split(' ');
+  const [names, remoteAddress] = response.name.split('  ');
+  const [identity, ...claim] = names.split(' ');
   const heldFor = held === UNKNOWN_AGE ? null : Number(held);
-  const holder = response.id < holders ? { identity, name: claim.join(' '), heldFor, remaining: left, limit } : null;
-  return { holder, holders, waiters };
+  const holder = { identity, name: claim.join(' '), heldFor, remaining: left, limit, ...(remoteAddress && { remoteAddress }) };
+  return { holder: response.id < holders ? holder : null, holders, waiters };
 }
 
 /** @param {number} ms */

@@ -110,6 +110,13 @@ async def who(s, holders):
     need(not holders or (call["limit"] == 65535 and "Zoë x" in call.fields["name"]), f"who returned {call.fields}")
 
 
+@case("The address after the name of a holder with a certificate is not part of its name")
+async def who_with_address(s):
+    s.on["W"] = lambda request: request.conn.send(frames.holder(request, b"worker web-3 job  192.0.2.7", 1, 1, 0))
+    call = await (await s.start()).who().gives("ok")
+    need(call.fields["name"].endswith("web-3 job"), f"who returned {call.fields}")
+
+
 @case("A client sends its name on each connection, before it acquires", name=("given", "default"))
 async def names(s, name):
     said = []

@@ -36,6 +36,7 @@ class Holder:
     holders: int  #: the number of holders of the key, including this holder
     limit: int  #: the smallest limit among those holders
     waiters: int
+    remote_address: str | None = None  #: the holder's address, if `identity` is the name in its certificate
 
     def __str__(self) -> str:
         text = printable(self.name or self.identity or "another client")
@@ -60,6 +61,8 @@ class Status:
 def parse_status(response: Response) -> Status:
     """Builds a Status from a holder-query (W) response."""
     index, holders, limit, waiters, held_ms, left_ms, _ = response.numbers
-    identity, _, name = response.name.partition(" ")
-    holder = Holder(name, identity, None if held_ms == 2**64 - 1 else held_ms / 1000, left_ms / 1000, holders, limit, waiters)
+    names, _, address = response.name.partition("  ")
+    identity, _, name = names.partition(" ")
+    held_for = None if held_ms == 2**64 - 1 else held_ms / 1000
+    holder = Holder(name, identity, held_for, left_ms / 1000, holders, limit, waiters, address or None)
     return Status(holders, waiters, holder if index < holders else None)
