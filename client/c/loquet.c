@@ -5,10 +5,10 @@
 #include "lq_api_args.h"
 #include "lq_blocking_lock_handle.h"
 #include "lq_check.h"
+#include "lq_client_thread.h"
 #include "lq_error_class.h"
 #include "lq_holder_description.h"
 #include "lq_mem.h"
-#include "lq_thread.h"
 #include "lq_time.h"
 #include "lq_transport.h"
 
@@ -119,7 +119,7 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
         return false;
     }
     lq_server_set_use_name(&client->driver.cluster, options->name);
-    code = lq_thread_start(&client->worker, lq_worker_main, client);
+    code = lq_client_thread_start(&client->worker, lq_worker_main, client);
     if (code != 0) {
         lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "cannot create a thread");
     }

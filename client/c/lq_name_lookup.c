@@ -1,8 +1,8 @@
 #include "lq_name_lookup.h"
 
+#include "lq_client_thread.h"
 #include "lq_fork.h"
 #include "lq_mem.h"
-#include "lq_thread.h"
 #include "lq_time.h"
 
 #include <poll.h>
@@ -56,7 +56,7 @@ static struct lq_name_lookup *start(const struct lq_endpoint *endpoint)
     lookup->process = lq_fork_generation();
     lookup->code = EAI_AGAIN;
     atomic_init(&lookup->n_owners, 2);
-    if (lq_thread_start(&thread, look_up, lookup) == 0) {
+    if (lq_client_thread_start(&thread, look_up, lookup) == 0) {
         (void)pthread_detach(thread);
     } else {
         atomic_store(&lookup->n_owners, 1); /* no thread is available, so the lookup has failed */

@@ -247,7 +247,7 @@ static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
     if (driver->transport != NULL) {
         set_socket(driver, link, driver->transport->connect(driver->transport));
         if (link->fd < 0) {
-            lq_core_lost(driver->cluster.core, channel, lq_time_now_ms(), LQ_WHY_DIAL, errno);
+            lq_socket_not_opened(driver->cluster.core, channel, errno);
         }
     } else if (address->len > 0) {
         set_socket(driver, link, lq_socket_dial(driver->cluster.core, channel, address));

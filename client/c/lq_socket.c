@@ -33,13 +33,22 @@ static void lose(struct lq_core *core, struct lq_channel *channel, enum lq_why w
     lq_core_lost(core, channel, lq_time_now_ms(), why, code);
 }
 
+void lq_socket_not_opened(struct lq_core *core, struct lq_channel *channel, int code)
+{
+    if (code == EMFILE || code == ENFILE) {
+        lq_core_out_of_descriptors(core, channel, lq_time_now_ms(), code);
+    } else {
+        lose(core, channel, LQ_WHY_DIAL, code);
+    }
+}
+
 int lq_socket_dial(struct lq_core *core, struct lq_channel *channel,
                    const struct lq_endpoint_address *address)
 {
     int code, fd = open_socket(address->socket_address.ss_family);
 
     if (fd < 0) {
-        lose(core, channel, LQ_WHY_DIAL, errno);
+        lq_socket_not_opened(core, channel, errno);
         return -1;
     }
     if (connect(fd, (const struct sockaddr *)&address->socket_address, address->len) == 0 ||

@@ -29,4 +29,7 @@ void lq_socket_receive(struct lq_core *core, struct lq_channel *channel, int fd)
 /* Writes an open channel's output until it is empty or the socket's send buffer is full. */
 void lq_socket_transmit(struct lq_core *core, struct lq_channel *channel, int fd);
 
+/* Reports to the core that no socket could be created for `channel`. `code` is the errno. */
+void lq_socket_not_opened(struct lq_core *core, struct lq_channel *channel, int code);
+
 #endif

@@ -5,8 +5,6 @@
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
 
-#include <errno.h>
-
 /* Returns whether an idle connection turned out to be dead when it was reused. It may have died
  * long ago, so this says nothing about the server's current health. */
 static bool was_stale(const struct lq_channel *channel, enum lq_why why)
@@ -69,9 +67,7 @@ static void lose_sent(struct lq_core *core, struct lq_channel *channel,
 static bool is_one_too_many(const struct lq_core *core, const struct lq_channel *channel,
                             const struct lq_fault *fault)
 {
-    bool is_scarce =
-        fault->why == LQ_WHY_CONNECTION_QUOTA ||
-        (fault->why == LQ_WHY_DIAL && (fault->code == EMFILE || fault->code == ENFILE));
+    bool is_scarce = fault->why == LQ_WHY_CONNECTION_QUOTA || fault->lacks_descriptor;
 
     for (struct lq_list *at = core->open.next; is_scarce && at != &core->open; at = at->next) {
         const struct lq_channel *other = LQ_CONTAINER(at, struct lq_channel, link);

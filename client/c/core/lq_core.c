@@ -232,6 +232,15 @@ void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now
     lq_channel_pool_lose(core, channel, (struct lq_fault){.why = why, .code = code}, now_ms);
 }
 
+void lq_core_out_of_descriptors(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
+                                int code)
+{
+    const struct lq_fault fault = {.why = LQ_WHY_DIAL, .code = code, .lacks_descriptor = true};
+
+    core->now_ms = now_ms;
+    lq_channel_pool_lose(core, channel, fault, now_ms);
+}
+
 struct lq_channel *lq_core_next_output(struct lq_core *core)
 {
     if (lq_list_is_empty(&core->ready)) {

@@ -298,6 +298,10 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
 void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                   enum lq_why why, int code);
 
+/* Like lq_core_lost, for a dial that failed because no file descriptor was left. */
+void lq_core_out_of_descriptors(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
+                                int code);
+
 /* Returns an open channel that has bytes to write, or NULL. Skips channels whose socket send buffer
  * is known to be full. */
 struct lq_channel *lq_core_next_output(struct lq_core *core);

@@ -102,6 +102,7 @@ struct lq_fault {
     bool is_not_executed; /* unanswered requests were definitely not executed, and never will be */
     /* the fault counts as a failure of the server address, so requests try the next address */
     bool is_counted;
+    bool lacks_descriptor; /* no socket could be created */
 };
 
 /* ---- State of one request (lq_operation.c). */

@@ -1,11 +1,11 @@
 /* The functions of loquet_testing.h, and the thread that serves a fake's connections. */
 #include "loquet_testing.h"
 
+#include "lq_client_thread.h"
 #include "lq_fake_table.h"
 #include "lq_heap.h" /* for lq_earlier */
 #include "lq_key.h"
 #include "lq_mem.h"
-#include "lq_thread.h"
 #include "lq_transport.h"
 
 #include <errno.h>
@@ -280,7 +280,7 @@ struct loquet_fake *loquet_fake_new(void)
     lq_list_init(&fake->connections);
     lq_fake_table_init(&fake->table);
     fake->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    if (fake->wake_fd < 0 || lq_thread_start(&fake->thread, serve, fake) != 0) {
+    if (fake->wake_fd < 0 || lq_client_thread_start(&fake->thread, serve, fake) != 0) {
         destroy(fake);
         return NULL;
     }

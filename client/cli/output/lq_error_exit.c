@@ -36,6 +36,9 @@ static bool can_commit(const struct lq_driver *driver, const char *key, size_t a
     memcpy(probe_lock.key, key, probe_lock.key_len);
     endpoints.addresses[0] = endpoints.addresses[address];
     endpoints.n_addresses = 1;
+    for (size_t i = 0; i < endpoints.n; i++) {
+        endpoints.items[i].is_name = false; /* a new lookup would add other addresses */
+    }
     lq_driver_init(&other);
     lq_driver_resolved(&other, &endpoints);
     lq_server_set_use_tls(&other.cluster, driver->cluster.tls);

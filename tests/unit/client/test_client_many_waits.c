@@ -25,8 +25,11 @@ static void refuse_connection(bool is_quota)
 {
     struct lq_channel *channel = dial(1000);
 
-    lq_core_lost(core, channel, 1000, is_quota ? LQ_WHY_CONNECTION_QUOTA : LQ_WHY_DIAL,
-                 is_quota ? 0 : EMFILE);
+    if (is_quota) {
+        lq_core_lost(core, channel, 1000, LQ_WHY_CONNECTION_QUOTA, 0);
+    } else {
+        lq_core_out_of_descriptors(core, channel, 1000, EMFILE);
+    }
     expect_no_dial(1000);
     expect_nothing(1000);
 }
@@ -68,7 +71,7 @@ END_TEST
 START_TEST(without_any_connection_the_limit_is_an_error)
 {
     (void)acquire(0, 30, 1000);
-    lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, EMFILE);
+    lq_core_out_of_descriptors(core, dial(1000), 1000, EMFILE);
     expect(LOQUET_CLOSED, 1000);
     ck_assert_int_eq(outcome.code, EMFILE);
 }

@@ -1,6 +1,6 @@
 /* Starts the library's threads. */
-#ifndef LQ_THREAD_H
-#define LQ_THREAD_H
+#ifndef LQ_CLIENT_THREAD_H
+#define LQ_CLIENT_THREAD_H
 
 #include "lq_check.h"
 
@@ -9,7 +9,8 @@
 
 /* Starts a thread with all signals blocked, so that signals go to the application's threads.
  * Returns the result of pthread_create. */
-static inline int lq_thread_start(pthread_t *ret_thread, void *(*run)(void *), void *argument)
+static inline int lq_client_thread_start(pthread_t *ret_thread, void *(*run)(void *),
+                                         void *argument)
 {
     sigset_t all, before;
     int code;
