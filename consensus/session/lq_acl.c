@@ -20,6 +20,7 @@ struct pattern {
 
 struct rule {
     enum lq_right right;
+    bool is_backup; /* the rule allows backups, and `right` is LQ_RIGHT_SEE */
     struct pattern name, key;
 };
 
@@ -95,15 +96,20 @@ static struct span take_line(struct span *rest)
     return trimmed(line);
 }
 
+/* Returns true if `word` equals the lowercase `wanted`, ignoring case. */
+static bool is_word(struct span word, const char *wanted)
+{
+    size_t at = 0;
+    while (at < word.len && (word.bytes[at] | 0x20) == wanted[at]) {
+        at++;
+    }
+    return at == word.len && wanted[at] == '\0';
+}
+
 static bool read_right(struct span word, enum lq_right *ret_right)
 {
     for (enum lq_right right = LQ_RIGHT_SEE; right <= LQ_RIGHT_ADMIN; right++) {
-        const char *wanted = lq_right_name(right);
-        size_t at = 0;
-        while (at < word.len && (word.bytes[at] | 0x20) == wanted[at]) {
-            at++;
-        }
-        if (at == word.len && wanted[at] == '\0') {
+        if (is_word(word, lq_right_name(right))) {
             *ret_right = right;
             return true;
         }
@@ -146,20 +152,24 @@ static const char *rule_error(const struct rule *rule)
     if (key.len > 0 && !lq_key_is_valid(key.bytes, key.len)) {
         return "invalid key: must be valid UTF-8 and at most 1024 bytes";
     }
+    if (rule->is_backup && key.len > 0) {
+        return "the key of a backup rule must be *, because a backup contains all keys";
+    }
     return NULL;
 }
 
 static const char *add_rule(struct lq_acl *acl, struct span line)
 {
     struct span right, name;
-    struct rule rule;
+    struct rule rule = {.right = LQ_RIGHT_SEE};
     if (memchr(line.bytes, '\0', line.len) != NULL) {
         return "unexpected NUL byte: save the file as UTF-8, not UTF-16";
     }
     right = take_word(&line);
     name = take_word(&line);
-    if (!read_right(right, &rule.right)) {
-        return "a rule must start with see, lock or admin, followed by a space";
+    rule.is_backup = is_word(right, "backup");
+    if (!rule.is_backup && !read_right(right, &rule.right)) {
+        return "a rule must start with backup, see, lock or admin, followed by a space";
     }
     if (line.len == 0) {
         return "incomplete rule: expected RIGHT NAME KEY, for example: lock worker jobs/*";
@@ -244,6 +254,9 @@ uint64_t lq_acl_digest(const struct lq_acl *acl)
 static bool satisfies(const struct rule *rule, const struct lq_need *need)
 {
     struct span key = {need->key, need->key_len};
+    if (need->kind == LQ_NEED_BACKUP) {
+        return rule->is_backup;
+    }
     if (rule->right < need->right) {
         return false;
     }

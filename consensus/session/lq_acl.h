@@ -22,6 +22,7 @@ enum lq_need_kind {
     LQ_NEED_KEY,
     LQ_NEED_PREFIX,  /* the permission is needed on every key that starts with `key` */
     LQ_NEED_ANY_KEY, /* the permission is needed on at least one key, no matter which */
+    LQ_NEED_BACKUP,  /* a `backup` rule is needed; `right` and `key` are ignored */
 };
 
 /* The permission that a request requires. */

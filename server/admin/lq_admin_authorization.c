@@ -54,6 +54,13 @@ static struct lq_admin_response check_permission(const struct lq_admin_request *
     uint8_t key[LQ_KEY_MAX] = {0};
     struct lq_need need = {.right = LQ_RIGHT_SEE, .kind = LQ_NEED_PREFIX, .key = key};
     switch (access) {
+    case LQ_ACCESS_BACKUP:
+        if (lq_admin_allows(request->user->security, request->names,
+                            &(struct lq_need){.kind = LQ_NEED_BACKUP, .key = key})) {
+            return query.fault;
+        }
+        need.right = LQ_RIGHT_ADMIN;
+        break;
     case LQ_ACCESS_ADMIN_ALL:
         need.right = LQ_RIGHT_ADMIN;
         break;

@@ -262,6 +262,7 @@ struct lq_admin_response lq_admin_response(const struct lq_admin_request *reques
  */
 enum lq_admin_access {
     LQ_ACCESS_ADMIN_ALL,
+    LQ_ACCESS_BACKUP,    /* a backup rule, or admin permission on all keys */
     LQ_ACCESS_ADMIN_KEY, /* admin permission on the `key` parameter */
     LQ_ACCESS_ADMIN_PREFIX,
     LQ_ACCESS_SEE_KEY,

@@ -27,7 +27,7 @@ static const struct route {
     {"POST", "/v1/lock/release", lq_admin_force, ANY, LQ_ACCESS_ADMIN_KEY},
     {"GET", "/v1/grants", lq_admin_grant_summary, ANY, LQ_ACCESS_SEE_PREFIX},
     {"POST", "/v1/grants/release", lq_admin_bulk_release, ANY, LQ_ACCESS_ADMIN_PREFIX},
-    {"GET", "/v1/snapshot", lq_admin_snapshot, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"GET", "/v1/snapshot", lq_admin_snapshot, CLUSTER, LQ_ACCESS_BACKUP},
     {"GET", "/v1/members", lq_admin_members, CLUSTER, LQ_ACCESS_SEE_ANY_KEY},
     {"POST", "/v1/members", lq_admin_add, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/members/#/promote", lq_admin_promote, CLUSTER, LQ_ACCESS_ADMIN_ALL},

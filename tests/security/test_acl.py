@@ -97,6 +97,13 @@ class Routes(SecureCase):
             self.assertEqual(self.ask(node, files, "GET", "/livez"), (200, "ok\n"))
             wait_until("it is ready", lambda: self.ask(node, files, "GET", "/readyz")[0] == 200)
 
+    def test_the_backup_permission_adds_only_backups_to_see(self):
+        self.write(rights=RULES + "backup archive *\n")
+        node, files = self.cluster().start().followers()[0], self.ca.client("archive")
+        for method, path, right, _ in ROUTES:
+            status = self.ask(node, files, method, path, {"token": "1"} if method == "POST" else None)[0]
+            self.assertEqual(status == 403, right != "see" and path != "/v1/snapshot", path)
+
     def test_unauthorized_keys_are_hidden(self):
         self.write(rights=RULES)
         server, viewer = self.single(), self.ca.client("see-jobs")

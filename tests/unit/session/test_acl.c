@@ -33,6 +33,9 @@ static const struct {
     {"lock b k\nadmin a other", "a b c", "k", LQ_NEED_KEY, 2},
     {"lock a two  words#1", "a", "two  words#1", LQ_NEED_KEY, 2},
     {"\xef\xbb\xbf\tLock \t a\t k \r\n\r\n # admin a k\r\n", "a", "k", LQ_NEED_KEY, 2},
+    {"Backup a *", "a", "", LQ_NEED_PREFIX, 1},
+    {"backup a *", "a", "", LQ_NEED_BACKUP, 3},
+    {"backup a *\nlock b *", "b", "", LQ_NEED_BACKUP, 0},
     {"# old line ends\rlock a k\r", "a", "k", LQ_NEED_KEY, 2},
 };
 
@@ -59,6 +62,7 @@ static const struct {
     {"lock a k* # why", "comment", 1},     {"lock a \"k\"", "quotes", 1},
     {"lock *.example k", "at the end", 1}, {"lock a k/*/x", "at the end", 1},
     {"\nlock a caf\xe9", "UTF-8", 2},
+    {"backup a k*", "must be *", 1},
 };
 
 START_TEST(errors_report_line_and_cause)
