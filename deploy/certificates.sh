@@ -2,20 +2,23 @@
 # Creates a CA, node and client certificates, and an ACL file, then prints the configuration that uses them. Run it
 # again to add more certificates; existing ones are kept. See docs/security.md for details.
 #
-# usage: certificates.sh [--dir DIR] [--days N] [--renew] ACTION...
+# usage: certificates.sh [--dir DIR] [--lifetime TIME] [--renew] ACTION...
 #   --node NAME=HOST[,HOST]...  a server; list every name and address that nodes and clients use to reach it
 #   --client NAME[=KEY]         a client that may lock KEY (a key, or a prefix ending in *; default: all keys)
 #   --viewer NAME[=KEY]         a read-only user who may view locks, status and metrics
 #   --browser NAME[=KEY]        a viewer, with a PKCS#12 file to import into a browser
 #   --admin NAME[=KEY]          an administrator who may also force-release locks and, without KEY, manage the cluster
+#   --backup NAME               a viewer of all keys who may also save backups
 #   --revoke NAME               revoke every certificate issued to NAME so far
 #   --renew                     reissue the named certificates even if they exist
 #   --new-ca                    create a new CA that signs from now on; ca.pem keeps the old CA as well
 #   --drop-old-ca               remove the old CA from ca.pem, after all certificates have been renewed
-#   --days N                    validity of new certificates in days (default 365; the CA is valid for 3650)
+#   --lifetime TIME             validity of new certificates, such as 90d, 12h or 30m (default 365d; the CA has 3650d)
+#   --days N                    the same as --lifetime Nd
+#   --check                     validate the arguments and the ACL file, and write nothing
 #   --dir DIR                   directory for all files (default ./certificates)
 set -euo pipefail
-export LC_ALL=C
+export LC_ALL=C TZ=UTC
 
 die() {
     printf 'certificates: %s\n' "${2//[^[:print:]]/?}" >&2
@@ -60,44 +63,96 @@ alt_names_of() {
     (IFS=, && echo "${names[*]}")
 }
 
+# Prints why loquetd would reject the key of an ACL rule, or nothing if it is valid. See consensus/session/lq_acl.c.
+key_fault() {
+    local key=${1%\*}
+    if [[ $1 == *[[:blank:]]#* ]]; then
+        echo "a key cannot contain a space followed by #"
+    elif [[ $1 == [\"\']* ]]; then
+        echo "a key cannot start with a quote"
+    elif [[ $key == *\** ]]; then
+        echo "the wildcard * is only allowed at the end"
+    elif [ ${#key} -gt 1024 ] || { [[ $key == *[^[:print:]]* ]] && ! iconv -f UTF-8 -t UTF-16 <<<"$key" &>/dev/null; }; then
+        echo "a key must be valid UTF-8 of at most 1024 bytes"
+    fi
+}
+
+# Fails if loquetd would reject the ACL file, which the operator may have edited.
+check_rights() {
+    local number=0 right name key fault
+    [ -s "$1" ] || die 1 "$1 is empty: restore it, or leave a # comment line"
+    ! grep -qaP '\x00' "$1" || die 1 "$1 contains a NUL byte: save it as UTF-8"
+    while read -r right name key || [ -n "$right" ]; do
+        number=$((number + 1)) fault=''
+        [[ -n $right && $right != '#'* ]] || continue
+        [[ $key =~ ^[A-Za-z0-9/._-]{0,200}\*?$ ]] || fault=$(key_fault "$key")
+        [[ ${right,,} != backup || $key == '*' ]] || fault="the key of a backup rule must be *"
+        [[ $name != [\"\']* && ${name%\*} != *\** ]] || fault="a name cannot start with a quote, and may only end in *"
+        [[ ${right,,} =~ ^(see|lock|admin|backup)$ && -n $key ]] || fault="expected see, lock, admin or backup, a name and a key"
+        [ -z "$fault" ] || die 1 "$1, line $number: $fault"
+    done < <(sed -e $'1s/^\xef\xbb\xbf//' -e 's/\r$//' -e 's/\r/\n/g' "$1")
+}
+
 # add_request KIND NAME[=DETAIL]: validates one requested certificate and adds it to the list.
 add_request() {
-    local name=${2%%=*} detail=''
+    local name=${2%%=*} detail='' fault
     check_name "$name"
     [[ $2 != *=* ]] || detail=${2#*=}
     if [ "$1" = node ]; then
         detail=$(alt_names_of "$detail")
-    elif [[ $2 == *=* && ! $detail =~ ^[^[:cntrl:]\ ][^[:cntrl:]]*$ ]]; then
-        die 64 "--$1 $name= needs a key, or a prefix ending in *, after the ="
+    elif [ "$1" = backup ]; then
+        [ "${detail:=*}" = '*' ] || die 64 "--backup takes no key, because a backup contains all keys"
+    elif [[ $2 == *=* ]]; then
+        detail=${detail%"${detail##*[![:space:]]}"}
+        [[ $detail =~ ^[^[:cntrl:]\ ][^[:cntrl:]]*$ ]] || die 64 "--$1 $name= needs a key, or a prefix ending in *, after the ="
+        fault=$(key_fault "$detail")
+        [ -z "$fault" ] || die 64 "invalid rule '$2': $fault. Use a shorter prefix that ends in *"
     fi
     kinds+=("$1") names+=("$name") details+=("$detail")
 }
 
-dir=certificates days=365 renews='' ca_step='' kinds=() names=() details=() revokes=()
+# Prints a --lifetime in seconds.
+seconds_of() {
+    local -A units=([s]=1 [m]=60 [h]=3600 [d]=86400)
+    local seconds=0
+    [[ ! ${1,,} =~ ^[[:space:]]*([0-9]{1,9})\ ?([smhd])[[:space:]]*$ ]] || seconds=$((10#${BASH_REMATCH[1]} * ${units[${BASH_REMATCH[2]}]}))
+    ((seconds >= 1 && seconds <= ca_lifetime_s)) ||
+        die 64 "--lifetime takes a whole number and a unit (s, m, h or d), up to 3650d, not '$1'"
+    echo "$seconds"
+}
+
+ca_lifetime_s=$((3650 * 86400))
+dir=certificates lifetime=365d renews='' only_checks='' ca_step='' kinds=() names=() details=() revokes=()
 while [ $# -gt 0 ]; do
     case $1 in
     --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
     -h | --help) usage && exit 0 ;;
     --renew) renews=yes && shift && continue ;;
+    --check) only_checks=yes && shift && continue ;;
     --new-ca | --drop-old-ca) ca_step=$1 && shift && continue ;;
-    --dir | --days | --node | --client | --viewer | --browser | --admin | --revoke) ;;
+    --dir | --days | --lifetime | --node | --client | --viewer | --browser | --admin | --backup | --revoke) ;;
     *) die 64 "unknown option '$1': see --help" ;;
     esac
     [ -n "${2:-}" ] || die 64 "$1 needs a value: see --help"
     case $1 in
     --dir) dir=$2 ;;
-    --days) days=$2 ;;
+    --days)
+        [[ $2 =~ ^[1-9][0-9]{0,3}$ && $2 -le 3650 ]] || die 64 "--days takes a number from 1 to 3650, not '$2'"
+        lifetime=$2d
+        ;;
+    --lifetime) lifetime=$2 ;;
     --revoke) check_name "$2" && revokes+=("$2") ;;
     *) add_request "${1#--}" "$2" ;;
     esac
     shift 2
 done
-[ $((${#names[@]} + ${#revokes[@]} + ${#ca_step})) -gt 0 ] || { usage >&2 && exit 64; }
-[[ $days =~ ^[1-9][0-9]{0,3}$ && $days -le 3650 ]] || die 64 "--days takes a number from 1 to 3650, not '$days'"
+[ $((${#names[@]} + ${#revokes[@]} + ${#ca_step} + ${#only_checks})) -gt 0 ] || { usage >&2 && exit 64; }
+lifetime_s=$(seconds_of "$lifetime")
 command -v openssl >/dev/null || die 1 "openssl is not installed: apt-get install openssl"
 dir=$(realpath -m -- "$dir")
+[ ! -e "$dir/rights" ] || check_rights "$dir/rights"
 
-# For each name, DIR/.issued records its purpose (NAME.for) and every certificate ever issued to it (NAME.pem).
+# For each name, DIR/.issued records its purpose (NAME.for) and the certificates issued to it (NAME.pem).
 declare -A purposes=()
 for name in "${revokes[@]}"; do
     [ -e "$dir/.issued/$name.pem" ] || die 1 "no certificate was issued to '$name' in $dir"
@@ -111,25 +166,28 @@ for i in "${!names[@]}"; do
         die 1 "'$name' already has a different certificate ($(cat "$dir/.issued/$name.for")): add --renew to replace it"
     fi
 done
+[ -z "$only_checks" ] || exit 0
 
 # ---- Issuing certificates.
 
-# sign NAME DAYS EXTENSIONS OPTION...: writes key.pem and cert.pem to $work. The certificate is backdated by an hour to
-# allow for hosts whose clocks are behind.
+# sign NAME SECONDS EXTENSIONS OPTION...: writes key.pem and cert.pem to $work. To allow for hosts whose clocks are
+# behind, the certificate is backdated by a tenth of its lifetime, at most an hour.
 sign() {
+    local start end
+    printf -v start '%(%Y%m%d%H%M%S)TZ' $((EPOCHSECONDS - ($2 < 36000 ? $2 / 10 + 1 : 3600)))
+    printf -v end '%(%Y%m%d%H%M%S)TZ' $((EPOCHSECONDS + $2))
     : >"$work/index"
     printf '%s\n' '[ca]' 'default_ca=own' '[own]' 'database=index' 'new_certs_dir=.' 'rand_serial=yes' 'default_md=sha256' \
         'policy=policy' 'x509_extensions=extensions' '[policy]' 'commonName=supplied' '[extensions]' \
         'subjectKeyIdentifier=hash' 'authorityKeyIdentifier=keyid' "$3" >"$work/conf"
     quietly openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj "/CN=$1" -keyout key.pem -out request
-    quietly openssl ca -batch -notext -config conf -in request -out cert.pem -days "$2" \
-        -startdate "$(date -u -d '1 hour ago' +%y%m%d%H%M%SZ)" "${@:4}"
+    quietly openssl ca -batch -notext -config conf -in request -out cert.pem -startdate "$start" -enddate "$end" "${@:4}"
     chmod 600 key.pem
 }
 
 make_ca() {
-    sign "Loquet CA $(openssl rand -hex 4)" 3650 $'basicConstraints=critical,CA:true,pathlen:0\nkeyUsage=critical,keyCertSign,cRLSign' \
-        -selfsign -keyfile key.pem
+    sign "Loquet CA $(openssl rand -hex 4)" "$ca_lifetime_s" \
+        $'basicConstraints=critical,CA:true,pathlen:0\nkeyUsage=critical,keyCertSign,cRLSign' -selfsign -keyfile key.pem
     [ ! -e "$dir/ca.pem" ] || cat "$dir/ca.pem" >>cert.pem
     mv key.pem "$dir/ca.key"
     mv cert.pem "$dir/ca.pem"
@@ -145,13 +203,22 @@ drop_old_ca() {
     mv newest.pem "$dir/ca.pem"
 }
 
+# Removes the expired certificates at the start of a file. They need no revocation, and with short lifetimes they would
+# make revoked.pem grow without bound.
+forget_expired() {
+    while [ "$(grep -c '^-----END' "$1")" -gt 1 ] && ! openssl x509 -noout -checkend 0 -in "$1" >/dev/null; do
+        sed -i '1,/^-----END/d' "$1"
+    done
+}
+
 make_certificate() {
     local name=$1 purpose=${purposes[$1]}
     local extensions=$'basicConstraints=critical,CA:false\nkeyUsage=critical,digitalSignature\nextendedKeyUsage=clientAuth'
     [ "$purpose" = client ] || extensions+=$',serverAuth\nsubjectAltName='"URI:loquet:$name,${purpose#node }"
     [ -e "$dir/ca.key" ] || die 1 "$dir/ca.key is missing: cannot sign certificates without the CA's key"
-    sign "$name" "$days" "$extensions" -cert "$dir/ca.pem" -keyfile "$dir/ca.key"
+    sign "$name" "$lifetime_s" "$extensions" -cert "$dir/ca.pem" -keyfile "$dir/ca.key"
     cat cert.pem >>"$dir/.issued/$name.pem"
+    forget_expired "$dir/.issued/$name.pem"
     echo "$purpose" >"$dir/.issued/$name.for"
     mkdir -p "$dir/$name"
     rm -f "$dir/$name/cert.pem" "$dir/$name/browser.p12"
@@ -170,7 +237,7 @@ make_bundle() (
 # allow KIND NAME KEY: adds an ACL rule. An empty KEY allows all keys, but only if NAME is new: an operator may have
 # narrowed the rules of an existing name.
 allow() {
-    local -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin)
+    local -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin [backup]=backup)
     local rule="${rights[$1]} $2 ${3:-*}"
     if [ -z "$3" ] && [ -e "$dir/.issued/$2.for" ]; then
         echo "permissions of $2 are unchanged; to add a rule, use NAME=KEY"
@@ -192,7 +259,7 @@ fill_folders() {
     for file in "$dir"/.issued/*.for; do
         folder=$dir/$(basename "$file" .for)
         [ -d "$folder" ] || continue
-        cp "$dir/ca.pem" "$folder/"
+        cmp -s "$dir/ca.pem" "$folder/ca.pem" || cp "$dir/ca.pem" "$folder/"
         [ "$(cat "$file")" = client ] || cp "$dir/rights" "$dir/revoked.pem" "$folder/"
     done
 }
@@ -226,7 +293,8 @@ work=$(mktemp -d "$dir/.work.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 [[ -e $dir/ca.pem && $ca_step != --new-ca ]] || make_ca
-[ -e "$dir/rights" ] || echo '# One rule per line: PERMISSION NAME KEY. PERMISSION is see, lock or admin. A trailing * matches a prefix.' >"$dir/rights"
+[ -e "$dir/rights" ] ||
+    echo '# One rule per line: PERMISSION NAME KEY. PERMISSION is see, lock, admin or backup. A trailing * matches a prefix.' >"$dir/rights"
 [ -e "$dir/revoked.pem" ] || echo '# Revoked certificates, or CRLs.' >"$dir/revoked.pem"
 for name in "${revokes[@]}"; do
     revoke "$name"
@@ -239,7 +307,7 @@ for i in "${!names[@]}"; do
         verb=created
     fi
     [ "${kinds[i]}" != browser ] || [ -e "$dir/$name/browser.p12" ] || make_bundle "$name"
-    echo "$verb $dir/$name/, valid until $(openssl x509 -noout -enddate -dateopt iso_8601 -in "$dir/$name/cert.pem" | cut -c10-19)"
+    echo "$verb $dir/$name/, valid until $(openssl x509 -noout -enddate -dateopt iso_8601 -in "$dir/$name/cert.pem" | cut -c10-)"
 done
 [ "$ca_step" != --drop-old-ca ] || drop_old_ca
 fill_folders
