@@ -23,8 +23,8 @@ bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 zookeeper=(libzookeeper-java)
 command -v java >/dev/null || zookeeper+=(default-jre-headless)
 # For testing the web UI, the metrics and TLS, and for linting JavaScript and Python.
-admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus python3-yaml eslint node-typescript flake8
-    mypy nginx libnss3-tools golang-cfssl)
+admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus prometheus-alertmanager python3-yaml eslint
+    node-typescript flake8 mypy nginx libnss3-tools golang-cfssl jq)
 # For testing the Python, Node.js and Go clients. Go's race detector needs gcc. golang-src is listed explicitly because
 # apt does not take dependencies from backports by itself.
 clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8 mypy python3-build
@@ -266,7 +266,7 @@ for package in "${missing[@]}"; do
     case $package in
     redis-server) disable_service redis-server redis ;;
     etcd-server) disable_service etcd etcd2 ;;
-    prometheus | nginx | postgresql) disable_service "$package" ;;
+    prometheus | prometheus-alertmanager | nginx | postgresql) disable_service "$package" ;;
     esac
 done
 mapfile -t missing < <(missing_of "${wanted[@]}")

@@ -164,7 +164,7 @@ def make_loquet(folder, version, loquet):
     for title, lines in sections.items():
         page.add(SECTIONS.get(title, title.upper()), rows(lines))
     page.add("ENVIRONMENT", variables(text))
-    page.add("SEE ALSO", ["loquetd(8), loquet(3)"])
+    page.add("SEE ALSO", ["loquet-setup(1), loquetd(8), loquet(3)"])
     page.write(folder, ("loquet.conf", "5"))
 
 
@@ -184,7 +184,7 @@ def make_loquetd(folder, version, loquetd):
     page.add("OPTIONS", [line for title, lines in sections for line in (".SS " + escape(title), *rows(lines))])
     page.add("NOTES", paragraphs(rest))
     page.add("SYSTEMD", paragraphs(SERVICE))
-    page.add("SEE ALSO", ["loquet(1), loquet-certificates(1), loquet-restart(8), sd_notify(3)"])
+    page.add("SEE ALSO", ["loquet(1), loquet-certificates(1), loquet-install-node(8), loquet-restart(8), sd_notify(3)"])
     page.write(folder, ("loquetd.conf", "5"))
 
 

@@ -9,6 +9,8 @@ import pathlib
 import re
 import sys
 
+RELATED = ("loquet(1)", "loquet-setup(1)", "loquetd(8)", "loquet-install-node(8)")
+
 
 def main() -> None:
     sys.path.insert(0, "client/man")
@@ -21,7 +23,7 @@ def main() -> None:
     page.add("SYNOPSIS", [man.bold(usage)])
     page.add("DESCRIPTION", [".ad l", *man.paragraphs(intro)])
     page.add("OPTIONS", man.rows(rest.split("\n")))
-    page.add("SEE ALSO", ["loquet(1), loquetd(8)"])
+    page.add("SEE ALSO", [", ".join(other for other in RELATED if other != f"{name}({section})")])
     page.write(pathlib.Path(folder))
 
 

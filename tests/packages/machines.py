@@ -167,8 +167,9 @@ class Machine:
         """Copies the "new" or "released" packages to the directory in which commands run."""
         self.sh("rm -f ./*.deb && cp /srv/%s/*.deb ." % which)
 
-    def copy_to(self, other, folder):
-        shutil.copytree(*("/proc/%d/root/root/%s" % (machine.init, folder) for machine in (self, other)), dirs_exist_ok=True)
+    def renumber(self, host):
+        self.namespace.ip("address delete %s/24 dev eth0" % self.host, "address add %s/24 dev eth0" % host)
+        self.host = host
 
     def show(self, name, unit="loquetd"):
         return self.sh("systemctl show --value --property=%s %s" % (name, unit))

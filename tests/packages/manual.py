@@ -1,12 +1,13 @@
-"""Extracts the commands from docs/install.md and the Debian sections of docs/disaster-recovery.md. run.py checks
-that the tests have run all of them."""
+"""Extracts the commands from docs/install.md, the monitoring guide and the Debian sections of
+docs/disaster-recovery.md. run.py checks that the tests have run all of them."""
 
 import re
 import textwrap
 
 from machines import TOP
 
-PAGES = {"docs/install.md": r"^## (.*)\n", "docs/disaster-recovery.md": r"^### (Debian: .*)\n"}
+PAGES = {"docs/install.md": r"^## (.*)\n", "deploy/prometheus/README.md": r"^## (.*)\n",
+         "docs/disaster-recovery.md": r"^### (Debian: .*)\n"}
 
 taken = set()
 

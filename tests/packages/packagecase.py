@@ -66,11 +66,6 @@ class PackageCase(unittest.TestCase):
 
         return at_once(install, numbers)
 
-    def configure(self, nodes):
-        for node in nodes:
-            follow(node, "Create a three-node cluster", 0)
-            follow(node, "Create a three-node cluster", 1)
-
     def own_status(self, node):
         return json.loads(node.until("loquet status --json --admin %s || [ $? = 77 ]" % node.host))["nodes"][0]["status"]
 

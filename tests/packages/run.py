@@ -37,7 +37,8 @@ def bootstrap():
 
 def prepare():
     packagecase.at_once(lambda step: step(), [build, bootstrap])
-    call(HERE / "archive.sh", ROOT, ARCHIVE, *NEW.glob("*.deb"), "prometheus", "gcc", "libc6-dev", "pkgconf")
+    call(HERE / "archive.sh", ROOT, ARCHIVE, *NEW.glob("*.deb"), "prometheus", "prometheus-alertmanager", "openssh-server",
+         "gcc", "libc6-dev", "pkgconf")
 
 
 def all_commands_were_run():

@@ -2,13 +2,21 @@
 
 from packagecase import PackageCase, at_once, field, follow
 
+CONFIGURE = """cat >>/etc/loquet/loquetd.conf <<EOF
+bootstrap = true;
+node_id = {number}; data_dir = "/var/lib/loquet";
+listen = "{host}:7311"; peer = "{host}:7312"; admin = "{host}:7313";
+initial_cluster = "1=10.0.0.1:7312,2=10.0.0.2:7312,3=10.0.0.3:7312";
+EOF
+echo 'endpoints = "10.0.0.1,10.0.0.2,10.0.0.3"; admin = "10.0.0.1,10.0.0.2,10.0.0.3";' >/etc/loquet/loquet.conf
+systemctl restart loquetd"""
+
 
 class Upgrade(PackageCase):
     def test_all_at_once(self):
         self.nodes = first, _, _ = self.installed([1, 2, 3], "released")
         for node in self.nodes:
-            node.sh("echo 'bootstrap = true;' >>/etc/loquet/loquetd.conf")
-        self.configure(self.nodes)
+            node.sh(CONFIGURE.format(number=node.number, host=node.host))
         first.until("loquet status")
         first.sh("systemd-run --unit holder loquet run --wait 60 --lease 30 held -- sh -c 'touch /run/held && sleep infinity'")
         first.until("[ -e /run/held ]")

@@ -14,6 +14,7 @@ from lqshell import LOQUET, LOQUETD, run
 
 # Pages whose commands are extracted and run by another test suite.
 ELSEWHERE = {
+    "deploy/prometheus/README.md": "tests/packages/manual.py",
     "docs/backup.md": "tests/cli/test_snapshot.py",
     "docs/fencing.md": "tests/fencing/test_fencing.py",
     "docs/go.md": "client/go/doc_examples_test.go",

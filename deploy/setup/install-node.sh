@@ -1,0 +1,395 @@
+#!/bin/bash
+# Installs a bundle from loquet-setup on this machine and starts the node. Run it as root. It checks everything first,
+# and changes nothing if the bundle is damaged, expired, outdated or meant for another host, or if the machine has the
+# data of another cluster or node. Installing the same bundle again changes nothing.
+#
+# usage: loquet-install-node [--listen ADDRESS] [--prefix DIR] [BUNDLE]
+#   BUNDLE            the file from loquet-setup (default: standard input); delete it afterward, because it has private keys
+#   --listen ADDRESS  listen on this IP address, and do not check the bundle's host, as is necessary behind NAT
+#   --prefix DIR      install below DIR for the current user, and do not use systemd
+#
+# The certificates and the ACL go to /etc/loquet/bundle. The settings go to a marked block in /etc/loquet/loquetd.conf
+# and /etc/loquet/loquet.conf; your own lines outside the block are kept. A node listens on its IP address, or on all
+# addresses if it has a host name. --listen is remembered. The first installation also enables loquet-backup.timer.
+#
+# A running node picks up renewed certificates by itself. It is reloaded if the ACL, the CA or the revocations have
+# changed, restarted if it has moved, and restarted with loquet-restart(8) if other settings have changed. A node that
+# you have stopped stays stopped.
+#
+# Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
+set -euo pipefail
+export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
+umask 077
+
+# A bundle is a tar archive of these files and their SHA256SUMS. The manifest has one "NAME VALUE" per line. `setup`
+# identifies the operator's directory, and `cluster` is empty until loquet-setup has seen the cluster running.
+readonly secrets=(tls/{cert.pem,key.pem,ca.pem,rights,revoked.pem} maintenance/{cert,key,ca}.pem)
+readonly files=(manifest loquetd.conf loquet.conf "${secrets[@]}")
+readonly begin='# BEGIN loquet-install-node, which overwrites this block. Add your own settings after it.'
+readonly end='# END loquet-install-node'
+
+log() {
+    printf 'loquet-install-node: %s\n' "${1//[^[:print:]]/?}"
+}
+
+die() {
+    log "${*:2}" >&2
+    exit "$1"
+}
+
+refuse() {
+    die 1 "nothing was installed: $*"
+}
+
+usage() {
+    sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
+}
+
+# field FOLDER NAME: prints a value from a manifest, or nothing.
+field() {
+    [ ! -e "$1/manifest" ] || sed -n "s/^$2 //p" "$1/manifest"
+}
+
+# ---- Checking the bundle.
+
+# Extracts the known files by content only, so that the archive cannot choose paths, links or modes.
+unpack() {
+    local file
+    head -c 64M >"$work/archive"
+    mkdir -p "$new"/{tls,maintenance}
+    tar -xOf "$work/archive" SHA256SUMS >"$work/sums" 2>/dev/null || refuse "$source is not a bundle from loquet-setup, or is incomplete"
+    for file in "${files[@]}"; do
+        tar -xOf "$work/archive" "$file" >"$new/$file" 2>/dev/null || refuse "$source is incomplete: copy it again"
+        [ "$(field "$new" format)" = 1 ] || refuse "$source has an unknown format: copy it again, or upgrade this machine's packages"
+    done
+    [ "$(cd "$new" && sha256sum "${files[@]}" | sort)" = "$(sort "$work/sums")" ] || refuse "$source is damaged: copy it again"
+    node=$(field "$new" node) host=$(field "$new" host)
+    [[ $node:$(field "$new" serial) =~ ^[0-9]+:[0-9]+$ && $host =~ ^[a-z0-9.:-]+$ ]] || refuse "$source has an invalid manifest"
+}
+
+check_certificates() {
+    local folder output
+    for folder in tls maintenance; do
+        output=$(openssl verify -trusted "$new/$folder/ca.pem" "$new/$folder/cert.pem" 2>&1) ||
+            refuse "$(sed -n 's/^error.*lookup: //p;T;q' <<<"$output"). Check this machine's clock, or run loquet-setup again"
+    done
+}
+
+is_ip_address() {
+    [[ $1 =~ ^[0-9]+(\.[0-9]+){3}$ || $1 =~ ^[0-9a-f]*:[0-9a-f:]+$ ]]
+}
+
+is_own_address() {
+    [[ $1 == 127.* || $1 == ::1 || " $(hostname -I) " == *" $1 "* ]]
+}
+
+is_own_host() {
+    local address names
+    if is_ip_address "$host"; then
+        is_own_address "$host"
+        return
+    fi
+    for address in $(getent ahosts "$host" | cut -d' ' -f1); do
+        ! is_own_address "$address" || return 0
+    done
+    names=" $(hostname) $(hostname -f 2>/dev/null || true) "
+    [[ ${names,,} == *" $host "* ]]
+}
+
+# Checks that the bundle is for this machine, and sets $listen. A host name gets the wildcard address, because Debian
+# resolves a machine's own name to a loopback address. The choice is remembered, so that renewals do not depend on DNS.
+check_host() {
+    if [[ -z $listen && -e $installed/listen && $(field "$installed" host) == "$host" ]]; then
+        listen=$(<"$installed/listen")
+    elif [ -z "$listen" ]; then
+        is_own_host || refuse "the bundle is for $host, but this machine is $(hostname) with the addresses $(hostname -I | xargs)." \
+            "If $host does lead here, as through NAT, add --listen 0.0.0.0"
+        listen=$host
+        if ! is_ip_address "$host"; then
+            listen=0.0.0.0
+            [ "$(cat /proc/sys/net/ipv6/bindv6only 2>/dev/null)" != 0 ] || listen=::
+        fi
+    fi
+    echo "$listen" >"$new/listen"
+}
+
+# Refuses data that belongs to another cluster or node, and an outdated bundle. Sets $has_data.
+check_data() {
+    local cluster is_same_setup='' advice="If that data is no longer needed, stop loquetd and move the files out of $data"
+    [ "$(field "$installed" setup)" != "$(field "$new" setup)" ] || is_same_setup=yes
+    [[ -z $is_same_setup || $(field "$new" serial) -ge $(field "$installed" serial) ]] ||
+        refuse "the bundle is older than the installed one, and could undo revocations. Use the latest from loquet-setup"
+    has_data=''
+    [ -e "$data/identity" ] || return 0
+    has_data=yes cluster=$(field "$new" cluster)
+    [[ $(head -c 200 "$data/identity") =~ cluster\ ([0-9a-f]{16}).node\ ([0-9]+) ]] || refuse "$data/identity is damaged"
+    if [[ -n $cluster && $cluster != "${BASH_REMATCH[1]}" || -z $cluster && -z $is_same_setup ]]; then
+        refuse "$data has the data of another cluster, ${BASH_REMATCH[1]}. If that is the bundle's cluster after a restore or" \
+            "a reinstallation, run loquet-setup again while it has a leader. $advice"
+    fi
+    [ "${BASH_REMATCH[2]}" = "$node" ] || grep -qs "^node ${BASH_REMATCH[2]} configured $node " "$data/rejoin" ||
+        refuse "the bundle is for node $node, but $data has the data of node ${BASH_REMATCH[2]}. $advice"
+}
+
+# Refuses to replace a standalone server that holds locks, which the restart would lose.
+check_standalone() {
+    local n_keys
+    n_keys=$(loquet status --json --config /dev/null --admin 127.0.0.1 2>/dev/null |
+        jq '.nodes[0].status | select(.role == "single").table.keys') || true
+    [ "${n_keys:-0}" = 0 ] || refuse "the standalone server on this machine holds $n_keys lock(s). Stop it with systemctl stop loquetd," \
+        "and give loquet cluster init a --quarantine as long as the longest lease"
+}
+
+# ---- Building the configuration files.
+
+block_of() {
+    [ ! -e "$1" ] || sed -n '/^# BEGIN loquet-install-node/,/^# END loquet-install-node/{/^#/!p}' "$1"
+}
+
+# Prints the operator's own lines. The package's default file has none.
+own_lines_of() {
+    [ ! -e "$1" ] || cmp -s "$1" /usr/share/loquet/loquetd.conf || sed '/^# BEGIN loquet-install-node/,/^# END loquet-install-node/d' "$1"
+}
+
+# settings_in FILE NAMES: prints those of the settings that the operator's own lines set. NAMES are separated by |.
+settings_in() {
+    own_lines_of "$1" | sed -E 's/"[^"]*"//g; s,(#|//).*,,' | grep -oP "\\b($2)(?=\\s*[=:])" | sort -u | xargs || true
+}
+
+# compose NAME: writes $work/NAME from the block on standard input and the operator's own lines.
+compose() {
+    local block conflicts file=$etc/$1
+    block=$(sed "s|\"/|\"$prefix/|")
+    [[ ! -e $file || $(grep -c '^# BEGIN loquet-install-node' "$file") == "$(grep -c '^# END loquet-install-node' "$file")" ]] ||
+        refuse "the BEGIN or END line of the block in $file is missing: restore it"
+    conflicts=$(settings_in "$file" "$(cut -d' ' -f1 <<<"$block" | paste -sd'|')")
+    [ -z "$conflicts" ] || refuse "$file has settings that the bundle provides. Remove these: $conflicts"
+    { printf '%s\n' "$begin" "$block" "$end" && own_lines_of "$file"; } >"$work/$1"
+}
+
+# Prints the settings for loquetd. initial_cluster and cluster_id matter only to an empty node, so a member keeps the
+# ones that it has and needs no restart when other members change.
+server_settings() {
+    local address=$listen source=$new/loquetd.conf
+    [[ $address != *:* ]] || address=[$address]
+    sed -E -e '/^(initial_cluster|cluster_id) /d' -e "s/^((listen|peer_listen|admin) = \").*(:[0-9]+\";)/\\1$address\\3/" "$source"
+    if [ -n "$is_new_node" ]; then
+        grep -E '^(initial_cluster|cluster_id) ' "$source"
+    elif [[ -z $has_data && -z $(settings_in "$etc/loquetd.conf" initial_cluster) ]]; then
+        grep '^initial_cluster ' "$source"
+        block_of "$etc/loquetd.conf" | sed -n '/^cluster_id /p'
+    else
+        block_of "$etc/loquetd.conf" | sed -nE '/^(initial_cluster|cluster_id) /p'
+    fi
+}
+
+# Sets $is_new_node if the machine is not yet configured as this node at this address.
+build_configuration() {
+    local unsafe output identity='^(node_id|peer) '
+    is_new_node=''
+    [[ $(field "$installed" setup) == "$(field "$new" setup)" &&
+        $(block_of "$etc/loquetd.conf" | grep -E "$identity") == "$(grep -E "$identity" "$new/loquetd.conf")" ]] || is_new_node=yes
+    unsafe=$(settings_in "$etc/loquetd.conf" 'plain|bootstrap')
+    [[ -z $is_new_node || -z $unsafe ]] || refuse "$etc/loquetd.conf has unsafe settings. Remove these: $unsafe"
+    server_settings >"$work/block"
+    compose loquetd.conf <"$work/block"
+    compose loquet.conf <"$new/loquet.conf"
+    sed "s|\"$installed/|\"$new/|" "$work/loquetd.conf" >"$work/check.conf"
+    output=$(loquetd --config "$work/check.conf" --check-config 2>&1) ||
+        refuse "loquetd would not start: ${output//"$work/check.conf"/$etc/loquetd.conf}"
+}
+
+# ---- Installing.
+
+differs() {
+    local file
+    for file; do
+        cmp -s "$new/$file" "$installed/$file" || return 0
+    done
+    return 1
+}
+
+# Records what the service needs before any file changes, so that a run after a failure still does it.
+plan() {
+    mkdir -p "$todo"
+    if [ -n "$is_new_node" ]; then
+        touch "$todo/start"
+    elif [ "$(block_of "$work/loquetd.conf")" != "$(block_of "$etc/loquetd.conf")" ]; then
+        property InvocationID >"$todo/restart"
+    fi
+    ! differs tls/{ca.pem,rights,revoked.pem} || touch "$todo/reload"
+}
+
+# Switches all certificates and keys at once, by replacing a symbolic link. Neither the server nor a power failure can
+# then pair a certificate with the wrong key. Owners and modes are set every time, which repairs manual changes.
+install_files() {
+    local folder name
+    install -d -m 755 "$etc"
+    [[ -L $installed || ! -e $installed ]] || refuse "$installed is not a symbolic link: move it away"
+    folder=$(mktemp -d "$etc/bundle.XXXXXX")
+    cp -r "$new"/{manifest,listen,tls,maintenance} "$folder"
+    if [ -z "$prefix" ]; then
+        chgrp -R loquet "$folder/tls"
+        chgrp -R loquet-admin "$folder/maintenance"
+        chmod -R g+rX "$folder"
+        chmod 755 "$folder"
+    fi
+    for name in loquetd.conf loquet.conf; do
+        install -m 644 "$work/$name" "$etc/$name.new"
+    done
+    ln -sfT "${folder##*/}" "$installed.link"
+    sync "$folder"/{,manifest,listen,tls,maintenance} "${secrets[@]/#/$folder/}" "$etc"/loquet{d,}.conf.new
+    mv -T "$installed.link" "$installed"
+    for name in loquetd.conf loquet.conf; do
+        mv "$etc/$name.new" "$etc/$name"
+    done
+    sync "$etc"
+    for name in "$etc"/bundle.??????; do
+        [[ $name == "$folder" || ! -d $name/maintenance ]] || rm -rf "$name"
+    done
+}
+
+# ---- The service.
+
+# control start|restart: waits until the server has started.
+control() {
+    systemctl "$1" loquetd && return
+    journalctl --identifier loquetd --output cat --lines 5 --no-pager >&2 || true
+    die 1 "the bundle is installed, but loquetd did not start: fix the cause, then run this command again"
+}
+
+property() {
+    systemctl show --property="$1" --value loquetd
+}
+
+# A reload also fails if it has applied the files but other settings await a restart.
+reload_now() {
+    local output
+    output=$(loquetd --reload "$(property MainPID)" 2>&1) && return
+    [[ $output == *restart* ]] || die 1 "the bundle is installed, but the reload failed: $output"
+    [ -e "$todo/restart" ] || log "$output" >&2
+}
+
+# Succeeds if the operator has stopped the service, as opposed to a failure or a restart in progress.
+is_stopped() {
+    case $(property ActiveState) in
+    inactive) ;;
+    deactivating) [[ $(systemctl list-jobs --no-legend loquetd.service) != *restart* ]] ;;
+    failed) ! systemctl is-enabled --quiet loquetd ;;
+    *) return 1 ;;
+    esac
+}
+
+update_running_service() {
+    if [ "$(property ActiveState)" != active ]; then
+        control start
+        result="started"
+    fi
+    if [ -e "$todo/reload" ]; then
+        reload_now
+        rm "$todo/reload"
+        result="reloaded"
+    fi
+    [[ -e $todo/restart && $(<"$todo/restart") == "$(property InvocationID)" ]] || return 0
+    if [ -z "$has_data" ]; then
+        control restart
+    else
+        loquet-restart loquetd || die 1 "the bundle is installed, but the new settings need a restart: run this command again later"
+    fi
+    result="restarted"
+}
+
+update_service() {
+    if [ -e "$todo/start" ]; then
+        systemctl enable --quiet loquetd || die 1 "the bundle is installed, but loquetd cannot be enabled"
+        [ ! -e "$todo/backups" ] || systemctl enable --quiet --now loquet-backup.timer
+        control restart
+        result="started"
+    elif is_stopped; then
+        result="is stopped; start it with systemctl start loquetd"
+    else
+        update_running_service
+    fi
+    rm -f "$todo"/*
+}
+
+print_next_step() {
+    local next
+    next=$(field "$new" next)
+    if [[ -n $next && (-n $has_data || $next != *' update '*) ]]; then
+        log "next, on the operator's machine: $next"
+    elif [[ -z $has_data && -n $(field "$new" cluster) ]]; then
+        log "this node has no data. If it has lost its disk, run on the operator's machine: loquet member replace $node"
+    elif [ -z "$has_data" ]; then
+        log "next, once all nodes are installed, on the operator's machine: loquet cluster init"
+    fi
+}
+
+# ---- Main.
+
+bundle='' listen='' prefix=''
+while [ $# -gt 0 ]; do
+    case $1 in
+    -h | --help) usage && exit 0 ;;
+    --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
+    --listen)
+        listen=${2:-} && listen=${listen//[][[:space:]]/} && listen=${listen,,}
+        is_ip_address "$listen" || die 64 "--listen takes an IP address without a port, not '${2:-}'"
+        [[ $listen == 0.0.0.0 || $listen == :: ]] || is_own_address "$listen" || die 64 "$listen is not an address of this machine"
+        shift
+        ;;
+    --prefix)
+        [ -n "${2:-}" ] || die 64 "--prefix needs a directory"
+        prefix=$(realpath -m -- "$2")
+        [[ $prefix =~ ^[A-Za-z0-9/._+@\ -]{2,}$ ]] || die 64 "--prefix takes a directory other than /, without special characters"
+        shift
+        ;;
+    -?*) die 64 "unknown option '$1': see --help" ;;
+    *)
+        [ -z "$bundle" ] || die 64 "give only the bundle of this machine"
+        bundle=$1
+        ;;
+    esac
+    shift
+done
+if [ "${bundle:--}" = - ]; then
+    [ ! -t 0 ] || { usage >&2 && exit 64; }
+    source="the input"
+else
+    [[ -r $bundle && ! -d $bundle ]] || die 1 "cannot read the file $bundle"
+    source=$bundle
+    exec <"$bundle"
+fi
+[[ -n $prefix || $EUID -eq 0 ]] || die 1 "must run as root"
+for program in loquetd loquet openssl jq; do
+    command -v $program >/dev/null || die 1 "$program is not installed: install the packages loquetd and loquet"
+done
+[ -n "$prefix" ] || getent group loquet loquet-admin >/dev/null || die 1 "the groups loquet and loquet-admin must exist: install the packages"
+
+etc=$prefix/etc/loquet data=$prefix/var/lib/loquet installed=$prefix/etc/loquet/bundle todo=/run/loquet-install-node
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+new=$work/bundle
+unpack
+exec </dev/null
+[ ! -d "$etc" ] || { exec 9<"$etc" && flock 9; }
+check_host
+check_data
+check_certificates
+build_configuration
+
+result="is up to date"
+! differs "${secrets[@]}" || result="has new certificates, and loads them by itself"
+if [[ -z $prefix && -d /run/systemd/system ]]; then
+    [ -z "$is_new_node" ] || check_standalone
+    plan
+    [ -e "$installed" ] || touch "$todo/backups"
+    install_files
+    update_service
+else
+    install_files
+    [ -z "$prefix" ] || mkdir -p "${data%/*}"
+    result="is installed; start, reload or restart it yourself: loquetd --config $etc/loquetd.conf"
+fi
+log "node $node on $host $result"
+print_next_step

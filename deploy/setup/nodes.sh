@@ -1,0 +1,231 @@
+# shellcheck shell=bash disable=SC2154,SC2034 # setup.sh defines the shared variables
+# Part of setup.sh: the list of nodes, its changes, and the file DIR/cluster that stores it with the settings.
+#
+# `hosts` and `pending` are indexed by node ID. A node's pending change lasts until the cluster's members reflect it:
+#   add            the node has yet to become a voter
+#   replace ID     the node has yet to replace the member ID
+#   move ID HOST   the member ID is still listed with its former HOST
+
+hosts=() pending=() has_moved=() retired=()
+members='' # the leader's list, one "ID ADDRESS ROLE" per line; empty if no leader responded
+running='' # the admin addresses that responded, one per line
+
+readonly members_max=15
+
+check_hosts() {
+    local host n_loopback=0
+    [ $# -ge 3 ] || die 64 "a cluster needs at least three hosts to survive a failure, but would have $#"
+    [ $# -le $members_max ] || die 64 "a cluster has at most $members_max nodes"
+    for host; do
+        ! is_loopback "$host" || n_loopback=$((n_loopback + 1))
+    done
+    ((n_loopback == 0 || n_loopback == $#)) || die 64 "nodes on other machines cannot reach a loopback address: replace it"
+}
+
+check_first_run() {
+    [[ ${#given_hosts[@]} -gt 0 && ${#changes[@]} -eq 0 ]] ||
+        die 64 "there is no cluster in $dir: pass its directory with --dir, or give only hosts to set up a new one"
+    check_hosts "${given_hosts[@]}"
+    [[ ! -e $dir || -d $dir && -z $(ls -A "$dir") ]] || die 1 "$dir exists and was not created by loquet-setup: choose another --dir"
+}
+
+# ---- The state file.
+
+create_state() {
+    local host
+    for host in "${given_hosts[@]}"; do
+        hosts[${#hosts[@]} + 1]=$host
+    done
+    settings[setup]=$(openssl rand -hex 8) settings[last_id]=${#hosts[@]}
+    chmod 700 "$dir"
+    save_state
+    ((${#hosts[@]} % 2)) || warn "${#hosts[@]} nodes survive no more failures than $((${#hosts[@]} - 1))"
+}
+
+load_state() {
+    local name value host change
+    while read -r name value host change; do
+        case $name in
+        '' | '#'*) ;;
+        node)
+            [[ $value =~ ^[1-9][0-9]*$ && -n $host ]] || die 1 "$dir/cluster is damaged: restore it from a backup"
+            hosts[value]=$host pending[value]=$change
+            ;;
+        *) settings["$name"]=$value ;;
+        esac
+    done <"$dir/cluster"
+    [[ -n ${settings[setup]:-} && ${settings[last_id]:-}${settings[serial]}${settings[port]} =~ ^[0-9]+$ && ${#hosts[@]} -ge 3 ]] ||
+        die 1 "$dir/cluster is damaged: restore it from a backup"
+    [ "${given[port]:-${settings[port]}}" = "${settings[port]}" ] || die 64 "the ports of the cluster in $dir cannot change"
+    [[ ${#given_hosts[@]} -eq 0 || ${#changes[@]} -gt 0 ]] ||
+        [ "$(printf '%s\n' "${given_hosts[@]}" | sort)" = "$(printf '%s\n' "${hosts[@]}" | sort)" ] ||
+        die 64 "the cluster in $dir has the hosts ${hosts[*]}: use --move, --replace, --add or --remove, or another --dir"
+}
+
+# The serial number lets a node refuse an outdated bundle. It follows the clock, so it also grows after DIR is restored.
+save_state() {
+    local name id
+    settings[serial]=$((EPOCHSECONDS > settings[serial] ? EPOCHSECONDS : settings[serial] + 1))
+    {
+        echo "# The state of loquet-setup. Change it with that command's options."
+        for name in "${!settings[@]}"; do echo "$name ${settings[$name]}"; done | sort
+        for id in "${!hosts[@]}"; do echo "node $id ${hosts[id]} ${pending[id]:-}"; done
+    } | put "$dir/cluster"
+}
+
+# ---- The running cluster.
+
+peer_of() {
+    address_of "$1" $((settings[port] + 1))
+}
+
+# Prints the ID of the member on a host. It differs from the configured ID after the node has lost its disk and rejoined.
+member_on() {
+    awk -v address="$(peer_of "$1")" '$2 == address { print $1 }' <<<"$members"
+}
+
+is_finished() {
+    local kind old
+    read -r kind old _ <<<"${pending[$1]}"
+    if [ "$kind" = move ]; then
+        [ -n "$(member_on "${hosts[$1]}")" ]
+    else
+        grep -qF " $(peer_of "${hosts[$1]}") voter" <<<"$members" && ! grep -q "^${old:-none} " <<<"$members"
+    fi
+}
+
+# Learns the cluster's ID and members from its leader, and forgets the changes that have finished.
+query_cluster() {
+    local status leader id last
+    [ -e "$pki/operator/loquet.conf" ] || return 0
+    status=$(loquet status --json --admin "$(addresses 2)" --config /dev/null \
+        --cert "$pki/operator/cert.pem" --key "$pki/operator/key.pem" --ca "$pki/ca.pem" 2>/dev/null) || true
+    leader=$(jq -c '[.nodes[]?.status | select(.role == "leader")] | max_by(.term) // empty' <<<"$status")
+    [ -n "$leader" ] || return 0
+    running=$(jq -r '.nodes[] | select(.status).admin' <<<"$status")
+    members=$(jq -r '.members[] | "\(.node) \(.address) \(.role)"' <<<"$leader")
+    read -r id last < <(jq -r '"\(.cluster_id) \([.members[].node, (.next_node // 1) - 1] | max)"' <<<"$leader")
+    [[ $id =~ ^[0-9a-f]{16}$ && $last =~ ^[0-9]+$ ]] || die 1 "the cluster's leader sent an invalid status: see loquet status"
+    settings[cluster]=$id settings[last_id]=$((last > settings[last_id] ? last : settings[last_id]))
+    for id in "${!hosts[@]}"; do
+        [ -z "${pending[id]:-}" ] || ! is_finished "$id" || pending[id]=''
+    done
+}
+
+# ---- Changes. Repeating a change has no further effect, so that a failed command can be run again.
+
+node_on() {
+    local id
+    for id in "${!hosts[@]}"; do
+        [ "${hosts[id]}" != "$1" ] || echo "$id"
+    done
+}
+
+require_leader() {
+    [ -n "$members" ] || die 1 "--$1 needs a running cluster, but no leader responded: see loquet status." \
+        "If the cluster has not been created yet, use --move, or delete $dir and start again"
+}
+
+# new_node HOST PENDING
+new_node() {
+    settings[last_id]=$((settings[last_id] + 1))
+    hosts[settings[last_id]]=$1 pending[settings[last_id]]=$2
+}
+
+retire() {
+    unset "hosts[$1]"
+    retired+=("$1")
+}
+
+# move_node ID NEW
+move_node() {
+    local member
+    member=$(member_on "${hosts[$1]}")
+    if [[ -n $member || -z ${pending[$1]:-} ]] && [[ ${pending[$1]:-move} == move* ]]; then
+        pending[$1]="move ${member:-$1} ${hosts[$1]}"
+    fi
+    hosts[$1]=$2 has_moved[$1]=yes
+}
+
+# replace_node ID NEW
+replace_node() {
+    local kind member
+    require_leader replace
+    ! grep -qxF "$(address_of "${hosts[$1]}" $((settings[port] + 2)))" <<<"$running" ||
+        die 1 "the node on ${hosts[$1]} is still running: first run systemctl disable --now loquetd there, or use --add and --remove"
+    read -r kind member _ <<<"${pending[$1]:-}"
+    [[ -z $kind || $kind == move ]] || die 1 "the node on ${hosts[$1]} has not joined yet: use --move to change its host"
+    [ -n "$member" ] || member=$(member_on "${hosts[$1]}")
+    retire "$1"
+    if [ -n "$member" ]; then new_node "$2" "replace $member"; else new_node "$2" add; fi
+}
+
+# change_host move|replace OLD=NEW
+change_host() {
+    local old new id other
+    [[ $2 == ?*=?* ]] || die 64 "--$1 takes OLD=NEW, the node's current host and its new one, not '$2'"
+    old=$(canonical_host "${2%%=*}")
+    new=$(canonical_host "${2#*=}")
+    id=$(node_on "$old") other=$(node_on "$new")
+    if [ -z "$id" ]; then
+        [ -n "$other" ] || die 64 "no node is on $old: the hosts are ${hosts[*]}"
+        echo "no node is on $old, and node $other is already on $new"
+    elif [[ -n $other && $other != "$id" ]]; then
+        die 64 "node $other is already on $new"
+    elif [ "$old" != "$new" ]; then
+        "$1_node" "$id" "$new"
+    elif [ "$1" = replace ]; then
+        die 64 "a node that has lost its disk keeps its bundle: install it again, then run loquet member replace $id"
+    fi
+}
+
+add_host() {
+    [ -z "$(node_on "$1")" ] || return 0
+    require_leader add
+    new_node "$1" add
+}
+
+remove_host() {
+    local id member
+    id=$(node_on "$1")
+    [ -n "$id" ] || { echo "no node is on $1" && return; }
+    require_leader remove
+    read -r _ member _ <<<"${pending[id]:-}"
+    [[ ${pending[id]:-} == move* ]] || member=$(member_on "$1")
+    [ -z "$member" ] || ! grep -q "^$member " <<<"$members" || die 1 "the node on $1 is still a member: first run loquet member remove $member"
+    retire "$id"
+}
+
+change_nodes() {
+    local host
+    set -- "${changes[@]}"
+    while [ $# -gt 0 ]; do
+        case $1 in
+        move | replace) change_host "$1" "$2" ;;
+        *)
+            host=$(canonical_host "$2")
+            "$1_host" "$host"
+            ;;
+        esac
+        shift 2
+    done
+    check_hosts "${hosts[@]}"
+}
+
+# Prints the hosts for a node's certificate. During a move, the other nodes still expect the former one.
+certified_hosts() {
+    if [[ ${pending[$1]:-} == move* ]]; then echo "${hosts[$1]},${pending[$1]##* }"; else echo "${hosts[$1]}"; fi
+}
+
+# Prints the command that finishes a node's pending change, if it has one.
+next_step_of() {
+    local kind member peer
+    read -r kind member _ <<<"${pending[$1]:-}"
+    peer=$(peer_of "${hosts[$1]}")
+    [[ $peer != '['* ]] || peer="'$peer'"
+    case $kind in
+    add) echo "loquet member add $1 $peer && loquet member promote $1" ;;
+    replace) echo "loquet member replace $member $1 $peer" ;;
+    move) echo "loquet member update $member $peer" ;;
+    esac
+}

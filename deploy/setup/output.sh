@@ -1,0 +1,149 @@
+# shellcheck shell=bash disable=SC2154 # setup.sh defines the shared variables
+# Part of setup.sh: writes the bundles and the configurations of clients and Prometheus, and prints what to do next.
+
+# Replaces a file with standard input, atomically.
+put() {
+    cat >"$1.new"
+    mv -f "$1.new" "$1"
+}
+
+# addresses OFFSET: prints the address of every node, separated by commas. OFFSET is added to the client port.
+addresses() {
+    local host list=''
+    for host in "${hosts[@]}"; do
+        list+=,$(address_of "$host" $((settings[port] + $1)))
+    done
+    echo "${list#,}"
+}
+
+# client_configuration FOLDER: FOLDER has the certificate. It is empty or ends with a slash.
+client_configuration() {
+    printf '%s = "%s";\n' endpoints "$endpoints" admin "$admins" cert "$1cert.pem" key "$1key.pem" ca "$1ca.pem"
+}
+
+server_configuration() {
+    local host=${hosts[$1]} port=${settings[port]} tls=/etc/loquet/bundle/tls
+    echo "node_id = $1;"
+    printf '%s = "%s";\n' data_dir /var/lib/loquet listen "$(address_of "$host" "$port")" peer "$(peer_of "$host")" \
+        peer_listen "$(peer_of "$host")" admin "$(address_of "$host" $((port + 2)))" \
+        cert $tls/cert.pem key $tls/key.pem ca $tls/ca.pem rights $tls/rights revoked $tls/revoked.pem \
+        lock_quota "${settings[lock_quota]}" connection_quota "${settings[connection_quota]}" initial_cluster "${initial_cluster#,}"
+    [[ ${pending[$1]:-move} == move* ]] || echo "cluster_id = \"${settings[cluster]}\";"
+}
+
+# See install-node.sh for the format.
+write_bundle() (
+    mkdir -p "$work/$1/"{tls,maintenance}
+    cd "$work/$1" || exit
+    cp "$pki/node$1/"{cert,key}.pem "$pki/"{ca.pem,rights,revoked.pem} tls/
+    cp "$pki/node$1-maintenance/"{cert,key}.pem "$pki/ca.pem" maintenance/
+    server_configuration "$1" >loquetd.conf
+    client_configuration /etc/loquet/bundle/maintenance/ >loquet.conf
+    printf '%s %s\n' format 1 setup "${settings[setup]}" serial "${settings[serial]}" cluster "${settings[cluster]:-}" \
+        node "$1" host "${hosts[$1]}" next "$(next_step_of "$1")" >manifest
+    sha256sum manifest ./*.conf tls/* maintenance/* | sed 's| \./| |' >SHA256SUMS
+    tar -c --owner=0 --group=0 -- * | put "$dir/bundles/${hosts[$1]}.tar"
+)
+
+write_prometheus() {
+    local file
+    mkdir -p "$dir/prometheus"
+    for file in "$pki/prometheus/"{cert,key,ca}.pem "$here/../prometheus/"{alerts.yml,dashboard.json}; do
+        put "$dir/prometheus/${file##*/}" <"$file"
+    done
+    jq -n --arg admins "$admins" --arg name "${dir##*/}" '[{targets: ($admins / ","), labels: {cluster: $name}}]' |
+        put "$dir/prometheus/targets.json"
+    put "$dir/prometheus/prometheus.yml" <<'END'
+# Written by loquet-setup. The other files belong in the directory "loquet" next to this file.
+global: {scrape_interval: 15s, evaluation_interval: 15s}
+rule_files: [loquet/alerts.yml]
+alerting:
+  alertmanagers:
+    - static_configs: [{targets: ["127.0.0.1:9093"]}]
+scrape_configs:
+  - job_name: loquet
+    scheme: https
+    tls_config: {cert_file: loquet/cert.pem, key_file: loquet/key.pem, ca_file: loquet/ca.pem}
+    file_sd_configs: [{files: [loquet/targets.json]}]
+END
+}
+
+write_files() {
+    local id name file endpoints admins initial_cluster=''
+    endpoints=$(addresses 0) admins=$(addresses 2)
+    work=$(mktemp -d "$dir/.work.XXXXXX")
+    trap 'rm -rf "$work"' EXIT
+    mkdir -p "$dir/bundles"
+    for id in "${!hosts[@]}"; do
+        initial_cluster+=,$id=$(peer_of "${hosts[id]}")
+    done
+    for id in "${!hosts[@]}"; do
+        write_bundle "$id"
+    done
+    for file in "$dir"/bundles/*.tar; do
+        [[ " ${hosts[*]} " == *" $(basename "$file" .tar) "* ]] || rm "$file"
+    done
+    for name in $(client_names); do
+        client_configuration '' | put "$pki/$name/loquet.conf"
+    done
+    write_prometheus
+    sync --file-system "$dir"
+    echo "wrote ${#hosts[@]} bundles and the files for clients and Prometheus to $dir"
+}
+
+# Makes the operator's configuration the default of loquet, unless the user's or the system's file already selects
+# servers or a certificate. Sets $is_default. The include of a deleted set-up directory is replaced.
+link_user_configuration() {
+    local file=${XDG_CONFIG_HOME:-${HOME:-/nonexistent}/.config}/loquet/loquet.conf wanted=$pki/operator/loquet.conf text='' earlier
+    is_default=yes
+    [ ! -r "$file" ] || text=$(<"$file")
+    earlier=$(sed -n 's|^@include "\(/.*/certificates/operator/loquet.conf\)"$|\1|p' <<<"$text")
+    [ "$earlier" != "$wanted" ] || return 0
+    [[ -z $earlier || -e $earlier ]] || text=$(grep -vxF "@include \"$earlier\"" <<<"$text" || true)
+    if grep -qsE '^[^#]*(@include|\b(endpoints|admin|cert|key|ca)[[:blank:]]*[=:])' - /etc/loquet/loquet.conf <<<"$text" ||
+        ! { mkdir -p "${file%/*}" && printf '%s\n' ${text:+"$text"} "@include \"$wanted\"" >"$file"; } 2>/dev/null; then
+        is_default=''
+    else
+        echo "loquet now uses this cluster by default: see $file"
+    fi
+}
+
+# Prints the commands that make loquet use this cluster, if its defaults or the environment select another.
+print_environment() {
+    local name overrides=()
+    for name in LOQUET_{CONFIG,ENDPOINTS,ADMIN,TLS_CERT,TLS_KEY,TLS_CA}; do
+        [ -z "${!name:-}" ] || overrides+=("$name")
+    done
+    [ ${#overrides[@]} -eq 0 ] || echo "    unset ${overrides[*]}"
+    [ -n "$is_default" ] || printf '    export LOQUET_CONFIG=%q\n' "$pki/operator/loquet.conf"
+}
+
+print_next_steps() {
+    local host id steps
+    set -- "${requests[@]}"
+    while [ $# -gt 0 ]; do
+        case $1 in
+        --client | --viewer | --admin) echo "give $pki/${2%%=*}/ to ${2%%=*}; it has the certificate and a loquet.conf" ;;
+        --browser) echo "import $pki/${2%%=*}/browser.p12 into the browser, with the password in browser.password" ;;
+        --new-ca) echo "after all nodes, clients and Prometheus have the new ca.pem, run again with --renew, then with --drop-old-ca" ;;
+        esac
+        shift
+    done
+    if [ -z "$ssh_user" ]; then
+        printf '\nInstall each bundle on its node:\n'
+        for host in "${hosts[@]}"; do
+            printf '    ssh root@%s loquet-install-node <%q\n' "$host" "$(realpath --relative-base=. "$dir/bundles/$host.tar")"
+        done
+    fi
+    steps=$(for id in "${!hosts[@]}"; do next_step_of "$id"; done)
+    if [ -z "${settings[cluster]:-}" ]; then
+        printf '\nThen create the cluster, unless it already exists:\n'
+        print_environment
+        echo "    loquet cluster init"
+        [ -z "$steps" ] || printf '\nIf it exists, change its members instead:\n'
+    elif [ -n "$steps" ]; then
+        printf '\nThen change the members, and give the new address to your clients and Prometheus:\n'
+        print_environment
+    fi
+    [ -z "$steps" ] || echo "    ${steps//$'\n'/$'\n'    }"
+}

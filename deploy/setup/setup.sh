@@ -1,0 +1,260 @@
+#!/bin/bash
+# Sets up a Loquet cluster with mTLS, an ACL and quotas. Run it on the operator's machine, which keeps the CA's key. It
+# writes a bundle for each node, to be installed there with loquet-install-node, and configurations for loquet and
+# Prometheus. Run it again to change the cluster. Every run renews the certificates that have used half of their
+# lifetime, rewrites the bundles, and prints what to do next.
+#
+# usage: loquet-setup [OPTION]... [HOST]...
+#   HOST                     a node's host name or IP address; the first run needs at least three
+#   --ssh USER               also install each bundle through ssh USER@HOST, with sudo unless USER is root
+#   --client NAME[=KEY]      add a client that may lock KEY (a key, or a prefix ending in *; default: all keys)
+#   --viewer NAME[=KEY]      add a read-only user
+#   --browser NAME[=KEY]     add a viewer with a PKCS#12 file for the web UI
+#   --admin NAME[=KEY]       add an administrator
+#   --revoke NAME            revoke all certificates issued to NAME so far
+#   --renew                  renew all certificates now
+#   --lifetime TIME          validity of certificates from now on, such as 90d or 1h (default 365d); a change renews all
+#   --new-ca                 trust a new CA as well, and sign with it from the next run on
+#   --drop-old-ca            stop trusting the old CA, after --renew
+#   --move OLD=NEW           give the node on host OLD a new host name or address; it keeps its data
+#   --replace OLD=NEW        replace the node on host OLD with an empty node on host NEW, and revoke its certificates
+#   --add HOST               add a node to the running cluster
+#   --remove HOST            forget a node after loquet member remove, and revoke its certificates
+#   --lock-quota LIST        holders plus waiters per client, such as 1000,batch=unlimited (default 100000)
+#   --connection-quota LIST  connections per client to each node (default 10000)
+#   --port N                 first run only: use the ports N, N+1 and N+2 for clients, peers and admin (default 7311)
+#   --dir DIR                directory for all files (default ./loquet-cluster); keep it private and back it up
+#
+# DIR/bundles has the bundles. DIR/certificates has the CA, the ACL (rights), which you can edit, and a directory for
+# each client, with a loquet.conf. DIR/prometheus has the scrape configuration and the alert rules. The configuration of
+# the administrator "operator" becomes your default for loquet, unless you already have one. The lifetime and the quotas
+# are remembered.
+#
+# Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
+set -euo pipefail
+export LC_ALL=C
+umask 077
+
+here=$(dirname "$(realpath "$0")")
+# shellcheck source=hosts.sh
+. "$here/hosts.sh"
+# shellcheck source=nodes.sh
+. "$here/nodes.sh"
+# shellcheck source=output.sh
+. "$here/output.sh"
+
+warn() {
+    printf 'loquet-setup: %s\n' "${1//[^[:print:]]/?}" >&2
+}
+
+die() {
+    warn "${*:2}"
+    exit "$1"
+}
+
+usage() {
+    sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
+}
+
+# ---- Arguments. Nothing is written until all of them have been validated.
+
+# quota_of OPTION LIST: prints the list in the form that loquetd accepts.
+quota_of() {
+    local item items name
+    local -A seen=()
+    read -r -d '' -a items <<<"${2//[,$'\r']/ }" || true
+    [[ ${#items[@]} -gt 0 && ${#items[@]} -le 100 ]] || die 64 "$1 takes 1 to 100 quotas"
+    for item in "${items[@]}"; do
+        [[ $item =~ ^([A-Za-z0-9][A-Za-z0-9._@-]{0,63}=)?([1-9][0-9]{0,8}|unlimited)$ ]] ||
+            die 64 "$1: invalid quota '$item': expected LIMIT or NAME=LIMIT, where LIMIT is a positive number or unlimited"
+        name=${BASH_REMATCH[1]:-the default=}
+        [ -z "${seen[$name]:-}" ] || die 64 "$1: ${name%=} has two quotas"
+        seen[$name]=yes
+    done
+    (IFS=, && echo "${items[*]}")
+}
+
+take_option() {
+    case $1 in
+    --dir) dir=$2 ;;
+    --ssh)
+        [[ $2 =~ ^[A-Za-z0-9_][A-Za-z0-9._-]*$ && $2 != *.*.* ]] || die 64 "--ssh takes a user name, such as root, not '$2'"
+        ssh_user=$2
+        ;;
+    --port)
+        [[ $2 =~ ^[1-9][0-9]{3,4}$ && $2 -ge 1024 && $2 -le 65533 ]] || die 64 "--port takes a number from 1024 to 65533, not '$2'"
+        given[port]=$2
+        ;;
+    --lifetime) given[lifetime]=${2//[[:space:]]/} ;;
+    --lock-quota) given[lock_quota]=$(quota_of "$@") ;;
+    --connection-quota) given[connection_quota]=$(quota_of "$@") ;;
+    --move | --replace | --add | --remove) changes+=("${1#--}" "$2") ;;
+    --revoke) requests+=("$@") ;;
+    *)
+        [[ ! ${2%%=*} =~ ^(operator|prometheus|node[0-9]+(-maintenance)?)$ ]] ||
+            die 64 "the name '${2%%=*}' is reserved for a certificate that is created automatically: choose another"
+        requests+=("$@")
+        ;;
+    esac
+}
+
+parse_arguments() {
+    while [ $# -gt 0 ]; do
+        case $1 in
+        -h | --help) usage && exit 0 ;;
+        --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
+        --renew) renews=yes ;;
+        --new-ca | --drop-old-ca) requests+=("$1") ;;
+        --dir | --ssh | --port | --lifetime | --lock-quota | --connection-quota | --move | --replace | --add | --remove | \
+            --client | --viewer | --browser | --admin | --revoke)
+            [[ ${2:-} == *[![:space:]]* && $2 != --* ]] || die 64 "$1 needs a value: see --help"
+            take_option "$1" "$2"
+            shift
+            ;;
+        -*) die 64 "unknown option '$1': see --help" ;;
+        *) add_given_hosts "$1" ;;
+        esac
+        shift
+    done
+    dir=$(realpath -m -- "$dir")
+    [[ $dir != *[\"\\[:cntrl:]]* ]] || die 64 "the path of --dir must not contain quotes, backslashes or control characters"
+}
+
+# Stores the given settings, and validates the requests that are passed on to certificates.sh.
+apply_settings() {
+    local name
+    for name in "${!given[@]}"; do
+        settings[$name]=${given[$name]}
+    done
+    [[ -z $renews || ! " ${requests[*]} " =~ \ (--new-ca|--drop-old-ca)\  ]] ||
+        die 64 "${BASH_REMATCH[1]} cannot be combined with a renewal: install each step on all nodes and clients before the next"
+    certificates --check "${requests[@]}"
+}
+
+# ---- Certificates.
+
+# Runs certificates.sh, and prints only the changes that it made to the ACL and to the revocations.
+certificates() {
+    local output status=0
+    output=$("$here/../certificates.sh" --dir "$pki" --lifetime "${settings[lifetime]}" "$@" 2>&1) || status=$?
+    [ "$status" -eq 0 ] || die "$status" "${output##*certificates: }"
+    sed -n '/^new rule: /p; /^revoked /p' <<<"$output"
+}
+
+# Succeeds if a name's certificate is missing, has used half of its lifetime, or is to be renewed anyway.
+is_due() {
+    local dates start end
+    [ -z "$renews" ] || return 0
+    dates=$(openssl x509 -noout -dates -in "$pki/$1/cert.pem" 2>/dev/null) || return 0
+    { read -r start && read -r end; } < <(cut -d= -f2 <<<"$dates" | date -f - +%s)
+    ((2 * EPOCHSECONDS >= start + end))
+}
+
+# Prints the names of all clients that have a certificate, including the ones that are created automatically.
+client_names() {
+    local file name
+    for file in "$pki"/*/cert.pem; do
+        name=${file%/cert.pem} && name=${name##*/}
+        ! grep -qsx client "$pki/.issued/$name.for" || echo "$name"
+    done
+}
+
+# Renews the clients' certificates. This precedes the query of the cluster, which needs a valid one.
+renew_clients() {
+    local name due=()
+    for name in $(client_names); do
+        is_due "$name" || continue
+        if [ -e "$pki/$name/browser.p12" ]; then due+=(--browser "$name"); else due+=(--client "$name"); fi
+        renewed+=("$name")
+    done
+    [ ${#due[@]} -eq 0 ] || certificates --renew "${due[@]}"
+}
+
+# Issues the certificates of the nodes, the operator and Prometheus where they are missing, and renews those of the nodes.
+# A node's maintenance certificate allows only what loquet-restart and the backup timer need.
+issue_own() {
+    local id due=()
+    for id in "${!hosts[@]}"; do
+        if [[ ! -e $pki/node$id/cert.pem ]] || { [ "$1" = due ] && { [ -n "${has_moved[id]:-}" ] || is_due "node$id"; }; }; then
+            [ ! -e "$pki/node$id/cert.pem" ] || renewed+=("node$id")
+            due+=(--node "node$id=$(certified_hosts "$id")")
+        fi
+        [ -e "$pki/node$id-maintenance/cert.pem" ] ||
+            due+=(--client "node$id-maintenance=loquet/restart" --backup "node$id-maintenance")
+    done
+    [ -e "$pki/operator/cert.pem" ] || due+=(--admin operator)
+    [ -e "$pki/prometheus/cert.pem" ] || due+=(--viewer prometheus)
+    [ ${#due[@]} -eq 0 ] || certificates --renew "${due[@]}" >/dev/null
+}
+
+# Revokes the certificates of the nodes that have left, and deletes their ACL rules.
+retire_nodes() {
+    local id
+    for id in "${retired[@]}"; do
+        certificates --revoke "node$id" --revoke "node$id-maintenance"
+        sed -i "/^[a-z]* node$id-maintenance /d" "$pki/rights"
+        rm -rf "$pki/node$id" "$pki/node$id-maintenance"
+    done
+}
+
+update_certificates() {
+    retire_nodes
+    issue_own due
+    if [ ${#requests[@]} -gt 0 ]; then
+        certificates "${requests[@]}"
+        issue_own missing # after --revoke
+    fi
+    [ ${#renewed[@]} -eq 0 ] || echo "renewed for ${settings[lifetime]}: ${renewed[*]}"
+}
+
+# ---- Installing the bundles.
+
+install_bundles() {
+    local host failed=() command=(loquet-install-node)
+    [ "$ssh_user" = root ] || command=(sudo -n loquet-install-node)
+    for host in "${hosts[@]}"; do
+        ssh -o ConnectTimeout=20 -o ServerAliveInterval=20 -l "$ssh_user" "$host" "${command[@]}" <"$dir/bundles/$host.tar" 9<&- ||
+            failed+=("$host")
+    done
+    [ ${#failed[@]} -eq 0 ] && return
+    print_next_steps
+    die 1 "the installation failed on ${failed[*]}: fix the cause, then run this command again"
+}
+
+# ---- Main.
+
+declare -A given=() settings=([lifetime]=365d [lock_quota]=100000 [connection_quota]=10000 [port]=7311 [serial]=0)
+dir=loquet-cluster ssh_user='' renews='' given_hosts=() changes=() requests=() renewed=()
+parse_arguments "$@"
+pki=$dir/certificates
+for program in loquet jq; do
+    command -v $program >/dev/null || die 1 "$program is not installed, or not in PATH"
+done
+
+if [ ! -e "$dir/cluster" ]; then
+    [ $# -gt 0 ] || { usage >&2 && exit 64; }
+    check_first_run
+    apply_settings
+    mkdir -p "$dir" || die 1 "cannot create $dir"
+fi
+[[ -r $dir && -w $dir ]] || die 1 "cannot write to $dir"
+exec 9<"$dir" && flock 9
+if [ -e "$dir/cluster" ]; then
+    load_state
+    [ "${given[lifetime]:-${settings[lifetime]}}" = "${settings[lifetime]}" ] || renews=yes
+    apply_settings
+else
+    create_state
+fi
+[[ ! -e $dir/bundles || -e $pki/ca.pem && -e $pki/ca.key && -e $pki/rights && -e $pki/revoked.pem ]] ||
+    die 1 "$pki lacks ca.pem, ca.key, rights or revoked.pem: restore the directory from a backup"
+
+renew_clients
+query_cluster
+change_nodes
+update_certificates
+save_state
+write_files
+link_user_configuration
+[ -z "$ssh_user" ] || install_bundles
+print_next_steps
