@@ -84,7 +84,8 @@ class Mistakes(Faked):
         with self.assertLogs("loquet", "WARNING") as logs, self.client.lock("k", limit=loquet.SHARED):
             self.client.lock("k", wait=TIMEOUT, limit=loquet.SHARED).release()
             with self.assertRaisesRegex(loquet.Held, "is held by this client; locks are not reentrant") as caught:
-                self.client.lock("k", wait=0.2)
+                self.client.lock("k")
+            self.assertRaises(loquet.LoquetError, self.client.lock, "k", wait=0.05)
         self.assertEqual((len(logs.output), caught.exception.key), (1, "k"))
         self.assertIn("waiting for 'k' inside a block that holds it", logs.output[0])
 

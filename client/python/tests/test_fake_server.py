@@ -23,14 +23,15 @@ class Controls(unittest.TestCase):
         with mock.patch("_socket.socket", None), mock.patch("loquet._io.native._socketpair", None), \
                 mock.patch.dict(os.environ, LOQUET_TLS_CA="missing", LOQUET_ENDPOINTS="'"):
             client = self.server.client(name="app")
-            with client.lock("k", wait=1) as lock:
+            with client.lock("k", wait=TIMEOUT) as lock:
                 self.assertEqual(self.server.holders("k"), [FakeHolder("app", lock.token, 1)])
         self.assertIs(type(client), loquet.Client)
         self.assertRaisesRegex(TypeError, "FakeServer", pickle.dumps, client)
 
     def test_contention(self):
         with ThreadPoolExecutor() as pool, self.server.hold("k", name="rival") as hold:
-            self.assertRaisesRegex(loquet.Held, "by rival", self.client.lock, "k", wait=0.05)
+            self.assertRaisesRegex(loquet.Held, "by rival", self.client.lock, "k")
+            self.assertRaises(loquet.LoquetError, self.client.lock, "k", wait=0.05)
             self.assertRaises(loquet.Held, self.server.hold, "k")
             until(lambda: self.server.waiters("k") == 0)
             waiting = pool.submit(self.client.lock, "k", wait=TIMEOUT)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import inspect
 import os
@@ -107,18 +108,23 @@ class Lock(BaseLock):
         With redis-py and `threading`, this method acquires the lock. Code that calls it does not know that it holds one.
         """
         if not self._entered:
-            self.__exit__(None, SystemExit(), None)
+            with contextlib.suppress(LoquetError):
+                self.release()
         raise AlreadyAcquired()
 
     def __enter__(self) -> Lock:
-        self.check()
         if self._entered:
+            self.check()
             raise Invalid("this lock is already in use by a 'with' block")
         try:
+            self.check()
             self._entered = True
             self._enter_block(threading.get_ident())
             return self
-        except BaseException:
+        except LoquetError:
+            raise
+        except BaseException:  # Python will not call __exit__.
+            self._leave_block()
             self._driver.abandon(Release(self._lease))
             raise
 
@@ -227,6 +233,8 @@ class Client(BaseClient):
             return lock
         except Held:
             return None
+        except LoquetError:
+            raise
         except BaseException:
             lock._driver.abandon(acquire)
             raise

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import inspect
+import itertools
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextvars import ContextVar
-from math import inf
 from typing import Optional
 
 from ._clock import now
@@ -30,14 +30,14 @@ class Reporter:
     def __init__(self, hook: OnEvent) -> None:
         check_callback("on_event", hook, "event")
         self.hook = hook
-        self._periods: dict[str, tuple[float, int]] = {}  # for each message, the start of its period and its count
+        self._periods: dict[str, tuple[float, Iterator[int]]] = {}  # for each message, the start of its period and its count
         self._was_disconnected = False
 
     def report(self, event: Event) -> None:
         if event.kind == "disconnected":
             self._was_disconnected = True
             self._log(logging.INFO, "disconnected: %s", event.error)
-        elif event.kind == "connected" and self._was_disconnected:
+        elif event.kind == "connected" and (self._was_disconnected or not self.hook):  # Only a hook gets the first one.
             self._log(logging.INFO, "reconnected to %s", event.server)
         elif event.kind == "renew_failed":
             self._log(logging.WARNING, "cannot renew %s: %s", quoted((event.key or "").encode()), event.error)
@@ -67,10 +67,10 @@ class Reporter:
 
     def _admit(self, message: str) -> str | None:
         """Returns the text to append to a message, or None if the message must be suppressed."""
-        began, count = self._periods.get(message, (-inf, 0))
+        fresh = now(), itertools.count(1)
+        began, counter = self._periods.setdefault(message, fresh)
         if now() >= began + _PERIOD:
-            began, count = now(), 0
-        self._periods[message] = began, count + 1
-        if count + 1 == _BURST:
+            began, counter = self._periods[message] = fresh
+        if (count := next(counter)) == _BURST:
             return " (further messages of this kind are suppressed for up to a minute)"
         return "" if count < _BURST else None

@@ -132,6 +132,8 @@ class Scheduler:
         timer.when = when
         if when != inf:
             heappush(self._heap, (when, next(self._order), timer))
+            if when < self.due:
+                self.due = max(self.now, min(when, self.now + limits.HEARTBEAT))
 
     def run_ready(self) -> None:
         ready = self.ready

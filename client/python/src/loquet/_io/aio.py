@@ -120,7 +120,8 @@ class AsyncDriver(Driver):
             self._is_flush_pending = False
             while pool.changed or pool.lookups:
                 self.network.sync(True)
-                scheduler.run()
+                if scheduler.ready:
+                    scheduler.run()
             if self.network.watched is not self._watched:
                 self._watch()
         elif not self._is_flush_pending:

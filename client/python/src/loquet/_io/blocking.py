@@ -288,7 +288,8 @@ class BlockingDriver(Driver):
         scheduler.run()
         while pool.changed or pool.lookups:
             network.sync(interruptible)
-            scheduler.run()
+            if scheduler.ready:
+                scheduler.run()
         if core.losses or pool.events:
             self._notify()
         if scheduler.finished:
