@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,7 +26,8 @@ type conn struct {
 	stream    net.Conn    // the socket itself, or the TLS stream on top of it
 	config    *tls.Config // nil without TLS
 	responses *bufio.Scanner
-	hasInfo   bool // the server supports INFO and FAILED frames (it is newer than 0.1.0)
+	hasInfo   bool        // the server supports INFO and FAILED frames (it is newer than 0.1.0)
+	handling  atomic.Bool // the reader goroutine is handling input rather than waiting for it
 	openedAt  time.Time
 	wake      chan struct{} // wakes the writer goroutine
 
@@ -89,7 +91,13 @@ func (c *conn) ping(now time.Time) {
 
 // pongOverdue reports whether a ping has been unanswered for timeout in running time.
 func (c *conn) pongOverdue(now time.Time, timeout time.Duration) bool {
-	return !c.pinged.IsZero() && c.pool.running.left(now, c.pingedRun, timeout) <= 0
+	return !c.pinged.IsZero() && c.pool.running.left(now, c.pingedRun, timeout) <= 0 && !c.hasBacklog()
+}
+
+// hasBacklog reports whether this process is behind with reading or writing, as happens when thousands of goroutines
+// compete for little CPU time. A missing response is then not the server's fault.
+func (c *conn) hasBacklog() bool {
+	return !c.closed && (hasUnread(c.socket) || c.handling.Load() || len(c.control) > 0 && !c.writing)
 }
 
 func (c *conn) wakeWriter() {

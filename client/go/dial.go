@@ -105,7 +105,7 @@ func (c *conn) connect(timeout time.Duration) (reason byte, err error) {
 		c.config = p.tls.configFor(c.server.host)
 		c.stream = tls.Client(c.socket, c.config)
 	}
-	c.responses = bufio.NewScanner(c.stream)
+	c.responses = bufio.NewScanner(c)
 	c.responses.Split(splitResponses)
 	err = p.within(timeout, func(ctx context.Context) (err error) {
 		defer context.AfterFunc(ctx, func() { c.socket.Close() })()

@@ -15,6 +15,13 @@ var (
 	errOverQuota  = errors.New("this client's identity has reached its connection quota (connection_quota)")
 )
 
+// Read reads from the stream for c.responses, which calls it only after all buffered frames have been handled.
+func (c *conn) Read(b []byte) (int, error) {
+	c.handling.Store(false)
+	defer c.handling.Store(true)
+	return c.stream.Read(b)
+}
+
 // next blocks until the next frame arrives from the server.
 func (c *conn) next() (response, error) {
 	if c.responses.Scan() {

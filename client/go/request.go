@@ -225,6 +225,7 @@ func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	switch c, left := r.conn, p.running.left(now, r.sentRun, timeout); {
 	case left > 0:
 		return min(pause, left)
+	case c.hasBacklog():
 	case len(p.servers) > 1:
 		r.retry = true
 		c.abandon(r)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand"
 	"net"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -107,6 +108,30 @@ func TestRunClock(t *testing.T) {
 		if now = now.Add(time.Second); i == 20 {
 			t.Fatal("a timeout never expires in a starved process")
 		}
+	}
+}
+
+func TestUnreadInputIsNotSilence(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux reports unread input")
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	ok(t, err)
+	defer listener.Close()
+	socket, err := dialTCP(background, listener.Addr().String())
+	ok(t, err)
+	defer socket.Close()
+	server, err := listener.Accept()
+	ok(t, err)
+	defer server.Close()
+	now := time.Now()
+	c := &conn{pool: &pool{running: runClock{readAt: now, ran: time.Hour}}, socket: socket, pinged: now}
+	if !c.pongOverdue(now, pingTimeout) {
+		t.Fatal("a silent server is not overdue")
+	}
+	fmt.Fprint(server, "P")
+	if !eventually(timeout, func() bool { return !c.pongOverdue(now, pingTimeout) }) {
+		t.Fatal("a server is overdue although its response is in the socket")
 	}
 }
 

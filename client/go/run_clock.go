@@ -56,13 +56,28 @@ func (p *pool) countdown(timeout time.Duration) func() time.Duration {
 	}
 }
 
-// awaitRunning is like [request.await], but maximum is in running time.
+// awaitRunning is like [request.await], but maximum is in running time. After that, it keeps waiting for up to
+// callTimeout while the response may be in the backlog of the request's connection.
 func (p *pool) awaitRunning(r *request, maximum time.Duration, stop, stopToo <-chan struct{}) {
+	if r.isDone() {
+		return
+	}
+	began := time.Now()
 	for next := p.countdown(maximum); !isClosed(stop) && !isClosed(stopToo); {
-		if pause := next(); pause <= 0 || r.await(pause, stop, stopToo) {
+		pause := next()
+		if pause <= 0 && time.Since(began) < maximum+callTimeout && !p.isClosing() && p.isBacklogged(r) {
+			pause = readGrace
+		}
+		if pause <= 0 || r.await(pause, stop, stopToo) {
 			return
 		}
 	}
+}
+
+func (p *pool) isBacklogged(r *request) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return r.conn != nil && r.conn.hasBacklog()
 }
 
 // within runs step with a context that is canceled after timeout in running time, or when the pool closes. If that
