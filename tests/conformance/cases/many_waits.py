@@ -35,7 +35,7 @@ async def queue_and_grant(s, client, count):
 
 @case("Thousands of waits are spread over about 64 connections", is_heavy=True)
 async def thousands(s):
-    count = 2000
+    count = s.program.driver.entry.get("waits", 2000)
     await s.listen()
     loads = await queue_and_grant(s, await s.isolated_client(), count)
     # The client has a few connections for other requests, and avoids a connection while its pong is outstanding.
