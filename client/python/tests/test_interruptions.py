@@ -69,10 +69,12 @@ class Interruptions(Case):
         for is_warm, options in ((True, {}), (False, {"wait": TIMEOUT})):
             for number in lines():
                 with self.warm_client() if is_warm else loquet.Client(self.endpoint) as client:
+                    lock = None
                     with contextlib.suppress(KeyboardInterrupt), at_line(number, interrupt) as place:
                         lock = client.lock("k", lease=200, **options)
-                    if not place:
+                    if lock:
                         lock.release()
+                    if not place:
                         break
                     client.lock("k", wait=TIMEOUT).release()
                     self.assert_freed("k", place)
