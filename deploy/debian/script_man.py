@@ -21,7 +21,7 @@ def main() -> None:
     page = man.Page(name, section, version)
     page.add("NAME", [name + " \\- " + summary])
     page.add("SYNOPSIS", [man.bold(usage)])
-    page.add("DESCRIPTION", [".ad l", *man.paragraphs(intro)])
+    page.add("DESCRIPTION", [".ad l", *man.paragraphs(intro)[1:]])
     page.add("OPTIONS", man.rows(rest.split("\n")))
     page.add("SEE ALSO", [", ".join(other for other in RELATED if other != f"{name}({section})")])
     page.write(pathlib.Path(folder))

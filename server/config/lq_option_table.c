@@ -108,7 +108,8 @@ static const struct lq_option options[] = {
     TEXT("revoked", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", revoked,
          "revoked certificates or certificate revocation lists (CRLs), in PEM format"),
     TEXT("rights", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", rights,
-         "access control list (ACL) with one rule per line: a permission (see, lock, admin or backup), a "
+         "access control list (ACL) with one rule per line: a permission (see, lock, admin or "
+         "backup), a "
          "client name and a key. Without it, every valid certificate has full access"),
     SWITCH("plain", LQ_GROUP_BOTH, false, plain,
            "also accept plaintext connections while migrating to TLS; they are not authenticated "

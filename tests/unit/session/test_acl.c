@@ -61,8 +61,7 @@ static const struct {
     {"loc a k", "see, lock or admin", 1},  {"see a k\r\n\r\nlock a \r\n", "RIGHT NAME KEY", 3},
     {"lock a k* # why", "comment", 1},     {"lock a \"k\"", "quotes", 1},
     {"lock *.example k", "at the end", 1}, {"lock a k/*/x", "at the end", 1},
-    {"\nlock a caf\xe9", "UTF-8", 2},
-    {"backup a k*", "must be *", 1},
+    {"\nlock a caf\xe9", "UTF-8", 2},      {"backup a k*", "must be *", 1},
 };
 
 START_TEST(errors_report_line_and_cause)
