@@ -1,5 +1,5 @@
 // The entry point for import and for bundlers. It exports the same classes as index.js.
-import './lib/builtins.mjs';
+import './lib/import-builtins.mjs';
 import loquet from './index.js';
 
 export const {

@@ -1,5 +1,5 @@
 // The entry point of loquet/testing for import and for bundlers.
-import './lib/builtins.mjs';
+import './lib/import-builtins.mjs';
 import testing from './testing.js';
 
 export const { FakeServer } = testing;

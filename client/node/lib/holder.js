@@ -43,7 +43,7 @@ function describe({ holder, holders, waiters }) {
  * @param {KeyState} state
  */
 function heldError(pool, key, state = stateOf(undefined)) {
-  const isOurs = [...pool.locks.get(key) ?? []].some(({ held }) => held);
+  const isOurs = pool.locks.of(key).some(({ held }) => held);
   const holder = isOurs ? 'this client; locks are not reentrant' : describe(state);
   return new HeldError(`'${key}' is held by ${holder}`, { key, holder: state.holder });
 }

@@ -10,7 +10,7 @@ const { errorOf, release, renew, unansweredRenewalError } = require('./idempoten
 const { InvalidError, LostError } = require('./errors');
 const { blocked } = require('./failures');
 const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, WAKE_MS } = require('./limits');
-const { Alarm, checkForStallSoon, lastStall, now, onAbort, stallListeners, stalledTime } = require('./time');
+const { Alarm, lastStall, now, onAbort, stalledTime } = require('./time');
 
 /** @type {typeof Symbol.asyncDispose} Node.js before 18.18 lacks it, so fall back to the symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
@@ -56,8 +56,6 @@ class Lock {
   /** @type {{done: Promise<unknown>, stop: AbortController} | undefined} */ #renewal;
   /** @type {ReturnType<typeof release> | undefined} */ #release;
   #alarm = new Alarm((readAt) => this.#tick(readAt));
-  #onStall = () => this.#renewIfDue();
-  #forgetClient;
 
   /**
    * @param {import('./pool').Pool} pool
@@ -71,14 +69,9 @@ class Lock {
     this.#lease = lease;
     this.#renews = renews;
     if (mayShorten) this.#unansweredLease = lease;
-    this.#forgetClient = onAbort(pool.closing, () => this.#lose('the client was closed', { certain: false }));
-    pool.locks.set(key, (pool.locks.get(key) ?? new Set()).add(this));
+    pool.locks.add(this);
     this.#countFrom(sentAt);
     this.#schedule();
-    if (renews) {
-      stallListeners.add(this.#onStall);
-      checkForStallSoon();
-    }
   }
 
   get held() {
@@ -189,6 +182,16 @@ class Lock {
     }
   }
 
+  /** @param {Lock} lock */
+  static onStall(lock) {
+    lock.#renewIfDue();
+  }
+
+  /** @param {Lock} lock */
+  static onClose(lock) {
+    if (!lock.#ended) lock.#lose('the client was closed', { certain: false });
+  }
+
   /**
    * Reports a loss without waiting for the next renewal. Only a FakeServer can do that.
    * @param {Lock} lock
@@ -227,14 +230,10 @@ class Lock {
   }
 
   #end() {
-    const { locks } = this.#pool;
     this.#ended = true;
     this.#alarm.clear();
     this.#renewal?.stop.abort();
-    this.#forgetClient();
-    stallListeners.delete(this.#onStall);
-    const sameKey = locks.get(this.key);
-    if (sameKey?.delete(this) && sameKey.size === 0) locks.delete(this.key);
+    this.#pool.locks.delete(this);
   }
 
   #whyExpired() {

@@ -32,9 +32,9 @@ function trackNesting(pool, options, work) {
 /** @param {Pool} pool @param {import('./arguments').AcquireParams} params */
 function warnIfNested({ events, locks }, { key, wait, limit }) {
   if (wait === 0 || !events.logs) return;
-  /** @type {Set<Lock> | undefined} */
-  const ours = locks.get(key);
-  if (enclosing.getStore()?.some(({ lock, exclusive }) => ours?.has(lock) && (exclusive || limit === 1))) {
+  /** @type {Lock[]} */
+  const ours = locks.of(key);
+  if (enclosing.getStore()?.some(({ lock, exclusive }) => ours.includes(lock) && (exclusive || limit === 1))) {
     events.log('warn', `waiting for '${key}', which is held by this client; locks are not reentrant`, 'nesting');
   }
 }

@@ -13,6 +13,7 @@ const { Connection } = require('./connection');
 const { ConnectionGroup } = require('./connection-group');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
+const { HeldLocks } = require('./held-locks');
 const { conflict } = require('./instance-conflict');
 const limits = require('./limits');
 const { race } = require('./race');
@@ -36,7 +37,6 @@ const { Alarm, now, onAbort } = require('./time');
 class Pool {
   /** When the last response arrived. */
   receivedAt = -Infinity;
-  /** @type {Map<string, Set<import('./lock').Lock>>} the locks that this client holds, by key */ locks = new Map();
   #immediate = new ConnectionGroup(false);
   #waits = new ConnectionGroup(true);
   #groups = [this.#immediate, this.#waits];
@@ -46,7 +46,10 @@ class Pool {
   #closer = new AbortController();
   #closed = false;
   #mayConflict = false;
-  /** @type {Set<Promise<unknown>>} */ #inFlight = new Set();
+  /** The number of unsettled promises that close() waits for. */
+  #inFlight = 0;
+  /** @type {((value?: unknown) => void) | undefined} */ #onDrained;
+  #onSettled = () => --this.#inFlight === 0 && this.#onDrained?.();
 
   /**
    * @param {import('./arguments').Endpoint[]} endpoints
@@ -62,6 +65,7 @@ class Pool {
     this.simulation = simulation;
     /** Aborted when close() starts. */
     this.closing = this.#closer.signal;
+    this.locks = new HeldLocks(this.closing);
     onAbort(this.closing, () => this.#waits.refuse(failures.CLOSED));
   }
 
@@ -132,9 +136,8 @@ class Pool {
    * @param {Promise<T>} work
    */
   track(work) {
-    const forget = () => this.#inFlight.delete(work);
-    this.#inFlight.add(work);
-    work.then(forget, forget);
+    this.#inFlight++;
+    work.then(this.#onSettled, this.#onSettled);
     return work;
   }
 
@@ -147,7 +150,7 @@ class Pool {
     };
     const cancelTimeout = after(end, limits.CLOSE_MS, true);
     this.#closer.abort();
-    while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight);
+    while (this.#inFlight > 0) await new Promise((resolve) => (this.#onDrained = resolve));
     cancelTimeout();
     end();
   }

@@ -59,9 +59,8 @@ let cancelBeat;
 let beatAt = 0;
 let stalled = 0;
 let lastStep = 0;
-let checkScheduled = false;
-/** @type {Set<() => void>} called after each stall, before any more application code runs */
-const stallListeners = new Set();
+/** @type {Set<(stalled: boolean) => void>} called at each heartbeat, which follows a stall without delay */
+const beatListeners = new Set();
 
 /** @param {number} time */
 const lateness = (time) => (cancelBeat ? Math.max(0, time - beatAt - BEAT_MS - LATE_MS) : 0);
@@ -83,20 +82,12 @@ function beat() {
   beatAt = time;
   cancelBeat?.();
   cancelBeat = alarmsSet > 0 ? after(beat, BEAT_MS, false) : undefined;
-  if (late > 0) stallListeners.forEach((listener) => listener());
+  for (const listener of beatListeners) listener(late > 0);
 }
 
-/**
- * Checks for a stall when the current phase of the event loop ends. Code that blocks in an I/O callback and then yields
- * with setImmediate would otherwise block a second time before any timer runs.
- */
-function checkForStallSoon() {
-  if (checkScheduled) return;
-  checkScheduled = true;
-  immediately(() => {
-    checkScheduled = false;
-    if (lateness(now()) > 0) beat();
-  });
+/** Runs the heartbeat now if it is late. */
+function checkForStall() {
+  if (lateness(now()) > 0) beat();
 }
 
 /**
@@ -173,5 +164,5 @@ function onAbort(signal, listener) {
 }
 
 module.exports = {
-  now, runningTime, stalledTime, lastStall, stallListeners, checkForStallSoon, Alarm, sleep, onAbort,
+  now, runningTime, stalledTime, lastStall, beatListeners, checkForStall, Alarm, sleep, onAbort,
 };

@@ -58,12 +58,12 @@ test('the package runs in a realm without the globals of Node.js, as under jsdom
   }
 });
 
-test('only builtins.js requires built-in modules, and builtins.mjs imports the same ones for ESM bundles', () => {
+test('only builtins.js requires built-in modules, and import-builtins.mjs imports the same ones for ESM bundles', () => {
   const lib = path.join(__dirname, '../lib');
   const read = (name) => fs.readFileSync(path.join(lib, name), 'utf8');
   const files = [...fs.readdirSync(lib), ...fs.readdirSync(`${lib}/testing`).map((name) => `testing/${name}`)];
   assert.deepEqual(files.filter((name) => name.endsWith('js') && /require\('[^.]/.test(read(name))), ['builtins.js']);
-  assert.deepEqual(read('builtins.mjs').match(/'node:\w+'/g), read('builtins.js').match(/'node:\w+'/g));
+  assert.deepEqual(read('import-builtins.mjs').match(/'node:\w+'/g), read('builtins.js').match(/'node:\w+'/g));
 });
 
 test('locks, errors, holders and clients can be logged', async (t) => {

@@ -115,7 +115,7 @@ class FakeServer {
 
   /** @param {Grant} grant Returns the clients' locks for a grant. There are several if the token was adopted. */
   #locksOf({ key, token }) {
-    return [...this.#pools].flatMap(({ locks }) => [...locks.get(key) ?? []]).filter((lock) => lock.token === token);
+    return [...this.#pools].flatMap(({ locks }) => locks.of(key)).filter((lock) => lock.token === token);
   }
 
   /** @param {Grant} grant Clients renew in real time, so a jump in fake time must not expire a lock that they renew. */
