@@ -1,7 +1,7 @@
 // The only place that loads Node.js built-in modules.
 //
-// A bundle in ESM format cannot require() them. The ESM entry points therefore import them (import-builtins.mjs) and provide
-// them here before the rest of the package is loaded.
+// A bundle in ESM format cannot require() them. The ESM entry points therefore import them (import-builtins.mjs) and
+// provide them here before the rest of the package is loaded.
 'use strict';
 
 const load = () => ({

@@ -17,7 +17,9 @@ function stateOf(response) {
   const [names, remoteAddress] = response.name.split('  ');
   const [identity, ...claim] = names.split(' ');
   const heldFor = held === UNKNOWN_AGE ? null : Number(held);
-  const holder = { identity, name: claim.join(' '), heldFor, remaining: left, limit, ...(remoteAddress && { remoteAddress }) };
+  const holder = {
+    identity, name: claim.join(' '), heldFor, remaining: left, limit, ...(remoteAddress && { remoteAddress }),
+  };
   return { holder: response.id < holders ? holder : null, holders, waiters };
 }
 

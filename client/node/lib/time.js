@@ -12,8 +12,8 @@ const monotonic = performance.now.bind(performance);
 
 /** While any alarm is set, a heartbeat runs at this interval. A late heartbeat reveals a stall. */
 const BEAT_MS = 100;
-/** A heartbeat may be this late without counting as a stall. */
-const LATE_MS = 20;
+/** A heartbeat may be this late without counting as a stall, so that a busy machine does not stretch every timeout. */
+const LATE_MS = 100;
 /** The system uptime may have a resolution of one second. */
 const UPTIME_STEP_MS = 1000;
 /** Smaller differences between two clocks are treated as noise. */

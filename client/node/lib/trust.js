@@ -60,16 +60,25 @@ function systemCertificates() {
     .map((file) => file && readOr(() => fs.readFileSync(file, 'utf8'), '')).filter(Boolean);
 }
 
+/** @type {{inputs: string, secure: import('node:tls').SecureContext} | undefined} */
+let lastSystemContext;
+
 /**
  * Creates a context that trusts `ca`, or without `ca` the CAs of the system and of Node.js.
  * @param {{cert?: string, key?: string, ca?: string}} pem
  */
 function createContext({ cert, key, ca }) {
-  const secure = tls.createSecureContext({
-    cert, key, ca: ca && withIntermediatesTrusted(ca), minVersion: 'TLSv1.2', ciphers: CIPHERS,
-  });
-  if (!ca) for (const bundle of systemCertificates()) secure.context.addCACert(bundle);
-  return secure;
+  const options = { cert, key, minVersion: /** @type {const} */ ('TLSv1.2'), ciphers: CIPHERS };
+  if (ca) return tls.createSecureContext({ ...options, ca: withIntermediatesTrusted(ca) });
+  // Parsing the system's store blocks the event loop for tens of milliseconds, so clients share the result.
+  const bundles = systemCertificates();
+  const inputs = [cert, key, ...bundles].join();
+  if (lastSystemContext?.inputs !== inputs) {
+    const secure = tls.createSecureContext(options);
+    for (const bundle of bundles) secure.context.addCACert(bundle);
+    lastSystemContext = { inputs, secure };
+  }
+  return lastSystemContext.secure;
 }
 
 /**

@@ -23,16 +23,15 @@ const IMPORT = "const { Client } = require('..');";
 
 for (const [order, source] of [['before', FAKE_TIMERS + IMPORT], ['after', IMPORT + FAKE_TIMERS]]) {
   test(`deadlines and renewals use real time if fake timers are installed ${order} the import`, async (t) => {
-    const { client, endpoints } = await serve(t);
-    await client.acquire('taken');
+    const { endpoints, port } = await serve(t);
     const child = start(t, process.execPath, ['-e', `const timers = require('timers'); ${source}
       let onRenewed;
       const client = new Client({ onEvent: ({ kind }) => kind === 'renewed' && onRenewed?.() });
-      const refused = client.acquire('taken', { wait: 3000 }).catch((error) => error.code);
+      const refused = new Client('127.0.0.2:${port}').acquire('k', { wait: 200 }).catch((error) => error.code);
       client.using('k', { lease: 9000 }, () => new Promise((resolve) => (onRenewed = resolve)))
         .then(() => refused).then((code) => require('fs').writeSync(1, code));`],
     { cwd: __dirname, env: { LOQUET_ENDPOINTS: endpoints } });
-    assert.equal(await child.succeeds(), 'LOQUET_HELD');
+    assert.equal(await child.succeeds(), 'LOQUET_UNAVAILABLE');
   });
 }
 
@@ -58,7 +57,7 @@ test('the package runs in a realm without the globals of Node.js, as under jsdom
   }
 });
 
-test('only builtins.js requires built-in modules, and import-builtins.mjs imports the same ones for ESM bundles', () => {
+test('only builtins.js requires built-in modules, and the ESM entry points import the same ones', () => {
   const lib = path.join(__dirname, '../lib');
   const read = (name) => fs.readFileSync(path.join(lib, name), 'utf8');
   const files = [...fs.readdirSync(lib), ...fs.readdirSync(`${lib}/testing`).map((name) => `testing/${name}`)];
