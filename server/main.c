@@ -75,7 +75,7 @@ static bool check_files(const struct lq_config *config)
     struct lq_config_error error;
     struct lq_trust_store *trust = lq_trust_store_load(config, &error);
     bool is_valid = trust != NULL && lq_revocation_record_check(
-                                         config, trust, lq_revocation_record_read(config), &error);
+                                         config, trust, lq_revocation_record_count(config), &error);
     if (!is_valid) {
         (void)fprintf(stderr, "loquetd: %s\n", error.text);
     }

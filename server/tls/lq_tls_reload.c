@@ -80,7 +80,7 @@ static void run(void *context)
         load_changes(job);
     }
     if (job->loaded != NULL) {
-        job->record_error = lq_revocation_record_write(&job->config, job->loaded->n_revocations);
+        job->record_error = lq_revocation_record_write(&job->config, job->loaded);
     }
 }
 
@@ -94,6 +94,12 @@ static void finish_explicit(struct lq_security *security, const struct job *job)
         lq_log(LQ_LOG_ERROR, "nothing was reloaded: certificates and rights stay as they were",
                LQ_TEXT("why", security->reload_error.text));
     } else {
+        if (job->loaded->n_revocations < job->current->n_revocations) {
+            lq_log(LQ_LOG_WARN, "a reload lifted revocations",
+                   LQ_NUMBER("before", job->current->n_revocations),
+                   LQ_NUMBER("revoked", job->loaded->n_revocations),
+                   LQ_TEXT("advice", "check that the revocation file is complete"));
+        }
         security->config = job->config;
         memset(security->is_pending, 0, sizeof security->is_pending);
         lq_security_install(security, job->loaded, "certificates and rights were reloaded");

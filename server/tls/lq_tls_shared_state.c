@@ -220,28 +220,27 @@ void lq_security_log_record_error(const struct lq_security *security, int error)
 
 void lq_security_record_revocations(struct lq_security *security)
 {
-    lq_security_log_record_error(
-        security, lq_revocation_record_write(&security->config, security->trust->n_revocations));
+    lq_security_log_record_error(security,
+                                 lq_revocation_record_write(&security->config, security->trust));
 }
 
-static void warn_of_lifted_revocations(const struct lq_security *security, size_t n_before)
+static void warn_of_missing_revocations(const struct lq_security *security)
 {
-    const struct lq_trust_store *trust = security->trust;
-    if (trust->is_revoked_empty) {
+    if (security->is_pending[LQ_FILE_REVOKED]) {
+        lq_log(LQ_LOG_WARN, "the revocation file lacks earlier revocations, which stay in force",
+               LQ_TEXT("file", security->config.revoked),
+               LQ_TEXT("advice", "restore the file, or lift them with systemctl reload loquetd"));
+    } else if (security->trust->is_revoked_empty) {
         lq_log(
             LQ_LOG_WARN, "the revocation file is empty, so no certificate is revoked",
             LQ_TEXT("file", security->config.revoked),
             LQ_TEXT("advice", "restore the file, or confirm this with a line that begins with #"));
-    } else if (trust->n_revocations < n_before) {
-        lq_log(LQ_LOG_WARN, "fewer certificates are revoked than before the restart",
-               LQ_NUMBER("before", n_before), LQ_NUMBER("revoked", trust->n_revocations),
-               LQ_TEXT("advice", "check that the revocation file is complete"));
     }
 }
 
 bool lq_security_start(struct lq_security *security, uv_loop_t *loop)
 {
-    size_t n_before = lq_revocation_record_read(&security->config);
+    size_t n_before = lq_revocation_record_count(&security->config);
     struct lq_config_error error;
     LQ_CHECK(uv_timer_init(loop, &security->timer) == 0);
     security->recheck_after_s = INT64_MAX;
@@ -251,9 +250,11 @@ bool lq_security_start(struct lq_security *security, uv_loop_t *loop)
         lq_log(LQ_LOG_ERROR, "cannot start", LQ_TEXT("why", error.text));
         return false;
     }
+    security->is_pending[LQ_FILE_REVOKED] =
+        lq_revocation_record_restore(&security->config, security->trust);
     LQ_CHECK(uv_timer_start(&security->timer, on_second, 1000, 1000) == 0);
     log_loaded(security, "TLS is on");
-    warn_of_lifted_revocations(security, n_before);
+    warn_of_missing_revocations(security);
     return true;
 }
 

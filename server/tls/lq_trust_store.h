@@ -102,6 +102,11 @@ struct lq_trust_store *lq_trust_store_update(const struct lq_config *config,
                                              const struct lq_trust_store *current, bool keeps_cas,
                                              struct lq_trust_update *ret_update);
 
+/* Adds the `n_kept` ids of `n_revocations` earlier revocations to a trust store that is not shared
+ * yet. Returns whether any of them was missing. */
+bool lq_trust_store_keep_revocations(struct lq_trust_store *trust, const struct lq_cert_id *kept,
+                                     size_t n_kept, size_t n_revocations);
+
 /* Returns whether a result of lq_trust_store_update is equivalent to `current`. */
 bool lq_trust_store_equals(const struct lq_trust_store *updated,
                            const struct lq_trust_store *current);

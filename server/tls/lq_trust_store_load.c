@@ -235,13 +235,13 @@ static bool load_file(struct loading *loading, enum lq_tls_file_kind kind, parse
 
 /* ---- What an automatic reload keeps. */
 
-/* Adds the revocations of `current`. Returns whether any of them was missing. */
-static bool keep_revocations(struct lq_trust_store *trust, const struct lq_trust_store *current)
+bool lq_trust_store_keep_revocations(struct lq_trust_store *trust, const struct lq_cert_id *kept,
+                                     size_t n_kept, size_t n_revocations)
 {
     struct lq_buffer ids = {0};
-    for (size_t i = 0; i < current->n_revoked; i++) {
-        if (!lq_trust_store_is_revoked(trust, &current->revoked[i])) {
-            lq_buffer_add(&ids, &current->revoked[i], sizeof *current->revoked);
+    for (size_t i = 0; i < n_kept; i++) {
+        if (!lq_trust_store_is_revoked(trust, &kept[i])) {
+            lq_buffer_add(&ids, &kept[i], sizeof *kept);
         }
     }
     if (ids.len == 0) {
@@ -251,8 +251,8 @@ static bool keep_revocations(struct lq_trust_store *trust, const struct lq_trust
         lq_buffer_add(&ids, trust->revoked, trust->n_revoked * sizeof *trust->revoked);
     }
     set_revoked(trust, &ids);
-    if (trust->n_revocations < current->n_revocations) {
-        trust->n_revocations = current->n_revocations;
+    if (trust->n_revocations < n_revocations) {
+        trust->n_revocations = n_revocations;
     }
     return true;
 }
@@ -285,7 +285,9 @@ static bool load_access_rules(struct loading *loading, struct lq_config_error *r
                                          loading->current->n_revocations, ret_error);
     }
     (void)load_file(loading, LQ_FILE_RIGHTS, parse_acl, ret_error);
-    update->is_pending[LQ_FILE_REVOKED] = keep_revocations(loading->trust, loading->current);
+    update->is_pending[LQ_FILE_REVOKED] = lq_trust_store_keep_revocations(
+        loading->trust, loading->current->revoked, loading->current->n_revoked,
+        loading->current->n_revocations);
     update->is_pending[LQ_FILE_RIGHTS] = keep_acl(loading);
     return true;
 }
