@@ -15,9 +15,10 @@
 #define ANNOUNCEMENT_LEVEL 3
 #define MAGIC              "LQNM"
 #define MAGIC_BYTES        4
+#define DIGITS             "0123456789"
 
-/* For this long, a joining node accepts only peers that its configuration leads it to expect. The
- * members dial it once per second, so they come first if it has been added already. */
+/* For this long, a joining node with initial members accepts only their hosts. The members dial it
+ * once per second, so they come first if it has been added already. */
 #define FIRST_CONTACT_MS 15000
 
 static bool names_host_of(const struct lq_conn *conn, const char *member_address)
@@ -101,29 +102,43 @@ static bool is_announced(const struct lq_conn *conn, uint32_t node, uint32_t lea
 
 /* ---- Peers that this node's member list does not confirm. */
 
-/* Returns whether the peer has this node's URI, such as a SPIFFE ID, or one that differs only in the
- * last of several path segments. Also returns true if this node's certificate has no URI. */
+/* Returns whether two names, each ended by a space or a NUL, differ only in their digits. */
+static bool differs_only_in_digits(const char *one, const char *other)
+{
+    for (;; one++, other++) {
+        one += strspn(one, DIGITS);
+        other += strspn(other, DIGITS);
+        if (strchr(" ", *one) != NULL || *one != *other) {
+            return strchr(" ", *one) != NULL && strchr(" ", *other) != NULL;
+        }
+    }
+}
+
+/* Returns whether the peer has a URI, such as a SPIFFE ID, that differs from this node's only in the
+ * last path segment. If that is the only segment or a Kubernetes service account, its siblings are
+ * unrelated services, so only its digits may differ. If this node has no URI, the peer must have
+ * none. */
 static bool has_related_uri(const char *own, const char *names)
 {
-    const char *authority = strstr(own, "://"), *start = authority, *end, *slash;
+    const char *authority = strstr(own, "://"), *start = authority, *slash;
     size_t len;
-    bool has_parent;
+    bool is_group;
     if (authority == NULL) {
-        return true;
+        return strstr(names, "://") == NULL;
     }
     while (start > own && start[-1] != ' ') {
         start--;
     }
-    end = start + strcspn(start, " ");
-    slash = memrchr(start, '/', (size_t)(end - start));
-    has_parent = slash > authority + 3 + strcspn(authority + 3, "/ ");
-    len = (size_t)((has_parent ? slash + 1 : end) - start);
+    slash = memrchr(start, '/', strcspn(start, " "));
+    is_group =
+        slash > authority + 3 + strcspn(authority + 3, "/ ") && strncmp(slash - 3, "/sa", 3) != 0;
+    len = (size_t)(slash + 1 - start);
     for (const char *name = names; *name != '\0'; name += strspn(name, " ")) {
-        size_t name_len = strcspn(name, " ");
-        if (strncmp(name, start, len) == 0 && (has_parent || name_len == len)) {
+        if (strncmp(name, start, len) == 0 &&
+            (is_group || differs_only_in_digits(name + len, slash + 1))) {
             return true;
         }
-        name += name_len;
+        name += strcspn(name, " ");
     }
     return false;
 }
@@ -140,12 +155,9 @@ static bool resembles_node(const struct lq_conn *conn)
 static bool is_plausible_first_contact(const struct lq_conn *conn)
 {
     const struct lq_config *config = &conn->links->options.security->config;
-    if (lq_clock_ms() >= conn->links->created_ms + FIRST_CONTACT_MS) {
-        return lq_tls_matches_host(&conn->stream, NULL);
-    }
-    return names_host_of(conn, config->peer) ||
-           (config->initial_members.n > 0 ? names_any_host_of(conn, &config->initial_members)
-                                          : resembles_node(conn));
+    bool is_early = lq_clock_ms() < conn->links->created_ms + FIRST_CONTACT_MS;
+    return names_host_of(conn, config->peer) || names_any_host_of(conn, &config->initial_members) ||
+           ((config->initial_members.n == 0 || !is_early) && resembles_node(conn));
 }
 
 /* Returns whether a node without a leader accepts an id that it does not know. A certificate for a
@@ -214,8 +226,9 @@ uint8_t lq_peer_authorization_check(struct lq_conn *conn, const struct lq_hello 
     } else {
         (void)snprintf(why, sizeof why, "node %u is not a member: %s", (unsigned)hello->from,
                        reason == LQ_REFUSAL_WRONG_CLUSTER ? "it belongs to another cluster"
-                       : reason == LQ_REFUSAL_NOT_MEMBER
-                           ? "it was removed"
+                       : reason == LQ_REFUSAL_NOT_MEMBER  ? "it was removed"
+                       : links->members.n == 0
+                           ? "if it is, list it in this node's initial_cluster"
                            : "no admin has added it, or this node has not learned of that yet");
     }
     lq_security_refused(security, LQ_PORT_PEER, host, identity->names, why);

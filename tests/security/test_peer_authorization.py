@@ -3,6 +3,7 @@ address of its own, which only its certificate names."""
 import os
 import socket
 import subprocess
+import time
 
 from securecase import REFUSED, Cluster, SecureCase, wait_until
 
@@ -13,6 +14,7 @@ import test_peer_port
 
 WRONG_CLUSTER, WRONG_NODE, NOT_MEMBER, WRONG_HOST = 1, 2, 3, 10
 CLOSED = 0
+FIRST_CONTACT_SECONDS = 15
 PROBE, PROBE_NODE = 4, 0xFFFFFFFF
 
 
@@ -95,6 +97,35 @@ class Strangers(PeerCase):
             self.assertEqual(self.response(node, files, 1), WRONG_NODE)
         self.loquet("member", "add", 4, node.peer_text)
         node.wait_ready()
+
+    def test_a_node_that_waits_for_the_creation_of_the_cluster(self):
+        node = self.nodes[1]
+        node.configure(next(option for option in node.options if "initial-cluster" in option)).start()
+        for files in self.workloads:
+            self.assertEqual(self.response(node, files, 9, cluster=7), WRONG_CLUSTER)
+            self.assertEqual(self.response(node, files, 2, cluster=7), WRONG_HOST)
+
+    def test_a_joining_node_that_no_member_contacts(self):
+        def certificate(uri, host="other.example"):
+            return self.ca.node(hosts=(*uri.split(), host))
+
+        cases = (  # the node's URI, that of another node, and those of other services
+            ("spiffe://a/loquet/new", "spiffe://a/loquet/old", ("spiffe://a/billing", "spiffe://b/loquet/new", "")),
+            ("spiffe://a/loquet-10", "spiffe://a/loquet-2", ("spiffe://a/billing", "spiffe://a/loquet-2/ui", "spiffe://a2/loquet-2")),
+            ("spiffe://a/ns/b/sa/loquet", "spiffe://a/ns/b/sa/loquet", ("spiffe://a/ns/b/sa/billing", "spiffe://a/ns/b2/sa/loquet")),
+            ("", "", ("spiffe://a/billing",)),
+        )
+        nodes = [self.nodes.add_node(4 + i) for i in range(len(cases))]
+        for node, (own, _, _) in zip(nodes, cases):
+            node.extra = certificate(own, node.peer[0]).flags()
+            node.configure("--cluster-id=0000000000000007", "--initial-cluster=1=127.0.0.11:1").start()
+        for node, (own, related, strangers) in zip(nodes, cases):
+            with self.subTest(own=own):
+                files = certificate(related)
+                wait_until("it no longer insists on initial_cluster", lambda: self.response(node, files, 1) != WRONG_NODE or time.sleep(0.5),
+                           FIRST_CONTACT_SECONDS + lqadmin.PATIENCE)
+                for uri in strangers:
+                    self.assertEqual(self.response(node, certificate(uri), 2), WRONG_NODE, uri)
 
 
 class Changes(PeerCase):
