@@ -7,19 +7,28 @@ from appcase import BIN, PYTHON, AppCase, in_turn
 
 
 class Uwsgi(AppCase):
-    """uWSGI forks from C, without running Python's at-fork hooks."""
+    """By default, uWSGI forks without running Python's at-fork hooks, and without holding the GIL.
 
-    def serve(self, *options):
+    A worker hangs if another thread had the GIL at that moment. The tests without hooks therefore pause until the client's
+    background thread has finished the work that follows a call (0.25 s), and fork before its next heartbeat (1 s later).
+    """
+
+    def serve(self, *options, pause=0):
         fd = self.listen()
         master = self.start(BIN / "uwsgi", "--master", "--processes", 3, "--need-app", "--die-on-term", "--virtualenv", BIN.parent,
-                            "--http-socket", f"fd://{fd}", "--module", "wsgi_app", *options, pass_fds=[fd])
+                            "--http-socket", f"fd://{fd}", "--module", "wsgi_app", *options, pass_fds=[fd],
+                            PAUSE_AFTER_LOADING=str(pause))
         self.exercise(self.get, lambda: self.finish(master, signal.SIGTERM))
 
     def test_prefork(self):
-        self.serve()
+        self.serve(pause=0.5)
 
     def test_prefork_with_threads(self):
-        self.serve("--threads", 4)
+        self.serve("--threads", 4, pause=0.5)
+
+    def test_prefork_with_fork_hooks(self):
+        """The delay holds the GIL, so the background thread is certainly waiting for it when uWSGI is about to fork."""
+        self.serve("--threads", 4, "--py-call-uwsgi-fork-hooks", "--hook-post-app", "exec:sleep 0.3")
 
     def test_lazy_apps(self):
         self.serve("--lazy-apps")
