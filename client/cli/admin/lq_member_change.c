@@ -116,11 +116,13 @@ static void order_nodes(const struct lq_endpoints *admins, size_t first, size_t 
     if (admins->n > 1) {
         lq_http_survey(admins, "/livez", calls, has_responded);
     }
-    for (size_t i = 0; i < 2 * admins->n; i++) {
-        size_t at = (first + i) % admins->n;
-        if (has_responded(&calls[at]) == (i < admins->n)) {
-            ret_order[n++] = at;
-            lq_http_done(&calls[at]);
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; i < admins->n; i++) {
+            size_t at = (first + i) % admins->n;
+            if (has_responded(&calls[at]) == (pass == 0)) {
+                ret_order[n++] = at;
+                lq_http_done(&calls[at]);
+            }
         }
     }
 }
