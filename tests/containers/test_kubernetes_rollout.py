@@ -8,6 +8,7 @@ from lqshell import Case, Shell, isolated, until
 from runtime import HAS_TOOLS
 
 PODS = "/api/v1/namespaces/locks/pods"
+NODES = "/apis/apps/v1/namespaces/locks/statefulsets/loquet"
 KUBECTL = "kubectl --warnings-as-errors -n locks"
 OVERLAY = "namespace: locks\nresources: [../deploy/kubernetes/base]\n"
 
@@ -29,7 +30,30 @@ class Rollout(Case):
     def nudge(self):
         """Makes the controller try again now, instead of after its backoff."""
         self.nudges += 1
-        self.api.do("PATCH", "/apis/apps/v1/namespaces/locks/statefulsets/loquet", {"metadata": {"annotations": {"n": str(self.nudges)}}})
+        self.api.do("PATCH", NODES, {"metadata": {"annotations": {"n": str(self.nudges)}}})
+
+    def follow_rollout(self, before, numbers):
+        """Checks that the controller restarts these pods one by one."""
+        for number in numbers:
+            until(f"a new pod {number}", lambda: self.nudge() or self.pods().get(number, before[number]) != before[number])
+            kept = [other for other in numbers if self.pods()[other] == before[other]]
+            self.assertEqual(kept, [other for other in numbers if other < number])
+            self.report(number, True)
+
+    def check_a_terminating_pod(self, shell):
+        """An evicted pod stays ready during its stop delay, for which a finalizer stands in."""
+        until("the rollout has ended", lambda: self.may_delete(2))
+        before = self.pods()
+        self.api.do("PATCH", f"{PODS}/loquet-0", {"metadata": {"finalizers": ["example.org/stop-delay"]}})
+        shell.type(f"{KUBECTL} delete --wait=false pod/loquet-0")
+        until("the policy has seen the terminating pod", lambda: not self.may_delete(2))
+        shell.type(f"{KUBECTL} rollout restart statefulset/loquet")
+        generation = self.api.get(NODES)["metadata"]["generation"]
+        until("the controller has tried", lambda: self.api.get(NODES)["status"]["observedGeneration"] == generation)
+        self.assertEqual(self.pods(), before)
+        self.api.do("PATCH", f"{PODS}/loquet-0", {"metadata": {"finalizers": None}})
+        self.follow_rollout(before, [0])
+        self.follow_rollout(before, [2, 1])
 
     @isolated
     def test_a_rollout_waits_while_a_pod_is_down(self):
@@ -51,10 +75,8 @@ class Rollout(Case):
         self.assertEqual(self.pods(), before)
 
         self.report(0, True)
-        for number in (2, 1, 0):
-            until(f"a new pod {number}", lambda: self.nudge() or self.pods().get(number, before[number]) != before[number])
-            self.assertEqual([other for other, uid in sorted(self.pods().items()) if uid == before[other]], list(range(number)))
-            self.report(number, True)
+        self.follow_rollout(before, [2, 1, 0])
+        self.check_a_terminating_pod(shell)
 
         self.report(1, False)
         until("the policy is in force", lambda: not self.may_delete(2))

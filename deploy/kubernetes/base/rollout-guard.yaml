@@ -1,6 +1,6 @@
 # The StatefulSet controller ignores the disruption budget, and would restart a ready pod while another pod is down.
-# This policy rejects that deletion, and the controller retries it until all pods are ready. The policy and its binding
-# are cluster-wide, and serve the Loquet clusters of all namespaces.
+# This policy rejects that deletion, and the controller retries it until all pods are ready and none is terminating.
+# The policy and its binding are cluster-wide, and serve the Loquet clusters of all namespaces.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -30,6 +30,17 @@ spec:
         int(oldObject.metadata.name.split('-')[1]) >= params.spec.replicas ||
         (has(params.status.readyReplicas) && params.status.readyReplicas >= params.spec.replicas)
       message: another Loquet pod is not ready, so deleting this one could cost the quorum
+    # A terminating pod stays ready during its stop delay, but the controller no longer counts it for its revision. Pods
+    # of a superseded rollout are not counted either, so their own deletion is exempt.
+    - expression: >-
+        int(oldObject.metadata.name.split('-')[1]) >= params.spec.replicas ||
+        !(oldObject.metadata.labels['controller-revision-hash'] in [params.status.currentRevision, params.status.updateRevision]) ||
+        params.status.?updatedReplicas.orValue(0) +
+        (params.status.currentRevision == params.status.updateRevision ? 0 : params.status.?currentReplicas.orValue(0)) >=
+        params.spec.replicas
+      message: >-
+        another Loquet pod is terminating, so deleting this one could cost the quorum. If none is, delete the pods of an
+        earlier, unfinished rollout yourself
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
