@@ -146,6 +146,18 @@ class Replace(MemberCase):
         self.member("replace", 1)
         self.assertReplaced(node, 6)
 
+    def test_an_assigned_id_that_another_node_has_taken_is_not_resumed(self):
+        """Two commands that run at the same time choose the same ID."""
+        node = self.lose_disk(self.cluster[1])
+        cluster_id = self.cluster[2].status()["cluster_id"]
+        self.assertEqual(node.ask("POST", "/v1/cluster/rejoin", {"cluster_id": cluster_id, "node": 4, "replaces": 1})[0], 200)
+        other = self.cluster.add_node(4).configure("--cluster-id=" + cluster_id).start()
+        self.nodes.append(other)
+        self.member("add", 4, other.peer_text)
+        self.member("promote", 4)
+        self.assertEqual(self.member("replace", 1)["configuration"]["node_id"], 5)
+        self.assertReplaced(node, 5)
+
     def test_recovery_from_a_replacement_uses_the_configured_id(self):
         node = self.lose_disk(self.cluster[2])
         self.member("replace", 2)

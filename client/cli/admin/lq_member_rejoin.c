@@ -96,13 +96,30 @@ static uint32_t unused_id(const struct survey *survey)
     return id < UINT32_MAX ? (uint32_t)id : 0;
 }
 
+static bool is_assigned(const struct lq_health_node *node, uint32_t old_node,
+                        const struct survey *survey)
+{
+    return node_field(node, "replaces") == old_node &&
+           strcmp(node->status.cluster_id, survey->leader->status.cluster_id) == 0;
+}
+
+/* Returns whether the cluster has given the ID of this empty node to another node. That happens if
+ * two commands choose their IDs at the same time. */
+static bool is_id_taken(const struct lq_health_node *node, const struct survey *survey)
+{
+    const struct lq_reply_member *member =
+        lq_member_report_find(&survey->members, node->status.node);
+    return json_is_true(json_object_get(node->json, "empty")) &&
+           (member == NULL ? node->status.node < node_field(survey->leader, "next_node")
+                           : strcmp(member->address, lq_member_report_peer(node)) != 0);
+}
+
 /* Returns true if a node of the cluster has already been assigned an ID in place of `old_node`. */
 static bool resume(struct lq_member_rejoin *rejoin, const struct survey *survey)
 {
     for (size_t i = 0; i < survey->poll.n; i++) {
         const struct lq_health_node *node = &survey->poll.nodes[i];
-        if (node_field(node, "replaces") == rejoin->old_node &&
-            strcmp(node->status.cluster_id, survey->leader->status.cluster_id) == 0) {
+        if (is_assigned(node, rejoin->old_node, survey) && !is_id_taken(node, survey)) {
             const struct lq_reply_member *member =
                 lq_member_report_find(&survey->members, node->status.node);
             rejoin->new_node = node->status.node;
@@ -151,7 +168,8 @@ static enum step find(struct lq_member_rejoin *rejoin, const struct survey *surv
     for (size_t i = 0; i < survey->poll.n; i++) {
         const struct lq_health_node *node = &survey->poll.nodes[i];
         const struct lq_reply_member *member = lq_member_report_place_of(node, &survey->members);
-        if (member == NULL || member->node != rejoin->old_node) {
+        if ((member == NULL || member->node != rejoin->old_node) &&
+            !is_assigned(node, rejoin->old_node, survey)) {
             continue;
         }
         rejoin->new_node = unused_id(survey);
@@ -221,12 +239,12 @@ bool lq_member_rejoin_offer(const struct lq_member_rejoin *rejoin)
 {
     static struct survey survey;
     struct lq_member_outcome outcome;
-    bool is_assigned = false;
+    bool has_id = false;
     take_survey(&survey, rejoin->admins);
-    for (size_t i = 0; i < survey.poll.n && survey.leader != NULL && !is_assigned; i++) {
-        is_assigned = needs_id(rejoin, &survey, &survey.poll.nodes[i]) &&
-                      assign(rejoin, &survey, i, &outcome) == STEP_DONE;
+    for (size_t i = 0; i < survey.poll.n && survey.leader != NULL && !has_id; i++) {
+        has_id = needs_id(rejoin, &survey, &survey.poll.nodes[i]) &&
+                 assign(rejoin, &survey, i, &outcome) == STEP_DONE;
     }
     lq_status_poll_done(&survey.poll);
-    return is_assigned;
+    return has_id;
 }
