@@ -125,6 +125,14 @@ class Snapshot(CliCase):
             done = self.shell(f"$LOQUET snapshot save - {option}")
             self.assertEqual((done.returncode, done.stdout), (65, b""))
 
+    def test_messages_do_not_damage_a_stream_that_shares_standard_error(self):
+        self.senders((200, self.good + b"more"), (200, self.good))
+        done = self.shell("$LOQUET snapshot save - 2>&1")
+        self.assertEqual((done.returncode, done.stdout), (0, self.good))
+        self.senders((200, self.good + b"more"), (200, self.good + b"more"))
+        done = self.shell("$LOQUET snapshot save - 2>&1")
+        self.assertEqual((done.returncode, done.stdout[:8]), (65, b"loquet: "))
+
     def test_an_incomplete_stream_fails(self):
         reader, writer = os.pipe()
         os.close(reader)

@@ -150,23 +150,51 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
     return error == 0 ? code : fail_file(cli, "cannot write", path, error);
 }
 
+/* Returns whether standard error is the same file or pipe as `fd`, as after 2>&1. */
+static bool is_stderr(int fd)
+{
+    struct stat one, other;
+    return fstat(fd, &one) == 0 && fstat(STDERR_FILENO, &other) == 0 &&
+           one.st_dev == other.st_dev && one.st_ino == other.st_ino;
+}
+
+/* Sends all further messages to standard error or, if `is_held`, to a buffer that takes its place.
+ * Returns 0 or an errno value. */
+static int divert_messages(bool is_held)
+{
+    int buffer = -1, error = is_held ? lq_snapshot_stream_buffer(&buffer) : 0;
+
+    if (buffer >= 0) {
+        error = dup2(buffer, STDERR_FILENO) < 0 ? errno : 0;
+        (void)close(buffer);
+    }
+    return error == 0 && dup2(STDERR_FILENO, STDOUT_FILENO) < 0 ? errno : error;
+}
+
 /* Downloads and verifies the whole snapshot, and only then writes it to standard output. Everything
- * else that the command prints goes to standard error. */
+ * else that the command prints goes to standard error. If both are the same stream, it gets either
+ * the snapshot or the messages. */
 static enum lq_exit write_stream(const struct lq_cli *cli, const struct lq_endpoints *admins,
                                  struct lq_fetched *ret_fetched)
 {
     struct lq_atomic_file buffer = {.path = "the buffer in memory", .fd = -1};
     enum lq_exit code = LQ_EXIT_OK;
     int out = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1), error;
+    bool is_shared = is_stderr(STDOUT_FILENO);
 
     if (out < 0) {
         return fail_file(cli, "cannot write", "-", errno);
     }
-    error = dup2(STDERR_FILENO, STDOUT_FILENO) < 0 ? errno : lq_snapshot_stream_buffer(&buffer.fd);
+    error = divert_messages(is_shared);
+    error = error != 0 ? error : lq_snapshot_stream_buffer(&buffer.fd);
     if (error == 0) {
         code = lq_download(cli, admins, &buffer, ret_fetched);
         error = code == LQ_EXIT_OK ? lq_snapshot_stream_write(buffer.fd, out) : 0;
         (void)close(buffer.fd);
+    }
+    if (is_shared && code != LQ_EXIT_OK) {
+        (void)fflush(stdout);
+        (void)lq_snapshot_stream_write(STDERR_FILENO, out);
     }
     (void)close(out);
     return error == 0 ? code
