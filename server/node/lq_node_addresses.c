@@ -3,7 +3,8 @@
  * A node that has moved still works, because it dials its peers. But two moved nodes cannot reach
  * each other, so the mismatch is reported early. The `peer` option may also differ from the member
  * address for a good reason, such as a host name or NAT. There is no mismatch if a connection to
- * the member address arrives at this node: either its own probe, or a peer's connection. */
+ * the member address arrives at this node: its own probe, a peer's link, or a peer's probe. The
+ * node requests the last kind, because behind NAT it may be unable to reach its own address. */
 #include "lq_feature_level.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
@@ -24,6 +25,12 @@
 
 /* How long a hint lasts: enough to run `loquet member update` for every member. */
 #define HINT_MS 600000
+
+/* The receivers of probes. Neither is a member, so a release that does not know probes refuses
+ * them. Unlike the probe of a restored cluster (lq_hello_is_probe), they do not alarm other
+ * clusters. A requested probe carries the id of the requesting member as its boot number. */
+#define TO_ANY_NODE  (LQ_PROBE_NODE - 1)
+#define TO_REQUESTER (LQ_PROBE_NODE - 2)
 
 static void set_text(char ret_text[LQ_ADDRESS_MAX + 1], const char *text)
 {
@@ -46,8 +53,8 @@ static void confirm_own_address(struct lq_node *node)
 
 void lq_node_addresses_on_hello(struct lq_node *node, const struct lq_hello *hello)
 {
-    if (hello->cluster == node->cluster && hello->to == node->id &&
-        !node->addresses.own.has_moved) {
+    uint64_t to = hello->to == TO_REQUESTER ? hello->boot : hello->to;
+    if (hello->cluster == node->cluster && to == node->id && !node->addresses.own.has_moved) {
         confirm_own_address(node);
     }
 }
@@ -136,17 +143,17 @@ void lq_node_dial_members(struct lq_node *node)
 
 /* ---- Probes. */
 
-/* The HELLO is addressed to no member, so a release that does not know probes refuses it. Unlike
- * the probe of a restored cluster (lq_hello_is_probe), it does not alarm other clusters. */
 static struct lq_hello hello(void *context, uint32_t to)
 {
     const struct lq_node *node = context;
-    (void)to;
+    /* The probes of an update dial the new address, which is not the member address yet. */
+    bool is_requested =
+        to != node->addresses.update.node && lq_links_status(node->links, to).wants_probe;
     return (struct lq_hello){.level = LQ_LEVEL_MAX,
                              .cluster = node->cluster,
                              .from = LQ_PROBE_NODE,
-                             .to = LQ_PROBE_NODE - 1,
-                             .boot = 1,
+                             .to = is_requested ? TO_REQUESTER : TO_ANY_NODE,
+                             .boot = to,
                              .since = 1};
 }
 
@@ -173,6 +180,7 @@ static void on_probed(void *context, const char *address, uint64_t cluster, uint
 static void choose_probes(struct lq_node *node)
 {
     const struct lq_address_update *update = &node->addresses.update;
+    const struct lq_members *members = lq_replica_members(node->replica);
     struct lq_members wanted = {0};
     for (size_t i = 0; update->node != 0 && !update->is_refused && i < update->members.n; i++) {
         if (!update->responds[i]) {
@@ -182,7 +190,14 @@ static void choose_probes(struct lq_node *node)
     if (lq_node_has_address_mismatch(node)) {
         (void)lq_members_add(&wanted, node->id, node->addresses.own.listed, LQ_ROLE_SPARE);
     }
+    for (size_t i = 0; i < members->n; i++) {
+        const struct lq_member *member = &members->items[i];
+        if (lq_links_status(node->links, member->node).wants_probe) {
+            (void)lq_members_add(&wanted, member->node, member->address, LQ_ROLE_SPARE);
+        }
+    }
     lq_links_set_members(node->addresses.probes, &wanted);
+    lq_links_request_probes(node->links, lq_node_has_address_mismatch(node));
 }
 
 /* ---- Updates. */
@@ -285,7 +300,7 @@ void lq_node_addresses_start(struct lq_node *node, uv_loop_t *loop, struct lq_se
     set_text(node->addresses.own.configured, node->config->peer);
     track_own_address(node);
     if (lq_node_has_address_mismatch(node)) {
-        /* Let the peers dial first. Behind NAT, this node may be unable to probe itself. */
+        /* Let the peers dial first. Releases before 0.3.0 send no probes on request. */
         lq_links_postpone_dialing(node->links, node->now_ms + AWAIT_DIAL_MS);
         choose_probes(node);
     }

@@ -414,6 +414,7 @@ struct lq_link_status lq_links_status(const struct lq_links *links, uint32_t nod
                        peer->text[0] == '\0' ? "not reached yet" : peer->text);
     } else {
         status.is_full = link->is_full;
+        status.wants_probe = link->wants_probe;
         status.has_acl_digest = link->has_summary;
         status.acl_digest = link->acl_digest;
         status.queued_bytes = link->out.len;

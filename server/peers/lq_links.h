@@ -135,6 +135,9 @@ void lq_links_record_backup(struct lq_links *links);
 /* Returns the Unix time of the latest backup that any node is known to have served, or 0. */
 uint64_t lq_links_backup_wall_ms(const struct lq_links *links);
 
+/* Sets whether the peers should probe this node's member address (`wants_probe`). */
+void lq_links_request_probes(struct lq_links *links, bool is_wanted);
+
 /* Returns whether the peer port listens on an address other than loopback. */
 bool lq_links_is_public(const struct lq_links *links);
 
@@ -142,6 +145,7 @@ bool lq_links_is_public(const struct lq_links *links);
 struct lq_link_status {
     bool is_up;
     bool is_full;
+    bool wants_probe;    /* the peer does not know whether its member address leads to it */
     bool has_acl_digest; /* the peer has reported `acl_digest` (lq_acl_digest) */
     uint64_t acl_digest;
     uint64_t queued_bytes;

@@ -107,6 +107,8 @@ struct lq_conn {
     /* the peer's certificate has named the host of its address in this node's member list */
     bool is_verified;
     bool has_summary; /* the peer has sent `acl_digest` */
+    bool wants_probe; /* see lq_link_status */
+    bool is_summary_sent;
     uint64_t acl_digest;
     struct lq_expiry own_expiry; /* of the certificate that this node has presented */
     uint64_t renew_ms;           /* when to reconnect with a newer certificate, or LQ_NEVER */
@@ -228,6 +230,7 @@ struct lq_links {
     struct lq_members members; /* as last set, including this node */
     uint64_t created_ms;
     uint64_t backup_wall_ms; /* Unix time of the latest known backup, or 0 */
+    bool wants_probe;        /* see lq_links_request_probes */
     struct lq_list peers;
     struct lq_list conns; /* all open connections, oldest first */
     uv_timer_t timer;

@@ -1,5 +1,6 @@
 /* Nodes exchange the facts that each needs to warn about the cluster as a whole: the digest of its
- * ACL, and the time of the latest backup. Nothing but the status depends on them.
+ * ACL, the time of the latest backup, and whether it wants its member address to be probed. Nothing
+ * but the status depends on them.
  *
  * A node sends its summary when a link comes up and whenever it changes. It also passes on a backup
  * time that it has learned, so that time survives a rolling restart. */
@@ -13,7 +14,7 @@
 #define SUMMARY_LEVEL 3
 #define MAGIC         "LQNS"
 #define MAGIC_BYTES   4
-#define BODY_BYTES    (MAGIC_BYTES + 16)
+#define BODY_BYTES    (MAGIC_BYTES + 17)
 
 void lq_peer_summary_send(struct lq_conn *conn)
 {
@@ -21,14 +22,17 @@ void lq_peer_summary_send(struct lq_conn *conn)
     const struct lq_security *security = links->options.security;
     uint8_t frame[LQ_MESSAGE_LEN_BYTES + BODY_BYTES];
     struct lq_writer writer = lq_writer_of(frame, sizeof frame);
+    bool is_empty = security == NULL && links->backup_wall_ms == 0 && !links->wants_probe;
     if (conn->hello.level < SUMMARY_LEVEL || conn->is_broken ||
-        (security == NULL && links->backup_wall_ms == 0)) {
+        (is_empty && !conn->is_summary_sent)) {
         return;
     }
+    conn->is_summary_sent = true;
     lq_write_u32(&writer, BODY_BYTES);
     lq_write_bytes(&writer, MAGIC, MAGIC_BYTES);
     lq_write_u64(&writer, lq_acl_digest(security == NULL ? NULL : security->trust->rights));
     lq_write_u64(&writer, links->backup_wall_ms);
+    lq_write_u8(&writer, links->wants_probe);
     lq_outqueue_add(&conn->out, frame, sizeof frame);
 }
 
@@ -55,10 +59,19 @@ bool lq_peer_summary_receive(struct lq_conn *conn, const uint8_t *body, size_t l
     conn->acl_digest = lq_read_u64(&reader);
     /* A peer whose clock is ahead must not silence the warning about old backups. */
     backup_wall_ms = lq_earlier(lq_read_u64(&reader), lq_clock_wall_us() / 1000);
+    conn->wants_probe = lq_read_u8(&reader) != 0;
     if (backup_wall_ms > links->backup_wall_ms) {
         links->backup_wall_ms = backup_wall_ms;
     }
     return true;
+}
+
+void lq_links_request_probes(struct lq_links *links, bool is_wanted)
+{
+    if (links->wants_probe != is_wanted) {
+        links->wants_probe = is_wanted;
+        lq_peer_summary_broadcast(links);
+    }
 }
 
 void lq_links_record_backup(struct lq_links *links)

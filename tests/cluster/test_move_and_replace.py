@@ -1,7 +1,13 @@
 """Nodes move to new addresses, and nodes that lost their disk rejoin, with one command each."""
 
 import http.client
+import os
+import pathlib
+import select
 import shutil
+import socket
+import socketserver
+import threading
 
 from operatorcase import OperatorCase
 from lqcluster import NO_CREATE_DELAY, free_port, wait_until
@@ -11,6 +17,33 @@ DEGRADED, UNAVAILABLE, REFUSED = 77, 69, 78
 
 def unused_address():
     return "127.0.0.1:%d" % free_port()
+
+
+class Nat(socketserver.ThreadingTCPServer):
+    """Forwards a node's member address to its peer port, once it is open. Like NAT without hairpinning, it drops the
+    node's own connections."""
+
+    allow_reuse_address = daemon_threads = True
+
+    def __init__(self, address, node):
+        super().__init__(address, None)
+        self.node, self.is_open = node, False
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def is_from_peer(self, port):
+        sockets = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()]
+        wanted = {"socket:[%s]" % fields[9] for fields in sockets if fields[1].endswith(":%04X" % port) and fields[3] == "01"}
+        own = {os.path.basename(os.path.realpath(fd)) for fd in pathlib.Path("/proc/%d/fd" % self.node.pid).iterdir()}
+        return wanted and not wanted & own
+
+    def finish_request(self, request, client_address):
+        try:
+            if self.is_open and self.is_from_peer(client_address[1]):
+                with socket.create_connection(self.node.peer) as inside:
+                    while data := (source := select.select([request, inside], [], [])[0][0]).recv(65536):
+                        (inside if source is request else request).sendall(data)
+        except OSError:
+            pass
 
 
 class MemberCase(OperatorCase):
@@ -100,6 +133,18 @@ class Move(MemberCase):
         node.stop()
         listed, node.peer = node.peer_text, ("127.0.0.1", free_port())
         node.configure("--peer-listen=" + listed).start().wait_ready()
+        self.assertMembers({**{other.id: other.peer_text for other in self.nodes}, node.id: listed})
+
+    def test_nat_is_no_mismatch_although_the_node_dialed_first(self):
+        node = self.nodes[0].wait_ready()
+        node.stop()
+        nat = self.enterContext(Nat(node.peer, node))
+        self.addCleanup(nat.shutdown)
+        listed, node.peer = node.peer_text, ("127.0.0.1", free_port())
+        node.configure().start().wait_ready()
+        wait_until("it has dialed both peers", lambda: all(peer["up"] for peer in node.status()["peers"]))
+        self.assertTrue(node.status()["address_mismatch"])
+        nat.is_open = True
         self.assertMembers({**{other.id: other.peer_text for other in self.nodes}, node.id: listed})
 
 
