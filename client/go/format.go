@@ -65,6 +65,9 @@ func (e *Error) MarshalJSON() ([]byte, error) {
 		if h.Held >= 0 {
 			holder["held_ms"] = h.Held.Milliseconds()
 		}
+		if h.RemoteAddress != "" {
+			holder["remote_address"] = h.RemoteAddress
+		}
 		object["holder"] = holder
 	}
 	return json.Marshal(object)
