@@ -202,7 +202,8 @@ static uint64_t digest_of(const struct lq_acl *acl)
     uint64_t sum = 0;
     for (size_t i = 0; i < acl->n; i++) {
         const struct rule *rule = &acl->rules[i];
-        sum += hash_pattern(rule->key, hash_pattern(rule->name, rule->right));
+        uint64_t permission = rule->is_backup ? LQ_RIGHTS : rule->right;
+        sum += hash_pattern(rule->key, hash_pattern(rule->name, permission));
     }
     return sum | 1;
 }

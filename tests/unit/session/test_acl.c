@@ -93,6 +93,31 @@ START_TEST(lookup_among_many_names)
 }
 END_TEST
 
+static uint64_t digest_of(const char *text)
+{
+    struct lq_acl_fault fault;
+    struct lq_acl *acl = parse_acl(text, &fault);
+    uint64_t digest = lq_acl_digest(acl);
+    ck_assert_uint_ne(digest, 0);
+    lq_acl_free(acl);
+    return digest;
+}
+
+START_TEST(digest_depends_on_the_rules_only)
+{
+    static const char *const texts[] = {"",         "see a *",   "backup a *",
+                                        "lock a *", "admin a *", "see a k",
+                                        "see a k*", "see a* k",  "see k a"};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        for (size_t j = 0; j < i; j++) {
+            ck_assert_uint_ne(digest_of(texts[i]), digest_of(texts[j]));
+        }
+    }
+    ck_assert_uint_eq(digest_of("see a k\nlock a j"),
+                      digest_of("# rules\r\nLOCK  a j\r\nsee a k "));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("rights");
@@ -101,6 +126,7 @@ int main(void)
     tcase_add_loop_test(tcase, errors_report_line_and_cause, 0,
                         (int)(sizeof faults / sizeof *faults));
     tcase_add_test(tcase, lookup_among_many_names);
+    tcase_add_test(tcase, digest_depends_on_the_rules_only);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }
