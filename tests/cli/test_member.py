@@ -223,6 +223,13 @@ class Changes(CliCase):
         answer = self.ask("member", "remove", 1, "--admin", cluster.admins, code=78)
         self.assertEqual((answer["result"], answer["action"], answer["exit"]), ("refused", "remove", 78))
 
+    def test_an_update_skips_nodes_of_earlier_releases(self):
+        old, new = Cluster(1).start(self), Cluster().start(self)
+        old.script = lambda cluster, path, body: (404, {"error": "not_found", "message": "there is no '%s'" % path})
+        new.script = lambda cluster, path, body: STARTED
+        self.assertSays(self.member(old, "update", 2, ADDRESS), 78, "before 0.3.0")
+        self.assertIn("begun", self.output("member", "update", 2, ADDRESS, "--no-wait", "--admin", old.admins + "," + new.admins))
+
     def test_the_leader_removes_itself(self):
         cluster = Cluster().start(self)
 

@@ -52,8 +52,9 @@ struct run {
 struct round {
     enum lq_reply_kind kind; /* LQ_REPLY_UNEXPECTED if there was no usable response */
     size_t n_answered;
-    char denial[400]; /* a node's ACL or certificate error, or "" */
-    uint32_t leader;  /* the node that a response named as the leader, or 0 */
+    char denial[400];                   /* a node's ACL or certificate error, or "" */
+    uint32_t leader;                    /* the node that a response named as the leader, or 0 */
+    char too_old[LQ_ENDPOINT_TEXT_MAX]; /* a node whose release lacks the change, or "" */
     /* The node named in `leader` responded that it is not the leader, so an election is likely. */
     bool is_leader_hint_stale;
     uint32_t asked[LQ_ENDPOINTS_MAX];
@@ -77,6 +78,10 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
     lq_endpoints_text(run->change->admins, at, address, sizeof address);
     if (call->is_denied) { /* go on to the next node, whose certificates or ACL may differ */
         (void)snprintf(round->denial, sizeof round->denial, "%.77s: %s", address, call->reason);
+        return;
+    }
+    if (run->change->needs_0_3 && call->status == 404 && reply.kind == LQ_REPLY_REFUSED) {
+        memcpy(round->too_old, address, sizeof address);
         return;
     }
     if (call->status == 0 || reply.kind == LQ_REPLY_UNEXPECTED) {
@@ -267,6 +272,13 @@ static bool handle_no_leader(struct run *run, const struct round *round)
     }
     if (run->may_have_begun) {
         return is_wait_over && end(run, LQ_MEMBER_UNKNOWN);
+    }
+    if (round->too_old[0] != '\0' && (round->n_answered == 0 || is_wait_over)) {
+        set_message(run,
+                    "no node responded as the leader, and %s runs a release before 0.3.0: upgrade "
+                    "it, or transfer leadership to an upgraded node",
+                    round->too_old);
+        return end(run, LQ_MEMBER_REFUSED);
     }
     if (round->n_answered == 0) {
         return end(run, LQ_MEMBER_UNREACHABLE);

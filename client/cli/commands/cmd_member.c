@@ -231,12 +231,14 @@ static void on_begun(void *context, const char *cluster_id)
 
 static enum lq_exit run_change(struct job *job)
 {
+    bool is_update = strcmp(job->action->name, "update") == 0;
     char *body = body_of(job);
     struct lq_member_outcome outcome;
     struct lq_member_change change = {.admins = &job->admins,
                                       .path = job->path,
                                       .body = body,
                                       .wait_ms = lq_member_wait_ms(job->cli),
+                                      .needs_0_3 = is_update,
                                       .on_begun = on_begun,
                                       .context = job};
     if (job->action->verb == NULL) {
@@ -250,7 +252,7 @@ static enum lq_exit run_change(struct job *job)
     }
     lq_member_change_run(&change, &outcome);
     free(body);
-    if (outcome.end == LQ_MEMBER_NO_LEADER && strcmp(job->action->name, "update") == 0) {
+    if (outcome.end == LQ_MEMBER_NO_LEADER && is_update) {
         size_t len = strlen(outcome.message);
         (void)snprintf(outcome.message + len, sizeof outcome.message - len,
                        ". If several nodes have moved, update the others too, then repeat this "
