@@ -187,6 +187,12 @@ json_t *lq_admin_warnings(const struct lq_node_view *view)
     }
     check_ports(warnings, view, who);
     check_reload(warnings, view, who);
+    if (view->has_address_mismatch) {
+        warn(warnings, "address_mismatch",
+             "%s is not reachable at its member address: restart it there, or run loquet member "
+             "update %" PRIu32 " %s",
+             who, view->node, view->peer_address);
+    }
     if (lq_admin_is_standalone(view) || !view->is_ready) {
         return warnings; /* a node that is not ready knows too little about the cluster */
     }

@@ -85,6 +85,7 @@ class Move(MemberCase):
         line = node.wait_for_log(lambda pairs: "not reachable at its member address" in pairs.get("msg", ""), 20)
         self.assertIn(command, line["advice"])
         self.assertIn(command, " ".join(self.loquet(self.nodes, "status", code=DEGRADED)["problems"]))
+        self.assertIn(command, " ".join(warning["message"] for warning in node.status()["warnings"]))
         for _ in range(2):
             self.assertEqual(self.member("update", node.id, node.peer_text)["result"], "done")
         self.assertInPlace()

@@ -129,7 +129,7 @@ static bool contains(const json_t *array, const json_t *value)
     return false;
 }
 
-/* Adds the nodes' own warnings, each message once. check_bootstrap reports all nodes in one line. */
+/* Adds the nodes' own warnings, each message once. Skips two that other checks report. */
 static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -139,6 +139,7 @@ static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size
             const char *message = json_string_value(json_object_get(warning, "message"));
             json_t *note = message == NULL ? NULL : json_sprintf("warning: %s", message);
             if (note != NULL && !lq_locks_json_field_is(warning, "code", "bootstrap") &&
+                !lq_locks_json_field_is(warning, "code", "address_mismatch") &&
                 !contains(notes, note)) {
                 (void)json_array_append(notes, note);
             }
