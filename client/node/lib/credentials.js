@@ -6,7 +6,7 @@ const {
 } = require('./builtins').builtins();
 const { checkOptions, invalid } = require('./arguments');
 const { InvalidError } = require('./errors');
-const { checkHost, createContext } = require('./trust');
+const { createContext } = require('./trust');
 
 /** @import {TlsOptions} from '../index' */
 
@@ -109,7 +109,6 @@ class Credentials {
       port,
       servername: net.isIP(host) ? undefined : host,
       secureContext: this.#context,
-      checkServerIdentity: (_, certificate) => checkHost(host, certificate),
       rejectUnauthorized: true, // overrides NODE_TLS_REJECT_UNAUTHORIZED
     });
   }

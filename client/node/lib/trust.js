@@ -1,10 +1,8 @@
-// The TLS defaults that all Loquet clients share (docs/protocol.md): protocol versions, trust anchors and host names.
+// Creates TLS contexts with the protocol versions and trust anchors that all Loquet clients share (docs/protocol.md).
+// Cipher suites and the host name check are those of Node.js, on which programs written for 0.2.0 may rely.
 'use strict';
 
-const { buffer: { Buffer }, crypto: { X509Certificate }, fs, net, path, tls } = require('./builtins').builtins();
-
-/** TLS 1.3, and for terminating proxies TLS 1.2 with ECDHE and AEAD. */
-const CIPHERS = 'TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256:ECDHE+AESGCM:ECDHE+CHACHA20';
+const { buffer: { Buffer }, crypto: { X509Certificate }, fs, path, tls } = require('./builtins').builtins();
 
 /** The system's trust store on Debian and Alpine, Red Hat, SUSE, and macOS and the BSDs. */
 const SYSTEM_BUNDLES = [
@@ -68,7 +66,7 @@ let lastSystemContext;
  * @param {{cert?: string, key?: string, ca?: string}} pem
  */
 function createContext({ cert, key, ca }) {
-  const options = { cert, key, minVersion: /** @type {const} */ ('TLSv1.2'), ciphers: CIPHERS };
+  const options = { cert, key, minVersion: /** @type {const} */ ('TLSv1.2') };
   if (ca) return tls.createSecureContext({ ...options, ca: withIntermediatesTrusted(ca) });
   // Parsing the system's store blocks the event loop for tens of milliseconds, so clients share the result.
   const bundles = systemCertificates();
@@ -81,19 +79,4 @@ function createContext({ cert, key, ca }) {
   return lastSystemContext.secure;
 }
 
-/**
- * Returns an error unless a subject alternative name matches `host`. Node.js would also accept the common name.
- * @param {string} host
- * @param {import('node:tls').PeerCertificate} peer
- */
-function checkHost(host, peer) {
-  const cert = new X509Certificate(peer.raw);
-  const match = net.isIP(host)
-    ? cert.checkIP(host.replace(/%.*/, ''))
-    : cert.checkHost(host.replace(/\.$/, ''), { subject: 'never', partialWildcards: false });
-  if (match) return undefined;
-  const message = `its subject alternative names (${cert.subjectAltName ?? 'none'}) do not include ${host}`;
-  return Object.assign(new Error(message), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
-}
-
-module.exports = { createContext, checkHost };
+module.exports = { createContext };
