@@ -87,6 +87,10 @@ static inline bool lq_reason_is_limit(uint64_t reason)
  * frames that report a feature level above 2, and the reasons for BUSY. */
 #define LQ_PROBE_3_NONCE UINT64_C(0x6c6f717565743f33)
 
+/* Value of `ready` in an INFO response, sent only after LQ_PROBE_3_NONCE. The server is ready, but
+ * the connection's certificate has expired, so new requests need another connection. */
+#define LQ_READY_EXPIRED 2
+
 /* Value of `held_ms` in a WHO response for a lock granted at feature level 1, which does not record
  * grant times. */
 #define LQ_HELD_UNKNOWN UINT64_MAX
@@ -100,7 +104,7 @@ struct lq_frame {
      * LQ_DECODED_BAD, the error code to respond with. */
     uint8_t code;
     uint8_t level;     /* INFO response: the feature level that clients may use */
-    uint8_t ready;     /* INFO response: 1 if the server is ready, 0 to try another server */
+    uint8_t ready;     /* INFO response: 0 to try another server, 1 if ready, or LQ_READY_EXPIRED */
     uint8_t failed_op; /* FAILED: opcode of the request that failed */
     uint16_t key_len;  /* length of `key` */
     uint8_t name_len;  /* WHO response: length of `name` */

@@ -30,6 +30,9 @@ const (
 	opExtendOnly = 'X'
 )
 
+// The readiness in an INFO frame once the connection's certificate has expired.
+const readyExpired = 2
+
 // Reasons in a FAILED frame.
 const (
 	reasonNoRight    = 1

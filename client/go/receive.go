@@ -67,6 +67,9 @@ func (c *conn) handle(a *response) {
 		c.handleError(a)
 	case a.op == opInfo && a.code == 0:
 		c.suspend(c.noLeader())
+	case a.op == opInfo && a.code == readyExpired:
+		c.drain(nil)
+		c.resume()
 	case a.op == opInfo:
 		c.resume()
 	default:

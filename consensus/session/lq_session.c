@@ -194,12 +194,6 @@ void lq_session_end(struct lq_session *session, uint8_t error)
     lq_session_schedule_progress(session);
 }
 
-bool lq_session_drain(struct lq_session *session)
-{
-    session->is_draining = session->is_draining || session->n_pending > 0;
-    return session->is_draining;
-}
-
 void lq_session_abort(struct lq_session *session)
 {
     LQ_CHECK(session->state != LQ_SESSION_ABORTED && session->state != LQ_SESSION_GONE);

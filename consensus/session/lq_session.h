@@ -79,7 +79,8 @@ void lq_session_end(struct lq_session *session, uint8_t error);
 
 /* Lets the pending requests of a client whose certificate has expired run to their end. The session
  * then ends with LQ_WIRE_CERTIFICATE, or as soon as the client sends another request than a ping, a
- * name or a cancel. Returns false, and does nothing, if no request is pending. */
+ * name or a cancel. A client of feature level 3 is notified, so that it can avoid that. Returns
+ * false, and does nothing, if no request is pending. */
 bool lq_session_drain(struct lq_session *session);
 
 /* Returns the next bytes to write; see lq_outbuf_views. */

@@ -21,11 +21,23 @@ static void send_info(struct lq_session *session)
     const struct lq_hub *hub = session->hub;
     const char *name = hub->options.name == NULL ? "" : hub->options.name;
     uint8_t level = session->supports_level_3 || hub->level < 2 ? hub->level : 2;
+    uint8_t ready = session->is_draining && session->supports_level_3 ? LQ_READY_EXPIRED : 1;
     lq_session_put(session, &(struct lq_frame){.op = LQ_OP_INFO,
                                                .level = level,
-                                               .ready = hub->is_ready,
+                                               .ready = hub->is_ready ? ready : 0,
                                                .key = (const uint8_t *)name,
                                                .key_len = (uint16_t)strcspn(name, "\n")});
+}
+
+bool lq_session_drain(struct lq_session *session)
+{
+    if (!session->is_draining && session->n_pending > 0) {
+        session->is_draining = true;
+        if (session->supports_level_3) {
+            send_info(session);
+        }
+    }
+    return session->is_draining;
 }
 
 /* Sets the client's self-reported name for later requests. Earlier requests keep the old name. */

@@ -9,6 +9,7 @@ PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
 SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes in an ERROR frame
+EXPIRED = 2  # the readiness in an INFO frame
 OTHER_HOLDER = "web-3/4711 rollout"
 
 HEADERS = {

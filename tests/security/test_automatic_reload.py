@@ -129,13 +129,17 @@ class Expiry(AutomaticCase):
         server = self.single()
         holder, last = self.to(server, self.ops), self.to(server, self.worker)
         token, waiters = self.grant(holder, b"k", lease=200), []
-        for _ in range(4):
+        for knows_level_3 in (False, False, False, True):
             files = self.ca.client(valid=(-60, 6))
             c = self.probed(server, files)
+            if knows_level_3:
+                c.probe_level_3()
+                self.assertEqual(c.receive().ready, 1)
             waiters.append((c, self.queue(c, b"k", wait=200), files))
         last_owner = self.queue(last, b"k", wait=200)
         self.await_expiry(server)
         asking, canceling, stolen, patient = waiters
+        self.assertEqual(patient[0].receive().ready, 2)
 
         asking[0].send(lqwire.acquire_frame(b"other", 1))
         self.assertErrorEnd(asking[0], lqwire.ERROR_CERTIFICATE, [lqwire.not_done("A", lqwire.REASON_STOPPING, asking[1], b"k")])

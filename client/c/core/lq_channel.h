@@ -62,6 +62,7 @@ struct lq_channel {
     uint64_t attempt;  /* the dial attempt that created this channel (lq_dial.h) */
     bool is_full;      /* the socket's send buffer is full */
     bool is_draining;  /* accepts no new requests, and closes when the current ones finish */
+    bool is_expired;   /* its certificate has expired, so any new request would end its waits */
     bool is_suspended; /* the server is not ready */
     bool is_secure;    /* a TLS handshake was started */
     /* The attempt to connect is slow. It continues while other addresses are

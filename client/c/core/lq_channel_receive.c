@@ -171,7 +171,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
         return true;
     }
     request->outcome.may_lack_leader = !channel->has_extensions;
-    if (frame->op == LQ_OP_TIMEOUT && channel->has_extensions &&
+    if (frame->op == LQ_OP_TIMEOUT && channel->has_extensions && !channel->is_expired &&
         lq_operation_wants_holder(core, request)) {
         lq_operation_query_holder(core, request, channel, now_ms);
     } else {
@@ -195,6 +195,10 @@ static void handle_info(struct lq_core *core, struct lq_channel *channel,
         lq_channel_pool_resume(core, channel, now_ms);
     } else if (!channel->needs_inquiry && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
         lq_channel_pool_suspend(core, channel, LQ_WHY_NO_LEADER, now_ms);
+    }
+    if (frame->ready == LQ_READY_EXPIRED && channel->phase == LQ_CHANNEL_OPEN) {
+        channel->is_expired = true;
+        lq_channel_pool_drain(core, channel, now_ms);
     }
 }
 

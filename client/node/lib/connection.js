@@ -25,6 +25,8 @@ const wire = require('./wire');
  */
 
 const PING = 1n;
+/** The readiness in an INFO frame once the connection's certificate has expired. */
+const READY_EXPIRED = 2;
 
 class Connection {
   /** @type {'opening' | 'open' | 'retired' | 'closed'} */ state = 'opening';
@@ -301,6 +303,10 @@ class Connection {
       this.hasInfo = true;
       this.#level = frame.level;
       this.ready = frame.ready !== 0;
+      if (frame.ready === READY_EXPIRED && this.established) {
+        this.retire();
+        this.#pool.dispatchSoon();
+      }
       if (changed && this.state === 'open') this.#reportState();
     } else if (frame.op === 'D') {
       this.instance = frame.id;

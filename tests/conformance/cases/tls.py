@@ -168,6 +168,28 @@ async def rotation(s, new):
     await call.gives("ok")
 
 
+@case("Waits stay on a connection whose certificate has expired, and other requests avoid it")
+async def expired_connection(s):
+    await s.listen(level=3, instance=7)
+    s.serve("KRW")
+    client = await s.client()
+    patient = client.acquire("patient", wait=60)
+    first = await s.next("A")
+    hasty = client.acquire("hasty", wait=60)
+    second = await s.next("A")
+    expired = {first.conn, second.conn}
+    for conn in expired:
+        conn.send(frames.info(frames.EXPIRED, 3))
+    s.answer(second, "T")
+    await hasty.gives("held")
+    for wait in (60, 0):
+        await client.release(await s.hold(client, wait=wait)).gives("ok")
+    s.grant(first)
+    await patient.gives("ok")
+    sent = [request.op for request in s.requests if request.conn in expired and request.op not in "PI"]
+    need(sent == [first.op, second.op], f"the expired connection received {sent}")
+
+
 @case("Renewals keep retrying while the certificate is refused")
 async def renewal_outlasts_refusal(s):
     ca = await listen(s)

@@ -10,6 +10,7 @@ NAME_MAX = 200
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 
+READY_EXPIRED = 2  # the readiness in an INFO frame once the connection's certificate has expired
 F_NO_RIGHT, F_RANGE, F_LEVEL, F_NO_LEADER, F_STOPPING, F_QUARANTINE = range(1, 7)
 E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE, E_CONNECTION_QUOTA = 6, 7, 10, 11, 12
 # A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.

@@ -119,7 +119,7 @@ class Acquire(Operation):
 
     def _query_holder(self, refused: Request) -> Generator[float, None, Holder | None]:
         """Asks the server that refused an acquire who holds the key. Returns None if there is no prompt response."""
-        if not refused.connection or refused.connection.closed:
+        if not refused.connection or refused.connection.closed or refused.connection.expired:
             return None
         request = Request(self, "W", 0, refused.key, self.scheduler.now + limits.HOLDER_QUERY)
         request.policy = _ONE_ROUND

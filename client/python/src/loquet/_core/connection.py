@@ -54,6 +54,7 @@ class Connection:
         self.ready = True  # Whether the server reports that it can commit requests.
         self.suspect = False  # A ping after idleness is overdue. Any data clears the suspicion.
         self.retired = False  # A retired connection accepts no new requests, and closes after the last response.
+        self.expired = False  # The certificate has expired, so any new request would end the pending ones.
         self.closed = False
         self.usable = False  # Whether the connection accepts new requests; derived from the flags above.
 
@@ -229,6 +230,8 @@ class Connection:
             return
         if response.op == "I":
             self.has_info, self._level, self.ready = True, response.numbers[0], response.numbers[1] != 0
+            if self.established and response.numbers[1] == wire.READY_EXPIRED:
+                self.expired = self.retired = True
         elif self.established or response.numbers[0] == wire.PROBE_3:
             return
         elif response.numbers[0] != wire.PROBE:
