@@ -32,6 +32,10 @@ class Rollout(Case):
         self.nudges += 1
         self.api.do("PATCH", NODES, {"metadata": {"annotations": {"n": str(self.nudges)}}})
 
+    def await_controller(self):
+        generation = self.api.get(NODES)["metadata"]["generation"]
+        until("the controller has acted", lambda: self.api.get(NODES)["status"]["observedGeneration"] == generation)
+
     def follow_rollout(self, before, numbers):
         """Checks that the controller restarts these pods one by one."""
         for number in numbers:
@@ -48,12 +52,23 @@ class Rollout(Case):
         shell.type(f"{KUBECTL} delete --wait=false pod/loquet-0")
         until("the policy has seen the terminating pod", lambda: not self.may_delete(2))
         shell.type(f"{KUBECTL} rollout restart statefulset/loquet")
-        generation = self.api.get(NODES)["metadata"]["generation"]
-        until("the controller has tried", lambda: self.api.get(NODES)["status"]["observedGeneration"] == generation)
+        self.await_controller()
         self.assertEqual(self.pods(), before)
         self.api.do("PATCH", f"{PODS}/loquet-0", {"metadata": {"finalizers": None}})
         self.follow_rollout(before, [0])
         self.follow_rollout(before, [2, 1])
+
+    def check_a_superseded_rollout(self, shell):
+        before = self.pods()
+        shell.type(f"{KUBECTL} set env statefulset/loquet CHANGE=first")
+        until("a new pod 2", lambda: self.nudge() or self.pods().get(2, before[2]) != before[2])
+        before = self.pods()
+        self.report(0, False)
+        self.report(2, True)
+        shell.type(f"{KUBECTL} set env statefulset/loquet CHANGE=second")
+        self.await_controller()
+        self.report(0, True)
+        self.follow_rollout(before, [2, 1, 0])
 
     @isolated
     def test_a_rollout_waits_while_a_pod_is_down(self):
@@ -77,6 +92,7 @@ class Rollout(Case):
         self.report(0, True)
         self.follow_rollout(before, [2, 1, 0])
         self.check_a_terminating_pod(shell)
+        self.check_a_superseded_rollout(shell)
 
         self.report(1, False)
         until("the policy is in force", lambda: not self.may_delete(2))
