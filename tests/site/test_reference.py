@@ -57,13 +57,22 @@ class CommandLine(Case):
     @isolated
     def test_member(self):
         self.begin()
-        for line in doc_blocks.commands_under(PAGE, "loquet member"):
+        lines = doc_blocks.commands_under(PAGE, "loquet member")
+        rejoin = next(line for line in lines if "empty disk" in line)
+        for line in (line for line in lines if line != rejoin):
             verb = line.split()[2]
-            said = self.synopsis(line, NODE=2 if verb == "transfer" else 4, OLD=3, NEW=5, ADDRESS=f"10.0.0.{4 + (verb == 'replace')}:7312")
+            node = 2 if verb in ("transfer", "update") else 4
+            said = self.synopsis(line, NODE=node, OLD=3, NEW=5, ADDRESS=f"10.0.0.{5 if verb == 'replace' else node}:7312")
             if verb == "add":
                 self.machines.start(4, 4, said)
                 self.machines.start(5, 5, said.replace("= 4;", "= 5;").replace("10.0.0.4", "10.0.0.5"))
                 self.shell.type("LOQUET_ADMIN+=,10.0.0.4,10.0.0.5")
+        self.machines.wait(1, 2, 5)
+        self.machines.kill(1)
+        self.shell.type("rm -r node1/data; LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.5")
+        self.machines.start(1, 1)
+        self.shell.until("curl -fs http://10.0.0.1:7313/livez")
+        self.synopsis(rejoin, OLD=1)
         self.machines.wait(1, 2, 5)
 
     @covers(PAGE, "loquet cluster")
