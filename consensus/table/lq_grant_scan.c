@@ -21,13 +21,23 @@ static bool matches_lock(const struct lq_grant_filter *filter, const struct lq_l
            (!filter->needs_waiters || lock->queue != NULL);
 }
 
+static bool is_holder(const struct lq_grant_filter *filter, const uint8_t *text, size_t len)
+{
+    return len == filter->holder_len && memcmp(text, filter->holder, len) == 0;
+}
+
+/* The filter may give the identity, the whole name, or the address of a client with a certificate. */
 static bool matches_name(const struct lq_grant_filter *filter, const struct lq_name *name)
 {
-    size_t len = filter->holder_len;
-    return len == 0 ||
-           (name != NULL && name->len >= len && memcmp(name->text, filter->holder, len) == 0 &&
-            (lq_name_len_without_address(name->text, name->len) == len ||
-             lq_name_known_len(name->text, name->len) == len));
+    const uint8_t *address;
+    size_t address_len;
+    if (filter->holder_len == 0 || name == NULL) {
+        return filter->holder_len == 0;
+    }
+    address = lq_name_address(name->text, name->len, &address_len);
+    return is_holder(filter, name->text, lq_name_known_len(name->text, name->len)) ||
+           is_holder(filter, name->text, lq_name_len_without_address(name->text, name->len)) ||
+           (address != NULL && is_holder(filter, address, address_len));
 }
 
 /* Examines one grant, and visits it if it matches. Returns true if it does. */

@@ -36,7 +36,8 @@ class HolderAddress(SecureCase):
             self.assertEqual(self.holder(node, "unnamed"), ("worker", ADDRESS))
             self.assertEqual(self.holder(node, "named"), ("worker web-3 10.6.6.6", ADDRESS))
         self.assertEqual(named.look(b"named").name, b"worker web-3 10.6.6.6")
-        for holder, keys in (("worker", ["unnamed", "named"]), ("worker web-3 10.6.6.6", ["named"])):
+        for holder, keys in (("worker", ["unnamed", "named"]), ("worker web-3 10.6.6.6", ["named"]), (ADDRESS, ["unnamed", "named"]),
+                             ("10.6.6.6", [])):
             self.assertEqual([lock["key"] for lock in cluster[2].see("locks", holder=holder)["locks"]], keys)
         self.assertIn(f"worker at {ADDRESS}", self.loquet(cluster[2], "locks"))
         self.assertIn(f"worker at {ADDRESS}", self.loquet(cluster[2], "who", "unnamed"))
@@ -49,6 +50,13 @@ class HolderAddress(SecureCase):
         server = self.single()
         self.client(server, b"x" * 500).acquire(b"k", 1, lease=255)
         self.assertEqual(self.holder(server, "k"), ("worker " + "x" * 181, ADDRESS))
+
+    def test_show_breaks_a_word_that_is_longer_than_a_line(self):
+        server = self.single()
+        self.client(server, ("鍵" * 50).encode()).acquire(b"k", 1, lease=255)
+        printed = self.loquet(server, "show", "k")
+        self.assertLessEqual(max(len(line) + line.count("鍵") for line in printed.splitlines()), 80, printed)
+        self.assertIn("holder:" + "鍵" * 50 + "(worker", "".join(printed.split()))
 
     def test_show_fits_80_columns(self):
         node = self.cluster(1).start()[1]

@@ -3,6 +3,7 @@
 #include "lq_safe_text.h"
 
 #include <stdarg.h>
+#include <stdint.h>
 #include <string.h>
 
 #define GAP    2 /* spaces between columns */
@@ -102,11 +103,24 @@ static size_t word_width(const char *word, size_t len)
     return lq_text_width(copy);
 }
 
+/* Returns the length of the word at `text`, or of as many whole characters of it as fit `room`. */
+static size_t word_len(const char *text, size_t room)
+{
+    size_t len = strcspn(text, " ");
+    while (word_width(text, len) > room) {
+        do {
+            len--;
+        } while (((uint8_t)text[len] & 0xc0) == 0x80);
+    }
+    return len;
+}
+
 void lq_columns_print_wrapped(FILE *stream, size_t indent, const char *text)
 {
     size_t used = 0;
     while (*text != '\0') {
-        size_t n_blanks = strspn(text, " "), len = strcspn(text + n_blanks, " ");
+        size_t n_blanks = strspn(text, " "),
+               len = word_len(text + n_blanks, LQ_LINE_WIDTH - indent);
         size_t width = word_width(text + n_blanks, len);
         text += n_blanks;
         if (used > 0 && used + n_blanks + width > LQ_LINE_WIDTH) {

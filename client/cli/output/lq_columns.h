@@ -45,7 +45,7 @@ void lq_columns_print_fitted(FILE *stream, const struct lq_columns_layout *layou
                              const struct lq_row *rows, size_t n_rows);
 
 /* Prints escaped text, breaking lines at spaces to fit LQ_LINE_WIDTH. Every line is indented by
- * `indent`. A longer word stays whole, so that it can be copied. */
+ * `indent`. A word is broken only if it is longer than a line. */
 void lq_columns_print_wrapped(FILE *stream, size_t indent, const char *text);
 
 /* These functions do the work of lq_columns_print in separate steps, for a table whose rows arrive
