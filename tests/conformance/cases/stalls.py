@@ -86,6 +86,7 @@ async def repeated_stops(s, wait):
     lock = await s.hold(client, wait=wait, lease=LEASE, keep=1)
     while now() < lock.request.at + LEASE:
         await stall(client, 2)
+        await client.who().gives("ok")  # This round trip ensures that the client's own thread has run since the stall.
         await client.check(lock).gives("ok")
     await still_held(client, lock)
     await client.release(lock).gives("ok")
