@@ -122,7 +122,7 @@ class Strangers(PeerCase):
         for node, (own, related, strangers) in zip(nodes, cases):
             with self.subTest(own=own):
                 files = certificate(related)
-                wait_until("it no longer insists on initial_cluster", lambda: self.response(node, files, 1) != WRONG_NODE or time.sleep(0.5),
+                wait_until("it accepts a similar node", lambda: self.response(node, files, 1) != WRONG_NODE or time.sleep(0.5),
                            FIRST_CONTACT_SECONDS + lqadmin.PATIENCE)
                 for uri in strangers:
                     self.assertEqual(self.response(node, certificate(uri), 2), WRONG_NODE, uri)
