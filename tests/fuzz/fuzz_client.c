@@ -239,7 +239,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
                               .owner = owner_of(call),
                               .token = token_of(call, op),
                               .code = op == LQ_OP_ERROR ? (uint8_t)(1 + which % 11) : 0,
-                              .ready = op == LQ_OP_INFO && which % 2 > 0,
+                              .ready = op == LQ_OP_INFO ? which % 3 : 0,
                               .index = call->params.index,
                               .holders = op == LQ_OP_WHO ? which : 0,
                               .name = (const uint8_t *)"127.0.0.1 x/1 y",

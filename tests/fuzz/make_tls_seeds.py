@@ -4,6 +4,7 @@
 usage: make_tls_seeds.py SEEDS FILES
 """
 import contextlib
+import ipaddress
 import pathlib
 import shutil
 import ssl
@@ -14,6 +15,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 import lqpki  # noqa: E402
+
+BMP_NAME = bytes.fromhex("3011 310f 300d 0603550403 1e06 00c4 0020 00df")  # a CN of the type BMPString
 
 
 def handshake(files, version):
@@ -32,14 +35,22 @@ def handshake(files, version):
 
 
 def parser_inputs(ca, node):
-    """Returns a CRL, a name, and a certificate that has both names and name constraints."""
-    crl = x509.load_pem_x509_crl(pathlib.Path(ca.crl(node)).read_bytes())
-    names = [x509.DNSName("a.example"), x509.UniformResourceIdentifier("spiffe://a.example:1/b"), x509.DirectoryName(crl.issuer)]
-    constraints = x509.NameConstraints([names[0], x509.UniformResourceIdentifier("a.example"), names[2]], [x509.DNSName("b.a.example")])
-    draft = x509.CertificateBuilder(crl.issuer, crl.issuer, ca.key.public_key(), 1, crl.last_update, crl.next_update)
-    cert = draft.add_extension(x509.SubjectAlternativeName(names), False).add_extension(constraints, True).sign(ca.key, hashes.SHA256())
-    der = serialization.Encoding.DER
-    return [b"r" + crl.public_bytes(der), b"n" + crl.issuer.public_bytes(), b"c" + cert.public_bytes(der)]
+    """Returns plain and indirect CRLs, names, and certificates that have both names and name constraints."""
+    crl, der = x509.load_pem_x509_crl(pathlib.Path(ca.crl(node)).read_bytes()), serialization.Encoding.DER
+    directory = x509.DirectoryName(crl.issuer)
+    entry = x509.RevokedCertificateBuilder(1, crl.last_update).add_extension(x509.CertificateIssuer([directory]), True).build()
+    indirect = x509.CertificateRevocationListBuilder(crl.issuer, crl.last_update, crl.next_update).add_revoked_certificate(entry)
+    indirect = indirect.add_extension(x509.AuthorityKeyIdentifier(b"key", None, None), False).sign(ca.key, hashes.SHA256())
+    inputs = [b"r" + crl.public_bytes(der), b"r" + indirect.public_bytes(der), b"n" + crl.issuer.public_bytes(), b"n" + BMP_NAME]
+    uri, network = x509.UniformResourceIdentifier, ipaddress.ip_network("127.0.0.0/8")
+    constraints = x509.NameConstraints([x509.DNSName("a.example"), uri("a.example"), directory, x509.IPAddress(network)],
+                                       [x509.DNSName("b.a.example"), uri(".a.example")])
+    for names in ([x509.DNSName("a.example"), uri("spiffe://a.example:1/b"), directory], [x509.DNSName("*.a.example")],
+                  [x509.IPAddress(network[1])]):
+        draft = x509.CertificateBuilder(crl.issuer, crl.issuer, ca.key.public_key(), 1, crl.last_update, crl.next_update)
+        draft = draft.add_extension(x509.SubjectAlternativeName(names), False).add_extension(constraints, True)
+        inputs.append(b"c" + draft.sign(ca.key, hashes.SHA256()).public_bytes(der))
+    return inputs
 
 
 def main(seeds, folder):

@@ -138,7 +138,9 @@ server_tsan() {
     rm -rf "$reports" && mkdir "$reports"
     export TSAN_OPTIONS=log_path=$reports/loquetd LOQUET_TEST_JOBS=${LOQUET_TEST_JOBS:-3}
     export LOQUETD=$out/tsan/server/loquetd LOQUET=$out/release/client/cli/loquet
-    security tsan test_tls_reconfiguration test_certificates test_unauthenticated_floods.Resources || status=1
+    security tsan test_tls_reconfiguration test_certificates test_unauthenticated_floods.Resources \
+        test_option_reload.Options.test_new_security_options_apply \
+        test_automatic_reload.Files.test_acl_changes_and_lifted_revocations_need_a_reload || status=1
     tests/integration/run.py --in tests/cluster test_life test_backup test_io_uring.WritePaths.test_batches test_btrfs || status=1
     ! grep -rh '' "$reports" && return $status
 }
