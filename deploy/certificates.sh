@@ -150,7 +150,8 @@ done
 lifetime_s=$(seconds_of "$lifetime")
 command -v openssl >/dev/null || die 1 "openssl is not installed: apt-get install openssl"
 dir=$(realpath -m -- "$dir")
-[ ! -e "$dir/rights" ] || check_rights "$dir/rights"
+# An empty file fails only --check, because this run may add its first rule.
+[[ ! -e $dir/rights || ! -s $dir/rights && -z $only_checks ]] || check_rights "$dir/rights"
 
 # For each name, DIR/.issued records its purpose (NAME.for) and the certificates issued to it (NAME.pem).
 declare -A purposes=()
@@ -203,12 +204,23 @@ drop_old_ca() {
     mv newest.pem "$dir/ca.pem"
 }
 
-# Removes the expired certificates at the start of a file. They need no revocation, and with short lifetimes they would
-# make revoked.pem grow without bound.
-forget_expired() {
-    while [ "$(grep -c '^-----END' "$1")" -gt 1 ] && ! openssl x509 -noout -checkend 0 -in "$1" >/dev/null; do
-        sed -i '1,/^-----END/d' "$1"
-    done
+# Prints the certificates in a file that have not expired. The others need no revocation, and with short lifetimes they
+# would make revoked.pem too large for loquetd.
+unexpired() {
+    openssl crl2pkcs7 -nocrl -certfile "$1" | openssl pkcs7 -print_certs -text | awk -v now="$(date +%Y%m%d%T)" '
+        /^ *Not After *:/ { end = sprintf("%s%02d%02d%s", $7, index("  JanFebMarAprMayJunJulAugSepOctNovDec", $4) / 3, $5, $6) }
+        /^-----BEGIN/, /^-----END/ { if (end == "" || end >= now "") print }'
+}
+
+# record NAME: adds cert.pem to the certificates that --revoke NAME revokes.
+record() {
+    local file=$dir/.issued/$1.pem
+    if [ -e "$file" ] && unexpired "$file" >issued; then
+        cat cert.pem >>issued
+        mv issued "$file"
+    else
+        cat cert.pem >>"$file"
+    fi
 }
 
 make_certificate() {
@@ -217,8 +229,7 @@ make_certificate() {
     [ "$purpose" = client ] || extensions+=$',serverAuth\nsubjectAltName='"URI:loquet:$name,${purpose#node }"
     [ -e "$dir/ca.key" ] || die 1 "$dir/ca.key is missing: cannot sign certificates without the CA's key"
     sign "$name" "$lifetime_s" "$extensions" -cert "$dir/ca.pem" -keyfile "$dir/ca.key"
-    cat cert.pem >>"$dir/.issued/$name.pem"
-    forget_expired "$dir/.issued/$name.pem"
+    record "$name"
     echo "$purpose" >"$dir/.issued/$name.for"
     mkdir -p "$dir/$name"
     rm -f "$dir/$name/cert.pem" "$dir/$name/browser.p12"

@@ -201,6 +201,25 @@ class Input(SetupCase):
         self.shell.type("loquet-setup --new-ca && loquet-setup --renew && loquet-setup --drop-old-ca --revoke operator --ssh root")
 
     @isolated
+    def test_expired_certificates_do_not_pile_up_after_a_valid_one(self):
+        self.prepare()
+        issued = []
+        for lifetime in ("365d", "1s", "1s", "40d", "1h"):
+            if lifetime == "40d":
+                self.shell.until("! openssl x509 -checkend 0 -in certificates/x/cert.pem && sleep 1")
+            self.shell.type(f"deploy/certificates.sh --renew --client x --lifetime {lifetime}")
+            issued.append(pathlib.Path("certificates/x/cert.pem").read_text())
+        self.shell.type("deploy/certificates.sh --revoke x")
+        revoked = pathlib.Path("certificates/revoked.pem").read_text()
+        self.assertEqual([certificate in revoked for certificate in issued], [True, False, False, True, True])
+
+    @isolated
+    def test_certificates_adds_a_rule_to_an_empty_file(self):
+        self.prepare()
+        self.shell.type("mkdir certificates && touch certificates/rights && deploy/certificates.sh --client x")
+        self.assertEqual(pathlib.Path("certificates/rights").read_text(), "lock x *\n")
+
+    @isolated
     def test_certificates_accepts_the_same_rules_as_the_server(self):
         self.prepare()
         self.shell.type("deploy/certificates.sh --node n=localhost")
