@@ -6,7 +6,7 @@
 #   replace ID     the node has yet to replace the member ID
 #   move ID HOST   the member ID is still listed with its former HOST
 
-hosts=() pending=() has_moved=() retired=()
+hosts=() pending=() retired=()
 members='' # the leader's list, one "ID ADDRESS ROLE" per line; empty if no leader responded
 running='' # the admin addresses that responded, one per line
 
@@ -43,7 +43,10 @@ create_state() {
 }
 
 load_state() {
-    local name value host change
+    local name value host change owner
+    owner=$(stat -c %U "$dir/cluster")
+    [[ $EUID -ne 0 || $owner == root ]] ||
+        die 1 "$dir belongs to $owner, who could not read the files that root writes: run this command as $owner"
     while read -r name value host change; do
         case $name in
         '' | '#'*) ;;
@@ -144,7 +147,7 @@ move_node() {
     if [[ -n $member || -z ${pending[$1]:-} ]] && [[ ${pending[$1]:-move} == move* ]]; then
         pending[$1]="move ${member:-$1} ${hosts[$1]}"
     fi
-    hosts[$1]=$2 has_moved[$1]=yes
+    hosts[$1]=$2
 }
 
 # replace_node ID NEW

@@ -6,7 +6,7 @@
 #
 # usage: loquet-setup [OPTION]... [HOST]...
 #   HOST                     a node's host name or IP address; the first run needs at least three
-#   --ssh USER               also install each bundle through ssh USER@HOST, with sudo unless USER is root
+#   --ssh USER               also install each bundle through ssh USER@HOST, with passwordless sudo unless USER is root
 #   --client NAME[=KEY]      add a client that may lock KEY (a key, or a prefix ending in *; default: all keys)
 #   --viewer NAME[=KEY]      add a read-only user
 #   --browser NAME[=KEY]     add a viewer with a PKCS#12 file for the web UI
@@ -133,12 +133,12 @@ apply_settings() {
 
 # ---- Certificates.
 
-# Runs certificates.sh, and prints only the changes that it made to the ACL and to the revocations.
+# Runs certificates.sh, and prints only what it reports about the ACL and the revocations.
 certificates() {
     local output status=0
     output=$("$here/../certificates.sh" --dir "$pki" --lifetime "${settings[lifetime]}" "$@" 2>&1) || status=$?
     [ "$status" -eq 0 ] || die "$status" "${output##*certificates: }"
-    sed -n '/^new rule: /p; /^revoked /p' <<<"$output"
+    sed -n '/^new rule: /p; /^permissions of /p; /^revoked /p' <<<"$output"
 }
 
 # Succeeds if a name's certificate is missing, has used half of its lifetime, or is to be renewed anyway.
@@ -148,6 +148,11 @@ is_due() {
     dates=$(openssl x509 -noout -dates -in "$pki/$1/cert.pem" 2>/dev/null) || return 0
     { read -r start && read -r end; } < <(cut -d= -f2 <<<"$dates" | date -f - +%s)
     ((2 * EPOCHSECONDS >= start + end))
+}
+
+# Succeeds if a node's certificate was issued for its current host, which comes first in the list.
+is_certified() {
+    [[ $(<"$pki/.issued/node$1.for") == "node "@(DNS|IP):"${hosts[$1]}",* ]]
 }
 
 # Prints the names of all clients that have a certificate, including the ones that are created automatically.
@@ -167,7 +172,7 @@ renew_clients() {
         if [ -e "$pki/$name/browser.p12" ]; then due+=(--browser "$name"); else due+=(--client "$name"); fi
         renewed+=("$name")
     done
-    [ ${#due[@]} -eq 0 ] || certificates --renew "${due[@]}"
+    [ ${#due[@]} -eq 0 ] || certificates --renew "${due[@]}" >/dev/null
 }
 
 # Issues the certificates of the nodes, the operator and Prometheus where they are missing, and renews those of the nodes.
@@ -175,7 +180,7 @@ renew_clients() {
 issue_own() {
     local id due=()
     for id in "${!hosts[@]}"; do
-        if [[ ! -e $pki/node$id/cert.pem ]] || { [ "$1" = due ] && { [ -n "${has_moved[id]:-}" ] || is_due "node$id"; }; }; then
+        if [[ ! -e $pki/node$id/cert.pem ]] || { [ "$1" = due ] && { ! is_certified "$id" || is_due "node$id"; }; }; then
             [ ! -e "$pki/node$id/cert.pem" ] || renewed+=("node$id")
             due+=(--node "node$id=$(certified_hosts "$id")")
         fi
@@ -213,8 +218,9 @@ install_bundles() {
     local host failed=() command=(loquet-install-node)
     [ "$ssh_user" = root ] || command=(sudo -n loquet-install-node)
     for host in "${hosts[@]}"; do
-        ssh -o ConnectTimeout=20 -o ServerAliveInterval=20 -l "$ssh_user" "$host" "${command[@]}" <"$dir/bundles/$host.tar" 9<&- ||
-            failed+=("$host")
+        # A node that hangs, as on a failed disk, must not keep the others from being renewed. A rolling restart fits the limit.
+        timeout --foreground --verbose 10m ssh -o ConnectTimeout=20 -o ServerAliveInterval=20 -l "$ssh_user" "$host" "${command[@]}" \
+            <"$dir/bundles/$host.tar" 9<&- || failed+=("$host")
     done
     [ ${#failed[@]} -eq 0 ] && return
     print_next_steps

@@ -119,6 +119,8 @@ class Cluster(SetupCase):
     def replace(self):
         self.assertIn("is still running", self.shell.type("loquet-setup --replace 10.0.0.2=10.0.0.4", 1))
         self.assertIn("loquet member remove 2", self.shell.type("loquet-setup --add 10.0.0.4 --remove 10.0.0.2", 1))
+        # An interrupted --add leaves a certificate for the next node ID, with another host.
+        self.shell.type("deploy/certificates.sh --dir loquet-cluster/certificates --node node4=10.0.0.44")
         self.stop("10.0.0.2")
         self.shell.until("(loquet status --json || true) | jq -e '[.nodes[].status.role] | index(\"leader\")'")
         self.change("loquet-setup --replace", "10.0.0.4")
@@ -199,6 +201,33 @@ class Input(SetupCase):
         self.shell.type("deploy/certificates.sh --dir loquet-cluster/certificates --lifetime 1s --renew --client worker")
         self.assertIn("renewed for 365d: worker\n", self.shell.type("loquet-setup"))
         self.shell.type("loquet-setup --new-ca && loquet-setup --renew && loquet-setup --drop-old-ca --revoke operator --ssh root")
+
+    @isolated
+    def test_another_role_for_a_known_name_is_reported_as_unchanged(self):
+        self.prepare()
+        self.shell.type(SETUP + " --admin alice")
+        said = self.shell.type("loquet-setup --renew --revoke alice --viewer alice")
+        self.assertEqual(re.findall(r"permissions of (\S+) are unchanged", said), ["alice"])
+
+    @isolated
+    def test_root_does_not_take_over_the_files_of_another_user(self):
+        self.prepare()
+        self.shell.type(SETUP)
+        before = contents("loquet-cluster")
+        # A user namespace has only one user, so a stand-in reports the owner.
+        self.shell.type(r"printf '#!/bin/sh\necho alice\n' >bin/stat && chmod +x bin/stat")
+        self.assertIn("belongs to alice", self.shell.type("loquet-setup --renew", 1))
+        self.assertEqual(contents("loquet-cluster"), before)
+
+    @isolated
+    def test_a_node_that_hangs_does_not_block_the_others(self):
+        self.prepare()
+        pathlib.Path("bin/ssh").write_text(SSH.replace("exec", '[ "$1" != 10.0.0.1 ] || exec sleep 1000\nexec'))
+        pathlib.Path("bin/timeout").write_text('#!/bin/bash\n[[ $* != *10.0.0.1* ]] || set -- "${@/#10m/0.1}"\n'
+                                               'exec /usr/bin/timeout "$@"\n')
+        os.chmod("bin/timeout", 0o755)
+        self.assertIn("failed on 10.0.0.1:", self.shell.type(SETUP + " --ssh root", 1))
+        self.assertEqual(sorted(os.listdir("hosts")), HOSTS[1:])
 
     @isolated
     def test_expired_certificates_do_not_pile_up_after_a_valid_one(self):
