@@ -113,7 +113,8 @@ check_host() {
     echo "$listen" >"$new/listen"
 }
 
-# Refuses data that belongs to another cluster or node, and an outdated bundle. Sets $has_data.
+# Refuses data that belongs to another cluster or node, and an outdated bundle. Sets $has_data. An update of the
+# installed bundle may name another cluster, because a restored node needs valid certificates to report its new ID.
 check_data() {
     local cluster is_same_setup='' advice="If that data is no longer needed, stop loquetd and move the files out of $data"
     [ "$(field "$installed" setup)" != "$(field "$new" setup)" ] || is_same_setup=yes
@@ -122,6 +123,7 @@ check_data() {
     has_data=''
     [ -e "$data/identity" ] || return 0
     has_data=yes cluster=$(field "$new" cluster)
+    [[ -z $is_same_setup || $(field "$installed" host) != "$host" ]] || cluster=''
     [[ $(head -c 200 "$data/identity") =~ cluster\ ([0-9a-f]{16}).node\ ([0-9]+) ]] || refuse "$data/identity is damaged"
     if [[ -n $cluster && $cluster != "${BASH_REMATCH[1]}" || -z $cluster && -z $is_same_setup ]]; then
         refuse "$data has the data of another cluster, ${BASH_REMATCH[1]}. If that is the bundle's cluster after a restore or" \

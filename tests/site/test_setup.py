@@ -293,7 +293,11 @@ class Installer(SetupCase):
         self.shell.type("mkdir node/var/lib/loquet && printf 'cluster 0123456789abcdef\\nnode 1\\n' >node/var/lib/loquet/identity")
         self.assertRefused("other/bundles/10.0.0.1.tar", "data of another cluster")
         self.assertRefused("loquet-cluster/bundles/10.0.0.2.tar", "has the data of node 1")
-        self.shell.type("rm -r node/var/lib/loquet")
+        # After a restore, the node needs valid certificates before loquet-setup can learn the new cluster ID.
+        self.shell.type(f"echo 'cluster fedcba9876543210' >>loquet-cluster/cluster && loquet-setup && {install} {bundle}")
+        self.shell.type("loquet-setup --move 10.0.0.1=10.0.0.13")
+        self.assertRefused("loquet-cluster/bundles/10.0.0.13.tar", "data of another cluster")
+        self.shell.type("loquet-setup --move 10.0.0.13=10.0.0.1 && rm -r node/var/lib/loquet")
         for line, other, why in (("plain = true;", "other/bundles/10.0.0.1.tar", "Remove these: plain"),
                                  ('listen = "0.0.0.0:1";', bundle, "Remove these: listen"), ("lissen = 1;", bundle, "lissen")):
             pathlib.Path("node/etc/loquet/loquetd.conf").write_text(configuration + line)
