@@ -56,7 +56,6 @@ const (
 	maxDials         = 16               // concurrent dials to a healthy server; far below its listen backlog
 	maxBatch         = 16 << 10         // maximum bytes per write; all its requests count as possibly sent
 	dialTimeout      = 2 * time.Second  // connect timeout; allows for one lost SYN
-	probeTimeout     = time.Second      // timeout of a handshake without TLS, if there are other servers
 	handshakeTimeout = 10 * time.Second // timeout of a TLS dial; a busy server may queue the handshake
 	keepAlive        = 5 * time.Second  // TCP keepalive interval
 	pingAfter        = 2 * time.Second  // a server that owes a response is pinged after this much silence

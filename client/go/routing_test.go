@@ -9,6 +9,7 @@ import (
 	"net"
 	"runtime"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -53,6 +54,31 @@ func TestTheFirstAttemptFollowsANameThatMoved(t *testing.T) {
 	old.kill()
 	eventually(timeout, func() bool { return connCount(c) == 0 })
 	acquire(t, c, "other")
+}
+
+func TestASlowHandshakeStaysInTheRace(t *testing.T) {
+	t.Parallel()
+	endpoint, _ := serve(t)
+	c := open(t, Config{Endpoints: endpoint + "," + endpoint})
+	c.pool.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
+		socket, err := dialTCP(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		return &slowStart{Conn: socket}, nil
+	}
+	acquire(t, c, "k", Wait(timeout))
+}
+
+// A slowStart is a connection whose first response takes more than a second.
+type slowStart struct {
+	net.Conn
+	once sync.Once
+}
+
+func (s *slowStart) Read(b []byte) (int, error) {
+	s.once.Do(func() { time.Sleep(1300 * time.Millisecond) })
+	return s.Conn.Read(b)
 }
 
 func connCount(c *Client) (n int) {

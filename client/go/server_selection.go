@@ -58,7 +58,7 @@ func (p *pool) race(class connClass, now time.Time) time.Duration {
 
 // startDials makes sure that a dial to s is in progress. If s works, it starts enough dials for the queued waits.
 func (p *pool) startDials(s *server, class connClass, now time.Time) {
-	wanted, timeout := 1, probeTimeout
+	wanted, timeout := 1, pingTimeout
 	if class == waitClass && s.works {
 		room := p.waitConnsLeft()
 		for _, other := range p.servers {
@@ -70,8 +70,6 @@ func (p *pool) startDials(s *server, class connClass, now time.Time) {
 	}
 	if p.tls != nil {
 		timeout = handshakeTimeout
-	} else if len(p.servers) == 1 {
-		timeout = pingTimeout
 	}
 	if s.dials[class] == 0 {
 		s.dialedAt[class] = now
