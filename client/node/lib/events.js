@@ -15,6 +15,8 @@ const { now } = require('./time');
 const LEVELS = /** @type {const} */ (['info', 'warn', 'error']);
 /** Messages that an outage would repeat are logged at most this often. */
 const REPEAT_MS = 10_000;
+/** Losses name different keys, so this many are logged in that time. */
+const LOSSES_LOGGED = 10;
 
 const channel = diagnostics.channel('loquet');
 const debug = util.debuglog('loquet');
@@ -50,7 +52,7 @@ function callSafely(call, onError) {
 class Events {
   #hook;
   /** @type {api.Logger | undefined} */ #logger;
-  /** @type {Map<string, {at: number, skipped: number}>} when each topic was last logged */ #logged = new Map();
+  /** @type {Map<string, {since: number, count: number}>} the current period of each topic */ #periods = new Map();
   /** The server of the last 'connected' event. */
   #server = '';
   #isDisconnected = false;
@@ -104,16 +106,19 @@ class Events {
   /**
    * @param {typeof LEVELS[number]} level
    * @param {string} text
-   * @param {string} [topic] if given, messages on this topic are rate-limited
+   * @param {string} topic
+   * @param {number} burst how many messages on this topic are logged per period
    */
-  log(level, text, topic) {
-    const last = topic === undefined ? undefined : this.#logged.get(topic);
-    if (last && now() - last.at < REPEAT_MS) {
-      last.skipped++;
-      return;
+  log(level, text, topic, burst = 1) {
+    let period = this.#periods.get(topic);
+    let skipped = 0;
+    if (!period || now() - period.since >= REPEAT_MS) {
+      skipped = (period?.count ?? 0) - burst;
+      period = { since: now(), count: 0 };
+      this.#periods.set(topic, period);
     }
-    if (topic !== undefined) this.#logged.set(topic, { at: now(), skipped: 0 });
-    const suffix = last?.skipped ? ` (${last.skipped} similar messages were not logged)` : '';
+    if (++period.count > burst) return;
+    const suffix = skipped > 0 ? ` (${skipped} similar messages were not logged)` : '';
     callSafely(() => this.#logger?.[level](`loquet: ${printable(text)}${suffix}`), () => {});
   }
 
@@ -131,7 +136,7 @@ class Events {
     } else if (kind === 'renew_failed') {
       this.log('warn', message, kind);
     } else if (kind === 'lost') {
-      this.log('error', message);
+      this.log('error', message, kind, LOSSES_LOGGED);
     }
   }
 }

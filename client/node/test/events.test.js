@@ -88,6 +88,14 @@ test('an outage logs one warning and each loss, with escaped keys and no tokens'
   ]);
 });
 
+test('the loss of many locks does not flood the log', async (t) => {
+  const { events, lines, options } = recorder();
+  const client = fake(t).client(options);
+  await Promise.all(Array.from({ length: 100 }, (_, index) => client.acquire(`k${index}`)));
+  await client.close();
+  assert.deepEqual([events.filter(({ kind }) => kind === 'lost').length, lines.length], [100, 10]);
+});
+
 test('a reconnect is logged as information', async (t) => {
   const { server, endpoints } = await serve(t);
   const { lines, options } = recorder();
