@@ -68,13 +68,25 @@ class Acquisition {
     try {
       if (this.#params.wait > 0 && this.#params.renew) this.#pool.prepareForRenewals();
       this.#throwIfLate(Infinity);
-      const since = this.#isLong || now() - sentAt > lease / 2 ? await this.#renew(response.token, sentAt) : sentAt;
+      const since = this.#mustConfirm(response.token, sentAt) ? await this.#renew(response.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
       return new Lock(this.#pool, this.#params, { token: response.token, sentAt: since, mayShorten: this.#mayShorten });
     } catch (error) {
       this.#releaseInBackground(response.token);
       throw error;
     }
+  }
+
+  /**
+   * Returns whether a grant must be renewed before the caller gets it. An automatically renewed lock needs enough of its
+   * lease left for the caller to block the event loop for a third of the lease.
+   * @param {bigint} token
+   * @param {number} sentAt when the acquire was sent
+   */
+  #mustConfirm(token, sentAt) {
+    const { key, lease, renew: renews } = this.#params;
+    return this.#isLong || now() - sentAt > lease * (renews ? 0.4 : 0.5)
+      || this.#pool.simulation?.holds(key, token) === false;
   }
 
   #throwIfAborted() {

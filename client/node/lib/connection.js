@@ -273,6 +273,7 @@ class Connection {
   #read(chunk) {
     const bytes = this.#unread ? Buffer.concat([this.#unread, chunk]) : chunk;
     this.receivedAt = now();
+    if (this.established) this.#pool.receivedAt = this.receivedAt;
     this.#quietSince = runningTime(this.receivedAt);
     if (this.#pingedAt !== undefined) this.roundTrip = Math.min(this.roundTrip, this.#quietSince - this.#pingedAt);
     this.#pingedAt = undefined;

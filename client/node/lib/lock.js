@@ -15,6 +15,8 @@ const { Alarm, lastStall, now, onAbort, stalledTime } = require('./time');
 /** @type {typeof Symbol.asyncDispose} Node.js before 18.18 lacks it, so fall back to the symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
+/** @typedef {{done: Promise<unknown>, stop: AbortController, isAwaited?: boolean}} Renewal */
+
 const NOT_HELD = 'its lease expired, or another client released it';
 
 /**
@@ -53,7 +55,7 @@ class Lock {
   /** @type {LostError | undefined} */ #loss;
   /** @type {import('./failures').Failure | undefined} why the latest renewal failed */ #failure;
   /** @type {AbortController | undefined} backs `signal`; created lazily because it is expensive */ #work;
-  /** @type {{done: Promise<unknown>, stop: AbortController} | undefined} */ #renewal;
+  /** @type {Renewal | undefined} */ #renewal;
   /** @type {ReturnType<typeof release> | undefined} */ #release;
   #alarm = new Alarm((readAt) => this.#tick(readAt));
 
@@ -110,7 +112,7 @@ class Lock {
   async renew(options = {}) {
     checkOptions(options, ['lease']);
     const lease = options.lease === undefined ? undefined : checkLease(options.lease);
-    while (this.#renewal) await this.#renewal.done;
+    while (this.#renewal) await this.#join(this.#renewal);
     this.check();
     const result = await this.#renewFor(lease ?? this.#lease, { shorten: true });
     this.check();
@@ -132,7 +134,7 @@ class Lock {
 
   async detach() {
     // Wait for a pending renewal, so that it cannot arrive after a renewal by the process that adopts the lock.
-    while (this.#renewal) await this.#renewal.done;
+    while (this.#renewal) await this.#join(this.#renewal);
     this.check();
     // Do not detach if an unanswered renewal may still shorten the lease. The process that adopts the lock would not
     // know about that renewal.
@@ -206,6 +208,12 @@ class Lock {
     return lock.#renews;
   }
 
+  /** @param {Renewal} renewal Waits for a renewal, and keeps the next automatic one from overtaking the caller. */
+  #join(renewal) {
+    renewal.isAwaited = true;
+    return renewal.done;
+  }
+
   #releaseOnce() {
     if (this.held) this.#end();
     if (!this.#release) {
@@ -234,6 +242,7 @@ class Lock {
     this.#alarm.clear();
     this.#renewal?.stop.abort();
     this.#pool.locks.delete(this);
+    this.#pool.simulation?.onLockEnd(this.key, this.token);
   }
 
   #whyExpired() {
@@ -306,6 +315,7 @@ class Lock {
     const deadline = Math.min(this.#endsAt, shorten ? startedAt + REQUEST_MS : Infinity);
     const limits = { deadline, timeout: REQUEST_MS, signals: [stop.signal], onFailure };
     const done = renew(this.#pool, renewal, limits).then((result) => {
+      const isAwaited = shorten || this.#renewal?.isAwaited;
       this.#renewal = undefined;
       this.#failure = result.failure;
       if (result.failure && !result.mayShorten) this.#endsAt = before;
@@ -315,8 +325,7 @@ class Lock {
         const { key, token } = this;
         this.#pool.events.emit('renewed', { key, token, server: result.server, duration: now() - startedAt });
       }
-      // After an explicit renewal, callers that wait for `done` go first.
-      if (shorten || !this.#renewIfDue()) this.#schedule();
+      if (isAwaited || !this.#renewIfDue()) this.#schedule();
       return result;
     });
     this.#renewal = { done, stop };

@@ -32,10 +32,12 @@ const { Alarm, now, onAbort } = require('./time');
  * @property {(pool: Pool, connection: Connection) => import('node:net').Socket} connect
  * @property {(callback: () => void, ms: number) => () => void} afterFakeTime calls `callback` once the test has advanced
  *   its fake timers by `ms`, and returns a function that cancels the call
+ * @property {(key: string, token: bigint) => boolean} holds false if the test has revoked a grant that was on its way
+ * @property {(key: string, token: bigint) => void} onLockEnd called when the client stops renewing a grant
  */
 
 class Pool {
-  /** When the last response arrived. */
+  /** When an established connection last received input. */
   receivedAt = -Infinity;
   #immediate = new ConnectionGroup(false);
   #waits = new ConnectionGroup(true);
@@ -219,14 +221,12 @@ class Pool {
 
   /** @param {Connection} connection an idle connection that has responded to a ping */
   onVerified(connection) {
-    this.receivedAt = connection.receivedAt;
     if (connection.server === this.servers.current) this.#endRace(connection);
     this.dispatchSoon();
   }
 
   /** @param {Connection} connection */
   onResponse(connection) {
-    this.receivedAt = connection.receivedAt;
     if (connection.usable) this.servers.succeeded();
     if (this.#waits.queue.size > 0 || this.#immediate.queue.size > 0) this.dispatchSoon();
   }

@@ -26,9 +26,13 @@ function fakeTimers(t) {
   t.after(() => (globalThis.setTimeout = real));
   globalThis.setTimeout = (callback, ms) => [...timers.add({ callback, at: time + ms })].at(-1);
   return (ms) => {
-    time += ms;
-    for (const timer of [...timers].sort((a, b) => a.at - b.at)) {
-      if (timer.at <= time && timers.delete(timer)) timer.callback();
+    const end = time + ms;
+    for (;;) {
+      const [timer] = [...timers].sort((a, b) => a.at - b.at);
+      time = Math.min(timer?.at ?? end, end);
+      if (!timer || timer.at > end) return;
+      timers.delete(timer);
+      timer.callback();
     }
   };
 }
@@ -110,6 +114,41 @@ test('fake time ends waits and leases, but not a lock that is being renewed', as
   advance(HOUR);
   assert.equal(renewed.signal.reason.certain, false);
   await assert.rejects(unavailable, { code: 'LOQUET_UNAVAILABLE' });
+});
+
+test('a waiter keeps a grant that it got during a jump in fake time', async (t) => {
+  const advance = fakeTimers(t);
+  const { server, client } = setUp(t);
+  server.hold('k', { lease: 200_000 });
+  const waiting = client.acquire('k', { wait: HOUR, lease: 200_000, renew: false });
+  await turn();
+  advance(HOUR / 2);
+  const lock = await waiting;
+  assert.deepEqual(server.holders('k').map(({ token }) => token), [lock.token]);
+  advance(200_000);
+  assert.deepEqual([server.holders('k'), lock.held], [[], false]);
+});
+
+test('fake time ends a lease once its lock is no longer renewed', async (t) => {
+  const advance = fakeTimers(t);
+  const { server, client } = setUp(t);
+  const [detached] = await Promise.all(['detached', 'closed'].map((key) => client.acquire(key, { lease: 200_000 })));
+  advance(HOUR);
+  await detached.detach();
+  await client.close();
+  assert.equal(server.holders().length, 2);
+  advance(200_000);
+  assert.deepEqual(server.holders(), []);
+});
+
+test('an expiry does not miss a grant on its way', async (t) => {
+  const { server, client } = setUp(t);
+  const hold = server.hold('k');
+  const waiting = client.acquire('k', { wait: HOUR });
+  await turn();
+  hold.release();
+  assert.equal(server.expire('k'), 1);
+  await assert.rejects(waiting, { code: 'LOQUET_UNKNOWN' });
 });
 
 /** Applies operations to one server, and describes the results without times or absolute tokens. */

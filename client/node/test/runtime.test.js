@@ -2,10 +2,12 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { getEventListeners } = require('node:events');
+const { getEventListeners, once } = require('node:events');
+const net = require('node:net');
 const os = require('node:os');
 const test = require('node:test');
 const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
+const { FakeServer } = require('../testing');
 const { block, open, serve, start, until } = require('./helpers');
 
 test('one signal aborts many waits, leaves others alone, and leaks no listener', async (t) => {
@@ -83,6 +85,66 @@ test('a suspend expires the lease; setting the wall clock does not', async (t) =
   t.mock.method(os, 'uptime', () => uptime() + 60);
   assert.equal(lock.held, false);
   assert.equal(signal.reason.code, 'LOQUET_LOST');
+});
+
+test('a blocked event loop: no acquire is sent on a closed connection that has received only a pong lately', async (t) => {
+  const { client, port } = await serve(t);
+  const sockets = [];
+  let received = 0;
+  const proxy = net.createServer((near) => {
+    const far = net.connect(port, '127.0.0.1').on('data', () => received++);
+    sockets.push(...[near, far].map((socket) => socket.on('error', () => {})));
+    near.pipe(far).pipe(near);
+  });
+  const cut = () => proxy.close() && sockets.forEach((socket) => socket.destroy());
+  t.after(cut);
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const waiter = open(t, `127.0.0.1:${proxy.address().port}`);
+  await client.acquire('k');
+  waiter.acquire('k', { wait: 120_000 }).catch(() => {});
+  await until(async () => (await client.who('k')).waiters === 1);
+  const before = received;
+  await until(() => received > before);
+  await sleep(20);
+  cut();
+  block(100);
+  await assert.rejects(waiter.acquire('free', { wait: 200 }), { code: 'LOQUET_UNAVAILABLE' });
+});
+
+/** Returns a FakeServer, and a function that simulates a stall of some milliseconds without taking that long. */
+function withStalls(t) {
+  const server = new FakeServer();
+  const [wall, uptime] = [Date.now, os.uptime];
+  let ahead = 0;
+  t.after(() => server.close());
+  t.mock.method(Date, 'now', () => wall() + ahead);
+  t.mock.method(os, 'uptime', () => uptime() + ahead / 1000);
+  return { server, stall: (ms) => (ahead += ms) };
+}
+
+test('a grant that follows a long wait leaves time for a step of a third of the lease', async (t) => {
+  const { server, stall } = withStalls(t);
+  const hold = server.hold('k');
+  const waiting = server.client().acquire('k', { wait: 3_600_000, lease: 250_000 });
+  await turn();
+  stall(110_000);
+  hold.release();
+  assert.ok((await waiting).remaining > 150_000);
+});
+
+test('renewals that follow each other without a pause do not starve detach', async (t) => {
+  const { server, stall } = withStalls(t);
+  let renewals = 0;
+  let detached;
+  const onEvent = ({ kind }) => {
+    if (kind !== 'renewed' || ++renewals > 5) return;
+    stall(61_000);
+    detached ??= Promise.resolve().then(() => lock.detach());
+  };
+  const lock = await server.client({ onEvent }).acquire('k', { lease: 250_000 });
+  stall(61_000);
+  assert.equal(await until(() => detached), lock.token);
+  assert.equal(renewals, 2);
 });
 
 test('close aborts waits, reports held locks as lost, and finishes releases', async (t) => {

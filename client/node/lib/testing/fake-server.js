@@ -39,6 +39,11 @@ class FakeServer {
     const simulation = {
       connect: (pool, connection) => this.#connect(pool, connection),
       afterFakeTime: settledAfterFakeTime,
+      holds: (key, token) => this.#table.find(key, token) !== undefined,
+      onLockEnd: (key, token) => {
+        const grant = this.#table.find(key, token);
+        if (grant?.isOverdue) this.#table.renew(grant, grant.lease);
+      },
     };
     // The endpoint is only a label. It is an address so that no name is resolved.
     const simulated = { ...options, endpoints: '127.0.0.1', tls: false, [SIMULATION]: simulation };
@@ -123,6 +128,7 @@ class FakeServer {
     const { available } = this.#state;
     const renewing = this.#locksOf(grant).filter(Lock.renews);
     if (!available || !renewing.some(({ held }) => held)) this.#revoke(grant, available);
+    else grant.isOverdue = true;
   }
 
   /** @param {Grant} grant @param {boolean} certain */

@@ -1,12 +1,14 @@
 // The lock table of a FakeServer. It follows docs/protocol.md, and expires leases exactly, as a cluster does.
 'use strict';
 
+const { soon } = require('../real-timers');
 const { now } = require('../time');
 const { afterAnyTime } = require('./timers');
 
 /**
  * @typedef {{key: string, name: string, limit: number, lease: number}} Claim what an acquire asks for
- * @typedef {Claim & {token: bigint, grantedAt: number, endsAt: number, stopTimer?: () => void}} Grant
+ * @typedef {Claim & {token: bigint, grantedAt: number, endsAt: number, stopTimer?: () => void,
+ *   isOverdue?: boolean}} Grant `isOverdue` means that the lease's timer has fired, but the grant was spared
  * @typedef {Claim & {onGrant: (token: bigint) => void}} Waiter
  */
 
@@ -67,6 +69,7 @@ class Table {
   /** @param {Grant} grant @param {number} lease Infinity for a lease that never ends */
   renew(grant, lease) {
     grant.stopTimer?.();
+    grant.isOverdue = false;
     grant.lease = lease;
     grant.endsAt = now() + lease;
     if (lease < Infinity) grant.stopTimer = afterAnyTime(() => this.#onLeaseEnd(grant), lease);
@@ -81,6 +84,7 @@ class Table {
   /** @param {Claim} claim */
   #grant({ key, name, limit, lease }) {
     const state = this.#keys.get(key) ?? { holders: /** @type {Grant[]} */ ([]), waiters: new Set() };
+    /** @type {Grant} */
     const grant = { key, name, limit, lease, token: ++this.#lastToken, grantedAt: now(), endsAt: 0 };
     this.#keys.set(key, state);
     state.holders.push(grant);
@@ -95,7 +99,11 @@ class Table {
     for (const waiter of state.waiters) {
       if (!this.#admits(waiter)) return;
       state.waiters.delete(waiter);
-      waiter.onGrant(this.#grant(waiter).token);
+      const grant = this.#grant(waiter);
+      // A synchronous jump in fake time must not use up the lease before the waiter has had a chance to run.
+      grant.stopTimer?.();
+      soon(() => this.find(key, grant.token) && this.renew(grant, grant.lease));
+      waiter.onGrant(grant.token);
     }
     if (state.holders.length === 0) this.#keys.delete(key);
   }
