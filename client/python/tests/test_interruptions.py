@@ -5,6 +5,7 @@ import contextlib
 import gc
 import itertools
 import os
+import socket
 import sys
 import threading
 import warnings
@@ -12,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import loquet
+from loquet._io import native
 from support import TIMEOUT, Case, until
 
 PACKAGE = os.path.dirname(loquet.__file__)
@@ -92,6 +94,42 @@ class Interruptions(Case):
                 client.lock("k").release()
             if not place:
                 break
+
+    def test_a_timeout_from_a_handler_is_not_mistaken_for_a_socket_error(self):
+        def time_out():
+            raise TimeoutError("the job took too long")
+
+        for number in lines():
+            with self.warm_client() as client:
+                raised = False
+                try:
+                    with at_line(number, time_out) as place:
+                        client.lock(f"k{number}", wait=TIMEOUT).release()
+                except TimeoutError:
+                    raised = True
+            if not place:
+                break
+            self.assertTrue(raised, place)
+
+    def test_an_exception_in_another_thread_neither_repeats_nor_loses_bytes(self):
+        """Task queues enforce time limits with PyThreadState_SetAsyncExc, which strikes after a system call returns."""
+        def transfer(number):
+            ours, theirs = socket.socketpair()
+            with ours, theirs:
+                ours.setblocking(False)
+                theirs.sendall(b"grant")
+                calls, unsent, received = native.gil_holding_calls.bind(ours.fileno(), 64), bytearray(b"acquire"), bytearray()
+                with contextlib.suppress(KeyboardInterrupt), at_line(number, interrupt) as place:
+                    calls.send(unsent)
+                    calls.receive(received.extend)
+                if unsent:
+                    calls.send(unsent)
+                with contextlib.suppress(BlockingIOError):
+                    calls.receive(received.extend)
+                self.assertEqual((theirs.recv(64), received), (b"acquire", b"grant"), place)
+            return place
+
+        self.assertGreater(next(number for number in range(100) if not transfer(number)), 4)
 
     def test_an_interrupted_event_loop_leaks_no_lock(self):
         for number in lines():

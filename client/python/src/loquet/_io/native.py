@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import _socket
-import contextlib
 import importlib
 import os
 import select
+import ssl
 import sys
 import weakref
 from collections.abc import Callable, Sequence
-from typing import Any, Protocol
+from itertools import tee
+from typing import Any, NamedTuple, Protocol
 
 
 def _original(module: str, name: str) -> Any:
@@ -60,6 +61,12 @@ def sleep(seconds: float) -> None:
     closed_gate().acquire(True, seconds)
 
 
+def reraise_if_injected(error: OSError) -> None:
+    """Raises `error` unless it comes from the system or from TLS. A signal handler may raise TimeoutError, which is an OSError."""
+    if error.errno is None and not isinstance(error, ssl.SSLError):
+        raise error
+
+
 def wait_for_descriptors(watched: Sequence[tuple[int, int]], seconds: float) -> Sequence[tuple[int, int]]:
     """Waits for (descriptor, READ | WRITE) pairs, and returns a pair for each descriptor that is ready or has failed."""
     if _poll:
@@ -71,14 +78,16 @@ def wait_for_descriptors(watched: Sequence[tuple[int, int]], seconds: float) -> 
     writers = [descriptor for descriptor, events in watched if events & WRITE]
     try:
         return [(each, 0) for found in _select([each[0] for each in watched], writers, writers, seconds) for each in found]
-    except OSError:  # Another thread has closed a descriptor.
+    except OSError as error:  # Another thread has closed a descriptor.
+        reraise_if_injected(error)
         return watched
 
 
 def identity(sock: _socket.socket) -> tuple[int, int] | None:
     try:
         found = os.fstat(sock.fileno())
-    except OSError:
+    except OSError as error:
+        reraise_if_injected(error)
         return None
     return found.st_dev, found.st_ino
 
@@ -102,16 +111,44 @@ class Wakeup:
         self._writer.setblocking(False)
 
     def wake(self) -> None:
-        with contextlib.suppress(OSError):  # The buffer is full, or the pair is closed.
+        try:
             self._writer.send(b"\0", NO_SIGPIPE)
+        except OSError as error:  # The buffer is full, or the pair is closed.
+            reraise_if_injected(error)
 
     def clear(self) -> None:
-        with contextlib.suppress(OSError):
+        try:
             self._reader.recv(4096)
+        except OSError as error:
+            reraise_if_injected(error)
 
     def close(self) -> None:
         for sock, expected in zip((self._reader, self._writer), self._identities):
             close_inherited(sock, expected)
+
+
+class Calls(NamedTuple):
+    """Moves bytes between a non-blocking socket and a buffer.
+
+    Python raises KeyboardInterrupt, and exceptions that other threads inject, between bytecodes, most often right after
+    a system call. Bytes are therefore moved with `any(map(...))`, which passes the result of one built-in function to
+    the next without running a bytecode in between. Otherwise an acquire could be sent twice.
+    """
+
+    send: Callable[[bytearray], None]  # Removes from the buffer what it has sent.
+    receive: Callable[[Callable[[bytes], object]], bool]  # Passes the bytes to a built-in; returns False at the end of the stream.
+
+
+def socket_calls(sock: _socket.socket, size: int) -> Calls:
+    def send(unsent: bytearray) -> None:
+        any(map(unsent.__delitem__, map(slice, map(sock.send, (unsent,), (NO_SIGPIPE,)))))
+
+    def receive(store: Callable[[bytes], object]) -> bool:
+        chunks, again = tee(map(sock.recv, (size,)))
+        any(map(store, chunks))
+        return bool(next(again))
+
+    return Calls(send, receive)
 
 
 class GilHoldingCalls:
@@ -131,23 +168,26 @@ class GilHoldingCalls:
             function.argtypes = ctypes.c_int, ctypes.c_char_p, ctypes.c_size_t, ctypes.c_int
             function.restype = ctypes.c_ssize_t
 
-    def bind(self, descriptor: int, size: int) -> tuple[Callable[[Any, int], int], Callable[[int], bytes]]:
-        """Returns replacements for a socket's `send` and `recv`. At most `size` bytes may be requested."""
+    def bind(self, descriptor: int, size: int) -> Calls:
+        """Returns the calls for one socket, which read at most `size` bytes at a time."""
         buffer = self._new_buffer(size)
 
-        def send(data: bytearray, flags: int) -> int:
-            count: int = self._send(descriptor, bytes(data), len(data), flags)
-            if count < 0:
+        def send(unsent: bytearray) -> None:
+            before = len(unsent)
+            counts = map(self._send, (descriptor,), (bytes(unsent),), (before,), (NO_SIGPIPE,))
+            any(map(unsent.__delitem__, map(slice, map(max, counts, (0,)))))
+            if len(unsent) == before:
                 raise OSError(self._errno(), "send failed")
-            return count
 
-        def recv(most: int) -> bytes:
-            count = self._recv(descriptor, buffer, most, 0)
+        def receive(store: Callable[[bytes], object]) -> bool:
+            counts, again = tee(map(self._recv, (descriptor,), (buffer,), (size,), (0,)))
+            any(map(store, map(buffer.__getitem__, map(slice, map(max, counts, (0,))))))  # type: ignore[arg-type]
+            count: int = next(again)
             if count < 0:
                 raise OSError(self._errno(), "recv failed")
-            return buffer[:count]  # type: ignore[return-value]
+            return count > 0
 
-        return send, recv
+        return Calls(send, receive)
 
 
 try:

@@ -93,6 +93,7 @@ class Network:
         try:
             transport = self._transports[connection] = Transport(connection, self._tls)
         except OSError as error:
+            native.reraise_if_injected(error)
             if error.errno in (errno.EMFILE, errno.ENFILE):
                 connection.out_of_descriptors(error_text(error))
             else:

@@ -1,7 +1,6 @@
 """A non-blocking socket, with optional TLS, that moves the bytes of one Connection.
 
-Python raises KeyboardInterrupt between bytecodes, most often right after a system call. Bytes are therefore moved with
-`any(map(...))`, which passes the result of one built-in function to the next without running a bytecode in between.
+Bytes are moved with `any(map(...))`, for the reason given at `native.Calls`.
 """
 
 from __future__ import annotations
@@ -11,7 +10,6 @@ import contextlib
 import errno
 import os
 import ssl
-from collections.abc import Callable
 from typing import Any
 
 from .._core.connection import Connection
@@ -19,7 +17,6 @@ from .._tls import Tls, refusal
 from . import native
 
 _READ_SIZE = (16384,)
-_SEND_FLAGS = (native.NO_SIGPIPE,)
 # These keepalive settings detect an unreachable host within 15 s.
 _TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 2, "TCP_USER_TIMEOUT": 15000}
 
@@ -40,9 +37,9 @@ class Transport:
         self._connecting = self._handshaking = True
         self._session: ssl.SSLObject | None = None
         self._unsent = bytearray() if tls else connection.output
-        plain: Any = self._socket.send, self._socket.recv
+        plain = native.socket_calls(self._socket, _READ_SIZE[0])
         holding = native.gil_holding_calls.bind(self.descriptor, _READ_SIZE[0]) if native.gil_holding_calls else plain
-        self._calls: dict[bool, tuple[Callable[[Any, int], int], Callable[[int], bytes]]] = {True: plain, False: holding}
+        self._calls = {True: plain, False: holding}
 
     def connect(self) -> None:
         assert self.connection.server.address
@@ -50,13 +47,18 @@ class Transport:
             self._socket.setblocking(False)
             self._socket.setsockopt(_socket.SOL_SOCKET, _socket.SO_KEEPALIVE, 1)
             for option, value in _TCP_OPTIONS.items():
-                with contextlib.suppress(AttributeError, OSError):  # Some platforms lack some of these options.
-                    self._socket.setsockopt(_socket.IPPROTO_TCP, getattr(_socket, option), value)
+                try:
+                    if hasattr(_socket, option):
+                        self._socket.setsockopt(_socket.IPPROTO_TCP, getattr(_socket, option), value)
+                except OSError as error:  # Some platforms lack some of these options.
+                    native.reraise_if_injected(error)
             self._socket.connect(self.connection.server.address[1])
-        except (BlockingIOError, InterruptedError):
+        except BlockingIOError:
             pass
         except OSError as error:
-            self._report(error)
+            native.reraise_if_injected(error)
+            if error.errno != errno.EINTR:
+                self._report(error)
 
     def service(self, interruptible: bool) -> bool:
         """Advances the handshake, and reads and writes what is possible now. Returns whether anything was read."""
@@ -70,11 +72,11 @@ class Transport:
             if self._session:
                 is_open = self._read_tls(self._session, interruptible)
             else:
-                any(map(connection.input.extend, map(self._calls[interruptible][1], _READ_SIZE)))
-                is_open = len(connection.input) > before
-        except (BlockingIOError, InterruptedError):
+                is_open = self._calls[interruptible].receive(connection.input.extend)
+        except BlockingIOError:
             pass
         except OSError as error:
+            native.reraise_if_injected(error)
             failure, is_open = error, False
         has_read = len(connection.input) > before
         if has_read:
@@ -118,7 +120,7 @@ class Transport:
     def _read_tls(self, session: ssl.SSLObject, interruptible: bool) -> bool:
         """Decrypts what has arrived. Returns False at the end of the stream."""
         plain = self.connection.input
-        is_open = any(map(self._incoming.write, map(self._calls[interruptible][1], _READ_SIZE)))
+        is_open = self._calls[interruptible].receive(self._incoming.write)
         if self._handshaking:
             self._continue_handshake(session)
         try:
@@ -143,10 +145,11 @@ class Transport:
                     any(map(output.__delitem__, map(slice, map(self._session.write, (output,)))))
                 any(map(unsent.extend, map(self._outgoing.read, (-1,))))
             if unsent:
-                any(map(unsent.__delitem__, map(slice, map(self._calls[interruptible][0], (unsent,), _SEND_FLAGS))))
-        except (BlockingIOError, InterruptedError):
+                self._calls[interruptible].send(unsent)
+        except BlockingIOError:
             pass
         except OSError as error:
+            native.reraise_if_injected(error)
             while self.service(interruptible):  # The server may have said why it closed the connection.
                 pass
             self._report(error)
@@ -163,8 +166,10 @@ class Transport:
             self.connection.lost(error_text(error) if error else None)
 
     def close(self) -> None:
-        with contextlib.suppress(OSError):
+        try:
             self._socket.shutdown(_socket.SHUT_RDWR)  # A forked child or a polling thread may keep the socket open.
+        except OSError as error:
+            native.reraise_if_injected(error)
         self._socket.close()
 
     def disown(self) -> None:
