@@ -64,6 +64,14 @@ class Eventlet(AppCase):
         self.exercise(self.get, lambda: [self.finish(each, signal.SIGTERM) for each in servers])
 
 
+class GreenSocketsWithNativeThreads(AppCase):
+    def test_gevent(self):
+        self.finish(self.start(PYTHON, "native_threads.py", "gevent"))
+
+    def test_eventlet(self):
+        self.finish(self.start(PYTHON, "native_threads.py", "eventlet"))
+
+
 class FastApi(AppCase):
     def serve(self, endpoint):
         fd = self.listen()

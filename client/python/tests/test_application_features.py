@@ -3,8 +3,10 @@
 import asyncio
 import contextlib
 import contextvars
+import copy
 import logging
 import os
+import pickle
 import queue
 import unittest
 from unittest import mock
@@ -98,6 +100,19 @@ class Mistakes(Faked):
         self.assertRaisesRegex(loquet.Invalid, "tls is False", loquet.Client, tls=False, ca="ca.pem")
 
 
+class Tenant(loquet.Client):
+    def __init__(self, prefix):
+        super().__init__("127.0.0.1:1", name="tenant")
+        self.prefix = prefix
+
+
+class Subclasses(unittest.TestCase):
+    def test_a_copy_keeps_the_attributes_of_a_subclass(self):
+        for duplicate in (copy.copy, copy.deepcopy, lambda client: pickle.loads(pickle.dumps(client))):
+            client = duplicate(Tenant("acme/"))
+            self.assertEqual((repr(client), client.prefix), ("<loquet.Tenant 127.0.0.1:1>", "acme/"))
+
+
 class AsyncGenerators(Faked):
     async def rows(self, client, then):
         async with client.lock("k"):
@@ -176,6 +191,33 @@ class Reports(Faked):
         with self.assertLogs("loquet", "WARNING") as logs, client.lock("k"):
             pass
         self.assertEqual((len(logs.output), self.server.holders("k")), (1, []))
+
+    def test_a_hook_that_uses_the_client_misses_no_other_event(self):
+        def hook(event):
+            if event.kind == "lost" and event.key == "first":
+                self.server.expire("second")
+                client.lock("inner").release()
+            seen.append((event.kind, event.key))
+
+        seen, client = [], self.server.client(on_event=hook)
+        client.lock("first"), client.lock("second")
+        self.server.expire("first")
+        until(lambda: ("lost", "first") in seen and ("lost", "second") in seen)
+
+    def test_a_loss_is_reported_when_no_thread_can_be_started(self):
+        errors = queue.SimpleQueue()
+        lock = self.client.lock("k", on_lost=errors.put)
+        with mock.patch("loquet._io.native.start_thread", side_effect=RuntimeError("can't start new thread")):
+            self.server.expire("k")
+            self.assertEqual(errors.get(timeout=TIMEOUT).key, lock.key)
+
+    def test_another_thread_sees_the_lost_event_of_an_async_lock(self):
+        async def test(client):
+            lock = await client.lock("k")
+            self.server.expire("k")
+            return await asyncio.to_thread(lambda: lock.lost.is_set())
+
+        self.assertTrue(self.run_async(test))
 
     def test_log_levels_and_flood_control(self):
         with self.assertLogs("loquet", "DEBUG") as logs:

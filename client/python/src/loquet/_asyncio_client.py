@@ -39,7 +39,6 @@ class AsyncLock(BaseLock):
     """
 
     _driver: AsyncDriver
-    _lost: asyncio.Event | None = None
     _body: asyncio.Task[Any] | None = None
     _generator: FrameType | None = None  # the async generator that contains the `async with` block
     _cancelled = False  # Whether losing the lock has cancelled the body of the `async with` block.
@@ -48,14 +47,11 @@ class AsyncLock(BaseLock):
     def __init__(self, client: AsyncClient, key: str, lease: Seconds, limit: int, renew: bool) -> None:
         driver = client._running()
         BaseLock.__init__(self, driver, Lease(driver.core, key_of(key), milliseconds("lease", lease, 1), renew), limit)
-        if sys.version_info < (3, 10):  # Such an event belongs to the loop of the thread that creates it.
-            self._lost = asyncio.Event()
+        self._lost = asyncio.Event()
 
     @property
     def lost(self) -> asyncio.Event:
         """An event that is set when the lock is lost. Releasing the lock does not set it."""
-        if self._lost is None:
-            self._lost = asyncio.Event()
         if self._lease.loss and self._driver.is_current():
             self._lost.set()
         return self._lost
@@ -141,8 +137,7 @@ class AsyncLock(BaseLock):
             raise
 
     def _notify_loss(self) -> None:
-        if self._lost:
-            self._lost.set()
+        self._lost.set()
         # Cancel later, not now: if the `async with` body detected the loss itself, it may exit before its next await.
         self._driver.loop.call_soon(self._cancel)
 

@@ -183,7 +183,7 @@ class Lock(BaseLock):
         return bool(self._events or self._on_lost)
 
     def _notify_loss(self) -> None:
-        """Runs in a thread or greenlet of its own."""
+        """Runs in a thread or greenlet of its own, or in the background thread if none can be started."""
         if event := self._events.get(os.getpid()):
             event.set()
         on_lost, self._on_lost = self._on_lost, None
@@ -192,7 +192,8 @@ class Lock(BaseLock):
             try:
                 thread.start()
             except RuntimeError:  # The process is out of threads.
-                thread.run()
+                with contextlib.suppress(SystemExit):
+                    thread.run()
 
 
 class Client(BaseClient):

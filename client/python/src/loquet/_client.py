@@ -10,6 +10,8 @@ from ._io.driver import NetworkFactory
 from ._io.network import Network
 from ._reporter import OnEvent, Reporter
 
+_OWN_ATTRIBUTES = ("_settings", "_reporter", "_drivers", "_driver", "_closed")
+
 
 class BaseClient:
     _network: NetworkFactory = Network
@@ -24,11 +26,12 @@ class BaseClient:
     def __repr__(self) -> str:
         return f"<loquet.{type(self).__name__} {self._settings}>"
 
-    def __reduce__(self) -> tuple[Callable[..., BaseClient], tuple[Any, ...]]:
-        """Pickles the configuration, without the hook. The copy is a new client with connections of its own."""
+    def __reduce__(self) -> tuple[Callable[..., BaseClient], tuple[Any, ...], dict[str, Any]]:
+        """Pickles the configuration and a subclass's attributes, without the hook. The copy is a new client with its own connections."""
         if self._network is not Network:
             raise TypeError("cannot copy or pickle a client of a FakeServer, which exists only in this process")
-        return _restore, (type(self), self._settings.arguments())
+        state = {name: value for name, value in vars(self).items() if name not in _OWN_ATTRIBUTES}
+        return _restore, (type(self), self._settings.arguments()), state
 
 
 def _restore(kind: type[BaseClient], arguments: dict[str, Any]) -> BaseClient:

@@ -17,7 +17,7 @@ from ._holder import quoted
 OnEvent = Optional["Callable[[Event], object]"]
 
 logger = logging.getLogger("loquet")
-_in_hook = ContextVar("loquet.in_hook", default=False)
+in_hook = ContextVar("loquet.in_hook", default=False)
 _BURST, _PERIOD = 10, 60.0  # Each message is logged at most _BURST times per _PERIOD seconds.
 
 
@@ -44,14 +44,14 @@ class Reporter:
         elif event.kind == "lost":
             self._log(logging.ERROR, "%s", event.error)
         # The hook is not told about the locks that it acquires itself, which would recurse without end.
-        if self.hook and not _in_hook.get():
+        if self.hook and not in_hook.get():
             try:
-                _in_hook.set(True)
+                in_hook.set(True)
                 self.hook(event)
             except Exception as error:
                 self.warn("the on_event hook failed for %s", event.kind, error=error)
             finally:
-                _in_hook.set(False)
+                in_hook.set(False)
 
     def warn(self, message: str, *arguments: object, error: BaseException | None = None) -> None:
         """Logs a mistake of the application. Unlike the other messages, it reaches stderr if logging is not configured."""

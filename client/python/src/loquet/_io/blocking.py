@@ -60,6 +60,7 @@ class BlockingDriver(Driver):
         self._leaving: dict[Caller, None] = {}  # active callers whose operation is done
         self._passive: dict[Caller, None] = {}  # callers that depend on the background thread
         self._relays: dict[int, green.Relay] = {}
+        self._notices: deque[Callable[[], object]] = deque()  # loss notifications for which no thread could be started
         self._damaged = False  # An exception has interrupted an iteration.
         self._polled_at = self._other_thread_at = self._sleeps_until = -inf
         self._is_watching = False  # Whether the background thread is polling the sockets.
@@ -335,8 +336,9 @@ class BlockingDriver(Driver):
     def _notify(self) -> None:
         losses = self.core.losses
         while losses:
-            if losses[0] and losses[0]._wants_notice():
-                self._spawn(losses[0]._notify_loss)
+            if losses[0] and losses[0]._wants_notice() and not self._spawn(losses[0]._notify_loss):
+                self._notices.append(losses[0]._notify_loss)
+                self._wake_thread()
             losses.popleft()
         ticket = object()
         if self.core.pool.events and self._notifier.setdefault(0, ticket) is ticket:
@@ -362,13 +364,16 @@ class BlockingDriver(Driver):
     def _spawn(self, function: Callable[[], object]) -> bool:
         # The hub of another thread, such as a worker of gevent's thread pool, may never run again.
         relay = max(list(self._relays.values()), key=lambda each: each.in_main_thread, default=None)
-        return (relay is not None and relay.spawn(function)) or start_thread(function)
+        # If only sockets are patched, the application may wait on a native event, and no hub runs meanwhile.
+        return bool(relay and green.library(sockets=False) and relay.spawn(function)) or start_thread(function)
 
     def relay(self) -> green.Relay | None:
         """Returns the relay of the calling thread's hub, or None without gevent or eventlet."""
         library, thread = green.library(), thread_id()
         if not library or not self._has_thread(thread) or self.core.closed:
             return None
+        if not library.has_hub() and not green.library(sockets=False):
+            return None  # This native thread has no greenlets, and a new hub would keep its descriptors after the thread ends.
         relay = self._relays.get(thread)
         if not relay or not relay.is_current():
             try:
@@ -415,7 +420,10 @@ class BlockingDriver(Driver):
 
     def _iterate_in_background(self, me: Caller, ready: Ready) -> bool:
         try:
-            return self._iterate(me, ready)
+            has_run = self._iterate(me, ready)
+            while self._notices:
+                self._notices.popleft()()
+            return has_run
         except Exception as error:  # such as MemoryError. The next iteration repairs the core.
             self._spawn(lambda error=error: self.reporter.report_defect(error))  # type: ignore[misc]
             native.sleep(_LINGER)

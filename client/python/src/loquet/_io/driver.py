@@ -12,7 +12,7 @@ from .._clock import TRUSTED_FRACTION, now
 from .._core.core import Core
 from .._core.pool import Config, Pool
 from .._core.servers import Address, Endpoint
-from .._reporter import Reporter
+from .._reporter import Reporter, in_hook
 from .._tls import Tls
 from .native import Registry
 from .network import Network, Post
@@ -72,7 +72,7 @@ class Driver:
 
     def deliver_events(self) -> None:
         events = self.core.pool.events
-        while events:
+        while events and not in_hook.get():  # The call that is running the hook, or a later one, delivers the rest.
             try:
                 event = events.popleft()
             except IndexError:  # Another thread was faster.

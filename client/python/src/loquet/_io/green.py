@@ -27,6 +27,11 @@ class _Gevent:
     def hub(self) -> Any:
         return self._gevent.get_hub()
 
+    @staticmethod
+    def has_hub() -> bool:
+        existing = getattr(sys.modules.get("gevent.hub"), "_get_hub", None)
+        return existing is None or existing() is not None
+
     def wait_read(self, descriptor: int, seconds: float) -> None:
         self._wait_read(descriptor, seconds, TimeoutError())
 
@@ -40,21 +45,29 @@ class _Eventlet:
     def hub(self) -> Any:
         return self._hubs.get_hub().greenlet
 
+    @staticmethod
+    def has_hub() -> bool:
+        local = getattr(sys.modules.get("eventlet.hubs"), "_threadlocal", None)
+        return local is None or hasattr(local, "hub")
+
     def wait_read(self, descriptor: int, seconds: float) -> None:
         self._hubs.trampoline(descriptor, read=True, timeout=seconds, timeout_exc=TimeoutError)
 
 
-def _has_patched(module: str, function: str, threads: str) -> bool:
+_PATCHERS: tuple[tuple[type[_Gevent] | type[_Eventlet], str, str, str], ...] = (
+    (_Gevent, "gevent.monkey", "is_module_patched", "threading"), (_Eventlet, "eventlet.patcher", "is_monkey_patched", "thread"))
+
+
+def _has_patched(module: str, function: str, part: str) -> bool:
     is_patched = getattr(sys.modules.get(module), function, None)  # The module may be half imported, or gone at exit.
-    return bool(is_patched and (is_patched(threads) or is_patched("socket")))
+    return bool(is_patched and is_patched(part))
 
 
-def library() -> type[_Gevent] | type[_Eventlet] | None:
-    """Returns the library that has patched threads or sockets, if any."""
-    if "gevent.monkey" in sys.modules and _has_patched("gevent.monkey", "is_module_patched", "threading"):
-        return _Gevent
-    if "eventlet.patcher" in sys.modules and _has_patched("eventlet.patcher", "is_monkey_patched", "thread"):
-        return _Eventlet
+def library(*, sockets: bool = True) -> type[_Gevent] | type[_Eventlet] | None:
+    """Returns the library that has patched threads, if any. With `sockets`, patched sockets count too."""
+    for kind, module, function, threads in _PATCHERS:
+        if module in sys.modules and (_has_patched(module, function, threads) or (sockets and _has_patched(module, function, "socket"))):
+            return kind
     return None
 
 
