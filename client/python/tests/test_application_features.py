@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import contextvars
 import copy
+import gc
 import logging
 import os
 import pickle
@@ -111,6 +112,21 @@ class Subclasses(unittest.TestCase):
         for duplicate in (copy.copy, copy.deepcopy, lambda client: pickle.loads(pickle.dumps(client))):
             client = duplicate(Tenant("acme/"))
             self.assertEqual((repr(client), client.prefix), ("<loquet.Tenant 127.0.0.1:1>", "acme/"))
+
+
+class DroppedClients(Faked):
+    def test_a_dropped_async_client_closes_once_its_locks_are_released(self):
+        async def test(_):
+            lock = await self.server.async_client().lock("k")
+            gc.collect()
+            await lock.renew()
+            await lock.release()
+            del lock
+            while self.server._state.sessions:
+                gc.collect()
+                await asyncio.sleep(0.01)
+
+        self.run_async(test)
 
 
 class AsyncGenerators(Faked):

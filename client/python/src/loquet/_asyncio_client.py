@@ -6,6 +6,7 @@ import asyncio
 import functools
 import inspect
 import sys
+import weakref
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from types import FrameType
 from typing import Any, NoReturn, TypeVar, cast
@@ -32,6 +33,12 @@ def _check_loop(driver: AsyncDriver) -> None:
         raise Invalid("this AsyncClient is in use in another event loop: create one client per loop")
 
 
+def _close_dropped(reference: weakref.ref[AsyncDriver]) -> None:
+    """Closes the connections of a client that was collected. The loop would keep them open as long as it runs."""
+    if (driver := reference()) and not driver.core.closed:
+        driver.post(Close(driver.core).start)
+
+
 class AsyncLock(BaseLock):
     """An acquired lock, which any task may use.
 
@@ -47,6 +54,7 @@ class AsyncLock(BaseLock):
     def __init__(self, client: AsyncClient, key: str, lease: Seconds, limit: int, renew: bool) -> None:
         driver = client._running()
         BaseLock.__init__(self, driver, Lease(driver.core, key_of(key), milliseconds("lease", lease, 1), renew), limit)
+        self._client = client  # This reference keeps the client open as long as the lock is in use.
         self._lost = asyncio.Event()
 
     @property
@@ -310,5 +318,7 @@ class AsyncClient(BaseClient):
             driver.disown("its event loop was closed")
         if not driver or driver.disowned:
             driver = self._driver = AsyncDriver(self._settings, self._reporter, self._network)
+            if not sys.is_finalizing():  # finalize() may import a module, which is impossible by then.
+                weakref.finalize(self, _close_dropped, weakref.ref(driver)).atexit = False
         _check_loop(driver)
         return driver
