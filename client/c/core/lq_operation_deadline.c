@@ -120,19 +120,22 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
 
 /* Handles a release, renewal or ping whose response is slow. If the client knows another server
  * address, it resends the request there. If not, it tests the connection with a PING, and
- * reconnects if the PING goes unanswered. */
+ * reconnects if the PING goes unanswered. A connection that was borrowed from waiting acquires is
+ * not closed so soon, because their outcomes would be unknown. The request moves to another one. */
 static void fail_over(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
 
-    if (core->dial.n > 1) {
+    if (core->dial.n > 1 || (channel->kind == LQ_CHANNEL_WAITING && channel->n_sent_acquires > 0)) {
         lq_channel_leave_placeholder(request);
         request->phase = LQ_PHASE_QUEUED;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         request->failures_seen = core->dial.failures;
         lq_operation_set_timer(core, request);
-        lq_channel_pool_avoid(core, channel);
-        lq_channel_pool_drain(core, channel, now_ms);
+        if (core->dial.n > 1) {
+            lq_channel_pool_avoid(core, channel);
+            lq_channel_pool_drain(core, channel, now_ms);
+        }
         lq_channel_pool_enqueue(core, request);
         return;
     }

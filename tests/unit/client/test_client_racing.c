@@ -264,6 +264,32 @@ START_TEST(renewal_uses_the_channel_of_the_grant)
 }
 END_TEST
 
+/* A sole server pauses for three seconds, which a waiting acquire must survive. */
+START_TEST(slow_renewal_spares_the_waits_on_its_channel)
+{
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
+    struct lq_lease lease = {0};
+    struct lq_frame frame;
+    struct lq_channel *waiting, *common;
+
+    use_addresses(1);
+    waiting = acquire_sent(60000, 30, 10500, &frame);
+    lq_core_start_auto_renewal(core, &lease, &lock,
+                               &(struct lq_lease_info){1000, 30000, UINT32_MAX});
+    run_at(11000);
+    ck_assert_int_eq(written(waiting, 11000).op, 'K');
+    for (uint64_t now_ms = 11050; now_ms <= 14000; now_ms += 50) {
+        run_at(now_ms);
+    }
+    ck_assert(lq_core_is_open(waiting));
+    expect_nothing(14000);
+    common = connect_now(14000); /* the channel may be dead, so the renewal tries another */
+    answer(common, written(common, 14000), 'K', 14000);
+    ck_assert_uint_eq(lease.confirmed_ms, 14000);
+    lq_core_stop_auto_renewal(core, &lease);
+}
+END_TEST
+
 /* ---- DNS lookups. */
 
 START_TEST(failure_waits_for_one_lookup)
@@ -322,6 +348,7 @@ int main(void)
     tcase_add_loop_test(tcase, silence_is_excused_once, 0, 2);
     tcase_add_test(tcase, stall_moves_the_failover_but_not_the_deadline);
     tcase_add_loop_test(tcase, renewal_uses_the_channel_of_the_grant, 0, 2);
+    tcase_add_test(tcase, slow_renewal_spares_the_waits_on_its_channel);
     tcase_add_loop_test(tcase, failure_waits_for_one_lookup, 0, 3);
     tcase_add_test(tcase, late_name_does_not_abort_a_dial);
     suite_add_tcase(suite, tcase);
