@@ -268,6 +268,35 @@ START_TEST(libuv_client)
 }
 END_TEST
 
+static void copy_release(const struct loquet_event *event, void *ret_token)
+{
+    if (event->kind == LOQUET_EVENT_RELEASED) {
+        ck_assert_str_eq(event->message, "released 'job'");
+        *(uint64_t *)ret_token = event->token;
+    }
+}
+
+START_TEST(libuv_event_outlives_the_ticket)
+{
+    uint64_t token = loquet_fake_hold(fake, "job", LEASE_MS), reported = 0;
+    struct loquet_uv_ticket *ticket;
+    struct loquet_uv *async;
+    uv_loop_t loop;
+
+    ck_assert_int_eq(uv_loop_init(&loop), 0);
+    async = loquet_uv_open_transport(&loop, loquet_fake_transport(fake), NULL, NULL);
+    loquet_uv_on_event(async, copy_release, &reported);
+    ticket = loquet_uv_ticket_make(async, "job", 0, token);
+    loquet_uv_release(ticket, NULL, NULL);
+    loquet_uv_ticket_free(ticket);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert_uint_eq(reported, token);
+    loquet_uv_close(async, NULL, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert_int_eq(uv_loop_close(&loop), 0);
+}
+END_TEST
+
 /* ---- The same random operations on the fake and on a real server. */
 
 #define N_SLOTS 6
@@ -356,6 +385,7 @@ int main(void)
     tcase_add_test(tcase, holder_learns_of_its_loss_at_once);
     tcase_add_test(tcase, outages_do_not_flood_the_log);
     tcase_add_test(tcase, libuv_client);
+    tcase_add_test(tcase, libuv_event_outlives_the_ticket);
     tcase_add_test(tcase, fake_behaves_like_the_server);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -149,6 +149,19 @@ static void deliver_events(struct loquet_uv *client)
     }
 }
 
+/* Returns the next lost lease, or NULL. A callback may have blocked since the sockets were read, so
+ * they are read again before an overdue lease is judged. */
+static struct lq_lease *take_lost(struct loquet_uv *client, enum loquet_loss *ret_loss)
+{
+    struct lq_core *core = client->driver.cluster.core;
+    uint64_t now_ms = lq_time_now_ms();
+
+    if (lq_core_timer_ms(core) <= now_ms && !client->closing && !lq_uv_is_inherited(client)) {
+        lq_driver_iterate(&client->driver);
+    }
+    return lq_core_take_lost(core, now_ms, ret_loss);
+}
+
 /* Runs all callbacks that are due. A callback may call any API function.
  *
  * While the client is closing, a new request fails immediately, but its callback runs only in the
@@ -156,7 +169,6 @@ static void deliver_events(struct loquet_uv *client)
  * would keep this function from returning. */
 static void deliver(struct loquet_uv *client)
 {
-    struct lq_core *core = client->driver.cluster.core;
     struct lq_operation_outcome outcome;
     struct lq_lease *lease;
     enum loquet_loss loss;
@@ -168,7 +180,7 @@ static void deliver(struct loquet_uv *client)
             lq_uv_wait_end(outcome.user, &outcome);
         }
     }
-    while ((lease = lq_core_take_lost(core, lq_time_now_ms(), &loss)) != NULL) {
+    while ((lease = take_lost(client, &loss)) != NULL) {
         lq_uv_ticket_lose(LQ_CONTAINER(lease, struct loquet_uv_ticket, lock_state.lease), loss);
     }
 }

@@ -64,6 +64,10 @@ struct loquet_uv_wait {
     enum lq_goal goal;
     struct loquet_uv_ticket *ticket; /* NULL if the ticket was freed or the request has none */
     struct lq_list in_ticket, in_refused;
+    /* The key and token of a ticket that was freed, for the event. `key` is NULL until then. */
+    char *key;
+    size_t key_len;
+    uint64_t token;
     uint32_t lease_ms;
     uint64_t began_ms, began_us;
     bool is_legacy; /* started by a 0.1.0 API function, so it must not return LOQUET_DENIED */

@@ -82,7 +82,11 @@ void loquet_uv_ticket_free(struct loquet_uv_ticket *ticket)
         lq_list_remove(&ticket->lock_state.by_key);
     }
     while ((member = lq_list_take(&ticket->waits)) != NULL) {
-        LQ_CONTAINER(member, struct loquet_uv_wait, in_ticket)->ticket = NULL;
+        struct loquet_uv_wait *wait = LQ_CONTAINER(member, struct loquet_uv_wait, in_ticket);
+        wait->ticket = NULL;
+        wait->token = ticket->lock_state.token;
+        wait->key_len = ticket->lock_state.key_len;
+        wait->key = memcpy(lq_malloc(wait->key_len), ticket->lock_state.key, wait->key_len);
     }
     lq_lock_state_done(&ticket->lock_state);
     lq_free(ticket);

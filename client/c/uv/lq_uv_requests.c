@@ -201,7 +201,8 @@ static void end_who(const struct loquet_uv_wait *wait, enum loquet_result result
 /* Delivers the event for an acquire, release or renewal. */
 static void report(const struct loquet_uv_wait *wait)
 {
-    struct lq_request_params request = {.goal = wait->goal};
+    struct lq_request_params request = {
+        .goal = wait->goal, .key = wait->key, .key_len = wait->key_len, .token = wait->token};
 
     if (wait->ticket != NULL) {
         request = lq_lock_state_params(&wait->ticket->lock_state, wait->goal, 0);
@@ -295,6 +296,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     if (wait->on_done != NULL) {
         wait->on_done(wait->context, result_of(wait, outcome), &wait->why);
     }
+    lq_free(wait->key);
     lq_free(wait->holder);
     lq_free(wait);
 }
