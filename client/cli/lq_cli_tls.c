@@ -198,6 +198,11 @@ const char *lq_cli_tls_advice(const struct lq_cli *cli)
     if (cli->cert != NULL) {
         return "";
     }
+    if (cli->ca == NULL && cli->tls) {
+        return " (TLS is enabled by --tls, LOQUET_TLS or the setting 'tls'; --ca, --cert and --key "
+               "are "
+               "not set)";
+    }
     return cli->ca == NULL ? " (--ca, --cert and --key are not set)"
                            : " (--cert and --key are not set)";
 }

@@ -64,6 +64,7 @@ class Commands(TlsCase):
     def test_tls_without_files(self):
         self.serve()
         self.assertDenied(["--tls"], "does not speak TLS")
+        self.assertIn("TLS is enabled by --tls, LOQUET_TLS", self.loquet("--tls", "ping")[2])
         for value, code in (("1", 79), (" True\r", 79), ("0", 0), ("off", 0), (" ", 0), ("maybe", 64), ("1 0", 64)):
             self.environment["LOQUET_TLS"] = value
             status, _, err = self.loquet("ping")
