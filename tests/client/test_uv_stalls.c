@@ -137,6 +137,9 @@ static void expect_held(void)
 
 static void setup(void)
 {
+    ticket = NULL;
+    loss[0] = '\0';
+    loop_alarm_fd = -1;
     fake = loquet_fake_new();
     ck_assert_int_eq(uv_loop_init(&loop), 0);
     client = loquet_uv_open_transport(&loop, loquet_fake_transport(fake), NULL, NULL);

@@ -11,7 +11,10 @@
 #include "lq_check.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
+#include "lq_mem.h"
 #include "lq_stagger.h"
+
+#include <stdlib.h>
 
 static enum lq_channel_kind kind_of(const struct lq_operation *request)
 {
@@ -151,6 +154,38 @@ static void assign_common(struct lq_core *core)
     }
 }
 
+static uint64_t number_at(const struct lq_list *link)
+{
+    return LQ_CONTAINER(link, struct lq_operation, link)->number;
+}
+
+static int by_number(const void *a, const void *b)
+{
+    uint64_t first = number_at(*(struct lq_list *const *)a);
+    uint64_t second = number_at(*(struct lq_list *const *)b);
+
+    return (first > second) - (first < second);
+}
+
+/* Restores the submission order of the queued waits. */
+static void sort_waits(struct lq_core *core)
+{
+    struct lq_list *queue = &core->queues[LQ_CHANNEL_WAITING], *link;
+    struct lq_list **links = lq_calloc(core->n_queued_waits, sizeof(struct lq_list *));
+    size_t n = 0;
+
+    while ((link = lq_list_take(queue)) != NULL) {
+        LQ_CHECK(n < core->n_queued_waits);
+        links[n++] = link;
+    }
+    qsort(links, n, sizeof(struct lq_list *), by_number);
+    for (size_t i = 0; i < n; i++) {
+        lq_list_append(queue, links[i]);
+    }
+    lq_free(links);
+    core->has_unsorted_waits = false;
+}
+
 static void assign_waits(struct lq_core *core)
 {
     struct lq_list *queue = &core->queues[LQ_CHANNEL_WAITING], *at = queue->next;
@@ -165,7 +200,12 @@ static void assign_waits(struct lq_core *core)
         if (hold_back(core, channel, request)) {
             return;
         }
-        assign_request(core, channel, request);
+        if (core->has_unsorted_waits) {
+            sort_waits(core);
+            at = queue->next;
+        } else {
+            assign_request(core, channel, request);
+        }
     }
 }
 
@@ -197,14 +237,18 @@ void lq_channel_pool_borrow(struct lq_core *core, struct lq_operation *request)
 /* ---- The queues. */
 
 /* Inserts a request into its queue in submission order. A request that is requeued from a channel
- * gets its original position, because a release must not overtake an earlier renewal. */
+ * gets its original position, because a release must not overtake an earlier renewal.
+ * Thousands of waits may be requeued at once, so they are appended, and sorted when they can be sent. */
 static void insert(struct lq_core *core, struct lq_operation *request)
 {
     enum lq_channel_kind kind = kind_of(request);
     struct lq_list *queue = &core->queues[kind], *next = queue;
 
-    while (next->prev != queue &&
-           LQ_CONTAINER(next->prev, struct lq_operation, link)->number > request->number) {
+    while (next->prev != queue && number_at(next->prev) > request->number) {
+        if (kind == LQ_CHANNEL_WAITING) {
+            core->has_unsorted_waits = true;
+            break;
+        }
         next = next->prev;
     }
     lq_list_append(next, &request->link); /* insert before `next` */

@@ -44,7 +44,8 @@ static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64
                                                  .address = channel->address};
 
     channel->is_probed = true;
-    channel->rtt_ms = now_ms - channel->pinged_ms;
+    /* A longer time is more likely a pause of the client or the server than a round trip. */
+    channel->rtt_ms = lq_earlier(now_ms - channel->pinged_ms, LQ_STAGGER_MS);
     lq_core_notify(core, &(struct lq_notice){.kind = LOQUET_EVENT_CONNECTED,
                                              .outcome = &outcome,
                                              .duration_ms = now_ms - channel->dialed_ms});

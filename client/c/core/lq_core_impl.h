@@ -44,11 +44,12 @@ struct lq_core {
 
     struct lq_list all; /* all requests, except abandoned ones that only await a late response */
     struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests not yet assigned to a channel */
-    struct lq_list done;   /* finished requests whose outcome has not been taken */
-    struct lq_list lost;   /* lost leases that lq_core_take_lost has yet to return */
-    size_t n_requests;     /* length of `all` */
-    size_t n_done;         /* length of `done` */
-    size_t n_queued_waits; /* length of queues[LQ_CHANNEL_WAITING] */
+    struct lq_list done;     /* finished requests whose outcome has not been taken */
+    struct lq_list lost;     /* lost leases that lq_core_take_lost has yet to return */
+    size_t n_requests;       /* length of `all` */
+    size_t n_done;           /* length of `done` */
+    size_t n_queued_waits;   /* length of queues[LQ_CHANNEL_WAITING] */
+    bool has_unsorted_waits; /* the queue of waits may not be in submission order */
 
     struct lq_list open;      /* channels that are open or dialing */
     struct lq_list ready;     /* open channels with bytes to write */

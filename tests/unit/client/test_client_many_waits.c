@@ -92,6 +92,24 @@ START_TEST(cancels_may_exceed_the_output_buffer)
 }
 END_TEST
 
+/* Searching the queue for each wait's position would take quadratic time. */
+START_TEST(requeued_waits_are_appended_but_sent_in_order)
+{
+    struct lq_frame first, second;
+    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first);
+    const struct lq_list *queue = &core->queues[LQ_CHANNEL_WAITING];
+
+    (void)acquire(60000, 31, 1000);
+    second = written(channel, 1000);
+    refuse(channel, second, LQ_REASON_STOPPING, 1001);
+    refuse(channel, first, LQ_REASON_STOPPING, 1001);
+    ck_assert_uint_eq(LQ_CONTAINER(queue->prev, struct lq_operation, link)->lease_ms, 30000);
+    channel = connect_now(1500);
+    ck_assert_uint_eq(written(channel, 1500).lease_s, 30);
+    ck_assert_uint_eq(written(channel, 1500).lease_s, 31);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("client many waits");
@@ -103,6 +121,7 @@ int main(void)
     tcase_add_loop_test(tcase, all_requests_share_the_only_connection, 0, 4);
     tcase_add_test(tcase, without_any_connection_the_limit_is_an_error);
     tcase_add_test(tcase, cancels_may_exceed_the_output_buffer);
+    tcase_add_test(tcase, requeued_waits_are_appended_but_sent_in_order);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -152,6 +152,23 @@ START_TEST(ping_is_skipped_without_time_for_it)
 }
 END_TEST
 
+/* The client or the server was paused for two seconds, which is not a round trip. */
+START_TEST(slow_handshake_does_not_disable_the_ping)
+{
+    struct lq_channel *channel;
+    struct lq_frame probe;
+
+    use_addresses(1);
+    (void)acquire(0, 30, 1000);
+    channel = connect_frozen(1000, &probe);
+    answer(channel, probe, 'P', 3000);
+    answer(channel, written(channel, 3000), 'T', 3000);
+    expect(LOQUET_TIMEOUT, 3000);
+    (void)acquire(0, 30, 9000);
+    (void)only_ping(channel, 9000);
+}
+END_TEST
+
 START_TEST(reset_leaves_the_acquire_unsent)
 {
     struct lq_channel *channel;
@@ -342,6 +359,7 @@ int main(void)
     tcase_add_test(tcase, busy_connection_is_not_pinged);
     tcase_add_test(tcase, release_overtakes_a_held_back_acquire);
     tcase_add_loop_test(tcase, ping_is_skipped_without_time_for_it, 0, 2);
+    tcase_add_test(tcase, slow_handshake_does_not_disable_the_ping);
     tcase_add_test(tcase, reset_leaves_the_acquire_unsent);
     tcase_add_loop_test(tcase, missing_pong_starts_a_race, 0, 8);
     tcase_add_test(tcase, held_back_acquire_fails_definitely);
