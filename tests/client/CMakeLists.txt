@@ -46,3 +46,7 @@ target_link_libraries(lq_users PRIVATE lq_strict loquet_client Threads::Threads)
 add_executable(lq_crowd reconnect_storm_workload.c)
 target_include_directories(lq_crowd PRIVATE ${PROJECT_SOURCE_DIR}/client/c/uv)
 target_link_libraries(lq_crowd PRIVATE lq_strict loquet_client_uv)
+
+# tests/upgrade builds this program with each release's headers. It is compiled here too, so that the static checks see it.
+add_library(lq_released_program OBJECT ../upgrade/released_program.c)
+target_link_libraries(lq_released_program PRIVATE lq_strict loquet_client_uv)
