@@ -4,7 +4,7 @@
 #include <errno.h>
 
 /* Writes all of the channel's output, and returns the number of frames with the opcode `op`. */
-static size_t count_written(struct lq_channel *channel, char op, uint64_t now_ms)
+static size_t count_written(struct lq_channel *channel, uint8_t op, uint64_t now_ms)
 {
     size_t n = 0, len;
 
