@@ -307,14 +307,28 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
 
 /* ---- Servers that are too old. */
 
+/* Returns whether the client may search for a newer server. A lease could expire during the search,
+ * so automatic renewal forbids it, unless a renewal itself needs the newer server. */
+static bool may_search(const struct lq_core *core)
+{
+    const struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON];
+
+    for (struct lq_list *at = queue->next; at != queue; at = at->next) {
+        const struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+        if (request->role == LQ_OPERATION_LEASE && !request->is_plain) {
+            return true;
+        }
+    }
+    return core->leases.count == 0;
+}
+
 /* Returns the index of another address whose server may run a newer release, or SIZE_MAX if there
- * is none. While the client is renewing locks automatically, the result is always SIZE_MAX, because
- * a lease could expire during the search for a newer server. */
+ * is none. */
 static size_t newer_address(const struct lq_core *core, uint64_t now_ms)
 {
     const struct lq_dial *dial = &core->dial;
 
-    for (size_t i = 1; i < dial->n && core->leases.count == 0; i++) {
+    for (size_t i = 1; i < dial->n; i++) {
         size_t address = (dial->at + i) % dial->n;
         uint64_t tried_ms = core->old_ms[address];
         if (tried_ms == 0 || now_ms >= tried_ms + LQ_OLD_SERVER_TTL_MS) {
@@ -332,7 +346,7 @@ void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
         return;
     }
     core->has_unsupported = false;
-    next = newer_address(core, now_ms);
+    next = may_search(core) ? newer_address(core, now_ms) : SIZE_MAX;
     for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS && next == SIZE_MAX; kind++) {
         struct lq_list *queue = &core->queues[kind], *at = queue->next;
         while (at != queue) {
