@@ -1,34 +1,84 @@
 """The installed Python package inside real application servers."""
 
+import os
 import shutil
 import signal
+from pathlib import Path
 
-from appcase import BIN, PYTHON, AppCase, in_turn
+from appcase import BIN, LEASE_MS, PYTHON, AppCase, in_turn
+
+DELAY = "--hook-post-app", "exec:sleep 0.3"  # makes uWSGI hold the GIL between loading the application and forking
 
 
 class Uwsgi(AppCase):
     """By default, uWSGI forks without running Python's at-fork hooks, and without holding the GIL.
 
-    A worker hangs if another thread had the GIL at that moment. The tests without hooks therefore pause until the client's
-    background thread has finished the work that follows a call (0.25 s), and fork before its next heartbeat (1 s later).
+    A worker hangs if another thread holds or awaits the GIL at that moment.
     """
 
-    def serve(self, *options, pause=0):
+    def launch(self, module, *options, **variables):
         fd = self.listen()
-        master = self.start(BIN / "uwsgi", "--master", "--processes", 3, "--need-app", "--die-on-term", "--virtualenv", BIN.parent,
-                            "--http-socket", f"fd://{fd}", "--module", "wsgi_app", *options, pass_fds=[fd],
-                            PAUSE_AFTER_LOADING=str(pause))
+        return self.start(BIN / "uwsgi", "--processes", 3, "--need-app", "--die-on-term", "--virtualenv", BIN.parent,
+                          "--http-socket", f"fd://{fd}", "--module", module, *options, pass_fds=[fd], **variables)
+
+    def serve(self, *options):
+        master = self.launch("wsgi_app", "--master", *options)
         self.exercise(self.get, lambda: self.finish(master, signal.SIGTERM))
 
+    def load(self, lease, *options):
+        """Starts uwsgi_loading.py, and returns the master once its workers run. The host name needs a lookup thread."""
+        master = self.launch("uwsgi_loading", *options, KEPT_LEASE=str(lease), LOQUET_ENDPOINTS="localhost:%d" % self.server.address[1])
+        self.until("the application is loaded", lambda: self.events("loaded"))
+        self.until("all workers run", lambda: len(self.events("forked")) == 3)
+        return master
+
+    def respawn(self):
+        forked = self.events("forked")
+        os.kill(forked[-1]["pid"], signal.SIGKILL)
+        self.until("a new worker runs", lambda: len(self.events("forked")) > len(forked))
+
+    def test_master_without_a_lock_has_no_thread(self):
+        master = self.load(0, "--master", *DELAY)
+        self.assertEqual(self.events("loaded")[0]["threads"], {})
+        self.respawn()
+        self.assertEqual(os.listdir(f"/proc/{master.pid}/task"), [str(master.pid)])
+        self.finish(master, signal.SIGTERM)
+        self.assertNotIn("fork-hooks", self.output())
+
+    def test_master_with_a_lock_sleeps_until_the_renewal(self):
+        master = self.load(200, "--master", *DELAY)
+        [(thread, switches)] = self.events("loaded")[0]["threads"].items()
+        self.respawn()
+        self.assertIn(switches, Path(f"/proc/{master.pid}/task/{thread}/status").read_text(), "the thread has run since the last call")
+        self.finish(master, signal.SIGTERM)
+
+    def check_renewal(self):
+        self.until("the lease has passed", lambda: not (seen := self.observer.look(b"kept")).holders or seen.held > LEASE_MS + 200)
+        self.check(self.observer.release(b"kept", self.events("loaded")[0]["token"]).op == "R", "the lock was not renewed")
+        self.until("the loss is reported", lambda: self.events("lost"))
+
+    def test_master_renews_and_warns_once(self):
+        master = self.load(LEASE_MS / 1000, "--master")
+        self.check_renewal()
+        self.until("the master's threads exit", lambda: len(os.listdir(f"/proc/{master.pid}/task")) == 1)
+        self.assertEqual(self.output().count("set the uWSGI option py-call-uwsgi-fork-hooks"), 1)
+        self.finish(master, signal.SIGTERM)
+
+    def test_first_worker_keeps_the_lock_without_a_master(self):
+        first = self.load(LEASE_MS / 1000)
+        self.check_renewal()
+        self.assertNotIn("fork-hooks", self.output())
+        self.assertEqual([each["pid"] for each in self.events("forked") if each["held"]], [first.pid])
+
     def test_prefork(self):
-        self.serve(pause=0.5)
+        self.serve()
 
     def test_prefork_with_threads(self):
-        self.serve("--threads", 4, pause=0.5)
+        self.serve("--threads", 4)
 
     def test_prefork_with_fork_hooks(self):
         """The delay holds the GIL, so the background thread is certainly waiting for it when uWSGI is about to fork."""
-        self.serve("--threads", 4, "--py-call-uwsgi-fork-hooks", "--hook-post-app", "exec:sleep 0.3")
+        self.serve("--threads", 4, "--py-call-uwsgi-fork-hooks", *DELAY)
 
     def test_lazy_apps(self):
         self.serve("--lazy-apps")

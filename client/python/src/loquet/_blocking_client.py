@@ -23,6 +23,7 @@ from ._decorator import Key, KeySource, as_current, refuse_generator, refuse_uns
 from ._errors import Closed, Held, Invalid, LoquetError, Lost, Unavailable
 from ._holder import Holder, Status, quoted
 from ._io.blocking import BlockingDriver
+from ._io.uwsgi import driver_class
 from ._lock import AlreadyAcquired, BaseLock
 from ._reporter import check_callback
 
@@ -339,7 +340,7 @@ class Client(BaseClient):
                 self._drivers.pop(pid, None)
         if self._closed:
             raise Closed()
-        new = BlockingDriver(self._settings, self._reporter, self._network)
+        new = driver_class()(self._settings, self._reporter, self._network)
         if not sys.is_finalizing():  # finalize() may import a module, which is impossible by then.
             weakref.finalize(self, new.stop).atexit = False
         new.start()

@@ -105,7 +105,7 @@ class BlockingDriver(Driver):
         if not self.is_interrupted():
             return self
         if not self._spare:
-            spare = BlockingDriver(*self._spare_arguments)
+            spare = type(self)(*self._spare_arguments)
             spare.start()
             self._spare = spare
         return self._spare.usable()
@@ -418,7 +418,7 @@ class BlockingDriver(Driver):
             self._close_wakeups()
             open_gate(self._ended)
 
-    def _iterate_in_background(self, me: Caller, ready: Ready) -> bool:
+    def _iterate_in_background(self, me: Caller, ready: Ready | None) -> bool:
         try:
             has_run = self._iterate(me, ready)
             while self._notices:

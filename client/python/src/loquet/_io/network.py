@@ -37,6 +37,7 @@ class Network:
         self._by_descriptor: dict[int, Transport] = {}
         self.watched: tuple[tuple[int, int], ...] = ()  # (descriptor, events) pairs; replaced whenever they change
         self.before_close: Callable[[int], object] = bool  # called with each descriptor before it is closed
+        self.start_thread: Callable[[Callable[[], object]], bool] = start_thread  # runs name lookups
 
     @staticmethod
     def numeric_address(endpoint: Endpoint) -> Address | None:
@@ -130,7 +131,7 @@ class Network:
         # Prefer the socket module's function, which applications may wrap. A green one cannot run in a native thread.
         getaddrinfo: Callable[..., Any] = _socket.getaddrinfo if green.library() or sys.is_finalizing() else socket.getaddrinfo
         host = host_argument(endpoint.host) if sys.is_finalizing() else endpoint.host
-        if not start_thread(resolve):
+        if not self.start_thread(resolve):
             resolve()
 
 
