@@ -61,6 +61,19 @@ static void hold(struct call *call, const struct lq_operation_outcome *outcome)
     }
 }
 
+/* Returns whether a race may have led the client to a 0.1.0 server that cannot renew the call's lease. Only
+ * the model mixes the two: a real cluster with such a node is at level 1, and grants no such lease. */
+static bool is_stranded(const struct call *call)
+{
+    uint32_t lease_ms = call->params.lease_ms;
+    bool has_old = false;
+
+    for (size_t i = 0; i < model.n_addresses; i++) {
+        has_old |= model.is_old[i];
+    }
+    return has_old && (lease_ms % 1000 != 0 || lease_ms > LQ_LEASE_DIRECT_MAX_MS);
+}
+
 static void take_outcomes(void)
 {
     struct lq_operation_outcome outcome;
@@ -87,8 +100,9 @@ static void take_outcomes(void)
     }
     while ((lease = lq_core_take_lost(core, model.now_ms, &loss)) != NULL) {
         const struct call *call = LQ_CONTAINER(lease, struct call, lease);
-        LQ_FAST_ASSERT(loss == LOQUET_LOSS_POSSIBLE ? model.n_faults + model.n_outages > 0
-                                                    : !is_held(call));
+        LQ_FAST_ASSERT(loss == LOQUET_LOSS_POSSIBLE
+                           ? model.n_faults + model.n_outages > 0 || is_stranded(call)
+                           : !is_held(call));
     }
 }
 
