@@ -47,14 +47,20 @@ static bool has(const struct lq_held_keys *held, const void *key, size_t len, ui
 void lq_held_keys_explain(const struct lq_held_keys *held, const struct lq_request_params *acquire,
                           uint64_t now_ms, struct loquet_why *why)
 {
+    static const char own[] = "is held by this client; locks are not reentrant";
     char shown[LQ_KEY_SHOWN_MAX + 1];
+    size_t len = strlen(why->text);
 
     if (lq_error_class_get(why) != LOQUET_ERROR_HELD ||
         !has(held, acquire->key, acquire->key_len, now_ms)) {
         return;
     }
+    /* A message that starts with the key describes the holder. Keep it if there is room. */
+    if (why->text[0] == '\'' && len + strlen(". It ") + sizeof own <= sizeof why->text) {
+        (void)snprintf(why->text + len, sizeof why->text - len, ". It %s", own);
+        return;
+    }
     lq_printable_copy(shown, sizeof shown, acquire->key, acquire->key_len);
-    (void)snprintf(why->text, sizeof why->text,
-                   "'%s%s' is held by this client; locks are not reentrant", shown,
-                   acquire->key_len > LQ_KEY_SHOWN_MAX ? "..." : "");
+    (void)snprintf(why->text, sizeof why->text, "'%s%s' %s", shown,
+                   acquire->key_len > LQ_KEY_SHOWN_MAX ? "..." : "", own);
 }

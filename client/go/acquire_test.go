@@ -15,7 +15,7 @@ import (
 
 func TestHeldNamesTheHolder(t *testing.T) {
 	c, _ := setUp(t)
-	acquire(t, open(t, Config{Endpoints: c.pool.servers[0].String(), Name: " the\r\ntester "}), "k\x1b")
+	acquire(t, c, "k\x1b")
 	var failure *Error
 	eventually(timeout, func() bool { return errors.As(<-begin(background, c, "k\x1b"), &failure) && failure.Holder != nil })
 	failsWith(t, failure, "'k?' is held by the tester for", ErrHeld)

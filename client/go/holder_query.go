@@ -78,11 +78,15 @@ func (c *Client) heldError(key string, holder *Holder) *Error {
 	if holder != nil && holder.Holders == 0 {
 		holder = nil
 	}
+	const thisClient = "this client; locks are not reentrant"
 	by := "another client"
-	if c.locks.has(key) {
-		by = "this client; locks are not reentrant"
-	} else if holder != nil {
+	switch isOwn := c.locks.has(key); {
+	case holder != nil && isOwn:
+		by = holder.String() + ". It is held by " + thisClient
+	case holder != nil:
 		by = holder.String()
+	case isOwn:
+		by = thisClient
 	}
 	err := fail(ErrHeld, "%s is held by %s", quote(key), by)
 	err.Holder = holder

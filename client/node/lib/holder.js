@@ -46,7 +46,8 @@ function describe({ holder, holders, waiters }) {
  */
 function heldError(pool, key, state = stateOf(undefined)) {
   const isOurs = pool.locks.of(key).some(({ held }) => held);
-  const holder = isOurs ? 'this client; locks are not reentrant' : describe(state);
+  const before = state.holder ? `${describe(state)}. It is held by ` : '';
+  const holder = isOurs ? `${before}this client; locks are not reentrant` : describe(state);
   return new HeldError(`'${key}' is held by ${holder}`, { key, holder: state.holder });
 }
 
