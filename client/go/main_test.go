@@ -144,7 +144,7 @@ func open(t *testing.T, config Config) *Client {
 func setUp(t *testing.T, options ...string) (*Client, *process) {
 	t.Parallel()
 	endpoint, server := serve(t, options...)
-	return open(t, Config{Endpoints: endpoint}), server
+	return open(t, Config{Endpoints: endpoint, Name: " the\r\ntester "}), server
 }
 
 func acquire(t *testing.T, c *Client, key string, options ...Option) *Lock {
