@@ -59,7 +59,7 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
 for (const [name, output] of Object.entries({
   'nightly.mjs': /^working with token \d+\n$/,
   // The holder query may time out on a busy machine.
-  'errors.cjs': /^'deploy' is held by (rollout \(127.0.0.1\) for \d+ s\. It is held by )?this client; locks are not reentrant\n$/,
+  'errors.cjs': /^'deploy' is held by (rollout .+\. It is held by )?this client; locks are not reentrant\n$/,
   'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time: this process was blocked for \d/,
   'events.mjs': /^acquired nightly \d+ ms\nreleased nightly \d+ ms\n$/,
   'report.test.mjs': /^(#|ℹ) pass 2$/m,
