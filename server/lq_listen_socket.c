@@ -211,8 +211,9 @@ void lq_listen_log(int fd, const char *msg)
 
 bool lq_listen_is_public(int fd)
 {
-    struct sockaddr_storage address = {0};
+    struct sockaddr_storage address;
     socklen_t len = sizeof address;
+    memset(&address, 0, sizeof address);
     return fd >= 0 && getsockname(fd, (struct sockaddr *)&address, &len) == 0 &&
            !is_loopback((struct sockaddr *)&address);
 }
