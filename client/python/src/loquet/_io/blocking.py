@@ -42,7 +42,7 @@ Ready = Sequence[tuple[int, int]]
 _LINGER = 0.05  # The background thread leaves the sockets to the callers for this long after one of them has polled.
 _FRESH = 0.002  # If nobody has polled for this long, an iteration first reads what arrived in the meantime.
 _RETRY = 0.002  # how often a thread tries again if nobody will wake it
-_BATCH = 4  # Larger batches save little, and leave the server idle while the callers take turns.
+_BATCH = 8  # Larger batches save little, and leave the server idle while the callers take turns.
 _RECHECK = 1.0  # how often a sleeping caller checks for a fork, for signals, and for the end of the background thread
 
 
