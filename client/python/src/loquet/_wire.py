@@ -28,6 +28,9 @@ def _headers(**layouts: str) -> dict[str, Struct]:
 
 REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H")
 RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB")
+# By the first byte of a response: its opcode, how to unpack its header, the length of both, and its longest key.
+_LAYOUTS = {ord(op): (op, header.unpack_from, 1 + header.size, 0 if op in "PD" else KEY_MAX) for op, header in RESPONSES.items()}
+_new_tuple = tuple.__new__  # twice as fast as calling Response()
 
 
 class ProtocolError(Exception):
@@ -45,26 +48,39 @@ def encode(op: str, key: bytes, *numbers: int) -> bytes:
     return op.encode() + REQUESTS[op].pack(*numbers) + key + b"\n"
 
 
+# The two most frequent requests have encoders of their own, which are faster than `encode`.
+_pack_acquire, _pack_release = REQUESTS["A"].pack, REQUESTS["R"].pack
+
+
+def encode_acquire(key: bytes, wait: int, lease: int, owner: int) -> bytes:
+    return b"A" + _pack_acquire(wait, lease, owner) + key + b"\n"
+
+
+def encode_release(key: bytes, token: int) -> bytes:
+    return b"R" + _pack_release(token) + key + b"\n"
+
+
 def decode(data: bytes, at: int) -> tuple[Response, int] | None:
     """Decodes the frame at offset `at`. Returns the frame and the offset of the next, or None if it is incomplete."""
-    if at == len(data):
+    size = len(data)
+    if at == size:
         return None
-    op = chr(data[at])
-    header = RESPONSES.get(op)
-    if header is None:
+    layout = _LAYOUTS.get(data[at])
+    if layout is None:
         raise ProtocolError("an unknown opcode")
-    name_at = key_at = at + 1 + header.size
-    if len(data) < name_at:
+    op, unpack, header_size, key_max = layout
+    name_at = key_at = at + header_size
+    if size < name_at:
         return None
-    numbers = header.unpack_from(data, at + 1)
+    numbers = unpack(data, at + 1)
     if op == "W":
         if numbers[-1] > NAME_MAX:
             raise ProtocolError("a name that is too long")
         key_at += numbers[-1]
-    last = key_at + (0 if op in "PD" else KEY_MAX)
+    last = key_at + key_max
     end = data.find(b"\n", key_at, last + 1)
     if end < 0:
-        if len(data) > last:
+        if size > last:
             raise ProtocolError("a frame that is too long")
         return None
     key = data[key_at:end]
@@ -72,7 +88,6 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
         raise ProtocolError("an empty key")
     try:
         key.decode()
-        # This is twice as fast as calling Response().
-        return tuple.__new__(Response, (op, numbers, key, data[name_at:key_at].decode() if op == "W" else "")), end + 1
+        return _new_tuple(Response, (op, numbers, key, data[name_at:key_at].decode() if op == "W" else "")), end + 1
     except UnicodeDecodeError:
         raise ProtocolError("text that is not UTF-8") from None

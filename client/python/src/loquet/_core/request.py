@@ -14,7 +14,7 @@ from math import ceil, inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from .._errors import LoquetError
-from .._wire import Response, encode
+from .._wire import Response, encode, encode_acquire, encode_release
 from .scheduler import Operation
 
 if TYPE_CHECKING:
@@ -67,14 +67,16 @@ class Request:
 
     def frame(self) -> bytes:
         op = self.op
-        if op in "RW":
+        if op == "R":
+            return encode_release(self.key, self.number)
+        if op == "W":
             return encode(op, self.key, self.number)
         if op in "KLX":
             return encode(op, self.key, self.lease_ms // 1000 if op == "K" else self.lease_ms, self.number)
         # Send only the part of the wait that is left now (the "recompute the wait" rule).
         left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
         if op == "A":
-            return encode("A", self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
+            return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
         return encode("S", self.key, left_ms, self.lease_ms, self.limit, self.number)
 
     def fail(self, failure: Failure) -> None:
