@@ -44,6 +44,8 @@ def milliseconds(what: str, time: Seconds, minimum: int) -> int:
 
 
 def checked_int(what: str, number: int, minimum: int, maximum: int) -> int:
+    if type(number) is int and minimum <= number <= maximum:
+        return number
     if isinstance(number, bool) or not isinstance(number, int) or not minimum <= number <= maximum:
         raise Invalid(f"{what} must be an integer from {minimum} to {maximum}, not {number!r:.80}")
     return number

@@ -36,14 +36,17 @@ class IdempotentRequest:
     def run(self, operation: Operation, seconds: float) -> Generator[float, None, Response]:
         pool, scheduler, shortens = self._pool, self._pool.scheduler, False
         self._ends = scheduler.running + seconds
-        timeout = max(min(seconds, limits.REQUEST_TIMEOUT) / 3, limits.RESPONSE_MIN)
+        timeout = (seconds if seconds < limits.REQUEST_TIMEOUT else limits.REQUEST_TIMEOUT) / 3  # min() and max() are slow.
+        if timeout < limits.RESPONSE_MIN:
+            timeout = limits.RESPONSE_MIN
         while True:
             request = Request(operation, self._op, self._number, self._key, self._real_deadline())
             request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self.policy, self.extend_ms
             try:
                 pool.submit(request)
                 if request.is_open:
-                    yield min(scheduler.now + timeout, request.deadline)
+                    slow_at = scheduler.now + timeout
+                    yield slow_at if slow_at < request.deadline else request.deadline
                 if request.is_open:
                     yield from self._wait(request, inf if shortens else timeout)
             finally:

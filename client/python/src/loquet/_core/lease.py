@@ -116,7 +116,7 @@ class Lease(Timer):
             if not leases:
                 del self.core.leases[self.key]
         self.core.pool.renewing.pop(self, None)
-        if isinstance(self.renewal, _AutomaticRenewal):
+        if self.renewal and isinstance(self.renewal, _AutomaticRenewal):
             self.renewal.stop(self.error(self.loss or RELEASED))
 
     def lose(self, why: str) -> None:

@@ -65,6 +65,8 @@ def _has_patched(module: str, function: str, part: str) -> bool:
 
 def library(*, sockets: bool = True) -> type[_Gevent] | type[_Eventlet] | None:
     """Returns the library that has patched threads, if any. With `sockets`, patched sockets count too."""
+    if "gevent.monkey" not in sys.modules and "eventlet.patcher" not in sys.modules:
+        return None  # Every blocking call asks, so the usual case avoids the loop.
     for kind, module, function, threads in _PATCHERS:
         if module in sys.modules and (_has_patched(module, function, threads) or (sockets and _has_patched(module, function, "socket"))):
             return kind
