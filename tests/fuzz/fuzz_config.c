@@ -71,7 +71,10 @@ static void check_option(const struct lq_config *config, const struct lq_option 
     case LQ_OPTION_BYTES:
     case LQ_OPTION_TIME:
         memcpy(&number, field(config, option), sizeof number);
-        LQ_CHECK(number >= option->min && number <= option->max);
+        /* An option without a default, such as --reload, is 0 unless it is given. */
+        LQ_CHECK((number >= option->min && number <= option->max) ||
+                 (number == 0 && !lq_config_is_given(config, option->name) &&
+                  option->initial[0] == '\0'));
         break;
     case LQ_OPTION_ADDRESS:
     case LQ_OPTION_TEXT:
