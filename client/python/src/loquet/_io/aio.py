@@ -106,11 +106,7 @@ class AsyncDriver(Driver):
             self._is_running = False
 
     def _recover(self) -> None:
-        self.core.recover()
-        self.network.update_watched()
-        for connection in list(self.core.pool.connections):
-            if connection.input:
-                connection.receive()
+        super()._recover()
         self._timer_due, self._is_flush_pending, self._damaged = inf, False, False
 
     def _write(self, later: bool) -> None:

@@ -303,11 +303,7 @@ class BlockingDriver(Driver):
                 self._wake_thread()
 
     def _recover(self) -> None:
-        self.core.recover()
-        self.network.update_watched()
-        for connection in list(self.core.pool.connections):
-            if connection.input:
-                connection.receive()
+        super()._recover()
         for caller in [*self._active, *self._passive]:
             open_gate(caller[1])
         self._damaged = False

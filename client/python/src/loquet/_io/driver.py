@@ -55,6 +55,14 @@ class Driver:
         """Runs an overdue iteration in the calling thread, if that is possible."""
         raise NotImplementedError
 
+    def _recover(self) -> None:
+        """Repairs the core after an exception has interrupted an iteration, and handles the input that was left unread."""
+        self.core.recover()
+        self.network.update_watched()
+        for connection in list(self.core.pool.connections):
+            if connection.input:
+                connection.receive()
+
     def disown(self, why: str) -> None:
         """Gives up the locks and descriptors without running the core or sending anything."""
         if not self.disowned:
