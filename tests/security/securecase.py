@@ -3,6 +3,7 @@ import os
 import pathlib
 import signal
 import ssl
+import subprocess
 import sys
 import tempfile
 
@@ -11,6 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import lqadmin  # noqa: E402
 import lqcase  # noqa: E402
 import lqpki  # noqa: E402
+import lqserver  # noqa: E402
 import lqwire  # noqa: E402
 from lqcluster import Cluster, wait_until  # noqa: E402
 
@@ -70,6 +72,13 @@ class SecureCase(lqcase.LoquetCase):
         asker = lqadmin.AdminServer()
         asker.admin, asker.tls = server.admin, files and files.context()
         return asker.ask(method, path, body, timeout=lqadmin.PATIENCE)
+
+    def run_loquet(self, files, *words, timeout=60, **variables):
+        """Runs the CLI with the certificate in `files`, or without TLS if that is None."""
+        if files:
+            variables.update(LOQUET_TLS_CA=str(self.ca.path), LOQUET_TLS_CERT=str(files.cert), LOQUET_TLS_KEY=str(files.key))
+        return subprocess.run([os.environ["LOQUET"], *map(str, words)], env={**lqserver.environment(), **variables},
+                              capture_output=True, text=True, timeout=timeout, check=False)
 
     def reload(self, *servers, number=signal.SIGHUP):
         """Signals the servers to reload, and returns whether all of them accepted the new files."""

@@ -1,10 +1,6 @@
 """Tests that operators see both the identity and the address of a client with a certificate."""
-import os
-import subprocess
-
 from securecase import SecureCase, wait_until
 
-import lqserver
 import lqwire
 
 ADDRESS = "127.0.0.77"
@@ -18,10 +14,7 @@ class HolderAddress(SecureCase):
         return c
 
     def loquet(self, server, *words):
-        environment = {**lqserver.environment(), "LOQUET_ADMIN": "%s:%d" % server.admin, "LOQUET_ENDPOINTS": "%s:%d" % server.address,
-                       "LOQUET_TLS_CA": str(self.ca.path), "LOQUET_TLS_CERT": str(self.ops.cert), "LOQUET_TLS_KEY": str(self.ops.key)}
-        return subprocess.run([os.environ["LOQUET"], *words], env=environment, capture_output=True, text=True, timeout=60,
-                              check=False).stdout
+        return self.run_loquet(self.ops, *words, LOQUET_ADMIN="%s:%d" % server.admin, LOQUET_ENDPOINTS="%s:%d" % server.address).stdout
 
     def holder(self, server, key):
         holding = wait_until("the grant is applied", lambda: server.see("lock", key=key)["holding"])

@@ -1,11 +1,8 @@
 """Nodes move and are replaced under mTLS, where each certificate names only the host of its node."""
-import os
 import shutil
-import subprocess
 
 from securecase import SecureCase, wait_until
 
-import lqserver
 from lqcluster import Cluster, free_port
 
 
@@ -25,10 +22,7 @@ class MemberChanges(SecureCase):
 
     def member(self, *words):
         admins = ",".join("%s:%d" % node.admin for node in self.nodes.nodes.values())
-        environment = {**lqserver.environment(), "LOQUET_ADMIN": admins, "LOQUET_TLS_CA": str(self.ca.path),
-                       "LOQUET_TLS_CERT": str(self.ops.cert), "LOQUET_TLS_KEY": str(self.ops.key)}
-        return subprocess.run([os.environ["LOQUET"], "member", *map(str, words)], env=environment, capture_output=True, text=True,
-                              timeout=120, check=False)
+        return self.run_loquet(self.ops, "member", *words, timeout=120, LOQUET_ADMIN=admins)
 
     def change(self, *words):
         result = self.member(*words)

@@ -1,11 +1,7 @@
 """One identity that leaks locks or connections must not lock out another, in both modes."""
-import os
-import subprocess
-
 from securecase import SecureCase, wait_until
 
 import lqadmin
-import lqserver
 import lqwire
 
 LOCK_QUOTA = 7  # the FAILED reason
@@ -26,9 +22,7 @@ class QuotaCase(SecureCase):
         return cluster
 
     def loquet(self, server, files, *arguments):
-        environment = {**lqserver.environment(), "LOQUET_ENDPOINTS": "%s:%d" % server.address, "LOQUET_TLS_CA": str(self.ca.path),
-                       "LOQUET_TLS_CERT": str(files.cert), "LOQUET_TLS_KEY": str(files.key)}
-        return subprocess.run([os.environ["LOQUET"], *arguments], env=environment, capture_output=True, text=True, timeout=60, check=False)
+        return self.run_loquet(files, *arguments, LOQUET_ENDPOINTS="%s:%d" % server.address)
 
     def assertRefusals(self, server, quota, count):
         self.assertIn(f'loquet_quota_refusals_total{{quota="{quota}"}} {count}\n', self.ask(server, self.ops, "GET", "/metrics")[1])

@@ -1,18 +1,11 @@
 """Tests the warnings of the status, on every node and in `loquet status`. None of them changes the exit status."""
-import os
-import subprocess
-
 from securecase import SecureCase, wait_until
-
-import lqserver
 
 
 class Warnings(SecureCase):
     def loquet(self, servers, *words):
-        environment = {**lqserver.environment(), "LOQUET_ADMIN": ",".join("%s:%d" % server.admin for server in servers)}
-        if servers[0].tls:
-            environment.update(LOQUET_TLS_CA=str(self.ca.path), LOQUET_TLS_CERT=str(self.ops.cert), LOQUET_TLS_KEY=str(self.ops.key))
-        done = subprocess.run([os.environ["LOQUET"], *words], env=environment, capture_output=True, text=True, timeout=60, check=False)
+        admins = ",".join("%s:%d" % server.admin for server in servers)
+        done = self.run_loquet(self.ops if servers[0].tls else None, *words, LOQUET_ADMIN=admins)
         self.assertEqual(done.returncode, 0, done)
         return done.stdout
 
