@@ -49,7 +49,7 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link);
 void lq_session_set_client(struct lq_session *session, const char *known);
 
 /* Like lq_session_set_client, but for a client with a certificate. `names` holds the certificate's
- * names (see lq_acl.h), and the first of them identifies the client in output, together with `address`. The caller owns
+ * names (see lq_acl.h). The first name and `address` identify the client in output. The caller owns
  * `names` and must keep it valid until lq_session_closed. Only clients with a certificate are
  * subject to the ACL. */
 void lq_session_set_names(struct lq_session *session, const char *names, const char *address);
