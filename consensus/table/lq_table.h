@@ -229,8 +229,10 @@ struct lq_holder {
     uint32_t lease_ms;
     uint32_t node; /* node through which the client acquired the lock */
     uint16_t own_limit;
+    uint16_t value_len;
     uint8_t name_len;
-    const uint8_t *name; /* owned by the table, valid until the next command; NULL if unknown */
+    const uint8_t *name;  /* owned by the table, valid until the next command; NULL if unknown */
+    const uint8_t *value; /* owned like `name`; NULL if the grant has no value */
 };
 
 /* Fills `ret_holder` with the holder at `index`, where 0 is the oldest. If there is no such holder,
