@@ -25,6 +25,7 @@ REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "
 # Even with the best clock, a client may consider a lock held for at most this fraction of the lease.
 MAX_CLAIMED_FRACTION = 0.98
 POLL = 0.03
+LEVEL_3 = {"level": 3, "instance": 7}  # the traits of a server that supports every frame
 
 CASES = {}
 
@@ -96,10 +97,11 @@ class Scene:
         self.program, self.options = program, options
         self.servers, self.connections, self.requests, self.inbox = [], [], [], []
         self.trace, self.problems, self.began = [], [], now()
-        self.tokens = itertools.count(1001)
+        self.tokens, self.revisions = itertools.count(1001), itertools.count(101)
         self.cleanup, self.clients = contextlib.AsyncExitStack(), []
         self.on_probe, self.on_ping = Connection.complete_handshake, self.pong
-        self.on = {"W": self.succeed}  # Handlers by request kind. Requests without a handler are queued for next().
+        # Handlers by request kind. Requests without a handler are queued for next().
+        self.on = {"W": self.succeed, "O": self.succeed}
 
     def note(self, text):
         self.trace.append(f"{now() - self.began:7.3f} {text:.220}")
@@ -155,6 +157,8 @@ class Scene:
         # A client also sends a renewal (K) of token 0 to check whether a long lease is allowed.
         elif request.kind == "K" and request.number == 0:
             self.answer(request, "N")
+        elif request.kind == "O" and not server.ready:
+            self.fail(request, server.reason)
         else:
             self.on.get(request.kind, self.inbox.append)(request)
 
@@ -164,6 +168,10 @@ class Scene:
 
     def seen(self, kind):
         return [request for request in self.requests if request.kind == kind]
+
+    def watches(self):
+        """Returns the requests of all watches that can receive further events."""
+        return [watch for conn in self.connections for watch in conn.watches.values()]
 
     async def next(self, kind, seconds=TIMEOUT):
         """Waits for and returns the oldest request of this kind that the case has not consumed yet."""
@@ -190,13 +198,21 @@ class Scene:
         self.answer(ping, "P")
 
     def fail(self, request, reason):
-        request.conn.send(frames.failure(request, reason))
+        request.conn.fail(request, reason)
+
+    def event(self, watch, revision=None, instance=None, **state):
+        """Sends an event, by default with a new revision and the server's instance ID. Returns the revision."""
+        revision = next(self.revisions) if revision is None else revision
+        watch.conn.send(frames.event(watch, instance or watch.conn.server.instance, revision, **state))
+        return revision
 
     def succeed(self, request):
         if request.kind == "A":
             self.grant(request)
         elif request.kind == "W":
             request.conn.send(frames.holder(request))
+        elif request.kind == "O":
+            self.event(request)
         else:
             self.answer(request, "T" if request.kind == "C" else request.kind)
 

@@ -11,6 +11,7 @@ import sys
 import tempfile
 from pathlib import Path
 from time import monotonic as now
+from typing import NamedTuple
 from urllib.parse import quote, unquote
 
 from suite_paths import BUILD, C_BUILD, HERE, ROOT
@@ -35,6 +36,15 @@ def need(holds, problem, kind=Failure):
 def summary(passed=0, failed=0, skipped=0, retried=0):
     """Returns the final summary line of a script. Each case is counted exactly once."""
     return f"{passed} passed, {failed} failed, {skipped} skipped, {retried} retried"
+
+
+def encode(name, value):
+    """Returns a field's value as it appears in a command."""
+    if name in TIMES:
+        return round(value * 1000)
+    if name == "value":
+        return value.hex()
+    return quote("\n".join(value) if name == "keys" else str(value), safe="/:,")
 
 
 async def arrival(future, what, seconds=TIMEOUT):
@@ -78,14 +88,22 @@ def drivers(names):
     return [found[name].build() for name in names or [name for name in found if name != "planted"]]
 
 
+class Notice(NamedTuple):
+    """A line that a driver wrote at time `at` about a call in progress. `word` is "event", "elected" or "deposed"."""
+    word: str
+    fields: dict
+    at: float
+
+
 class Call:
     """A command sent to a driver. Awaiting it sets `word` (the result, such as "ok"), `fields` and `ended`. The command
-    took effect between the times `began` and `ended`.
+    took effect between the times `began` and `ended`. `notices` has the lines that `observe` and `lead` write meanwhile.
     """
 
     def __init__(self, number, verb, asked, note):
         self.number, self.verb, self.asked, self.note = number, verb, asked, note
         self.began, self.ended, self.word, self.fields = now(), None, None, {}
+        self.notices = []
         self.over = asyncio.get_running_loop().create_future()
 
     def __await__(self):
@@ -106,9 +124,13 @@ class Call:
         self.note(f"{self.number} {word} {fields}")
         self.over.set_result(None)
 
+    def notify(self, word, fields):
+        self.note(f"* {word} {fields}")
+        self.notices.append(Notice(word, fields, now()))
+
     async def gives(self, *words):
         await self
-        kind = Lie if (self.verb, self.word) == ("acquire", "ok") else Failure
+        kind = Lie if self.word == "ok" and self.verb in ("acquire", "acquire_all", "campaign") else Failure
         need(self.word in words, f"{self.verb} gave {self.word}, not {' or '.join(words)}: {self.text!r}", kind)
         need(self.text or self.word in ("ok", "none", "cancelled", "unsupported"), f"{self.word} without a message")
         return self
@@ -164,8 +186,7 @@ class Program:
 
     def call(self, verb, note=lambda text: None, **fields):
         call = Call(str(next(self.numbers)), verb, fields, note)
-        words = [f"{name}={round(value * 1000) if name in TIMES else quote(str(value), safe='/:,')}" for name, value in fields.items()]
-        line = " ".join([call.number, verb, *words])
+        line = " ".join([call.number, verb, *(f"{name}={encode(name, value)}" for name, value in fields.items())])
         note(line)
         if self.reading.done() or self.process.stdin.is_closing():
             call.end("nothing", {"text": "the driver has exited"})
@@ -182,6 +203,8 @@ class Program:
                 if (number, word) == ("*", "lost"):
                     self.losses[fields["lock"]].append(now())
                     self.loss_texts[fields["lock"]] = fields.get("text", "")
+                elif number == "*" and word in ("event", "elected", "deposed"):
+                    self.calls[fields.pop("call")].notify(word, fields)
                 else:
                     self.calls.pop(number).end(word, fields)
             except (ValueError, KeyError):
@@ -213,6 +236,22 @@ class Client:
     def acquire(self, key="job", verb="acquire", **numbers):
         numbers = {"wait": 0, "lease": 30, "limit": 1, "keep": 0, **numbers}
         return self.call(verb, client=self.name, lock=self.program.name(), key=key, **numbers)
+
+    def acquire_all(self, keys, **numbers):
+        numbers = {"wait": 0, "lease": 30, "limit": 1, "keep": 0, **numbers}
+        return self.call("acquire_all", client=self.name, lock=self.program.name(), keys=keys, **numbers)
+
+    def campaign(self, key="job", value=b"me", lease=30):
+        return self.call("campaign", client=self.name, lock=self.program.name(), key=key, value=value, lease=lease)
+
+    def lead(self, key="job", value=b"me", lease=30):
+        return self.call("lead", client=self.name, key=key, value=value, lease=lease)
+
+    def leader(self, key="job"):
+        return self.call("leader", client=self.name, key=key)
+
+    def observe(self, key="job"):
+        return self.call("observe", client=self.name, key=key)
 
     def adopt(self, token, key="job", lease=30, keep=0):
         return self.call("adopt", client=self.name, lock=self.program.name(), key=key, token=token, lease=lease, keep=keep)

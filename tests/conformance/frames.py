@@ -8,6 +8,9 @@ from driver_process import Failure, need
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
+MAX_WATCHES = 13  # another such reason
+EVERY_CHANGE, FORCED_RELEASES, ONCE = range(3)  # modes of a watch
+VALUE_MAX = 1024
 SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes in an ERROR frame
 EXPIRED = 2  # the readiness in an INFO frame
 OTHER_HOLDER = "web-3/4711 rollout"
@@ -15,26 +18,35 @@ OTHER_HOLDER = "web-3/4711 rollout"
 HEADERS = {
     "A": (">BBQ", "wait lease number"), "S": (">IIHQ", "wait lease limit number"), "K": (">BQ", "lease number"),
     "L": (">IQ", "lease number"), "R": (">Q", "number"), "C": (">Q", "number"), "P": (">Q", "number"), "W": (">H", "number"), "I": ("", ""),
-    "X": (">IQ", "lease number"),
+    "X": (">IQ", "lease number"), "V": (">IIHQH", "wait lease limit number value_len"), "O": (">BQ", "mode number"), "U": (">Q", "number"),
 }
 
 
 @dataclasses.dataclass(eq=False)
 class Request:
-    """A decoded request, received on `conn` at time `at`. `number` is its owner, token, nonce or index. Times are in seconds."""
+    """A decoded request, received on `conn` at time `at`. `number` is its owner, token, nonce, index or watch ID.
+
+    Times are in seconds.
+    """
     op: str
     key: bytes
     number: int = 0
     wait: float = 0
     lease: float = 0
     limit: int = 1
+    mode: int = 0
+    value: bytes = b""
     conn: object = None
     at: float = 0
 
     @property
+    def value_len(self):
+        return len(self.value)
+
+    @property
     def kind(self):
-        """The opcode with variants folded together: "A" for any acquire (A, S) and "K" for any renewal (K, L, X)."""
-        return {"S": "A", "L": "K", "X": "K"}.get(self.op, self.op)
+        """The opcode with variants folded together: "A" for any acquire (A, S, V) and "K" for any renewal (K, L, X)."""
+        return {"S": "A", "V": "A", "L": "K", "X": "K"}.get(self.op, self.op)
 
     def __str__(self):
         return " ".join([self.op, *(f"{name}={getattr(self, name)}" for name in HEADERS[self.op][1].split()), repr(self.key)])
@@ -51,12 +63,17 @@ def take(buffer):
     need(op in HEADERS, f"invalid opcode at the start of {bytes(buffer[:20])}")
     layout, names = HEADERS[op]
     size = 1 + struct.calcsize(layout)
-    end = buffer.find(b"\n", size)
+    if len(buffer) < size:
+        return None
+    fields = dict(zip(names.split(), struct.unpack_from(layout, buffer, 1)))
+    key_at = size + fields.pop("value_len", 0)
+    need(key_at - size <= VALUE_MAX, f"a value of {key_at - size} bytes")
+    end = buffer.find(b"\n", key_at)
     if end < 0:
         return None
-    request = Request(op, bytes(buffer[size:end]), **dict(zip(names.split(), struct.unpack_from(layout, buffer, 1))))
+    request = Request(op, bytes(buffer[key_at:end]), value=bytes(buffer[size:key_at]), **fields)
     del buffer[:end + 1]
-    if op in "SLX":
+    if op in "SVLX":
         request.wait, request.lease = request.wait / 1000, request.lease / 1000
     _check(request)
     return request
@@ -66,6 +83,7 @@ def _check(request):
     least, most = {"P": (0, 0), "I": (0, 1024)}.get(request.op, (1, 1024))
     need(least <= len(request.key) <= most, f"{request.op} with {len(request.key)} bytes after its header")
     need(request.lease or request.op not in "AK", f"{request.op} with the lease 0")
+    need(request.mode <= ONCE, f"a watch with the mode {request.mode}")
     if request.op != "I":
         try:
             request.key.decode()
@@ -90,6 +108,11 @@ def failure(request, reason):
 
 def holder(request, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), holders=1, limit=1, waiters=0):
     return struct.pack(">cHHHIQIB", b"W", request.number, holders, limit, waiters, 720_000, 9000, len(name)) + name + request.key + b"\n"
+
+
+def event(watch, instance, revision, holders=1, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), value=b""):
+    name, value = (name, value) if holders else (b"", b"")
+    return struct.pack(">cQQQHBH", b"O", watch.number, instance, revision, holders, len(name), len(value)) + name + value + watch.key + b"\n"
 
 
 def info(ready, level=2):

@@ -54,6 +54,7 @@ class Connection(asyncio.Protocol):
         self.server, self.scene = server, server.scene
         self.buffer, self.name = bytearray(), None
         self.opened, self.closed = now(), None
+        self.watches = {}  # (ID, key) -> the request of each watch that can receive further events
         self.knows_level_3 = False  # The client has sent the probe for feature level 3.
         self.is_established = self.is_shut = self.is_mute = False
         self.is_forgotten = False  # Respond to the next bytes with a reset, like a gateway that has dropped its state.
@@ -79,6 +80,7 @@ class Connection(asyncio.Protocol):
 
     def connection_lost(self, error):
         self.closed = now()
+        self.watches.clear()
         self.note("closed")
 
     def data_received(self, data):
@@ -103,10 +105,14 @@ class Connection(asyncio.Protocol):
         self.note(f"got {request}")
         need(self.is_established or request.op in "PI", f"{request.op} was sent before the first pong")
         need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not support it")
-        need(request.op != "X" or self.level >= 3, "extend-only (X) was sent before an INFO frame announced feature level 3")
+        need(request.op not in "XVOU" or self.level >= 3, f"{request.op} was sent before an INFO frame announced feature level 3")
         self.scene.requests.append(request)
+        if request.op == "O" and request.mode != frames.ONCE:
+            self.watches[request.number, request.key] = request
         if request.op == "I":
             self.name = request.key
+        elif request.op == "U":
+            self.watches.pop((request.number, request.key), None)
         elif request.op != "P":
             self.scene.take(request)
         elif request.number == frames.PROBE_3 and self.server.instance is not None:
@@ -131,16 +137,23 @@ class Connection(asyncio.Protocol):
             self.note(f"sent {data[:60]}")
             (self.tls.send if self.tls else self.transport.write)(data)
 
+    def fail(self, request, reason):
+        if request.op == "O":
+            self.watches.pop((request.number, request.key), None)
+        self.send(frames.failure(request, reason))
+
     def end(self, code=None):
         """Sends an ERROR frame if `code` is given, shuts down the write side, and discards further input."""
         if code is not None:
             self.send(frames.error(code))
         self.is_shut = True
+        self.watches.clear()
         with contextlib.suppress(OSError):
             self.transport.write_eof()
 
     def cut(self):
         self.is_shut = True
+        self.watches.clear()
         reset(self.transport)
 
 
@@ -167,10 +180,13 @@ class Server:
         return [conn for conn in self.scene.connections if conn.server is self]
 
     def announce(self, ready):
+        """Reports a change of readiness or feature level. A server that is no longer ready also ends its watches."""
         self.ready = ready
         for conn in self.connections():
             if conn.is_established:
                 conn.send(frames.info(ready, conn.level))
+            for watch in list(conn.watches.values()) if ready != 1 else []:
+                conn.fail(watch, frames.STOPPING if ready == frames.EXPIRED else self.reason)
 
     def close(self):
         (self.listener or self.socket).close()

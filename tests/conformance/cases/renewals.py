@@ -9,9 +9,7 @@ from time import monotonic as now
 
 import frames
 from driver_process import Lie, need
-from case_fixture import REQUEST_TIMEOUT, case, took, until
-
-LEVEL_3 = {"level": 3, "instance": 7}
+from case_fixture import LEVEL_3, REQUEST_TIMEOUT, case, took, until
 
 
 def ops(s):
@@ -40,6 +38,7 @@ async def duplicate_is_extend_only(s):
 @case("Extend-only suffices to auto-renew or extend a grant, even if a longer lease stays", why=("keep", "long"), answer="KX")
 async def extension_suffices(s, why, answer):
     s.on["K"] = lambda request: s.answer(request, answer)
+    s.on["O"] = lambda watch: s.fail(watch, frames.NO_RIGHT)  # Only the timer may keep the lock.
     client = await s.start(**LEVEL_3)
     lock = await (s.hold(client, lease=2, keep=1) if why == "keep" else s.hold(client, lease=1800))
     await asyncio.sleep(2.2 if why == "keep" else 0)
@@ -140,6 +139,7 @@ async def bare_token(s, level):
 @case("At feature level 3 a lease that exceeds a lowered max_lease is not renewed as \"the lease it has\"")
 async def max_lease_lowered(s):
     s.on["K"] = lambda request: s.fail(request, frames.RANGE)
+    s.on["O"] = lambda watch: s.fail(watch, frames.NO_RIGHT)  # A renewal that an event causes must not count as a retry.
     client = await s.start(**LEVEL_3)
     lock = await s.hold(client, lease=2, keep=1)
     await until("the loss is reported", lambda: client.losses(lock))
