@@ -1,10 +1,10 @@
 /* A table-driven frame codec. Each opcode has a layout string that lists its header fields in wire
  * order:
  *
- *   u8    w wait_s, l lease_s, c code, v level, y ready, f failed_op, n name_len
- *   u16   m limit, x index, h holders
+ *   u8    w wait_s, l lease_s, c code, v level, y ready, f failed_op, n name_len, M mode
+ *   u16   m limit, x index, h holders, V value_len
  *   u32   q waiters, W wait_ms, L lease_ms
- *   u64   o owner, t token, d held_ms
+ *   u64   o owner, t token, d held_ms, i instance, r revision
  *
  * The layout also specifies the body between the header and the line feed. The decoder skips the
  * fixed-size header before it searches for the line feed, because header bytes may be 0x0A. */
@@ -22,6 +22,8 @@ enum body {
     BODY_NONE,      /* the line feed directly follows the header */
     BODY_TEXT,      /* 0 to LQ_KEY_MAX bytes of human-readable text */
     BODY_NAMED_KEY, /* a name, whose length is the last header byte, followed by a key */
+    BODY_VALUE_KEY, /* a value, whose length is the last two header bytes, followed by a key */
+    BODY_NAMED_VALUE_KEY, /* like BODY_VALUE_KEY, after a name whose length precedes the value's */
 };
 
 struct layout {
@@ -32,11 +34,19 @@ struct layout {
 };
 
 static const struct layout requests[] = {
-    {LQ_OP_ACQUIRE, 11, BODY_KEY, "wlo"}, {LQ_OP_RELEASE, 9, BODY_KEY, "t"},
-    {LQ_OP_RENEW, 10, BODY_KEY, "lt"},    {LQ_OP_CANCEL, 9, BODY_KEY, "o"},
-    {LQ_OP_PING, 9, BODY_NONE, "o"},      {LQ_OP_INFO, 1, BODY_TEXT, ""},
-    {LQ_OP_SHARE, 19, BODY_KEY, "WLmo"},  {LQ_OP_EXTEND, 13, BODY_KEY, "Lt"},
-    {LQ_OP_WHO, 3, BODY_KEY, "x"},        {LQ_OP_EXTEND_ONLY, 13, BODY_KEY, "Lt"},
+    {LQ_OP_ACQUIRE, 11, BODY_KEY, "wlo"},
+    {LQ_OP_RELEASE, 9, BODY_KEY, "t"},
+    {LQ_OP_RENEW, 10, BODY_KEY, "lt"},
+    {LQ_OP_CANCEL, 9, BODY_KEY, "o"},
+    {LQ_OP_PING, 9, BODY_NONE, "o"},
+    {LQ_OP_INFO, 1, BODY_TEXT, ""},
+    {LQ_OP_SHARE, 19, BODY_KEY, "WLmo"},
+    {LQ_OP_EXTEND, 13, BODY_KEY, "Lt"},
+    {LQ_OP_WHO, 3, BODY_KEY, "x"},
+    {LQ_OP_EXTEND_ONLY, 13, BODY_KEY, "Lt"},
+    {LQ_OP_VALUE, 21, BODY_VALUE_KEY, "WLmoV"},
+    {LQ_OP_WATCH, 10, BODY_KEY, "Mo"},
+    {LQ_OP_UNWATCH, 9, BODY_KEY, "o"},
 };
 
 static const struct layout responses[] = {
@@ -53,6 +63,7 @@ static const struct layout responses[] = {
     {LQ_OP_WHO, 24, BODY_NAMED_KEY, "xhmqdLn"},
     {LQ_OP_EXTEND_ONLY, 9, BODY_KEY, "t"},
     {LQ_OP_INSTANCE, 9, BODY_NONE, "o"},
+    {LQ_OP_WATCH, 30, BODY_NAMED_VALUE_KEY, "oirhnV"},
 };
 
 /* The frame layouts of one direction: requests or responses. */
@@ -81,116 +92,55 @@ static enum lq_decoded bad(struct lq_frame *ret_frame, uint8_t op, enum lq_wire_
     return LQ_DECODED_BAD;
 }
 
+/* Calls FIELD(letter, member, bits) for each header field. */
+#define HEADER_FIELDS(FIELD)                                                                       \
+    FIELD('w', wait_s, 8)                                                                          \
+    FIELD('l', lease_s, 8)                                                                         \
+    FIELD('c', code, 8)                                                                            \
+    FIELD('v', level, 8)                                                                           \
+    FIELD('y', ready, 8)                                                                           \
+    FIELD('f', failed_op, 8)                                                                       \
+    FIELD('n', name_len, 8)                                                                        \
+    FIELD('M', mode, 8)                                                                            \
+    FIELD('m', limit, 16)                                                                          \
+    FIELD('x', index, 16)                                                                          \
+    FIELD('h', holders, 16)                                                                        \
+    FIELD('V', value_len, 16)                                                                      \
+    FIELD('q', waiters, 32)                                                                        \
+    FIELD('W', wait_ms, 32)                                                                        \
+    FIELD('L', lease_ms, 32)                                                                       \
+    FIELD('o', owner, 64)                                                                          \
+    FIELD('t', token, 64)                                                                          \
+    FIELD('d', held_ms, 64)                                                                        \
+    FIELD('i', instance, 64)                                                                       \
+    FIELD('r', revision, 64)
+
 static void read_field(struct lq_reader *reader, char field, struct lq_frame *frame)
 {
+#define READ(letter, member, bits)                                                                 \
+    case letter:                                                                                   \
+        frame->member = lq_read_u##bits(reader);                                                   \
+        break;
     switch (field) {
-    case 'w':
-        frame->wait_s = lq_read_u8(reader);
-        break;
-    case 'l':
-        frame->lease_s = lq_read_u8(reader);
-        break;
-    case 'c':
-        frame->code = lq_read_u8(reader);
-        break;
-    case 'v':
-        frame->level = lq_read_u8(reader);
-        break;
-    case 'y':
-        frame->ready = lq_read_u8(reader);
-        break;
-    case 'f':
-        frame->failed_op = lq_read_u8(reader);
-        break;
-    case 'o':
-        frame->owner = lq_read_u64(reader);
-        break;
-    case 't':
-        frame->token = lq_read_u64(reader);
-        break;
-    case 'n':
-        frame->name_len = lq_read_u8(reader);
-        break;
-    case 'm':
-        frame->limit = lq_read_u16(reader);
-        break;
-    case 'x':
-        frame->index = lq_read_u16(reader);
-        break;
-    case 'h':
-        frame->holders = lq_read_u16(reader);
-        break;
-    case 'q':
-        frame->waiters = lq_read_u32(reader);
-        break;
-    case 'W':
-        frame->wait_ms = lq_read_u32(reader);
-        break;
-    case 'L':
-        frame->lease_ms = lq_read_u32(reader);
-        break;
-    case 'd':
-        frame->held_ms = lq_read_u64(reader);
-        break;
+        HEADER_FIELDS(READ)
     default:
         LQ_BUG("unknown frame field");
     }
+#undef READ
 }
 
 static void write_field(struct lq_writer *writer, char field, const struct lq_frame *frame)
 {
+#define WRITE(letter, member, bits)                                                                \
+    case letter:                                                                                   \
+        lq_write_u##bits(writer, frame->member);                                                   \
+        break;
     switch (field) {
-    case 'w':
-        lq_write_u8(writer, frame->wait_s);
-        break;
-    case 'l':
-        lq_write_u8(writer, frame->lease_s);
-        break;
-    case 'c':
-        lq_write_u8(writer, frame->code);
-        break;
-    case 'v':
-        lq_write_u8(writer, frame->level);
-        break;
-    case 'y':
-        lq_write_u8(writer, frame->ready);
-        break;
-    case 'f':
-        lq_write_u8(writer, frame->failed_op);
-        break;
-    case 'o':
-        lq_write_u64(writer, frame->owner);
-        break;
-    case 't':
-        lq_write_u64(writer, frame->token);
-        break;
-    case 'n':
-        lq_write_u8(writer, frame->name_len);
-        break;
-    case 'm':
-        lq_write_u16(writer, frame->limit);
-        break;
-    case 'x':
-        lq_write_u16(writer, frame->index);
-        break;
-    case 'h':
-        lq_write_u16(writer, frame->holders);
-        break;
-    case 'q':
-        lq_write_u32(writer, frame->waiters);
-        break;
-    case 'W':
-        lq_write_u32(writer, frame->wait_ms);
-        break;
-    case 'L':
-        lq_write_u32(writer, frame->lease_ms);
-        break;
-    case 'd':
-        lq_write_u64(writer, frame->held_ms);
-        break;
+        HEADER_FIELDS(WRITE)
     default:
         LQ_BUG("unknown frame field");
     }
+#undef WRITE
 }
 
 /* Returns true if the one-byte lease field has been received and is 0. The lease is the last u8
@@ -205,16 +155,31 @@ static int lease_is_zero(const struct layout *layout, const uint8_t *bytes, size
     return 0;
 }
 
+static bool has_value(const struct layout *layout)
+{
+    return layout->body == BODY_VALUE_KEY || layout->body == BODY_NAMED_VALUE_KEY;
+}
+
 /* Returns the length of the name that precedes the key. `bytes` must hold the complete header. */
 static size_t name_len_of(const struct layout *layout, const uint8_t *bytes)
 {
+    if (layout->body == BODY_NAMED_VALUE_KEY) {
+        return bytes[layout->header_len - 3];
+    }
     return layout->body == BODY_NAMED_KEY ? bytes[layout->header_len - 1] : 0;
 }
 
-/* Returns the maximum length of the body, which lies between the header and the line feed. */
-static size_t body_max(const struct layout *layout, size_t name_len)
+/* Like name_len_of, for the value. */
+static size_t value_len_of(const struct layout *layout, const uint8_t *bytes)
 {
-    return layout->body == BODY_NONE ? 0 : name_len + LQ_KEY_MAX;
+    const uint8_t *end = bytes + layout->header_len;
+    return has_value(layout) ? (size_t)end[-2] << 8 | end[-1] : 0;
+}
+
+/* Returns the maximum length of the key or text. */
+static size_t key_max(const struct layout *layout)
+{
+    return layout->body == BODY_NONE ? 0 : LQ_KEY_MAX;
 }
 
 /* Validates a complete key. Returns LQ_WIRE_OK or the error to report. */
@@ -226,19 +191,21 @@ static enum lq_wire_error check_key(const uint8_t *bytes, size_t len)
     return lq_key_is_utf8(bytes, len) ? LQ_WIRE_OK : LQ_WIRE_KEY_NOT_UTF8;
 }
 
-/* Validates a complete frame body. Returns LQ_WIRE_OK or the error to report. */
+/* Validates a complete body of `len` bytes, whose key starts at `key_at`. Returns LQ_WIRE_OK or the
+ * error to report. */
 static enum lq_wire_error check_body(enum body body, const uint8_t *bytes, size_t len,
-                                     size_t name_len)
+                                     size_t name_len, size_t key_at)
 {
-    if (body != BODY_KEY && body != BODY_NAMED_KEY) {
+    if (body == BODY_NONE || body == BODY_TEXT) {
         return LQ_WIRE_OK;
     }
-    if (len <= name_len) {
+    if (len <= key_at) {
         return LQ_WIRE_EMPTY_KEY;
     }
-    return name_len > 0 && !lq_key_is_utf8(bytes, name_len)
+    return name_len > 0 &&
+                   (!lq_key_is_utf8(bytes, name_len) || memchr(bytes, '\n', name_len) != NULL)
                ? LQ_WIRE_KEY_NOT_UTF8
-               : check_key(bytes + name_len, len - name_len);
+               : check_key(bytes + key_at, len - key_at);
 }
 
 /* Decodes a frame of which at least the opcode has arrived. `layout` is NULL if that is unknown. */
@@ -247,7 +214,7 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
 {
     struct lq_reader reader = lq_reader_of(bytes, len);
     const uint8_t *body, *end;
-    size_t room, max, name_len, body_len;
+    size_t room, max, name_len, value_len, key_at, skip, body_len;
     enum lq_wire_error fault;
 
     if (layout == NULL) {
@@ -256,25 +223,35 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
     if (lease_is_zero(layout, bytes, len)) {
         return bad(ret_frame, bytes[0], LQ_WIRE_LEASE_ZERO);
     }
-    if (len <= layout->header_len) {
+    if (len < layout->header_len) {
         return LQ_DECODED_MORE;
+    }
+    name_len = name_len_of(layout, bytes);
+    value_len = value_len_of(layout, bytes);
+    if (value_len > LQ_VALUE_MAX) {
+        return bad(ret_frame, bytes[0], LQ_WIRE_VALUE_TOO_LONG);
     }
     body = bytes + layout->header_len;
     room = len - layout->header_len;
-    name_len = name_len_of(layout, bytes);
-    max = body_max(layout, name_len);
-    end = memchr(body, '\n', room <= max ? room : max + 1);
+    key_at = name_len + value_len;
+    skip = has_value(layout) ? key_at : 0; /* a value may contain line feeds */
+    if (room <= skip) {
+        return LQ_DECODED_MORE;
+    }
+    max = key_at + key_max(layout);
+    end = memchr(body + skip, '\n', (room <= max ? room : max + 1) - skip);
     if (end == NULL) {
         return room > max ? bad(ret_frame, bytes[0], LQ_WIRE_KEY_TOO_LONG) : LQ_DECODED_MORE;
     }
     body_len = (size_t)(end - body);
-    fault = check_body(layout->body, body, body_len, name_len);
+    fault = check_body(layout->body, body, body_len, name_len, key_at);
     if (fault != LQ_WIRE_OK) {
         return bad(ret_frame, bytes[0], fault);
     }
-    *ret_frame = (struct lq_frame){.key_len = (uint16_t)(body_len - name_len),
-                                   .key = body + name_len,
-                                   .name = name_len > 0 ? body : NULL};
+    *ret_frame = (struct lq_frame){.key_len = (uint16_t)(body_len - key_at),
+                                   .key = body + key_at,
+                                   .name = name_len > 0 ? body : NULL,
+                                   .value = value_len > 0 ? body + name_len : NULL};
     ret_frame->op = lq_read_u8(&reader);
 #pragma GCC unroll 4
     for (size_t i = 0, n = strlen(layout->fields); i < n; i++) {
@@ -291,7 +268,7 @@ static size_t encode(const struct layout *layout, const struct lq_frame *frame, 
     struct lq_writer writer = lq_writer_of(ret_bytes, cap);
 
     LQ_CHECK(layout != NULL);
-    LQ_CHECK(frame->key_len <= body_max(layout, 0));
+    LQ_CHECK(frame->key_len <= key_max(layout));
     lq_write_u8(&writer, frame->op);
 #pragma GCC unroll 4
     for (size_t i = 0, n = strlen(layout->fields); i < n; i++) {
@@ -299,6 +276,10 @@ static size_t encode(const struct layout *layout, const struct lq_frame *frame, 
     }
     if (frame->name_len > 0) {
         lq_write_bytes(&writer, frame->name, frame->name_len);
+    }
+    if (has_value(layout) && frame->value_len > 0) {
+        LQ_CHECK(frame->value_len <= LQ_VALUE_MAX);
+        lq_write_bytes(&writer, frame->value, frame->value_len);
     }
     lq_write_bytes(&writer, frame->key, frame->key_len);
     lq_write_u8(&writer, '\n');
@@ -355,7 +336,7 @@ const char *lq_wire_error_text(uint8_t code)
     case LQ_WIRE_OK:
         return "no error";
     case LQ_WIRE_UNKNOWN_OP:
-        return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W or X";
+        return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W, X, V, O or U";
     case LQ_WIRE_EMPTY_KEY:
         return "empty key: a key must have 1 to 1024 bytes";
     case LQ_WIRE_KEY_TOO_LONG:
@@ -378,6 +359,8 @@ const char *lq_wire_error_text(uint8_t code)
         return "the client certificate of this connection is no longer accepted";
     case LQ_WIRE_CONNECTION_QUOTA:
         return "this client's identity has reached its connection quota (see connection_quota)";
+    case LQ_WIRE_VALUE_TOO_LONG:
+        return "value too long: a value must have at most 1024 bytes";
     }
     return "unknown error code";
 }

@@ -1,6 +1,6 @@
 /* Encoding and decoding of the client protocol's requests and responses, as specified in
  * docs/protocol.md. This module does no I/O. A frame consists of a fixed-size header, a body (a
- * key, a text or nothing) and a line feed. */
+ * key, a text or nothing) and a line feed. In some frames, a name or a value precedes the key. */
 #ifndef LQ_FRAME_H
 #define LQ_FRAME_H
 
@@ -32,6 +32,16 @@ enum lq_op {
      * so nothing changed. */
     LQ_OP_EXTEND_ONLY = 'X',
     LQ_OP_INSTANCE = 'D', /* response: the cluster's instance id */
+    LQ_OP_VALUE = 'V',    /* request: like SHARE, with a value */
+    LQ_OP_WATCH = 'O',    /* request: starts a watch; response: one of its events */
+    LQ_OP_UNWATCH = 'U',  /* request only: ends a watch */
+};
+
+/* Which events a watch delivers after its first, which is the key's current state. */
+enum lq_watch_mode {
+    LQ_WATCH_CHANGES = 0, /* one after each change of the holders */
+    LQ_WATCH_FORCED = 1,  /* one after each forced release */
+    LQ_WATCH_ONCE = 2,    /* none */
 };
 
 /* Error codes of the ERROR frame. */
@@ -49,6 +59,7 @@ enum lq_wire_error {
     LQ_WIRE_NEEDS_TLS = 10,
     LQ_WIRE_CERTIFICATE = 11,      /* the connection's certificate is no longer accepted */
     LQ_WIRE_CONNECTION_QUOTA = 12, /* sent only in response to LQ_PROBE_3_NONCE */
+    LQ_WIRE_VALUE_TOO_LONG = 13,
 };
 
 /* Reason codes of the FAILED frame. Later versions may add codes. Every code means that the request
@@ -63,7 +74,7 @@ enum lq_wire_reason {
     /* the server grants nothing yet, because locks from before a restart or restore may still be
      * held */
     LQ_REASON_QUARANTINE = 6,
-    /* The remaining reasons replace BUSY for clients that have sent LQ_PROBE_3_NONCE. Each names the
+    /* Reasons 7 to 12 replace BUSY for clients that have sent LQ_PROBE_3_NONCE. Each names the
      * option whose limit the acquire would exceed. */
     LQ_REASON_LOCK_QUOTA = 7,
     LQ_REASON_MAX_KEYS = 8,
@@ -71,6 +82,7 @@ enum lq_wire_reason {
     LQ_REASON_MAX_WAITERS = 10,
     LQ_REASON_MAX_STATE_BYTES = 11,
     LQ_REASON_MAX_REQUESTS = 12,
+    LQ_REASON_MAX_WATCHES = 13, /* only for WATCH */
 };
 
 /* Returns true if a FAILED frame with this reason has the meaning of BUSY. */
@@ -95,7 +107,8 @@ static inline bool lq_reason_is_limit(uint64_t reason)
  * grant times. */
 #define LQ_HELD_UNKNOWN UINT64_MAX
 
-/* A decoded request or response. Fields that its opcode does not use are 0. */
+/* A decoded request or response. Fields that its opcode does not use are 0. VALUE has all the fields
+ * of SHARE. */
 struct lq_frame {
     uint8_t op;      /* enum lq_op; any byte value if decoding failed */
     uint8_t wait_s;  /* ACQUIRE request: how long to wait for the lock */
@@ -106,12 +119,13 @@ struct lq_frame {
     uint8_t level;     /* INFO response: the feature level that clients may use */
     uint8_t ready;     /* INFO response: 0 to try another server, 1 if ready, or LQ_READY_EXPIRED */
     uint8_t failed_op; /* FAILED: opcode of the request that failed */
+    uint8_t mode;      /* WATCH request: an enum lq_watch_mode, unless it is out of range */
+    uint8_t name_len;  /* length of `name` */
     uint16_t key_len;  /* length of `key` */
-    uint8_t name_len;  /* WHO response: length of `name` */
+    uint16_t value_len; /* length of `value`, at most LQ_VALUE_MAX */
     uint16_t limit; /* SHARE: maximum number of holders. WHO response: the holders' lowest limit */
     uint16_t index; /* WHO: index of the holder; 0 is the oldest */
-    /* WHO response: number of holders. If 0, the key is free and only `waiters` is meaningful.
-     */
+    /* WHO and WATCH responses: number of holders. If 0, no other field describes a holder. */
     uint16_t holders;
     uint32_t waiters; /* WHO response: number of waiters */
     uint32_t wait_ms; /* SHARE request: how long to wait for the lock */
@@ -120,14 +134,17 @@ struct lq_frame {
     uint32_t lease_ms;
     uint64_t held_ms; /* WHO response: time since the grant, or LQ_HELD_UNKNOWN */
     /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL: the correlation id of the acquire. PING: the nonce.
-     * FAILED: the owner or token of the failed request. INSTANCE: the instance id, or 0 if there is
-     * none. */
+     * WATCH, UNWATCH: the watch's id. FAILED: the owner, token or id of the failed request.
+     * INSTANCE: the instance id, or 0 if there is none. */
     uint64_t owner;
     /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY and the ACQUIRE response.
      */
     uint64_t token;
-    /* WHO response: the holder's name (lq_holder_name.h). The frame does not own the memory. */
+    uint64_t instance; /* WATCH response: the history in which `revision` is a position */
+    uint64_t revision; /* WATCH response */
+    /* WHO and WATCH responses: the holder's name (lq_holder_name.h); not owned. */
     const uint8_t *name;
+    const uint8_t *value; /* VALUE request and WATCH response; not owned */
     /* Not owned: points into the decoded bytes or to the caller's memory. ERROR and INFO frames
      * carry their text here. */
     const uint8_t *key;
@@ -145,7 +162,8 @@ enum lq_decoded {
  *   exceeds LQ_FRAME_MAX bytes.
  * - LQ_DECODED_BAD: only `code` and `op` of `ret_frame` are set.
  * The result does not depend on how the input was split across reads. If a frame has several
- * errors, the earliest is reported: unknown opcode, then a lease of 0, then an invalid key. */
+ * errors, the earliest is reported: unknown opcode, then a lease of 0 or a value that is too
+ * long, then an invalid key. */
 enum lq_decoded lq_request_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
                                   size_t *ret_used);
 

@@ -14,12 +14,16 @@
  * about itself. */
 #define LQ_NAME_MAX 200
 
-/* Size of the largest frame header. The WHO response has the largest header. */
-#define LQ_HEADER_MAX 24
+/* Maximum length in bytes of the value that an acquire may carry: enough for an address or a small
+ * JSON document, and cheap to send to every watcher. */
+#define LQ_VALUE_MAX 1024
 
-/* Size of the largest frame in either direction: a WHO response with a name (whose length is a
- * one-byte field) and a key. */
-#define LQ_FRAME_MAX (LQ_HEADER_MAX + 255 + LQ_KEY_MAX + 1)
+/* Size of the largest frame header. The WATCH response has the largest header. */
+#define LQ_HEADER_MAX 30
+
+/* Size of the largest frame in either direction: a WATCH response with a name (whose length is a
+ * one-byte field), a value and a key. */
+#define LQ_FRAME_MAX (LQ_HEADER_MAX + 255 + LQ_VALUE_MAX + LQ_KEY_MAX + 1)
 
 /* ACQUIRE and RENEW frames encode `wait` and `lease` in seconds, as one byte each. */
 #define LQ_SECONDS_MAX 255

@@ -28,8 +28,10 @@ static uint32_t count_of(const json_t *frame, const char *field)
     return (uint32_t)json_integer_value(json_object_get(frame, field));
 }
 
+/* Returns the frame that `json` describes. Its value is valid until the next call. */
 static struct lq_frame frame_of(const json_t *json)
 {
+    static struct golden_bytes value;
     const json_t *name = json_object_get(json, "name");
     const json_t *key = json_object_get(json, "key");
     const json_t *failed = json_object_get(json, "failed");
@@ -51,11 +53,24 @@ static struct lq_frame frame_of(const json_t *json)
         .name = (const uint8_t *)json_string_value(name),
         .name_len = (uint8_t)json_string_length(name),
         .token = number_of(json, "token"),
+        .mode = byte_of(json, "mode"),
+        .revision = number_of(json, "revision"),
         /* A frame has at most one of these four JSON fields, so OR yields the value that is
          * present. */
         .owner = number_of(json, "owner") | number_of(json, "nonce") | number_of(json, "number") |
-                 number_of(json, "instance"),
+                 number_of(json, "id"),
     };
+    if (frame.op == LQ_OP_INSTANCE) {
+        frame.owner = number_of(json, "instance");
+    } else {
+        frame.instance = number_of(json, "instance");
+    }
+    if (json_object_get(json, "value") != NULL) {
+        value.len = 0;
+        golden_append_hex(&value, "value", json_object_get(json, "value"));
+        frame.value = value.at;
+        frame.value_len = (uint16_t)value.len;
+    }
     if (key == NULL) {
         key = json_object_get(json, "text");
     }

@@ -21,6 +21,9 @@ REQUESTS = {
     "L": (">cIQ", ("lease_ms", "token"), "key"),
     "W": (">cH", ("index",), "key"),
     "X": (">cIQ", ("lease_ms", "token"), "key"),
+    "V": (">cIIHQ", ("wait_ms", "lease_ms", "limit", "owner"), "key"),
+    "O": (">cBQ", ("mode", "id"), "key"),
+    "U": (">cQ", ("id",), "key"),
 }
 ANSWERS = {
     "A": (">cQQ", ("token", "owner"), "key"),
@@ -36,13 +39,14 @@ ANSWERS = {
     "W": (">cHHHIQI", ("index", "holders", "limit", "waiters", "held", "left"), "key"),
     "X": (">cQ", ("token",), "key"),
     "D": (">cQ", ("instance",), None),
+    "O": (">cQQQH", ("id", "instance", "revision", "holders"), "key"),
 }
 DIRECTIONS = {"request": REQUESTS, "answer": ANSWERS}
 missing = {direction: set(table) for direction, table in DIRECTIONS.items()}  # ops that no file had so far
-LONG = ("owner", "token", "nonce", "number", "held", "instance")
+LONG = ("owner", "token", "nonce", "number", "held", "instance", "id", "revision")
 MAXIMA = {"limit": 65535, "index": 65535, "holders": 65535}  # u16; those of u32:
 MAXIMA.update(dict.fromkeys(("wait_ms", "lease_ms", "waiters", "left"), (1 << 32) - 1))
-KEY_MAX = 1024
+KEY_MAX = VALUE_MAX = 1024
 
 
 class Wrong(Exception):
@@ -70,8 +74,10 @@ def number(field, value):
 def encode(table, frame):
     expect(frame.get("op") in table, "op of another direction")
     layout, fields, body = table[frame["op"]]
-    named = table is ANSWERS and frame["op"] == "W"  # a name, behind its length, stands before the key
+    named = table is ANSWERS and frame["op"] in "WO"  # a name precedes the key, and its length is in the header
+    valued = frame["op"] == ("O" if table is ANSWERS else "V")  # likewise a value
     names = {"op", *fields} | ({body} if body else set()) | ({"name"} if named else set())
+    names |= {"value"} if valued else set()
     expect(set(frame) == names, f"fields are {sorted(frame)}, not {sorted(names)}")
     header = struct.pack(layout, frame["op"].encode(), *(number(f, frame[f]) for f in fields))
     name = frame["name"].encode("utf-8") if named else b""
@@ -79,7 +85,10 @@ def encode(table, frame):
     expect(len(text) <= KEY_MAX and b"\n" not in text, "key or text too long, or with a line feed")
     expect(text or body != "key", "a frame without its key")
     expect(frame.get("lease", 1) > 0, "a frame with lease 0")
-    return header + (bytes((len(name),)) + name if named else b"") + text + b"\n"
+    value = bytes.fromhex(frame["value"]) if valued else b""
+    expect(len(value) <= VALUE_MAX, "value too long")
+    lengths = (struct.pack(">B", len(name)) if named else b"") + (struct.pack(">H", len(value)) if valued else b"")
+    return header + lengths + name + value + text + b"\n"
 
 
 def check_vector(table, vector):
@@ -91,7 +100,7 @@ def check_vector(table, vector):
     if "frame" in vector:
         expect(encode(table, vector["frame"]) == data, "struct packs it differently")
     elif "error" in vector:
-        expect(vector["error"] in range(1, 6), "error is not a code that a decoder finds")
+        expect(vector["error"] in (1, 2, 3, 4, 5, 13), "error is not a code that a decoder finds")
     else:
         expect(vector["more"] is True, "more is not true")
 

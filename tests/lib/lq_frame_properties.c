@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct lq_direction lq_requests = {"request", "ARKCPISLWX", lq_request_decode,
+const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOU", lq_request_decode,
                                          lq_request_encode};
-const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXD", lq_response_decode,
+const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDO", lq_response_decode,
                                           lq_response_encode};
 
 /* ---- Generating random frames. */
@@ -57,6 +57,35 @@ static uint16_t draw_key(struct lq_rand *rand, size_t lowest, uint8_t ret_key[LQ
 /* The lock holder's name in a generated response to a WHO (W) query. */
 static const char client_name[] = "10.0.0.1 h\xC3\xB4te/4711 deploy";
 
+/* Sets a value of any length. Values are parts of one buffer, which is rich in line feeds. */
+static void draw_value(struct lq_rand *rand, struct lq_frame *frame)
+{
+    static uint8_t values[2 * LQ_VALUE_MAX];
+    for (size_t i = 0; i < sizeof values; i++) {
+        values[i] = i % 3 == 0 ? '\n' : (uint8_t)i;
+    }
+    frame->value_len = (uint16_t)draw_len(rand, 0);
+    frame->value = values + lq_rand_below(rand, LQ_VALUE_MAX);
+}
+
+/* Sets the fields of a response that describes a holder: WHO or WATCH. */
+static void draw_holder(struct lq_rand *rand, struct lq_frame *frame)
+{
+    frame->holders = (uint16_t)draw_u64(rand);
+    frame->name_len = (uint8_t)(lq_rand_below(rand, 3) == 0 ? 0 : strlen(client_name));
+    frame->name = frame->name_len == 0 ? NULL : (const uint8_t *)client_name;
+    if (frame->op == 'O') {
+        frame->instance = draw_u64(rand);
+        frame->revision = draw_u64(rand);
+        draw_value(rand, frame);
+        return;
+    }
+    frame->limit = (uint16_t)draw_u64(rand);
+    frame->waiters = (uint32_t)draw_u64(rand);
+    frame->held_ms = draw_u64(rand);
+    frame->lease_ms = (uint32_t)draw_u64(rand);
+}
+
 struct lq_frame lq_props_random_frame(const struct lq_direction *direction, struct lq_rand *rand,
                                       uint8_t ret_key[LQ_KEY_MAX])
 {
@@ -80,26 +109,26 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
         frame.level = draw_u8(rand, 0);
         frame.ready = draw_u8(rand, 0);
     }
-    if (is_request && op == 'S') {
+    if (op == 'S' || op == 'V') {
         frame.limit = (uint16_t)draw_u64(rand);
         frame.wait_ms = (uint32_t)draw_u64(rand);
     }
-    if (op == 'S' || op == 'L' || (op == 'X' && is_request)) {
+    if (op == 'S' || op == 'V' || op == 'L' || (op == 'X' && is_request)) {
         frame.lease_ms = (uint32_t)draw_u64(rand);
     }
     if (op == 'W') {
         frame.index = (uint16_t)draw_u64(rand);
     }
-    if (op == 'W' && !is_request) {
-        frame.holders = (uint16_t)draw_u64(rand);
-        frame.limit = (uint16_t)draw_u64(rand);
-        frame.waiters = (uint32_t)draw_u64(rand);
-        frame.held_ms = draw_u64(rand);
-        frame.lease_ms = (uint32_t)draw_u64(rand);
-        frame.name_len = (uint8_t)(lq_rand_below(rand, 3) == 0 ? 0 : strlen(client_name));
-        frame.name = frame.name_len == 0 ? NULL : (const uint8_t *)client_name;
+    if ((op == 'W' || op == 'O') && !is_request) {
+        draw_holder(rand, &frame);
     }
-    if (strchr("ACPTBFSD", op) != NULL) {
+    if (op == 'O' && is_request) {
+        frame.mode = draw_u8(rand, 0);
+    }
+    if (op == 'V') {
+        draw_value(rand, &frame);
+    }
+    if (strchr("ACPTBFSDVOU", op) != NULL) {
         frame.owner = draw_u64(rand);
     }
     if (strchr("RKNLX", op) != NULL || (op == 'A' && !is_request)) {
@@ -118,7 +147,10 @@ bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b)
            a->failed_op == b->failed_op && a->owner == b->owner && a->token == b->token &&
            a->limit == b->limit && a->index == b->index && a->holders == b->holders &&
            a->waiters == b->waiters && a->wait_ms == b->wait_ms && a->lease_ms == b->lease_ms &&
-           a->held_ms == b->held_ms && a->name_len == b->name_len &&
+           a->held_ms == b->held_ms && a->name_len == b->name_len && a->mode == b->mode &&
+           a->instance == b->instance && a->revision == b->revision &&
+           a->value_len == b->value_len &&
+           (a->value_len == 0 || memcmp(a->value, b->value, a->value_len) == 0) &&
            (a->name_len == 0 || memcmp(a->name, b->name, a->name_len) == 0) &&
            a->key_len == b->key_len &&
            (a->key_len == 0 ||
@@ -159,7 +191,10 @@ static struct result decode_copy(const struct lq_direction *direction, const uin
         size_t at = (size_t)(result.frame.key - copy);
         result.frame.key = at <= len ? bytes + at : NULL;
         if (result.frame.name != NULL && result.frame.key != NULL) {
-            result.frame.name = result.frame.key - result.frame.name_len;
+            result.frame.name = result.frame.key - result.frame.value_len - result.frame.name_len;
+        }
+        if (result.frame.value != NULL && result.frame.key != NULL) {
+            result.frame.value = result.frame.key - result.frame.value_len;
         }
     }
     if (len > sizeof block) {
@@ -220,7 +255,7 @@ static const char *bad_fault(const struct lq_direction *direction, const uint8_t
         return "LQ_DECODED_BAD set the used size";
     }
     if (!lq_props_equal(&got->frame, &expected) || got->frame.code < LQ_WIRE_UNKNOWN_OP ||
-        got->frame.code > LQ_WIRE_LEASE_ZERO) {
+        (got->frame.code > LQ_WIRE_LEASE_ZERO && got->frame.code != LQ_WIRE_VALUE_TOO_LONG)) {
         return "LQ_DECODED_BAD must set a valid code and op, and no other field";
     }
     while (first < len && decode_copy(direction, bytes, first).decoded == LQ_DECODED_MORE) {

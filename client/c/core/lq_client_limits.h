@@ -78,7 +78,7 @@
  * number is far below a server's listen backlog. */
 #define LQ_CHANNEL_DIALS 16
 
-/* Size of the output buffer. It holds 15 maximum-size frames, or several hundred typical ones. */
+/* Size of the output buffer. It holds 7 maximum-size frames, or several hundred typical ones. */
 #define LQ_CHANNEL_OUT_MAX 16384
 
 /* Size of the input buffer. It must hold at least one maximum-size frame. */

@@ -9,6 +9,7 @@
 #define LEN(literal)   (sizeof(literal) - 1)
 #define BYTES(literal) (const uint8_t *)(literal), LEN(literal)
 #define KEY(literal)   .key = (const uint8_t *)(literal), .key_len = LEN(literal)
+#define VALUE(literal) .value = (const uint8_t *)(literal), .value_len = LEN(literal)
 
 static const struct lq_direction *const directions[] = {&lq_requests, &lq_responses};
 #define N_DIRECTIONS 2
@@ -103,6 +104,31 @@ static const struct example examples[] = {
     {&lq_responses, BYTES("T\n\n\n\n\n\n\n\nk\n"), {.op = 'T', .owner = FEEDS, KEY("k")}},
     {&lq_responses, BYTES("P\n\n\n\n\n\n\n\n\n"), {.op = 'P', .owner = FEEDS, KEY("")}},
     {&lq_responses, BYTES("E\n\n"), {.op = 'E', .code = 10, KEY("")}},
+    /* A value may hold any byte, including the line feed. */
+    {&lq_requests,
+     BYTES("V\0\0\0\1\0\0\3\xE8\0\2\1\2\3\4\5\6\7\10\0\3\n\xFF\nk\n"),
+     {.op = 'V',
+      .wait_ms = 1,
+      .lease_ms = 1000,
+      .limit = 2,
+      .owner = NUMBER,
+      VALUE("\n\xFF\n"),
+      KEY("k")}},
+    {&lq_responses,
+     BYTES("O\1\2\3\4\5\6\7\10\n\n\n\n\n\n\n\n\0\0\0\0\0\0\0\5\0\2\1\0\2w\n\0k\n"),
+     {.op = 'O',
+      .owner = NUMBER,
+      .instance = FEEDS,
+      .revision = 5,
+      .holders = 2,
+      .name = (const uint8_t *)"w",
+      .name_len = 1,
+      VALUE("\n\0"),
+      KEY("k")}},
+    {&lq_requests,
+     BYTES("O\2\1\2\3\4\5\6\7\10k\n"),
+     {.op = 'O', .mode = 2, .owner = NUMBER, KEY("k")}},
+    {&lq_requests, BYTES("U\1\2\3\4\5\6\7\10k\n"), {.op = 'U', .owner = NUMBER, KEY("k")}},
     /* A key may hold any character but the line feed, including NUL and carriage return. */
     {&lq_requests,
      BYTES("R\1\2\3\4\5\6\7\10\0\r\x7F\xC3\xA9\xF0\x9F\x94\x92\n"),
@@ -190,6 +216,10 @@ static const struct fault faults[] = {
     {&lq_requests, BYTES("A\0\1" ZEROS "\xED\xA0\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
     {&lq_requests, BYTES("K\1" ZEROS "\xC0\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
     {&lq_responses, BYTES("B" ZEROS "\xF4\x90\x80\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
+    {&lq_requests, BYTES("V" ZEROS "\0\1" ZEROS "\4\1"), LQ_WIRE_VALUE_TOO_LONG},
+    {&lq_requests, BYTES("V" ZEROS "\0\1" ZEROS "\0\1\n\n"), LQ_WIRE_EMPTY_KEY},
+    {&lq_responses, BYTES("O" ZEROS ZEROS ZEROS "\0\1\0\xFF\xFF"), LQ_WIRE_VALUE_TOO_LONG},
+    {&lq_responses, BYTES("O" ZEROS ZEROS ZEROS "\0\1\1\0\0\nk\n"), LQ_WIRE_KEY_NOT_UTF8},
 };
 #define N_FAULTS (int)(sizeof faults / sizeof *faults)
 
