@@ -146,6 +146,9 @@ static uint8_t kind_of(uint8_t op)
     case LQ_OP_INFO:
     case LQ_OP_FAILED:
     case LQ_OP_INSTANCE:
+    case LQ_OP_VALUE:
+    case LQ_OP_WATCH:
+    case LQ_OP_UNWATCH:
         return 0;
     }
     return 0;

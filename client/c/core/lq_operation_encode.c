@@ -27,6 +27,9 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     case LQ_OP_FAILED:
     case LQ_OP_EXTEND_ONLY:
     case LQ_OP_INSTANCE:
+    case LQ_OP_VALUE:
+    case LQ_OP_WATCH:
+    case LQ_OP_UNWATCH:
     case LQ_OP_SHARE:
         LQ_BUG("this opcode is not a request step");
     }

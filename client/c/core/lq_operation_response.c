@@ -350,6 +350,9 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
+    case LQ_OP_VALUE:
+    case LQ_OP_WATCH:
+    case LQ_OP_UNWATCH:
         LQ_BUG("this frame does not respond to a request");
     }
 }
