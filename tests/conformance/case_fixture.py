@@ -236,6 +236,13 @@ class Scene:
         self.on.pop(kind, None)
         return client.who() if kind == "W" else client.acquire(wait=10)
 
+    async def expect_silence(self, seconds=2.5):
+        """Checks that the client stops sending. The default is long enough to see the ping for a pending request."""
+        await asyncio.sleep(SLACK)
+        count = len(self.requests)
+        await asyncio.sleep(seconds)
+        need(len(self.requests) == count, f"the idle client sent {', '.join(map(str, self.requests[count:count + 3]))}")
+
     async def expect_release(self, token):
         release = await self.next("R", REQUEST_TIMEOUT)
         need((release.number, release.key) == (token, b"job"), f"token {token} was to be released, not {release}")

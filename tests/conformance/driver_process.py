@@ -128,6 +128,15 @@ class Call:
         self.note(f"* {word} {fields}")
         self.notices.append(Notice(word, fields, now()))
 
+    async def notice(self, index):
+        """Waits for and returns the notice at `index`."""
+        deadline = now() + TIMEOUT
+        while len(self.notices) <= index:
+            need(self.word is None, f"{self.verb} gave {self.word} after {len(self.notices)} notices: {self.text!r}")
+            need(now() < deadline, f"timed out after {TIMEOUT} s waiting for: notice {index + 1} of {self.verb}")
+            await asyncio.sleep(0.01)
+        return self.notices[index]
+
     async def gives(self, *words):
         await self
         kind = Lie if self.word == "ok" and self.verb in ("acquire", "acquire_all", "campaign") else Failure

@@ -112,7 +112,8 @@ def holder(request, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), holders=1, limit=
 
 def event(watch, instance, revision, holders=1, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), value=b""):
     name, value = (name, value) if holders else (b"", b"")
-    return struct.pack(">cQQQHBH", b"O", watch.number, instance, revision, holders, len(name), len(value)) + name + value + watch.key + b"\n"
+    header = struct.pack(">cQQQHBH", b"O", watch.number, instance, revision, holders, len(name), len(value))
+    return header + name + value + watch.key + b"\n"
 
 
 def info(ready, level=2):

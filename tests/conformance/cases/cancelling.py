@@ -12,6 +12,16 @@ async def start(s, **traits):
     return await s.start(**traits)
 
 
+async def stop(client, call, how="cancel"):
+    """Ends a call with "cancel" or "close". Returns the results that the call may then have."""
+    if how == "close":
+        client.close()
+        return "closed", "cancelled"
+    if (await client.cancel(call)).word == "unsupported":
+        raise Skipped("the client cannot cancel a call")
+    return ("cancelled",)
+
+
 @case("Cancelling a wait removes it from the queue and does not affect other waits")
 async def one_of_several(s):
     client = await start(s)
