@@ -55,6 +55,13 @@ static void read_secret(uint8_t ret_secret[16])
     LQ_CHECK(getrandom(ret_secret, 16, 0) == 16);
 }
 
+static uint64_t random_instance(void)
+{
+    uint64_t instance;
+    LQ_CHECK(getrandom(&instance, sizeof instance, 0) == sizeof instance);
+    return instance == 0 ? 1 : instance;
+}
+
 /* Chooses the range of fencing tokens to issue. The first token is the wall-clock time in
  * microseconds. That value exceeds the tokens of all earlier runs, unless the clock was set back.
  * The server can detect such a clock change only if it has a data directory. Logs an error and
@@ -89,6 +96,7 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
         return NULL;
     }
     read_secret(options.secret);
+    options.instance = random_instance();
     if (config->quarantine_s > 0) {
         lq_log(LQ_LOG_INFO, "in quarantine: nothing is granted yet",
                LQ_NUMBER("seconds", config->quarantine_s));
@@ -101,6 +109,8 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
 static bool make_core(struct lq_server *server, const struct lq_config *config)
 {
     struct lq_hub_options hub = {.requests_max = config->max_requests,
+                                 .watches_per_connection_max = config->max_watches_per_connection,
+                                 .watches_max = config->max_watches,
                                  .unread_max = config->max_unread_bytes,
                                  .unread_total_max = config->max_unread_total_bytes,
                                  .unread_timeout_ms = config->unread_timeout_s * 1000,

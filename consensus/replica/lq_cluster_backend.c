@@ -212,6 +212,14 @@ static uint64_t backend_deadline(const struct lq_backend *backend)
     return lq_replica_deadline(LQ_CONTAINER(backend, const struct lq_replica, backend));
 }
 
+static struct lq_applied backend_applied(const struct lq_backend *backend)
+{
+    const struct lq_replica *replica = LQ_CONTAINER(backend, const struct lq_replica, backend);
+    return (struct lq_applied){.table = replica->table,
+                               .instance = lq_table_instance(replica->table)->id,
+                               .revision = replica->applied};
+}
+
 const struct lq_backend_ops lq_proposer_ops = {
     .begin = backend_begin,
     .room = backend_room,
@@ -220,6 +228,7 @@ const struct lq_backend_ops lq_proposer_ops = {
     .end = backend_end,
     .take = backend_take,
     .deadline = backend_deadline,
+    .applied = backend_applied,
 };
 
 uint64_t lq_proposer_request_deadline(const struct lq_replica *replica)

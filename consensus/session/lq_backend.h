@@ -47,6 +47,13 @@ struct lq_answer {
     };
 };
 
+/* This server's copy of the lock table, as of the end of a log entry or standalone command. */
+struct lq_applied {
+    struct lq_table *table; /* replaced when a node installs a snapshot */
+    uint64_t instance;      /* identifies the history in which `revision` is a position */
+    uint64_t revision;      /* increases whenever the table changes */
+};
+
 struct lq_backend;
 
 struct lq_backend_ops {
@@ -77,6 +84,9 @@ struct lq_backend_ops {
     /* Returns the time in ms at which the backend must run again even if no input arrives. 0 means
      * immediately, and LQ_NEVER means that nothing is scheduled. */
     uint64_t (*deadline)(const struct lq_backend *backend);
+
+    /* Returns the state from which watches are served. May be called at any time. */
+    struct lq_applied (*applied)(const struct lq_backend *backend);
 };
 
 /* The base struct, embedded as the first field of every backend. */

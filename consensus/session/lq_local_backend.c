@@ -11,6 +11,7 @@
 #include "lq_local_impl.h"
 #include "lq_mem.h"
 #include "lq_token_pace.h"
+#include "lq_watched_keys.h"
 
 /* Requests per event loop iteration. This is less than an iteration may read, so that an overload
  * queues up in admission, which is fair, rather than in the kernel's list of readable sockets. */
@@ -135,6 +136,7 @@ static size_t apply(struct lq_local *local, const struct lq_command *command,
 {
     size_t n;
     local->stamp.time_ms = local->backend.now_ms;
+    local->revision++;
     if (local->monitor != NULL) {
         local->monitor->index++;
     }
@@ -199,6 +201,17 @@ static bool expire_due(struct lq_local *local, enum lq_lease_filter which)
     return true;
 }
 
+/* Like expire_due, for the keys that clients watch. */
+static void expire_watched(struct lq_local *local)
+{
+    uint64_t now_ms = local->backend.now_ms;
+    struct lq_command expire;
+    size_t n = 0;
+    while (n < LQ_ITERATION_EXPIRES && lq_table_watched_deadline(local->table) <= now_ms) {
+        n += lq_table_watched_due(local->table, now_ms, &expire) ? apply(local, &expire, NULL) : 1;
+    }
+}
+
 /* Grants locks to waiters that can now hold them, one batch per call. Batching matters because
  * 10,000 readers may be waiting for one writer. */
 static void admit(struct lq_local *local)
@@ -246,6 +259,7 @@ static void local_begin(struct lq_backend *backend, uint64_t now_ms)
     /* The result can be ignored. If more leases have expired, the backend's `deadline` function
      * requests another event loop iteration. */
     (void)expire_due(local, LQ_LEASES_CONTENDED);
+    expire_watched(local);
     if (lq_quota_is_set(&local->stamp.limits.lock_quota)) {
         /* Expired locks count toward the quota until they are removed, so do not await the sweep. */
         local->is_sweeping = expire_due(local, LQ_LEASES_ALL);
@@ -308,7 +322,8 @@ static bool local_take(struct lq_backend *backend, struct lq_answer *ret_answer)
 static uint64_t local_deadline(const struct lq_backend *backend)
 {
     const struct lq_local *local = LQ_CONTAINER(backend, const struct lq_local, backend);
-    uint64_t deadline = lq_table_next_deadline(local->table, LQ_LEASES_CONTENDED);
+    uint64_t deadline = lq_earlier(lq_table_next_deadline(local->table, LQ_LEASES_CONTENDED),
+                                   lq_table_watched_deadline(local->table));
     struct lq_command admit;
     if (local->is_sweeping || lq_table_admit(local->table, &admit)) {
         return 0;
@@ -325,6 +340,13 @@ static uint64_t local_deadline(const struct lq_backend *backend)
     return deadline;
 }
 
+static struct lq_applied local_applied(const struct lq_backend *backend)
+{
+    const struct lq_local *local = LQ_CONTAINER(backend, const struct lq_local, backend);
+    return (struct lq_applied){
+        .table = local->table, .instance = local->instance, .revision = local->revision};
+}
+
 static const struct lq_backend_ops local_ops = {
     .begin = local_begin,
     .room = local_room,
@@ -333,6 +355,7 @@ static const struct lq_backend_ops local_ops = {
     .end = local_end,
     .take = local_take,
     .deadline = local_deadline,
+    .applied = local_applied,
 };
 
 struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t now_ms)
@@ -343,6 +366,7 @@ struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t
         .ops = &local_ops, .level = LQ_LEVEL_MAX, .batch_max = BATCH_MAX, .is_ready = true};
     local->table = lq_table_new_standalone(options->secret, options->first_token);
     local->backend.now_ms = now_ms;
+    local->instance = options->instance;
     local->stamp = (struct lq_stamp){.limits = options->limits};
     local->last_token = options->last_token == 0 ? UINT64_MAX : options->last_token;
     lq_token_pace_init(&local->pace, options->grants_per_ms, options->first_token - 1, now_ms);

@@ -1,6 +1,6 @@
 /* The backend for standalone mode: an in-process lock table that applies each request immediately.
  * Expiry is lazy. An expired lock is taken over by the next acquire or removed by a periodic sweep;
- * only a lock with waiters expires exactly on time (docs/protocol.md, "Expiry"). */
+ * only a lock with waiters or watches expires exactly on time (docs/protocol.md, "Expiry"). */
 #ifndef LQ_LOCAL_BACKEND_H
 #define LQ_LOCAL_BACKEND_H
 
@@ -12,12 +12,13 @@
 
 struct lq_local_options {
     struct lq_table_limits limits;
-    uint64_t sweep_ms;      /* interval between expiry sweeps; at least 1 */
-    uint64_t quarantine_s;  /* no lock is granted for this long after startup; 0 disables it */
-    uint64_t first_token;   /* at least 1, and greater than every token of an earlier run */
-    uint64_t last_token;    /* highest token allowed (lq_local_set_token_limit); 0 for no limit */
-    uint32_t grants_per_ms; /* see lq_token_pace.h; 0 for no limit */
-    uint8_t secret[16];     /* hash key for the lock table */
+    uint64_t sweep_ms;     /* interval between expiry sweeps; at least 1 */
+    uint64_t quarantine_s; /* no lock is granted for this long after startup; 0 disables it */
+    uint64_t first_token;  /* at least 1, and greater than every token of an earlier run */
+    uint64_t last_token;   /* highest token allowed (lq_local_set_token_limit); 0 for no limit */
+    uint64_t instance; /* for watch events: not 0, and different from that of every earlier run */
+    uint32_t grants_per_ms;     /* see lq_token_pace.h; 0 for no limit */
+    uint8_t secret[16];         /* hash key for the lock table */
     struct lq_monitor *monitor; /* owned by the caller; may be NULL */
 };
 

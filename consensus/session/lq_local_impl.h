@@ -18,6 +18,8 @@ struct lq_local {
     struct lq_stamp stamp;
     struct lq_outcomes outcomes; /* outcomes of the command being applied */
     uint64_t last_seq;
+    uint64_t instance;
+    uint64_t revision;   /* number of commands applied */
     uint64_t last_token; /* the token limit: no higher fencing token may be issued */
     struct lq_token_pace pace;
     struct lq_map by_seq; /* queued acquires, by sequence number */

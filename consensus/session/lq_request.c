@@ -26,6 +26,8 @@ static bool is_in_range(const struct lq_frame *frame)
         return is_lease || frame->lease_ms == 0;
     case LQ_OP_WHO:
         return frame->index <= LQ_HOLDER_INDEX_MAX;
+    case LQ_OP_WATCH:
+        return frame->mode <= LQ_WATCH_ONCE;
     default:
         return true;
     }
@@ -33,7 +35,7 @@ static bool is_in_range(const struct lq_frame *frame)
 
 enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t level)
 {
-    if (level < (frame->op == LQ_OP_EXTEND_ONLY ? 3 : 2)) {
+    if (level < (frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_WATCH ? 3 : 2)) {
         return LQ_REASON_LEVEL;
     }
     return is_in_range(frame) || lq_op_renews_in_ms(frame->op) ? LQ_REASON_NONE : LQ_REASON_RANGE;
@@ -52,6 +54,9 @@ static struct lq_pool *pool_for(struct lq_hub *hub, size_t key_len)
 
 static uint8_t kind_of(uint8_t op)
 {
+    if (op == LQ_OP_WATCH) {
+        return LQ_OP_WHO; /* see lq_watch.h */
+    }
     return op == LQ_OP_SHARE ? LQ_OP_ACQUIRE : lq_op_renews_in_ms(op) ? LQ_OP_RENEW : op;
 }
 
@@ -137,7 +142,11 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
     uint64_t now_ms = lq_table_counts(table).time_ms;
     struct lq_holder holder = {0};
     struct lq_who_result *found;
-    bool exists = lq_table_holder(table, request->key, request->key_len, request->index, &holder);
+    bool exists;
+    if (request->frame_op == LQ_OP_WATCH) {
+        return; /* its event is read later, at the end of a log entry */
+    }
+    exists = lq_table_holder(table, request->key, request->key_len, request->index, &holder);
     /* No holder has this index. Query the first holder, only to get the numbers of holders and
      * waiters. */
     if (!exists && request->index > 0) {

@@ -33,7 +33,7 @@ struct lq_who_result {
 struct lq_request {
     /* ---- Copied from the request frame. These fields never change, with one exception: an acquire
      * whose grant cannot be delivered is turned into a release. */
-    /* An enum lq_op. SHARE is stored as ACQUIRE, and EXTEND and EXTEND_ONLY as RENEW. */
+    /* An enum lq_op. SHARE is stored as ACQUIRE, and EXTEND and EXTEND_ONLY as RENEW. WATCH is stored as WHO. */
     uint8_t op;
     uint8_t frame_op; /* the frame's original opcode */
     /* A renewal with an out-of-range lease. It is queued only so that its rejection stays in

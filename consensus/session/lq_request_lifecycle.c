@@ -343,6 +343,8 @@ static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
     }
     if (request->undoes != NULL) {
         finish_undo(hub, answer);
+    } else if (request->frame_op == LQ_OP_WATCH) {
+        lq_watch_on_answer(request, answer->kind);
     } else if (can_respond(session) && is_lost) {
         put_answer(request, &(struct lq_answer){.kind = LQ_ANSWER_TIMEOUT});
     } else if (can_respond(session) &&
@@ -477,8 +479,7 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget)
             LQ_CONTAINER(session->requests.next, struct lq_request, in_session);
         budget--;
         if (request->op == LQ_OP_ACQUIRE && request->is_open) {
-            bool should_fail_over =
-                session->error == LQ_WIRE_SHUTTING_DOWN || session->error == LQ_WIRE_CERTIFICATE;
+            bool should_fail_over = lq_session_should_fail_over(session);
             request->cancel_reason = should_fail_over ? LQ_REASON_STOPPING : LQ_REASON_NONE;
             request->is_silent = session->error != 0 && !should_fail_over;
             lq_requests_cancel(session->hub, request);

@@ -27,7 +27,8 @@ static enum lq_admission_kind kind_of(struct lq_hub *hub, const struct lq_reques
     }
 }
 
-void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame)
+struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *session,
+                                   const struct lq_frame *frame)
 {
     struct lq_request *request = lq_request_new(hub, frame, caller_of(session));
     request->session = session;
@@ -38,6 +39,7 @@ void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struc
         session->n_changes += lq_op_is_change(frame->op);
     }
     lq_admission_add(&hub->admission, &session->queue, &request->queued, kind_of(hub, request));
+    return request;
 }
 
 void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)

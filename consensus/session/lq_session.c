@@ -37,6 +37,7 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
     lq_list_init(&session->in_stalled);
     lq_list_init(&session->requests);
     lq_list_init(&session->cancelling);
+    lq_session_watches_init(session);
     lq_list_append(&hub->sessions, &session->in_hub);
     join_identity(session);
     hub->n_sessions++;
@@ -69,6 +70,12 @@ void lq_session_touch(struct lq_session *session)
     if (lq_list_is_empty(&session->in_touched) && session->state != LQ_SESSION_GONE) {
         lq_list_append(&session->hub->touched, &session->in_touched);
     }
+}
+
+void lq_session_untouch(struct lq_session *session)
+{
+    lq_list_remove(&session->in_touched);
+    lq_watches_on_untouched(session);
 }
 
 void lq_session_schedule_progress(struct lq_session *session)
@@ -145,6 +152,7 @@ void lq_session_wrote(struct lq_session *session, size_t len)
     struct lq_hub *hub = session->hub;
     lq_outbuf_wrote(&session->out, &hub->chunks, len);
     hub->unread_total -= len;
+    lq_watches_on_written(session, len);
     if (len > 0 && session->out.unread < hub->options.unread_max) {
         stop_stall_timer(session); /* the client is reading, so restart the timeout */
     }
@@ -191,6 +199,7 @@ void lq_session_end(struct lq_session *session, uint8_t error)
     }
     session->state = LQ_SESSION_ENDING;
     session->error = error;
+    lq_watches_recheck(session);
     lq_session_schedule_progress(session);
 }
 
@@ -219,7 +228,8 @@ void lq_session_closed(struct lq_session *session)
     session->link = NULL;
     session->hub->n_sessions--;
     lq_session_uncount_connection(session);
-    lq_list_remove(&session->in_touched);
+    lq_session_untouch(session);
+    lq_watches_recheck(session);
     lq_session_update_stall_timer(session);
     drop_partial_frame(session);
     lq_session_free_carry(session);
@@ -250,7 +260,7 @@ static uint64_t release_unsent_grants(struct lq_session *session, uint64_t budge
 
 static void advance_ending(struct lq_session *session)
 {
-    if (session->n_pending == 0) {
+    if (session->n_pending == 0 && session->watches.n_all == 0) {
         finish(session);
     } else if (!lq_list_is_empty(&session->requests)) {
         /* This event loop iteration used up its work budget before all requests were canceled, so
@@ -262,7 +272,8 @@ static void advance_ending(struct lq_session *session)
 
 static void advance_gone(struct lq_session *session)
 {
-    if (session->n_pending == 0 && session->n_unsubmitted == 0 && session->out.unread == 0) {
+    if (session->n_pending == 0 && session->n_unsubmitted == 0 && session->out.unread == 0 &&
+        session->watches.n_all == 0) {
         lq_session_free(session);
     } else if (!lq_list_is_empty(&session->requests) || session->out.unread > 0) {
         lq_session_schedule_progress(session);
@@ -274,18 +285,19 @@ uint64_t lq_session_progress(struct lq_session *session, uint64_t budget)
     budget--;
     switch (session->state) {
     case LQ_SESSION_OPEN:
-        budget = lq_session_check_waits(session, budget);
+        budget = lq_watches_check(session, lq_session_check_waits(session, budget));
         lq_session_resume(session);
         if (session->is_draining && session->n_pending == 0) {
             lq_session_end(session, LQ_WIRE_CERTIFICATE);
         }
         break;
     case LQ_SESSION_ENDING:
-        budget = lq_requests_cancel_all(session, budget);
+        budget = lq_watches_check(session, lq_requests_cancel_all(session, budget));
         advance_ending(session);
         break;
     case LQ_SESSION_GONE:
         budget = release_unsent_grants(session, lq_requests_cancel_all(session, budget));
+        budget = lq_watches_check(session, budget);
         advance_gone(session);
         break;
     case LQ_SESSION_FINISHED:
@@ -299,7 +311,8 @@ void lq_session_free(struct lq_session *session)
 {
     session->hub->unread_total -= session->out.unread;
     lq_list_remove(&session->in_hub);
-    lq_list_remove(&session->in_touched);
+    lq_session_untouch(session);
+    lq_session_watches_done(session);
     lq_list_remove(&session->in_progress);
     stop_stall_timer(session);
     lq_outbuf_done(&session->out, &session->hub->chunks);

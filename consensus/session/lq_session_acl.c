@@ -15,7 +15,8 @@ void lq_session_set_names(struct lq_session *session, const char *names, const c
 
 static struct lq_need need_of(uint8_t op, const uint8_t *key, size_t key_len)
 {
-    return (struct lq_need){.right = op == LQ_OP_WHO ? LQ_RIGHT_SEE : LQ_RIGHT_LOCK,
+    bool is_read = op == LQ_OP_WHO || op == LQ_OP_WATCH;
+    return (struct lq_need){.right = is_read ? LQ_RIGHT_SEE : LQ_RIGHT_LOCK,
                             .kind = LQ_NEED_KEY,
                             .key = key,
                             .key_len = key_len};
@@ -35,6 +36,12 @@ static void report_denial(const struct lq_session *session, const struct lq_need
     }
 }
 
+void lq_session_report_denial(const struct lq_session *session, const struct lq_frame *frame)
+{
+    struct lq_need need = need_of(frame->op, frame->key, frame->key_len);
+    report_denial(session, &need);
+}
+
 bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_need need = need_of(frame->op, frame->key, frame->key_len);
@@ -43,11 +50,10 @@ bool lq_session_is_authorized(const struct lq_session *session, const struct lq_
 
 bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)
 {
-    struct lq_need need = need_of(frame->op, frame->key, frame->key_len);
     if (lq_op_is_change(frame->op) && session->n_changes > 0) {
         return false;
     }
-    report_denial(session, &need);
+    lq_session_report_denial(session, frame);
     session->supports_failed = session->supports_failed || lq_op_needs_level_2(frame->op);
     if (session->supports_failed) {
         lq_session_refuse_frame(session, frame, LQ_REASON_NO_RIGHT);
@@ -66,6 +72,7 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
     hub->acl = acl;
     for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
+        lq_watches_recheck(session);
         if (session->state == LQ_SESSION_OPEN && session->n_pending > 0) {
             session->n_unchecked = session->n_pending;
             lq_session_schedule_progress(session);

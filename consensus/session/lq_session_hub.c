@@ -11,6 +11,7 @@
  * 5. Time out the acquires whose wait has expired. This comes late, so that a grant wins over a
  *    timeout at the same instant.
  * 6. Run background work.
+ * 7. Send watch events. This comes last, so that responses are written first.
  *
  * Every step does a bounded amount of work. If work is left over, lq_hub_deadline requests another
  * iteration as soon as the backend has room for it. */
@@ -54,6 +55,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     lq_map_init(&hub->by_owner, lq_request_owner_hash, hub);
     lq_deadlines_init(&hub->waits);
     lq_heap_init(&hub->stalls);
+    lq_hub_watches_init(hub);
     for (int i = 0; i < REQUEST_SIZES; i++) {
         lq_pool_init(&hub->requests[i], offsetof(struct lq_request, key) + request_key_len[i],
                      KEEP_REQUESTS >> i);
@@ -102,6 +104,7 @@ void lq_hub_free(struct lq_hub *hub)
     free_unsubmitted_cancels(hub);
     free_requests(hub, &hub->orphans);
     free_sessions(hub);
+    lq_hub_watches_done(hub);
     lq_client_identities_done(&hub->identities);
     lq_map_done(&hub->by_owner);
     lq_deadlines_done(&hub->waits);
@@ -191,9 +194,11 @@ void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
     uint64_t budget;
     LQ_CHECK(now_ms >= hub->now_ms);
     hub->now_ms = hub->backend->now_ms = now_ms;
+    lq_watches_follow_backend(hub); /* a cancel already takes the backend's answers */
     budget = cancel_ended_waits(hub, may_cancel ? LQ_ITERATION_CLOSE_WORK : 0);
     hub->backend->ops->begin(hub->backend, now_ms);
     lq_hub_notify_status(hub);
+    lq_watches_follow_backend(hub);
     lq_requests_take_answers(hub);
     if (!lq_list_is_empty(&hub->progress)) {
         lq_requests_submit_ended(hub);
@@ -208,6 +213,7 @@ void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
     hub->input_work = 0;
     hub->backend->ops->end(hub->backend);
     lq_requests_take_answers(hub);
+    lq_watches_fan_out(hub);
     check_unread_total(hub);
     start_stall_timers(hub);
     abort_stalled(hub);
@@ -215,8 +221,13 @@ void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
 
 struct lq_session *lq_hub_take_touched(struct lq_hub *hub)
 {
-    struct lq_list *member = lq_list_take(&hub->touched);
-    return member == NULL ? NULL : LQ_CONTAINER(member, struct lq_session, in_touched);
+    struct lq_session *session;
+    if (lq_list_is_empty(&hub->touched)) {
+        return NULL;
+    }
+    session = LQ_CONTAINER(hub->touched.next, struct lq_session, in_touched);
+    lq_session_untouch(session);
+    return session;
 }
 
 uint64_t lq_hub_input_work(const struct lq_hub *hub)
@@ -230,7 +241,7 @@ uint64_t lq_hub_deadline(const struct lq_hub *hub)
     bool may_cancel = has_room_for_cancels(hub);
     if (lq_admission_is_ready(&hub->admission, hub->backend->ops->room(hub->backend)) ||
         (may_cancel && !lq_list_is_empty(&hub->progress)) || !lq_list_is_empty(&hub->stalled) ||
-        !lq_list_is_empty(&hub->touched)) {
+        !lq_list_is_empty(&hub->touched) || lq_watches_have_work(hub)) {
         return 0;
     }
     if (may_cancel) {

@@ -17,7 +17,9 @@
 
 struct lq_hub_options {
     uint64_t requests_max; /* pending requests per connection; at least 1 */
-    uint64_t unread_max;   /* unsent response bytes at which reading from a client pauses */
+    /* Limits on the number of watches, not counting those that end with their first event. */
+    uint64_t watches_per_connection_max, watches_max;
+    uint64_t unread_max; /* unsent response bytes at which reading from a client pauses */
     /* Limit on the unsent response bytes of all connections together. At this limit, the server
      * stops reading from every connection that has unsent responses. */
     uint64_t unread_total_max;
@@ -50,6 +52,9 @@ struct lq_hub_counters {
     uint64_t overdue;    /* requests that timed out while their outcome was still unknown */
     /* requests whose outcome will never be known; excludes those already counted in `overdue` */
     uint64_t lost;
+    uint64_t watches;         /* current number of watches that count toward the limits */
+    uint64_t watch_events;    /* events queued, including first events */
+    uint64_t watches_refused; /* watches that a limit refused */
     uint64_t over_quota[LQ_QUOTA_KINDS]; /* acquires and connections that a quota refused */
     struct lq_histogram until_granted, until_not_granted; /* acquire latency, by outcome */
 };
@@ -62,7 +67,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
 void lq_hub_free(struct lq_hub *hub);
 
 /* Replaces the ACL, which the caller continues to own. NULL allows everything. Waiting acquires
- * that the new ACL denies are canceled over the next event loop iterations. */
+ * and watches that the new ACL denies are ended over the next event loop iterations. */
 void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl);
 
 /* Runs the hub's part of an event loop iteration at `now_ms`, which must never decrease. The caller

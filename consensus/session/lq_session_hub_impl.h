@@ -7,6 +7,7 @@
 #include "lq_client_identity.h"
 #include "lq_limits.h"
 #include "lq_session_hub.h"
+#include "lq_watch.h"
 
 /* Size of the buffer in which leftover input is joined with new input. */
 #define LQ_SCRATCH_BYTES (2 * (LQ_READ_BYTES + LQ_FRAME_MAX))
@@ -67,6 +68,7 @@ struct lq_session {
     const char *names;        /* names in the client's certificate, or NULL without one */
     struct lq_client_identity *identity; /* never NULL */
     struct lq_outbuf out;
+    struct lq_session_watches watches;
     uint64_t last_nonce; /* nonce of the latest PING; 0 before the first */
 };
 
@@ -109,6 +111,7 @@ struct lq_hub {
     /* newly stalled sessions, whose abort timeout is not running yet */
     struct lq_list stalled;
     struct lq_heap stalls;
+    struct lq_hub_watches watches;
     struct lq_pool requests[REQUEST_SIZES];
     struct lq_pool chunks;
     struct lq_pool carries; /* input buffers of LQ_FRAME_MAX bytes each */
@@ -121,7 +124,7 @@ struct lq_hub {
  * understands FAILED frames. */
 static inline bool lq_op_needs_level_2(uint8_t op)
 {
-    return op == LQ_OP_SHARE || op == LQ_OP_WHO || lq_op_renews_in_ms(op);
+    return op == LQ_OP_SHARE || op == LQ_OP_WHO || op == LQ_OP_WATCH || lq_op_renews_in_ms(op);
 }
 
 /* Validates a frame of level 2 or higher against the active feature level and the protocol's
@@ -161,8 +164,9 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
 /* ---- lq_request_queue.c: requests that await admission. */
 
-/* Creates a request from a decoded frame and queues it. */
-void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame);
+/* Creates a request from a decoded frame and queues it. The hub owns the result. */
+struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *session,
+                                   const struct lq_frame *frame);
 
 /* Queues a release that belongs to no session. */
 void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
@@ -201,6 +205,12 @@ static inline bool lq_session_ended_by_client(const struct lq_session *session)
            (session->state != LQ_SESSION_OPEN && session->error == 0);
 }
 
+/* Returns true if the server is ending the session for a reason that another connection avoids. */
+static inline bool lq_session_should_fail_over(const struct lq_session *session)
+{
+    return session->error == LQ_WIRE_SHUTTING_DOWN || session->error == LQ_WIRE_CERTIFICATE;
+}
+
 /* Returns true if both hold: the client has ended the session, and all of the session's requests
  * have been submitted to the backend. */
 static inline bool lq_session_is_drained(const struct lq_session *session)
@@ -233,6 +243,9 @@ void lq_session_schedule_progress(struct lq_session *session);
 
 /* Flags the session for the I/O layer's attention, so that lq_hub_take_touched returns it. */
 void lq_session_touch(struct lq_session *session);
+
+/* Removes the session from `hub->touched`, if it is there. */
+void lq_session_untouch(struct lq_session *session);
 
 /* Starts or stops the timeout for a client that is not reading its responses. */
 void lq_session_update_stall_timer(struct lq_session *session);
@@ -267,6 +280,9 @@ void lq_session_put_busy(struct lq_session *session, const struct lq_frame *acqu
 /* ---- lq_session_acl.c: checking requests against the ACL. */
 
 bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);
+
+/* Reports to the I/O layer that the ACL denies `frame`. */
+void lq_session_report_denial(const struct lq_session *session, const struct lq_frame *frame);
 
 /* Rejects a frame that the ACL denies. The rejection may end the session. Returns false if the
  * frame cannot be rejected yet, because earlier releases and renewals must get their responses

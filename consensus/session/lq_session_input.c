@@ -37,6 +37,9 @@ static bool refuse_if_invalid(struct lq_session *session, const struct lq_frame 
 static bool take_request(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
+    if (frame->op == LQ_OP_WATCH) {
+        lq_watch_stop(session, frame); /* even if its replacement is refused */
+    }
     if (hub->acl != NULL && !lq_session_is_authorized(session, frame)) {
         return lq_session_deny(session, frame);
     }
@@ -44,7 +47,11 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
         return true;
     }
     if (session->n_pending < hub->options.requests_max || frame->op == LQ_OP_CANCEL) {
-        lq_requests_add(hub, session, frame);
+        if (frame->op == LQ_OP_WATCH) {
+            lq_watch_start(session, frame);
+        } else {
+            (void)lq_requests_add(hub, session, frame);
+        }
         return true;
     }
     if (frame->op != LQ_OP_ACQUIRE && frame->op != LQ_OP_SHARE) {
@@ -64,6 +71,12 @@ static bool take_frame(struct lq_session *session, const struct lq_frame *frame)
     } else if (frame->op == LQ_OP_PING || frame->op == LQ_OP_INFO) {
         lq_session_on_ping_or_info(session, frame);
         hub->input_work += frame->key_len / NAME_BYTES;
+    } else if (frame->op == LQ_OP_UNWATCH) {
+        lq_watch_stop(session, frame);
+    } else if (session->is_draining && frame->op == LQ_OP_WATCH) {
+        /* Clients start watches on their own, which must not cost a waiter its place. */
+        lq_watch_stop(session, frame);
+        lq_session_refuse_frame(session, frame, LQ_REASON_STOPPING);
     } else if (session->is_draining && frame->op != LQ_OP_CANCEL) {
         lq_session_end(session, LQ_WIRE_CERTIFICATE);
     } else if (!take_request(session, frame)) {

@@ -33,6 +33,7 @@ bool lq_session_drain(struct lq_session *session)
 {
     if (!session->is_draining && session->n_pending > 0) {
         session->is_draining = true;
+        lq_watches_recheck(session);
         if (session->supports_level_3) {
             send_info(session);
         }
@@ -92,6 +93,7 @@ void lq_hub_announce_shutdown(struct lq_hub *hub)
 {
     hub->is_shutting_down = true;
     lq_hub_notify_status(hub);
+    lq_watches_follow_backend(hub);
 }
 
 /* ---- Rejecting requests that were not executed. */
@@ -107,6 +109,7 @@ static uint64_t request_id(const struct lq_frame *frame)
     switch (frame->op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
+    case LQ_OP_WATCH:
         return frame->owner;
     case LQ_OP_WHO:
         return frame->index;

@@ -74,6 +74,7 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
                                         .token = grant->token,
                                         .stamp_ms = now_ms});
     lq_monitor_granted(apply, grant, grantee->queued_ms);
+    lq_grant_report(apply, grant, LQ_GRANT_BEGAN);
 }
 
 static void add_sharer(struct lq_apply *apply, struct lq_lock *lock,
@@ -246,6 +247,9 @@ void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_g
     struct lq_table *table = apply->table;
     lq_queue_drop_closed(table, lock);
     lq_monitor_ending(apply, grant);
+    if (!lq_grant_has_ended(grant)) {
+        lq_grant_report(apply, grant, LQ_GRANT_ENDS);
+    }
     if (lock->is_shared && lq_shared_holders_stored(lock->shared) > 1) {
         lq_lock_will_change(table, lock);
         remove_sharer(table, grant);
@@ -267,8 +271,12 @@ void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock, struct
     uint32_t n_expired = lq_shared_holders_expired(lock->shared, now_ms);
     lq_lock_will_change(table, lock);
     if (table->level >= 3 && n_expired > 1) {
+        uint32_t n_before = lock->shared->count;
         lq_monitor_ending(apply, grant);
         lq_shared_holders_end_up_to(table, lock, now_ms);
+        if (lock->shared->count < n_before) {
+            lq_grant_report(apply, grant, LQ_GRANT_ENDS);
+        }
         remove_sharer(table, grant);
         lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
         return;
@@ -299,5 +307,6 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
     if (lock->is_shared) {
         lq_shared_holders_renewed(LQ_CONTAINER(grant, struct lq_sharer, grant));
     }
+    lq_grant_report(apply, grant, LQ_GRANT_RENEWED);
     lq_queue_reindex(table, lock);
 }

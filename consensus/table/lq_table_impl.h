@@ -262,6 +262,23 @@ void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *gran
 void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
                         enum lq_event_kind kind);
 
+/* ---- lq_watched_keys.c */
+
+enum lq_grant_step { LQ_GRANT_BEGAN, LQ_GRANT_RENEWED, LQ_GRANT_ENDS };
+
+void lq_watched_keys_on_grant(const struct lq_apply *apply, const struct lq_grant *grant,
+                              enum lq_grant_step step);
+
+/* Reports a step in the life of `grant`, in case its key is watched. */
+static inline void lq_grant_report(const struct lq_apply *apply, const struct lq_grant *grant,
+                                   enum lq_grant_step step)
+{
+    const struct lq_watched_keys *watched = apply->table->watched;
+    if (watched != NULL && watched->by_key.count > 0) {
+        lq_watched_keys_on_grant(apply, grant, step);
+    }
+}
+
 /* ---- lq_snapshot_write.c, lq_listing.c, lq_prefix_search.c. These modules read the table a part
  * at a time, so the hooks below tell them of changes in between. */
 

@@ -11,6 +11,7 @@
 #include "lq_pool.h"
 #include "lq_table.h"
 #include "lq_tree.h"
+#include "lq_watched_keys.h"
 
 /* One holder of a key: a granted acquire and its lease. The grant is embedded in struct lq_sharer
  * if its lock is shared, and otherwise in struct lq_lock. The holder's name id is stored in those
@@ -190,11 +191,12 @@ struct lq_table {
     uint64_t extra_work;          /* see lq_table_extra_work; not replicated */
     uint64_t digest;              /* sum of the lock and waiter hashes (lq_digest.c) */
 
-    /* The remaining fields serve monitoring and listings, and are not replicated. */
-    struct lq_monitor *monitor;   /* not owned; may be NULL */
-    struct lq_searches *searches; /* NULL until first used (lq_prefix_search.c) */
-    struct lq_lister *lister;     /* NULL until first used (lq_listing.c) */
-    struct lq_list queues;        /* every struct lq_queue */
+    /* The remaining fields serve monitoring, watches and listings, and are not replicated. */
+    struct lq_monitor *monitor;      /* not owned; may be NULL */
+    struct lq_watched_keys *watched; /* not owned; may be NULL */
+    struct lq_searches *searches;    /* NULL until first used (lq_prefix_search.c) */
+    struct lq_lister *lister;        /* NULL until first used (lq_listing.c) */
+    struct lq_list queues;           /* every struct lq_queue */
     /* id of the latest pass over `queues` to list the wait queues (lq_listing.c) */
     uint64_t scan_id;
 };

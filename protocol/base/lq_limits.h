@@ -87,6 +87,19 @@
  * this many seconds, the server closes the connection. */
 #define LQ_UNREAD_TIMEOUT_S_DEFAULT 30
 
+/* Maximum number of watches per connection and per server. A client may watch each lock that it
+ * holds. A watch takes about 100 bytes, and each watched key about 150 plus its length. */
+#define LQ_WATCHES_PER_CONNECTION_DEFAULT 65536
+#define LQ_WATCHES_DEFAULT                1000000
+
+/* A connection's watches get no further events while this many bytes of events are unwritten. A
+ * response thus never waits behind more than one write of events. */
+#define LQ_WATCH_UNREAD_BYTES 16384
+
+/* Maximum number of connections that await a write only because of watch events. This is a quarter
+ * of the writes of one event loop iteration, which leaves the rest to responses. */
+#define LQ_WATCH_WRITES 32
+
 /* ---- Admission under overload (consensus/session/lq_admission.h). */
 
 /* A connection counts as light while it has at most this many requests queued. This is also the
@@ -159,9 +172,13 @@
  * handles the remainder. */
 #define LQ_ITERATION_TIMEOUTS 512
 
-/* Work that one event loop iteration spends on closing sessions. Canceling a request and inspecting
+/* Work that one event loop iteration spends on closing sessions. Canceling a request, ending a watch and inspecting
  * an unsent response each count as one. */
 #define LQ_ITERATION_CLOSE_WORK 512
+
+/* Work that one event loop iteration spends on watch events, not counting their writes. An event
+ * counts as one unit, plus one per 256 bytes. */
+#define LQ_ITERATION_WATCH_WORK 512
 
 /* A hash map is resized incrementally: each insertion or removal moves this many buckets to the new
  * array. At this rate, the resize is complete when the map has grown halfway to its next doubling.

@@ -46,6 +46,9 @@ enum lq_planted_fault {
     LQ_PLANT_FALLBACK_IS_COPY = 32,
     /* a node with an empty disk creates a cluster although it knows that one exists */
     LQ_PLANT_FOUND_DESPITE_STATE = 33,
+    LQ_PLANT_WATCH_MISSES_EXPIRY = 34,   /* an expiry causes no event */
+    LQ_PLANT_WATCH_MISSES_SNAPSHOT = 35, /* the installation of a snapshot causes no event */
+    LQ_PLANT_WATCH_OUTLIVES_READY = 36,  /* a node that is not ready keeps its watches */
     LQ_PLANT_LAST = LQ_PLANT_FOUND_DESPITE_STATE,
 };
 

@@ -37,6 +37,8 @@ struct lq_config {
     uint64_t max_state_bytes;
     uint64_t max_lease_s;
     uint64_t max_requests;
+    uint64_t max_watches_per_connection;
+    uint64_t max_watches;
     uint64_t max_unread_bytes;
     uint64_t max_unread_total_bytes;
     uint64_t unread_timeout_s;

@@ -60,6 +60,11 @@ static const struct lq_option options[] = {
         "max-requests", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_REQUESTS_DEFAULT), 1, COUNT_MAX,
         max_requests,
         "maximum number of pending requests per connection; further acquires are rejected as busy"),
+    NUMBER("max-watches-per-connection", "N", LQ_GROUP_BOTH,
+           TEXT_OF(LQ_WATCHES_PER_CONNECTION_DEFAULT), 1, COUNT_MAX, max_watches_per_connection,
+           "maximum number of watches per connection; further watches are refused"),
+    NUMBER("max-watches", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_WATCHES_DEFAULT), 1, COUNT_MAX,
+           max_watches, "maximum number of watches on this server; further watches are refused"),
     BYTES("max-unread-bytes", LQ_GROUP_BOTH, "64M", 4096, BYTES_MAX, max_unread_bytes,
           "stop reading a client's requests while this many bytes of responses are waiting for it "
           "to read them"),

@@ -25,6 +25,8 @@ NUMBERS = (
     "max-state-bytes",
     "max-lease",
     "max-requests",
+    "max-watches-per-connection",
+    "max-watches",
     "max-unread-bytes",
     "max-unread-total-bytes",
     "unread-timeout",

@@ -25,6 +25,8 @@ struct lq_rig_options lq_rig_defaults(void)
 {
     return (struct lq_rig_options){
         .hub = {.requests_max = LQ_REQUESTS_DEFAULT,
+                .watches_per_connection_max = LQ_WATCHES_PER_CONNECTION_DEFAULT,
+                .watches_max = LQ_WATCHES_DEFAULT,
                 .unread_max = LQ_UNREAD_BYTES_DEFAULT,
                 .unread_total_max = LQ_UNREAD_TOTAL_DEFAULT,
                 .unread_timeout_ms = LQ_UNREAD_TIMEOUT_S_DEFAULT * UINT64_C(1000),
@@ -34,6 +36,7 @@ struct lq_rig_options lq_rig_defaults(void)
                              .waiters = LQ_WAITERS_DEFAULT,
                              .state_bytes = LQ_STATE_BYTES_DEFAULT},
                   .sweep_ms = LQ_SWEEP_MS_DEFAULT,
+                  .instance = 77,
                   .first_token = 1,
                   .secret = "keys hashed thus"}};
 }

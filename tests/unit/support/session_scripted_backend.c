@@ -52,6 +52,13 @@ static uint64_t script_deadline(const struct lq_backend *backend)
     return lq_script.n_taken < lq_script.n_answers ? 0 : LQ_NEVER;
 }
 
+/* Watches see the table of the rig's standalone backend, which is otherwise unused. */
+static struct lq_applied script_applied(const struct lq_backend *backend)
+{
+    (void)backend;
+    return rig->backend->ops->applied(rig->backend);
+}
+
 static const struct lq_backend_ops script_ops = {
     .begin = script_begin,
     .room = script_room,
@@ -60,6 +67,7 @@ static const struct lq_backend_ops script_ops = {
     .end = script_end,
     .take = script_take,
     .deadline = script_deadline,
+    .applied = script_applied,
 };
 
 void lq_script_setup_with_limit(uint64_t requests_max)
