@@ -172,7 +172,8 @@ uint64_t lq_watches_check(struct lq_session *session, uint64_t budget)
     watches->n_unchecked = lq_earlier(watches->n_unchecked, watches->n_all);
     for (; budget > 0 && watches->n_unchecked > 0; budget--, watches->n_unchecked--) {
         struct lq_watch *watch = first_of(session);
-        lq_list_append(&watches->all, lq_list_take(&watches->all));
+        lq_list_remove(&watch->in_session);
+        lq_list_append(&watches->all, &watch->in_session);
         if (watch->request == NULL) {
             (void)lq_watch_end_if_due(watch);
         }

@@ -121,6 +121,12 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
               "Requests whose outcome this server could not determine.");
     lq_expose_sample(out, hub->overdue, "reason=\"overdue\"");
     lq_expose_sample(out, hub->lost, "reason=\"lost\"");
+    lq_expose_gauge(out, "loquet_watches", hub->watches,
+                    "Active watches of this server's clients.");
+    lq_expose_counter(out, "loquet_watch_events_total", hub->watch_events,
+                      "Watch events sent to this server's clients.");
+    lq_expose_counter(out, "loquet_watch_refusals_total", hub->watches_refused,
+                      "Watches at this server that were refused at a limit.");
 }
 
 static void expose_evictions(struct lq_prometheus_text *out, const struct lq_node_view *view)

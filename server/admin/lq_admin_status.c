@@ -189,6 +189,15 @@ static json_t *requests_of(const struct lq_node_view *view)
     return object;
 }
 
+static json_t *watches_of(const struct lq_node_view *view)
+{
+    json_t *object = json_object();
+    lq_admin_set_number(object, "active", view->hub.watches);
+    lq_admin_set_number(object, "events", view->hub.watch_events);
+    lq_admin_set_number(object, "refused", view->hub.watches_refused);
+    return object;
+}
+
 static json_t *disk_of(const struct lq_node_view *view)
 {
     json_t *object = json_object();
@@ -252,6 +261,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     lq_admin_set(object, "table", table_of(view));
     lq_admin_set_limits(object, request);
     lq_admin_set(object, "requests", requests_of(view));
+    lq_admin_set(object, "watches", watches_of(view));
     if (lq_quota_is_set(&view->limits.lock_quota)) {
         lq_admin_set_bool(object, "lock_quota_enforced",
                           lq_table_level(view->locks) >= LQ_LOCK_QUOTA_LEVEL);

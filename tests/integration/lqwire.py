@@ -41,6 +41,9 @@ REASON_LEVEL = 3
 REASON_NO_LEADER = 4
 REASON_STOPPING = 5
 REASON_QUARANTINE = 6
+REASON_MAX_WATCHES = 13
+
+WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = 0, 1, 2  # the modes of O
 
 UNKNOWN_AGE = (1 << 64) - 1  # in W: nobody knows for how long the key was held
 
@@ -112,6 +115,16 @@ def look_frame(key, index=0):
     return b"W" + index.to_bytes(2, "big") + key + b"\n"
 
 
+def watch_frame(key, watch_id, mode=WATCH_CHANGES):
+    """O mode(u8) id(u64) key LF"""
+    return b"O" + bytes((mode,)) + watch_id.to_bytes(8, "big") + key + b"\n"
+
+
+def unwatch_frame(key, watch_id):
+    """U id(u64) key LF"""
+    return b"U" + watch_id.to_bytes(8, "big") + key + b"\n"
+
+
 # Answers.
 
 
@@ -121,6 +134,7 @@ class Answer(NamedTuple):
     op A: token, owner, key    T, B: owner, key    R, N, K: token, key    P: nonce    E: code, text
     I: level, ready, text    F: failed (the op of the request), code, owner, token or index, key
     W: index, holders, limit, waiters, held, left (ms), name, key
+    O: owner (the ID of the watch), instance, revision, holders, name, value, key
     """
 
     op: str
@@ -140,6 +154,9 @@ class Answer(NamedTuple):
     held: Optional[int] = None
     left: Optional[int] = None
     name: Optional[bytes] = None
+    instance: Optional[int] = None
+    revision: Optional[int] = None
+    value: Optional[bytes] = None
 
 
 def granted(key, owner, token):
@@ -171,8 +188,8 @@ def pong(nonce):
 
 
 def not_done(op, reason, number, key):
-    """F: `number` is the owner of an acquire, the index of a question, the token of anything else."""
-    if op in "AS":
+    """F: `number` is the owner of an acquire, the ID of a watch, the index of a question, the token of anything else."""
+    if op in "ASVO":
         return Answer("F", failed=op, code=reason, owner=number, key=key)
     if op == "W":
         return Answer("F", failed=op, code=reason, index=number, key=key)
@@ -184,7 +201,7 @@ class AnswerParser:
 
     # op byte -> size of the binary header with it; a byte of the header may be 0A, so it is consumed by its size
     HEADER_BYTES = {0x41: 17, 0x54: 9, 0x42: 9, 0x52: 9, 0x4E: 9, 0x4B: 9, 0x50: 9, 0x45: 2, 0x49: 3, 0x46: 11,
-                    0x57: 24, 0x44: 9}  # fmt: skip
+                    0x57: 24, 0x44: 9, 0x4F: 30}  # fmt: skip
 
     def __init__(self):
         self._buffer = bytearray()
@@ -205,6 +222,8 @@ class AnswerParser:
                 raise ProtocolViolation("no answer begins with %r" % bytes(buffer[start : start + 40]))
             if buffer[start] == 0x57 and len(buffer) - start >= header:
                 header += buffer[start + header - 1]  # a name stands before the key
+            elif buffer[start] == 0x4F and len(buffer) - start >= header:
+                header += sum(struct.unpack_from(">BH", buffer, start + 27))  # a name and a value precede the key
             end = buffer.find(b"\n", start + header)
             if end < 0:
                 if len(buffer) - start - header > MAX_KEY_BYTES:
@@ -228,6 +247,8 @@ class AnswerParser:
             return Answer("E", code=header[1], text=tail)
         if op == "W":
             return AnswerParser._decode_holder(header, tail)
+        if op == "O":
+            return AnswerParser._decode_event(header, tail)
         number = int.from_bytes(header[1:9], "big")
         if op == "D":
             return Answer("D", owner=number)
@@ -245,6 +266,14 @@ class AnswerParser:
             return Answer(op, owner=number, key=tail)
         return Answer(op, token=number, key=tail)
 
+    @staticmethod
+    def _decode_event(header, key):
+        watch_id, instance, revision, holders, name_len, _ = struct.unpack(">QQQHBH", header[1:30])
+        name, value = header[30 : 30 + name_len], header[30 + name_len :]
+        if instance == 0 or (holders == 0 and (name or value)) or not 1 <= len(key) <= MAX_KEY_BYTES:
+            raise ProtocolViolation("O with the header %r and a key of %d bytes" % (header, len(key)))
+        return Answer("O", owner=watch_id, instance=instance, revision=revision, holders=holders, name=name,
+                      value=value, key=key)  # fmt: skip
 
     @staticmethod
     def _decode_holder(header, key):
@@ -458,6 +487,16 @@ class Connection:
     def look(self, key, index=0):
         self.send(look_frame(key, index))
         return self.match(lambda a: a.op in "WFE" and (a.op == "E" or (a.index, a.key) == (index, key)))
+
+    def watch(self, key, watch_id, mode=WATCH_CHANGES):
+        """Starts a watch; returns its first event, or F."""
+        self.send(watch_frame(key, watch_id, mode))
+        return self.event(key, watch_id)
+
+    def event(self, key, watch_id, timeout=None):
+        """The next event of a watch, or the F that ends it."""
+        return self.match(
+            lambda a: a.op == "E" or ("O" in (a.op, a.failed) and (a.owner, a.key) == (watch_id, key)), timeout)
 
     def probe(self):
         """Asks for the frames I and F; returns the I that comes ahead of the pong."""
