@@ -108,8 +108,15 @@ static void fill(struct lq_node_view *view)
                                            .state_bytes = 30,
                                            .last_token = UINT64_C(9007199254740993),
                                            .time_ms = 31};
-    view->hub = (struct lq_hub_counters){
-        .requests = 32, .granted = 33, .timeouts = 34, .busy = 35, .errors = 36, .taken_back = 37};
+    view->hub = (struct lq_hub_counters){.requests = 32,
+                                         .granted = 33,
+                                         .timeouts = 34,
+                                         .busy = 35,
+                                         .errors = 36,
+                                         .taken_back = 37,
+                                         .watches = 51,
+                                         .watch_events = 52,
+                                         .watches_refused = 53};
     view->connections = 38;
     view->max_connections = 49;
     view->limits = (struct lq_table_limits){.keys = 46, .waiters = 47, .state_bytes = 48};
@@ -159,7 +166,8 @@ START_TEST(status_reports_every_field)
         "'used': 38, 'limit': 49}, 'lock_quota': null, 'connection_quota': {'used': 0, "
         "'limit': 50, 'identity': null}}, 'largest_users': {'locks': [], 'connections': []}, "
         "'requests': {'all': 32, 'granted': 33, 'timeouts': 34, 'busy': 35, 'errors': 36, "
-        "'taken_back': 37}, 'disk': {'full': true, 'free_bytes': 43, 'writes': 39, "
+        "'taken_back': 37}, 'watches': {'active': 51, 'events': 52, 'refused': 53}, 'disk': "
+        "{'full': true, 'free_bytes': 43, 'writes': 39, "
         "'written_bytes': 40, 'last_write_us': 41, 'longest_write_us': 42}, 'peers': ["
         "{'node': 2, 'up': true, 'changed_ago_ms': 10, 'reason': '', 'heard_ago_ms': 26, "
         "'match_index': 27, 'full': true, 'queued_bytes': 23, 'sent_bytes': 24, "
