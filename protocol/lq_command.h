@@ -72,6 +72,7 @@ struct lq_command {
     uint16_t key_len;   /* 1 to LQ_KEY_MAX; CANCEL, QUARANTINE and ORIGIN_* have no key */
     uint16_t limit;     /* ACQUIRE: maximum number of holders, including this one; 1 to 65535 */
     uint16_t index;     /* WHO: index of the holder; 0 is the oldest */
+    uint16_t value_len; /* length of `value`, at most LQ_VALUE_MAX; 0 if there is none */
     /* ACQUIRE: how long to wait; 0 means do not queue. The submitting node enforces this timeout,
      * not the table. */
     uint32_t wait_ms;
@@ -87,6 +88,7 @@ struct lq_command {
     /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE: the client's name (lq_holder_name.h); not owned. */
     const uint8_t *name;
     const uint8_t *reason; /* FORCE_RELEASE: the operator's explanation; not owned */
+    const uint8_t *value;  /* ACQUIRE: arbitrary bytes that stay with the grant; not owned */
 };
 
 /* Returns true if commands of this type come from an origin (a node that submits its clients'

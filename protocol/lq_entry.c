@@ -10,6 +10,9 @@
  * feature level 2. */
 #define LONG 0x80
 
+/* Bit of the type byte that adds a value to the long form of an ACQUIRE. */
+#define VALUED 0x40
+
 /* Name length that means "same name as the previous one in this segment". */
 #define SAME_NAME 255
 
@@ -19,7 +22,7 @@
 
 /* ---- Command layouts. Each letter is a field, in encoding order: w wait and l lease (seconds), W
  * wait and L lease (milliseconds), m limit, x index, o owner, t token, g target, n name, r reason,
- * k key, i origin, a action. */
+ * v value, k key, i origin, a action. */
 
 static const char *fields_of(uint8_t type)
 {
@@ -54,6 +57,8 @@ static const char *long_fields_of(uint8_t type)
     switch (type) {
     case LQ_COMMAND_ACQUIRE:
         return "WLmonk";
+    case VALUED | LQ_COMMAND_ACQUIRE:
+        return "WLmonvk";
     case LQ_COMMAND_RELEASE:
         return "tnk";
     case LQ_COMMAND_FORCE_RELEASE:
@@ -88,7 +93,7 @@ static bool needs_long_form(const struct lq_command *command)
     switch (command->type) {
     case LQ_COMMAND_ACQUIRE:
         return command->name_len > 0 || command->limit != 1 || !has_short_lease(command) ||
-               !is_seconds(command->wait_ms);
+               !is_seconds(command->wait_ms) || command->value_len > 0;
     case LQ_COMMAND_RELEASE:
         return command->name_len > 0;
     case LQ_COMMAND_FORCE_RELEASE:
@@ -145,6 +150,10 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
         if (command->reason_len > 0) {
             lq_write_bytes(writer, command->reason, command->reason_len);
         }
+        break;
+    case 'v':
+        lq_write_u16(writer, command->value_len);
+        lq_write_bytes(writer, command->value, command->value_len);
         break;
     case 'k':
         lq_write_u16(writer, command->key_len);
@@ -210,10 +219,11 @@ struct lq_segment_writer lq_segment_begin(struct lq_buffer *out, enum lq_segment
 void lq_segment_add(struct lq_buffer *out, struct lq_segment_writer *at,
                     const struct lq_command *command)
 {
-    size_t room = LQ_COMMAND_BYTES(command->key_len), len;
+    size_t room = LQ_COMMAND_BYTES(command->key_len + command->value_len), len;
     struct lq_writer writer = lq_writer_of(lq_buffer_extend(out, room), room);
     uint8_t *header = out->bytes + at->position;
-    uint8_t type = (uint8_t)(command->type | (needs_long_form(command) ? LONG : 0));
+    uint8_t type = (uint8_t)(command->type | (needs_long_form(command) ? LONG : 0) |
+                             (command->value_len > 0 ? VALUED : 0));
     const char *field = layout_of(type);
     LQ_CHECK(field != NULL && matches_kind(command->type, header[0]));
     lq_write_u8(&writer, type);
@@ -328,6 +338,13 @@ static void read_reason(struct lq_reader *reader, struct lq_command *command)
                      !lq_key_is_utf8(command->reason, command->reason_len);
 }
 
+static void read_value(struct lq_reader *reader, struct lq_command *command)
+{
+    command->value_len = lq_read_u16(reader);
+    command->value = lq_read_bytes(reader, command->value_len);
+    reader->failed = reader->failed || command->value_len == 0 || command->value_len > LQ_VALUE_MAX;
+}
+
 /* Reads a lease in milliseconds. Only a renewal may have a lease of 0. */
 static void read_lease(struct lq_reader *reader, struct lq_command *command)
 {
@@ -386,6 +403,9 @@ static void read_field(struct lq_reader *reader, char field, struct lq_command *
     case 'r':
         read_reason(reader, command);
         break;
+    case 'v':
+        read_value(reader, command);
+        break;
     case 'k':
         read_key(reader, command);
         break;
@@ -406,7 +426,7 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
         lq_reader_of(commands->reader.at, (size_t)(commands->end - commands->reader.at));
     bool is_long = (type & LONG) != 0;
     const char *fields = layout_of(type);
-    *command = (struct lq_command){.type = (uint8_t)(type & ~LONG)};
+    *command = (struct lq_command){.type = (uint8_t)(type & ~(LONG | VALUED))};
     if (fields == NULL || !matches_kind(command->type, segment->kind)) {
         return false;
     }
@@ -429,7 +449,7 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
          * one valid encoding. */
         return false;
     }
-    if (command->type > LQ_COMMAND_ADMIT) {
+    if (command->type > LQ_COMMAND_ADMIT || (type & VALUED) != 0) {
         commands->level = 3;
     } else if ((is_long || command->type > LQ_COMMAND_FORCE_RELEASE) && commands->level < 2) {
         commands->level = 2;

@@ -24,7 +24,11 @@
  *               RELEASE                     token u64, name, key
  *               FORCE_RELEASE               token u64, name, reason, key
  *               RENEW                       lease_ms u32, token u64, name, key
+ *             or, with bits 7 and 6 set, in its long form with a value:
+ *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
+ *                                           name, value, key
  *   key       len u16 | bytes
+ *   value     len u16 | bytes; never empty
  *   name      len u8 | bytes; len 255 repeats the previous name in this segment
  *   reason    len u8 | bytes
  *   trailer   version 3: `overrides_len` bytes of overrides of the lock quota (lq_quota.h)
@@ -34,7 +38,7 @@
  * `wait` and `lease` are in seconds. The origin enforces the wait timeout; the table stores it only
  * for display. The long forms, WHO, ADMIT and version 2 require feature level 2
  * (lq_feature_level.h) and are written only once that level is active. A command uses its long form
- * only if the short form cannot represent it. EXTEND_ONLY, QUARANTINE and version 3 require
+ * only if the short form cannot represent it. EXTEND_ONLY, QUARANTINE, values and version 3 require
  * feature level 3. Version 3 is written only if the leader has a lock quota. Its trailer has only
  * the overrides of the identities that acquire a lock in the entry.
  *
@@ -59,13 +63,13 @@
 #define LQ_ENTRY_HEADER_3 64
 #define LQ_SEGMENT_HEADER 32
 
-/* Size of the largest encoded command: a FORCE_RELEASE with the longest name, reason and key. */
-#define LQ_COMMAND_MAX (13 + 2 * LQ_NAME_MAX + LQ_KEY_MAX)
+/* Upper bound on the encoded size of a command whose key and value have `len` bytes together. Apart
+ * from those, the largest command is a FORCE_RELEASE with the longest name and reason. */
+#define LQ_COMMAND_BYTES(len) (13 + 2 * LQ_NAME_MAX + (size_t)(len))
+#define LQ_COMMAND_MAX        LQ_COMMAND_BYTES(LQ_KEY_MAX + LQ_VALUE_MAX)
 
-/* Upper bounds on the encoded size of a command with a key of `key_len` bytes. The first macro
- * covers all commands, and the second only EXPIRE and ADMIT. */
-#define LQ_COMMAND_BYTES(key_len) (LQ_COMMAND_MAX - LQ_KEY_MAX + (size_t)(key_len))
-#define LQ_EXPIRE_BYTES(key_len)  (11 + (size_t)(key_len))
+/* Upper bound on the encoded size of an EXPIRE or ADMIT with a key of `key_len` bytes. */
+#define LQ_EXPIRE_BYTES(key_len) (11 + (size_t)(key_len))
 
 enum lq_segment_kind {
     LQ_SEGMENT_ORIGIN = 1,
@@ -140,7 +144,7 @@ bool lq_entry_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_
  * false if the header is invalid. */
 bool lq_segment_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_t len);
 
-/* Decodes the next command. The command's key points into the input bytes. `command` is valid
+/* Decodes the next command. The command's key and value point into the input bytes. `command` is valid
  * only if the result is LQ_COMMANDS_ONE. */
 enum lq_commands_next lq_commands_next(struct lq_commands *commands, struct lq_command *command);
 

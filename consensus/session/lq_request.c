@@ -1,4 +1,4 @@
-/* Creates requests from frames and converts them into commands. ACQUIRE and SHARE become one kind
+/* Creates requests from frames and converts them into commands. ACQUIRE, SHARE and VALUE become one kind
  * of request, as do RENEW, EXTEND and EXTEND_ONLY; `frame_op` keeps the original opcode. */
 #include "lq_request.h"
 
@@ -20,6 +20,7 @@ static bool is_in_range(const struct lq_frame *frame)
     bool is_lease = frame->lease_ms >= LQ_LEASE_MIN_MS && frame->lease_ms <= LQ_LEASE_MAX_MS;
     switch (frame->op) {
     case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
         return is_lease && frame->wait_ms <= LQ_WAIT_MAX_MS && frame->limit > 0;
     case LQ_OP_EXTEND:
     case LQ_OP_EXTEND_ONLY:
@@ -35,17 +36,19 @@ static bool is_in_range(const struct lq_frame *frame)
 
 enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t level)
 {
-    if (level < (frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_WATCH ? 3 : 2)) {
+    bool needs_level_3 =
+        frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_VALUE || frame->op == LQ_OP_WATCH;
+    if (level < (needs_level_3 ? 3 : 2)) {
         return LQ_REASON_LEVEL;
     }
     return is_in_range(frame) || lq_op_renews_in_ms(frame->op) ? LQ_REASON_NONE : LQ_REASON_RANGE;
 }
 
-/* Returns the pool of the smallest size class that fits a key of `key_len` bytes. */
-static struct lq_pool *pool_for(struct lq_hub *hub, size_t key_len)
+/* Returns the pool of the smallest size class that fits a key and a value. */
+static struct lq_pool *pool_for(struct lq_hub *hub, size_t key_len, size_t value_len)
 {
     for (int i = 0; i < REQUEST_SIZES - 1; i++) {
-        if (offsetof(struct lq_request, key) + key_len <= hub->requests[i].size) {
+        if (offsetof(struct lq_request, key) + key_len + value_len <= hub->requests[i].size) {
             return &hub->requests[i];
         }
     }
@@ -57,13 +60,13 @@ static uint8_t kind_of(uint8_t op)
     if (op == LQ_OP_WATCH) {
         return LQ_OP_WHO; /* see lq_watch.h */
     }
-    return op == LQ_OP_SHARE ? LQ_OP_ACQUIRE : lq_op_renews_in_ms(op) ? LQ_OP_RENEW : op;
+    return lq_op_is_acquire(op) ? LQ_OP_ACQUIRE : lq_op_renews_in_ms(op) ? LQ_OP_RENEW : op;
 }
 
 struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *frame,
                                   struct lq_caller *caller)
 {
-    struct lq_request *request = lq_pool_get(pool_for(hub, frame->key_len));
+    struct lq_request *request = lq_pool_get(pool_for(hub, frame->key_len, frame->value_len));
     /* A frame has its durations in either seconds or milliseconds; the other field is 0. */
     *request = (struct lq_request){.op = kind_of(frame->op),
                                    .frame_op = frame->op,
@@ -71,6 +74,7 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
                                        lq_op_renews_in_ms(frame->op) && !is_in_range(frame),
                                    .limit = frame->limit == 0 ? 1 : frame->limit,
                                    .index = frame->index,
+                                   .value_len = frame->value_len,
                                    .wait_ms = frame->wait_ms + 1000 * (uint32_t)frame->wait_s,
                                    .lease_ms = frame->lease_ms + 1000 * (uint32_t)frame->lease_s,
                                    .key_len = frame->key_len,
@@ -82,6 +86,9 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
     lq_list_init(&request->same_owner);
     lq_list_init(&request->in_held);
     memcpy(request->key, frame->key, frame->key_len);
+    if (frame->value_len > 0) {
+        memcpy(request->key + frame->key_len, frame->value, frame->value_len);
+    }
     return request;
 }
 
@@ -92,7 +99,7 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request)
     }
     lq_force_release_drop(request->force);
     lq_caller_drop(request->caller);
-    lq_pool_put(pool_for(hub, request->key_len), request);
+    lq_pool_put(pool_for(hub, request->key_len, request->value_len), request);
 }
 
 /* ---- Converting a request into a command. */
@@ -120,11 +127,14 @@ struct lq_command lq_request_command(const struct lq_request *request)
 {
     const struct lq_caller *caller = request->op == LQ_OP_WHO ? NULL : request->caller;
     const struct lq_force_release *force = request->force;
+    bool has_value = request->op == LQ_OP_ACQUIRE && request->value_len > 0;
     return (struct lq_command){.type = command_type(request),
                                .name_len = caller == NULL ? 0 : caller->len,
                                .name = caller == NULL ? NULL : caller->name,
                                .reason_len = force == NULL ? 0 : force->reason_len,
                                .reason = force == NULL ? NULL : force->reason,
+                               .value_len = has_value ? request->value_len : 0,
+                               .value = has_value ? request->key + request->key_len : NULL,
                                .wait_ms = request->wait_ms,
                                .lease_ms = request->lease_ms,
                                .limit = request->op == LQ_OP_ACQUIRE ? request->limit : 0,

@@ -33,7 +33,8 @@ struct lq_who_result {
 struct lq_request {
     /* ---- Copied from the request frame. These fields never change, with one exception: an acquire
      * whose grant cannot be delivered is turned into a release. */
-    /* An enum lq_op. SHARE is stored as ACQUIRE, and EXTEND and EXTEND_ONLY as RENEW. WATCH is stored as WHO. */
+    /* An enum lq_op. SHARE and VALUE are stored as ACQUIRE, EXTEND and EXTEND_ONLY as RENEW, and
+     * WATCH as WHO. */
     uint8_t op;
     uint8_t frame_op; /* the frame's original opcode */
     /* A renewal with an out-of-range lease. It is queued only so that its rejection stays in
@@ -42,6 +43,7 @@ struct lq_request {
     uint16_t key_len;
     uint16_t limit;
     uint16_t index; /* WHO: which holder to report */
+    uint16_t value_len;
     uint32_t wait_ms;
     uint32_t lease_ms;
     uint64_t owner;
@@ -90,8 +92,13 @@ struct lq_request {
     bool is_followed;
     struct lq_who_result *found; /* the result of a WHO query; freed with the request */
 
-    uint8_t key[];
+    uint8_t key[]; /* the key, followed by the value */
 };
+
+static inline bool lq_op_is_acquire(uint8_t op)
+{
+    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE;
+}
 
 static inline bool lq_op_renews_in_ms(uint8_t op)
 {
@@ -129,7 +136,7 @@ lq_request_prefetch(const struct lq_request *request)
 }
 
 /* Builds the command for `request`, which must not be a cancel. The command borrows the request's
- * key and name. The backend must set `origin` and `seq`. */
+ * key, value and name. The backend must set `origin` and `seq`. */
 struct lq_command lq_request_command(const struct lq_request *request);
 
 /* Fills `request->found` for a WHO query. Call right after its command has been applied with

@@ -126,8 +126,7 @@ static void count_answer(struct lq_hub *hub, const struct lq_frame *answer)
 {
     hub->counters.granted += answer->op == LQ_OP_ACQUIRE;
     hub->counters.timeouts += answer->op == LQ_OP_TIMEOUT;
-    hub->counters.busy += answer->op == LQ_OP_BUSY || answer->failed_op == LQ_OP_ACQUIRE ||
-                          answer->failed_op == LQ_OP_SHARE;
+    hub->counters.busy += answer->op == LQ_OP_BUSY || lq_op_is_acquire(answer->failed_op);
 }
 
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer)

@@ -29,9 +29,10 @@
 #define KEEP_CHUNKS   512
 #define KEEP_CARRIES  512
 
-/* The maximum key length for each size class of requests. The lengths double, so at most half of a
- * long key's space is wasted. */
-static const size_t request_key_len[REQUEST_SIZES] = {64, 128, 256, 512, LQ_KEY_MAX};
+/* The maximum length of key plus value for each size class of requests. The lengths double, so at
+ * most half of a long key's space is wasted. */
+static const size_t request_key_len[REQUEST_SIZES] = {64,  128,        256,
+                                                      512, LQ_KEY_MAX, LQ_KEY_MAX + LQ_VALUE_MAX};
 
 struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend)
 {

@@ -14,7 +14,7 @@
 
 /* Number of size classes for requests. The class depends on the key length, so that supporting long
  * keys does not make every request large. */
-#define REQUEST_SIZES 5
+#define REQUEST_SIZES 6
 
 enum lq_session_state {
     LQ_SESSION_OPEN,
@@ -124,7 +124,8 @@ struct lq_hub {
  * understands FAILED frames. */
 static inline bool lq_op_needs_level_2(uint8_t op)
 {
-    return op == LQ_OP_SHARE || op == LQ_OP_WHO || op == LQ_OP_WATCH || lq_op_renews_in_ms(op);
+    return op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_WHO || op == LQ_OP_WATCH ||
+           lq_op_renews_in_ms(op);
 }
 
 /* Validates a frame of level 2 or higher against the active feature level and the protocol's

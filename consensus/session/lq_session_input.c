@@ -54,7 +54,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
         }
         return true;
     }
-    if (frame->op != LQ_OP_ACQUIRE && frame->op != LQ_OP_SHARE) {
+    if (!lq_op_is_acquire(frame->op)) {
         return false;
     }
     lq_session_put_busy(session, frame, LQ_REASON_MAX_REQUESTS);

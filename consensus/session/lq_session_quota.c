@@ -48,7 +48,7 @@ bool lq_session_check_quota(struct lq_session *session)
 void lq_session_reject_excess(struct lq_session *session, const struct lq_frame *first)
 {
     bool is_level_3 = first->op == LQ_OP_PING && first->owner == LQ_PROBE_3_NONCE;
-    if (first->op == LQ_OP_ACQUIRE || first->op == LQ_OP_SHARE) {
+    if (lq_op_is_acquire(first->op)) {
         lq_session_put_busy(session, first, LQ_REASON_NONE);
     }
     lq_session_end(session, is_level_3 ? LQ_WIRE_CONNECTION_QUOTA : 0);

@@ -109,6 +109,7 @@ static uint64_t request_id(const struct lq_frame *frame)
     switch (frame->op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
     case LQ_OP_WATCH:
         return frame->owner;
     case LQ_OP_WHO:

@@ -2,7 +2,7 @@
  * with the command. */
 #include "lq_acquire_limits.h"
 
-/* Returns true if the state can grow by `bytes`, plus the grantee's name if that is new. */
+/* Returns true if the state can grow by `bytes`, plus the grantee's name and value. */
 static bool has_room(const struct lq_apply *apply, const struct lq_grantee *grantee, uint64_t bytes)
 {
     return apply->table->state_bytes + bytes + lq_name_added_bytes(apply->table, grantee->name) <=
@@ -13,7 +13,7 @@ static bool is_at_quota(const struct lq_apply *apply, const struct lq_grantee *g
 {
     const struct lq_quota *quota = &apply->stamp->limits.lock_quota;
     const struct lq_ranked *locks;
-    if (grantee->name == 0 || !lq_quota_is_set(quota)) {
+    if (!lq_quota_is_set(quota) || lq_name_parts_of(apply->table, grantee->name).len == 0) {
         return false;
     }
     locks = &lq_name_of(apply->table, grantee->name)->usage->locks;
@@ -47,6 +47,7 @@ enum lq_wire_reason lq_limit_on_waiter(const struct lq_apply *apply, const struc
     if (apply->table->waiters.count >= limits->waiters) {
         return LQ_REASON_MAX_WAITERS;
     }
-    return has_room(apply, grantee, lq_waiter_bytes(lock->key_len)) ? LQ_REASON_NONE
-                                                                    : LQ_REASON_MAX_STATE_BYTES;
+    return has_room(apply, grantee, lq_waiter_bytes_of(apply->table, lock, grantee->name))
+               ? LQ_REASON_NONE
+               : LQ_REASON_MAX_STATE_BYTES;
 }

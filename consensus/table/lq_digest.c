@@ -42,7 +42,7 @@ static uint64_t end(const uint8_t bytes[FIELDS_MAX], const struct lq_writer *wri
     return XXH3_64bits(bytes, FIELDS_MAX - writer->left);
 }
 
-/* Returns the hash of a client name, or 0 if there is no name. */
+/* Returns the hash of a client name and its value, or 0 if there is neither. */
 static uint64_t digest_of_name(const struct lq_table *table, uint32_t number)
 {
     const struct lq_name *name = lq_name_of(table, number);

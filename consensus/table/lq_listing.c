@@ -43,6 +43,10 @@ static void copy(const struct lq_table *table, struct lq_lock *lock,
         ret_row->holder.name =
             memcpy(ret_row->name, ret_row->holder.name, ret_row->holder.name_len);
     }
+    if (ret_row->holder.value != NULL) {
+        ret_row->holder.value =
+            memcpy(ret_row->value, ret_row->holder.value, ret_row->holder.value_len);
+    }
     ret_row->key_len = lock->key_len;
     memcpy(ret_row->key, lock->key, lock->key_len);
 }

@@ -40,9 +40,10 @@ struct lq_moment {
 /* A copy of a lock and its oldest holder. */
 struct lq_row {
     struct lq_listing_sort_key place;
-    struct lq_holder holder; /* holder.name points to `name` below */
+    struct lq_holder holder; /* its name and value point to the arrays below */
     uint16_t key_len;
     uint8_t name[LQ_NAME_MAX];
+    uint8_t value[LQ_VALUE_MAX];
     uint8_t key[LQ_KEY_MAX];
 };
 

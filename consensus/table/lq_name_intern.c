@@ -1,7 +1,10 @@
 /* Interning of client names: each name is stored once for all locks and waiters that refer to it.
  * Most commands come from a recently active client, so a small direct-mapped cache finds recent
  * names without a hash map lookup. The cache also keeps a name alive after its last lock is
- * released. */
+ * released.
+ *
+ * The value of an acquire is interned together with its client's name, and so follows the name's id
+ * from the waiter to the grant. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
@@ -9,10 +12,19 @@
 #include <string.h>
 #include <xxhash.h>
 
+static uint64_t hash_parts(const struct lq_table *table, const struct lq_name_parts *parts)
+{
+    uint64_t of_text = parts->len == 0 ? 0 : lq_key_hash(table, parts->text, parts->len);
+    uint64_t of_value =
+        parts->value_len == 0 ? 0 : lq_key_hash(table, parts->value, parts->value_len);
+    return of_text + 3 * of_value; /* not symmetric, because a client may choose both parts */
+}
+
 static uint64_t hash_name(const struct lq_map_node *node, const void *table)
 {
     const struct lq_name *name = LQ_CONTAINER(node, const struct lq_name, by_text);
-    return lq_key_hash(table, name->text, name->len);
+    struct lq_name_parts parts = lq_name_parts_of(table, name->number);
+    return hash_parts(table, &parts);
 }
 
 void lq_names_init(struct lq_table *table)
@@ -26,10 +38,10 @@ uint64_t lq_names_free_part(struct lq_names *names, uint64_t budget)
 {
     for (; budget > 0 && names->n_items > 1; budget--) {
         struct lq_name *name = names->items[--names->n_items].name;
-        if (name != NULL) {
+        if (name != NULL && name->usage != NULL) {
             lq_usage_discard(name->usage);
-            lq_free(name);
         }
+        lq_free(name);
     }
     return budget;
 }
@@ -42,9 +54,10 @@ void lq_names_done(struct lq_names *names)
     lq_free(names->items);
 }
 
-static uint64_t bytes_of(const struct lq_name *name)
+/* Returns what one more reference to `name` counts toward the state's size. */
+static uint64_t bytes_of_reference(const struct lq_name *name)
 {
-    return LQ_NAME_BYTES + (uint64_t)name->len;
+    return (name->count == 0 ? LQ_NAME_BYTES + (uint64_t)name->len : 0) + name->value_len;
 }
 
 static uint32_t new_number(struct lq_names *names)
@@ -61,16 +74,23 @@ static uint32_t new_number(struct lq_names *names)
     return names->n_items++;
 }
 
-static struct lq_name *add_name(struct lq_table *table, const uint8_t *text, uint8_t len,
+static struct lq_name *add_name(struct lq_table *table, const struct lq_name_parts *parts,
                                 uint16_t place, uint64_t hash)
 {
-    struct lq_name *name = lq_malloc(sizeof *name + len);
-    *name = (struct lq_name){.usage = lq_usage_attach(table, text, len),
-                             .digest = XXH3_64bits(text, len),
+    struct lq_name *name = lq_malloc(sizeof *name + parts->len + parts->value_len);
+    *name = (struct lq_name){.digest = XXH3_64bits(parts->text, parts->len),
                              .number = new_number(&table->names),
                              .place = place,
-                             .len = len};
-    memcpy(name->text, text, len);
+                             .value_len = parts->value_len,
+                             .len = parts->len};
+    if (parts->len > 0) {
+        name->usage = lq_usage_attach(table, parts->text, parts->len);
+        memcpy(name->text, parts->text, parts->len);
+    }
+    if (parts->value_len > 0) {
+        name->digest = XXH3_64bits_withSeed(parts->value, parts->value_len, name->digest);
+        memcpy(name->text + parts->len, parts->value, parts->value_len);
+    }
     table->names.items[name->number] = (struct lq_name_item){.name = name};
     lq_map_insert(&table->names.by_text, &name->by_text, hash);
     return name;
@@ -81,13 +101,14 @@ static void forget(struct lq_names *names, struct lq_name *name)
     lq_map_remove(&names->by_text, &name->by_text);
     names->items[name->number] = (struct lq_name_item){.next_free = names->first_free};
     names->first_free = name->number;
-    lq_usage_detach(&names->usages, name->usage);
+    if (name->usage != NULL) {
+        lq_usage_detach(&names->usages, name->usage);
+    }
     lq_free(name);
 }
 
-/* Returns the cache slot of a name. Names that share a slot evict each other, and then need a hash
- * map lookup. */
-static uint16_t slot_of(const uint8_t *text, uint8_t len)
+/* A cheap hash of at least one byte. */
+static uint64_t mix(const uint8_t *text, uint8_t len)
 {
     const uint64_t factor = UINT64_C(0x9E3779B97F4A7C15);
     uint64_t mixed = len, word = 0;
@@ -100,40 +121,53 @@ static uint16_t slot_of(const uint8_t *text, uint8_t len)
     } else {
         memcpy(&word, text, len);
     }
-    mixed = (mixed ^ mixed >> 32 ^ word) * factor;
+    return (mixed ^ mixed >> 32 ^ word) * factor;
+}
+
+/* Returns the cache slot of a name. Names that share a slot evict each other, and then need a hash
+ * map lookup. */
+static uint16_t slot_of(const struct lq_name_parts *parts)
+{
+    uint64_t mixed = parts->len == 0 ? 0 : mix(parts->text, parts->len);
+    if (parts->value_len > 0) {
+        mixed ^= XXH3_64bits(parts->value, parts->value_len);
+    }
     return (uint16_t)(mixed / (UINT64_MAX / LQ_NAMES_RECENT + 1));
 }
 
-static bool is_name(const struct lq_name *name, const uint8_t *text, uint8_t len)
+static inline bool is_name(const struct lq_name *name, const struct lq_name_parts *parts)
 {
-    return name->len == len && memcmp(name->text, text, len) == 0;
+    return name->len == parts->len && name->value_len == parts->value_len &&
+           (parts->len == 0 || memcmp(name->text, parts->text, parts->len) == 0) &&
+           (parts->value_len == 0 ||
+            memcmp(name->text + name->len, parts->value, parts->value_len) == 0);
 }
 
 /* Looks a name up in the hash map, interns it if it is new, and stores it in the cache slot
  * `place`. */
-static struct lq_name *find_or_add(struct lq_table *table, const uint8_t *text, uint8_t len,
+static struct lq_name *find_or_add(struct lq_table *table, const struct lq_name_parts *parts,
                                    uint16_t place)
 {
     struct lq_names *names = &table->names;
-    uint64_t hash = lq_key_hash(table, text, len);
+    uint64_t hash = hash_parts(table, parts);
     struct lq_map_node *node = lq_map_chain(&names->by_text, hash);
-    while (node != NULL && !is_name(LQ_CONTAINER(node, struct lq_name, by_text), text, len)) {
+    while (node != NULL && !is_name(LQ_CONTAINER(node, struct lq_name, by_text), parts)) {
         node = node->next;
     }
     if (names->recent[place] != NULL && names->recent[place]->count == 0) {
         forget(names, names->recent[place]);
     }
-    names->recent[place] = node == NULL ? add_name(table, text, len, place, hash)
+    names->recent[place] = node == NULL ? add_name(table, parts, place, hash)
                                         : LQ_CONTAINER(node, struct lq_name, by_text);
     return names->recent[place];
 }
 
-uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len)
+uint32_t lq_name_intern(struct lq_table *table, const struct lq_name_parts *parts)
 {
-    uint16_t place = slot_of(text, len);
+    uint16_t place = slot_of(parts);
     const struct lq_name *name = table->names.recent[place];
-    if (name == NULL || !is_name(name, text, len)) {
-        name = find_or_add(table, text, len, place);
+    if (name == NULL || !is_name(name, parts)) {
+        name = find_or_add(table, parts, place);
     }
     return name->number;
 }
@@ -141,15 +175,17 @@ uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len
 uint64_t lq_name_added_bytes(const struct lq_table *table, uint32_t number)
 {
     const struct lq_name *name = lq_name_of(table, number);
-    return name == NULL || name->count > 0 ? 0 : bytes_of(name);
+    return name == NULL ? 0 : bytes_of_reference(name);
 }
 
 void lq_name_ref(struct lq_table *table, uint32_t number)
 {
     struct lq_name *name = table->names.items[number].name;
-    table->state_bytes += name->count == 0 ? bytes_of(name) : 0;
+    table->state_bytes += bytes_of_reference(name);
     name->count++;
-    lq_ranking_increment(&table->names.usages.ranking, &name->usage->locks);
+    if (name->usage != NULL) {
+        lq_ranking_increment(&table->names.usages.ranking, &name->usage->locks);
+    }
 }
 
 void lq_name_unref(struct lq_table *table, uint32_t number)
@@ -157,12 +193,11 @@ void lq_name_unref(struct lq_table *table, uint32_t number)
     struct lq_name *name = table->names.items[number].name;
     LQ_CHECK(name->count > 0);
     name->count--;
-    lq_ranking_decrement(&table->names.usages.ranking, &name->usage->locks);
-    if (name->count > 0) {
-        return;
+    table->state_bytes -= bytes_of_reference(name);
+    if (name->usage != NULL) {
+        lq_ranking_decrement(&table->names.usages.ranking, &name->usage->locks);
     }
-    table->state_bytes -= bytes_of(name);
-    if (table->names.recent[name->place] != name) {
+    if (name->count == 0 && table->names.recent[name->place] != name) {
         forget(&table->names, name);
     }
 }

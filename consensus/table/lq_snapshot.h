@@ -33,7 +33,10 @@
  *
  * From level 3 on, a shared lock may store holders that have ended (lq_shared_holders.c). Its
  * `holders` field is then 0, and `holders u32 | ended_ms u64` follows its key. Any holder of a shared
- * lock may have limit 1, if its token is not the lock's token. */
+ * lock may have limit 1, if its token is not the lock's token.
+ *
+ * From level 3 on, a holder or waiter may have a value, which is never empty. Its name is then
+ * preceded by `marker u8 = 255 | value: len u16, bytes`. No name has the length 255. */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H
 

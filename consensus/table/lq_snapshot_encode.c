@@ -91,12 +91,24 @@ static void write_lock_1(const struct lq_lock *lock, struct lq_buffer *out)
 
 /* ---- Snapshot format version 2. */
 
-static void write_name(const struct lq_name *name, struct lq_buffer *out)
+static void write_value(const struct lq_name_parts *parts, struct lq_buffer *out)
 {
-    uint8_t len = name == NULL ? 0 : name->len;
-    lq_buffer_add(out, &len, 1);
-    if (len > 0) {
-        lq_buffer_add(out, name->text, len);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_VALUE + (size_t)parts->value_len);
+    lq_write_u8(&writer, LQ_SNAPSHOT_VALUE_MARKER);
+    lq_write_u16(&writer, parts->value_len);
+    lq_write_bytes(&writer, parts->value, parts->value_len);
+    LQ_CHECK(!writer.failed && writer.left == 0);
+}
+
+static void write_name(const struct lq_table *table, uint32_t number, struct lq_buffer *out)
+{
+    struct lq_name_parts parts = lq_name_parts_of(table, number);
+    if (parts.value_len > 0) {
+        write_value(&parts, out);
+    }
+    lq_buffer_add(out, &parts.len, 1);
+    if (parts.len > 0) {
+        lq_buffer_add(out, parts.text, parts.len);
     }
 }
 
@@ -112,7 +124,7 @@ static void write_waiter_2(const struct lq_table *table, const struct lq_waiter 
     lq_write_u64(&writer, waiter->queued_ms);
     lq_write_u32(&writer, waiter->wait_ms);
     LQ_CHECK(!writer.failed && writer.left == 0);
-    write_name(lq_name_of(table, waiter->name), out);
+    write_name(table, waiter->name, out);
 }
 
 void lq_snapshot_encode_holder(const struct lq_table *table, const struct lq_grant *grant,
@@ -129,7 +141,7 @@ void lq_snapshot_encode_holder(const struct lq_table *table, const struct lq_gra
     lq_write_u64(&writer, grant->incarnation);
     lq_write_u64(&writer, grant->seq);
     LQ_CHECK(!writer.failed && writer.left == 0);
-    write_name(lq_name_of(table, lq_grant_name(grant)), out);
+    write_name(table, lq_grant_name(grant), out);
 }
 
 static void write_lock_2(const struct lq_table *table, const struct lq_lock *lock,

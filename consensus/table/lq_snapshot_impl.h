@@ -17,7 +17,7 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
  * smaller values cannot overflow. */
 #define LQ_SNAPSHOT_NUMBER_MAX (UINT64_MAX / 2)
 
-/* Sizes in bytes of the records described in lq_snapshot.h, excluding keys and names. */
+/* Sizes in bytes of the records described in lq_snapshot.h, excluding keys, names and values. */
 #define LQ_SNAPSHOT_INSTANCE   35
 #define LQ_SNAPSHOT_ORIGIN_LEN 21
 #define LQ_SNAPSHOT_LOCK       51
@@ -26,6 +26,10 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
 #define LQ_SNAPSHOT_ENDED      12
 #define LQ_SNAPSHOT_HOLDER_2   59
 #define LQ_SNAPSHOT_WAITER_2   39
+#define LQ_SNAPSHOT_VALUE      3
+
+/* In the place of a name's length, this byte announces a value. */
+#define LQ_SNAPSHOT_VALUE_MARKER 255
 
 /* ---- lq_snapshot_encode.c: each function appends records to `out`. `level` is the feature level
  * at which the snapshot started. */

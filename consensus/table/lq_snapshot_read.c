@@ -61,15 +61,31 @@ static uint16_t read_limit(struct restore *restore)
     return restore->version == 1 ? 1 : lq_read_u16(&restore->reader);
 }
 
-/* Reads and interns a client name, without taking a reference. Returns false if it is invalid. */
+/* Reads a value, whose marker has been read. Returns false if it is invalid. */
+static bool read_value(struct restore *restore, struct lq_name_parts *parts)
+{
+    parts->value_len = lq_read_u16(&restore->reader);
+    parts->value = lq_read_bytes(&restore->reader, parts->value_len);
+    return restore->table->level >= 3 && parts->value_len >= 1 && parts->value_len <= LQ_VALUE_MAX;
+}
+
+/* Reads and interns a client name and its value, without taking a reference. Returns false if
+ * either is invalid. */
 static bool read_name(struct restore *restore, uint32_t *ret_name)
 {
-    uint8_t len = restore->version == 1 ? 0 : lq_read_u8(&restore->reader);
-    const uint8_t *text = lq_read_bytes(&restore->reader, len);
-    if (restore->reader.failed || len > LQ_NAME_MAX || !lq_key_is_utf8(text, len)) {
+    struct lq_reader *reader = &restore->reader;
+    struct lq_name_parts parts = {.len = restore->version == 1 ? 0 : lq_read_u8(reader)};
+    if (parts.len == LQ_SNAPSHOT_VALUE_MARKER) {
+        if (!read_value(restore, &parts)) {
+            return false;
+        }
+        parts.len = lq_read_u8(reader);
+    }
+    parts.text = lq_read_bytes(reader, parts.len);
+    if (reader->failed || parts.len > LQ_NAME_MAX || !lq_key_is_utf8(parts.text, parts.len)) {
         return false;
     }
-    *ret_name = lq_name_find(restore->table, text, len);
+    *ret_name = lq_name_find(restore->table, &parts);
     return true;
 }
 

@@ -145,18 +145,21 @@ static bool is_too_long(const struct lq_apply *apply)
 static void acquire(struct lq_apply *apply, struct lq_origin *origin)
 {
     const struct lq_command *command = apply->command;
+    struct lq_name_parts parts = {.text = command->name,
+                                  .value = command->value,
+                                  .value_len = command->value_len,
+                                  .len = command->name_len};
     struct lq_grantee grantee;
     if (is_too_long(apply)) {
         emit(apply, LQ_OUTCOME_TOO_LONG);
         return;
     }
-    grantee =
-        (struct lq_grantee){.origin = command->origin,
-                            .seq = command->seq,
-                            .owner = command->owner,
-                            .name = lq_name_find(apply->table, command->name, command->name_len),
-                            .length = lq_deadline_length_class(command->lease_ms),
-                            .limit = command->limit};
+    grantee = (struct lq_grantee){.origin = command->origin,
+                                  .seq = command->seq,
+                                  .owner = command->owner,
+                                  .name = lq_name_find(apply->table, &parts),
+                                  .length = lq_deadline_length_class(command->lease_ms),
+                                  .limit = command->limit};
     lq_monitor_acquire(apply);
     acquire_as(apply, origin, &grantee);
 }
@@ -373,7 +376,7 @@ static bool is_well_formed(const struct lq_command *command)
     bool has_lease = command->lease_ms >= LQ_LEASE_MIN_MS && command->lease_ms <= LQ_LEASE_MAX_MS;
     switch ((enum lq_command_type)command->type) {
     case LQ_COMMAND_ACQUIRE:
-        return has_key && has_lease && command->limit >= 1;
+        return has_key && has_lease && command->limit >= 1 && command->value_len <= LQ_VALUE_MAX;
     case LQ_COMMAND_RENEW:
     case LQ_COMMAND_EXTEND_ONLY:
         return has_key && (has_lease || command->lease_ms == 0);

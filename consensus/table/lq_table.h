@@ -25,12 +25,15 @@
 
 /* ---- Bytes that each object counts toward the limit on the state's size. Each value is an upper
  * bound that includes the object's share of maps and heaps. For a waiter, the value also covers the
- * pending request on the client's node, which holds a copy of the key. These values are part of the
- * state machine, so all replicas must agree on them. */
+ * pending request on the client's node, which holds a copy of the key and the value. These numbers
+ * are part of the state machine, so all replicas must agree on them.
+ *
+ * A value counts its length for each holder and twice its length for each waiter. The table stores
+ * equal values only once, but a snapshot repeats them. */
 #define LQ_LOCK_BYTES   160 /* per lock, plus the key length */
 #define LQ_SHARER_BYTES 480 /* per holder of a shared lock, in addition to the lock */
 #define LQ_WAITER_BYTES 480 /* per waiter, plus twice the key length */
-#define LQ_NAME_BYTES   96  /* per distinct client name, plus the name length */
+#define LQ_NAME_BYTES   96  /* per distinct pair of client name and value, plus the name length */
 
 static inline uint64_t lq_waiter_bytes(size_t key_len)
 {
@@ -253,8 +256,10 @@ struct lq_waiting {
     uint32_t wait_ms, lease_ms;
     uint32_t node;
     uint16_t limit;
+    uint16_t value_len;
     uint8_t name_len;
-    const uint8_t *name; /* owned by the table, valid until the next command; NULL if unknown */
+    const uint8_t *name;  /* owned by the table, valid until the next command; NULL if unknown */
+    const uint8_t *value; /* owned like `name`; NULL if the acquire has no value */
 };
 
 /* Selects up to `max` items of a list, starting at `offset`. `max` is at most LQ_PAGE_MAX. Skipping

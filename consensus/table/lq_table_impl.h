@@ -39,15 +39,15 @@ void lq_names_done(struct lq_names *names);
 /* Frees up to `budget` names of a table that is being destroyed. Returns the unused budget. */
 uint64_t lq_names_free_part(struct lq_names *names, uint64_t budget);
 
-/* lq_name_intern interns a name and returns its id. The id stays valid while the name has
+/* lq_name_intern interns a name with its value and returns its id. The id stays valid while the name has
  * references. If the name has no references, the id is valid only until the next name is interned.
  *
- * lq_name_find works like lq_name_intern, but also accepts an empty name, whose id is 0. */
-uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len);
+ * lq_name_find works like lq_name_intern, but also accepts an empty name without a value, whose id is 0. */
+uint32_t lq_name_intern(struct lq_table *table, const struct lq_name_parts *parts);
 
-static inline uint32_t lq_name_find(struct lq_table *table, const uint8_t *text, uint8_t len)
+static inline uint32_t lq_name_find(struct lq_table *table, const struct lq_name_parts *parts)
 {
-    return len == 0 ? 0 : lq_name_intern(table, text, len);
+    return parts->len == 0 && parts->value_len == 0 ? 0 : lq_name_intern(table, parts);
 }
 
 /* Returns by how many bytes table->state_bytes would grow if the name got one more reference. */
@@ -75,6 +75,19 @@ static inline void lq_name_drop(struct lq_table *table, uint32_t number)
 static inline const struct lq_name *lq_name_of(const struct lq_table *table, uint32_t number)
 {
     return number == 0 ? NULL : table->names.items[number].name;
+}
+
+/* Returns the name and the value with the id `number`. An empty part is NULL. */
+static inline struct lq_name_parts lq_name_parts_of(const struct lq_table *table, uint32_t number)
+{
+    const struct lq_name *name = lq_name_of(table, number);
+    if (name == NULL) {
+        return (struct lq_name_parts){0};
+    }
+    return (struct lq_name_parts){.text = name->len == 0 ? NULL : name->text,
+                                  .value = name->value_len == 0 ? NULL : name->text + name->len,
+                                  .value_len = name->value_len,
+                                  .len = name->len};
 }
 
 /* ---- lq_lock.c: locks and their holders. */
@@ -208,6 +221,13 @@ struct lq_sharer *lq_sharer_of_command(const struct lq_table *table, const struc
                                        struct lq_origin_id origin, uint64_t seq);
 
 /* ---- lq_wait_queue.c: waiters and their queues. */
+
+/* Returns what a waiter counts toward the state's size, apart from its reference to `name`. */
+static inline uint64_t lq_waiter_bytes_of(const struct lq_table *table, const struct lq_lock *lock,
+                                          uint32_t name)
+{
+    return lq_waiter_bytes(lock->key_len) + lq_name_parts_of(table, name).value_len;
+}
 
 uint64_t lq_waiter_hash(const struct lq_map_node *node, const void *table);
 struct lq_waiter *lq_waiter_find(const struct lq_table *table, const struct lq_origin *origin,

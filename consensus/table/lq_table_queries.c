@@ -19,7 +19,7 @@ static struct lq_holder count_of(const struct lq_lock *lock)
 
 struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_grant *grant)
 {
-    const struct lq_name *name = lq_name_of(table, lq_grant_name(grant));
+    struct lq_name_parts name = lq_name_parts_of(table, lq_grant_name(grant));
     struct lq_holder holder = count_of(lq_grant_lock(grant));
     if (holder.n_holders == 0) {
         /* Only a listing shows a lock whose holders have all ended. It looks like any expired lock.
@@ -33,10 +33,10 @@ struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_gran
     holder.lease_ms = lq_deadline_ms(grant->length);
     holder.node = grant->node;
     holder.own_limit = grant->limit;
-    if (name != NULL) {
-        holder.name = name->text;
-        holder.name_len = name->len;
-    }
+    holder.name = name.text;
+    holder.name_len = name.len;
+    holder.value = name.value;
+    holder.value_len = name.value_len;
     return holder;
 }
 
@@ -95,14 +95,16 @@ size_t lq_table_holders(const struct lq_table *table, const uint8_t *key, size_t
 
 static struct lq_waiting waiting_of(const struct lq_table *table, const struct lq_waiter *waiter)
 {
-    const struct lq_name *name = lq_name_of(table, waiter->name);
+    struct lq_name_parts name = lq_name_parts_of(table, waiter->name);
     return (struct lq_waiting){.queued_ms = waiter->queued_ms,
                                .wait_ms = waiter->wait_ms,
                                .lease_ms = lq_deadline_ms(waiter->length),
                                .node = waiter->origin->id.node,
                                .limit = waiter->limit,
-                               .name_len = name == NULL ? 0 : name->len,
-                               .name = name == NULL ? NULL : name->text};
+                               .value_len = name.value_len,
+                               .name_len = name.len,
+                               .name = name.text,
+                               .value = name.value};
 }
 
 size_t lq_table_waiters(const struct lq_table *table, const uint8_t *key, size_t key_len,

@@ -116,16 +116,26 @@ struct lq_waiter {
     uint16_t limit;
 };
 
-/* An interned, reference-counted client name. */
+/* An interned, reference-counted client name, together with the value of an acquire. Keeping the
+ * value behind the name's id means that it costs locks and waiters no field of their own. A name
+ * has one record for each distinct value that it is used with. */
 struct lq_name {
     struct lq_map_node by_text;
-    struct lq_usage *usage; /* the record of the identity, which is the first word of `text` */
+    struct lq_usage *usage; /* the record of the name's identity; NULL if the name is empty */
     uint64_t count;         /* references from locks, shared holders and waiters */
-    uint64_t digest;        /* hash of the text, for the state digest */
+    uint64_t digest;        /* hash of the name and value, for the state digest */
     uint32_t number;        /* the id by which locks, holders and waiters refer to the name */
     uint16_t place;         /* index in lq_names.recent, the cache of recently used names */
+    uint16_t value_len;
+    uint8_t len;    /* 0 only if there is a value */
+    uint8_t text[]; /* the name, followed by the value */
+};
+
+/* The contents of a struct lq_name. A pointer may be NULL if its length is 0. */
+struct lq_name_parts {
+    const uint8_t *text, *value;
+    uint16_t value_len;
     uint8_t len;
-    uint8_t text[];
 };
 
 struct lq_name_item {
@@ -140,7 +150,7 @@ struct lq_name_item {
  * replicas. */
 struct lq_names {
     struct lq_map by_text;
-    struct lq_name_item *items; /* indexed by name id; id 0 means no name */
+    struct lq_name_item *items; /* indexed by name id; id 0 means neither name nor value */
     uint32_t n_items, cap_items;
     uint32_t first_free; /* head of the list of free ids; 0 if empty */
     struct lq_name *recent[LQ_NAMES_RECENT];

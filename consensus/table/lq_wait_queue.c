@@ -75,7 +75,7 @@ void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter)
     lq_list_append(&waiter->origin->waiters, &waiter->in_origin);
     waiter->origin->n_waiters++;
     lq_map_insert(&table->waiters, &waiter->by_command, hash_command(waiter->origin, waiter->seq));
-    table->state_bytes += lq_waiter_bytes(lock->key_len);
+    table->state_bytes += lq_waiter_bytes_of(table, lock, waiter->name);
     lq_name_hold(table, waiter->name);
     lq_digest_waiter_add(table, waiter);
 }
@@ -115,7 +115,7 @@ static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
     lq_list_remove(&waiter->in_origin);
     waiter->origin->n_waiters--;
     lq_map_remove(&table->waiters, &waiter->by_command);
-    table->state_bytes -= lq_waiter_bytes(waiter->lock->key_len);
+    table->state_bytes -= lq_waiter_bytes_of(table, waiter->lock, waiter->name);
     lq_name_drop(table, waiter->name);
     waiter->lock->queue->count--;
     lq_free(waiter);

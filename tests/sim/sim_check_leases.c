@@ -165,7 +165,7 @@ static void check_overdue(struct sim_checks *checks, const struct sim_entry *ent
 void sim_leases_measure(struct sim_checks *checks, const struct lq_command *command)
 {
     struct sim_batch *batch = &checks->batch;
-    batch->entry_len += LQ_SEGMENT_HEADER + LQ_COMMAND_BYTES(command->key_len);
+    batch->entry_len += LQ_SEGMENT_HEADER + LQ_COMMAND_BYTES(command->key_len + command->value_len);
     if (command->type == LQ_COMMAND_EXPIRE) {
         batch->n++;
         batch->len += LQ_EXPIRE_BYTES(command->key_len);
