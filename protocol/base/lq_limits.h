@@ -192,10 +192,10 @@
 /* ---- Lock inspection API (docs/locks-api.md). */
 
 /* Limits of one response page: the number of locks, waiters or events, and the total size of their
- * keys. A page is bounded because it is built in a single event loop iteration. */
-#define LQ_PAGE_DEFAULT   50
-#define LQ_PAGE_MAX       250
-#define LQ_PAGE_KEY_BYTES 32768
+ * keys and values. A page is bounded because it is built in a single event loop iteration. */
+#define LQ_PAGE_DEFAULT 50
+#define LQ_PAGE_MAX     250
+#define LQ_PAGE_BYTES   32768
 
 /* Maximum pagination offset into the holders and waiters of a key. It is limited because the list
  * is walked up to the offset within a single event loop iteration. */

@@ -21,7 +21,7 @@ struct lq_admin_scan {
     uint64_t last_lock_token;        /* identifies the lock of the latest match */
     union {
         struct {
-            size_t limit, key_bytes;
+            size_t limit, bytes; /* `bytes` counts keys and values */
             bool has_more;
         } page;
         struct {

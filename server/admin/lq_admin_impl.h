@@ -474,6 +474,10 @@ void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, 
 /* Sets "name" to a client's name, and "remote_address" if the name has an address suffix. */
 void lq_admin_set_client(json_t *object, const uint8_t *name, size_t len);
 
+/* Sets "value" if the value of an acquire is UTF-8, and otherwise "value_base64". Sets neither if
+ * `len` is 0. */
+void lq_admin_set_value(json_t *object, const uint8_t *value, size_t len);
+
 /* Sets a JSON field to the time elapsed from `then_ms` to `now_ms`. The value is 0 if `then_ms` is
  * in the future, and null if `then_ms` is LQ_NEVER. */
 void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms);

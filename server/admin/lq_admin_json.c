@@ -2,8 +2,10 @@
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_holder_name.h"
+#include "lq_key.h"
 
 #include <inttypes.h>
+#include <sodium/utils.h>
 #include <stdarg.h>
 
 void lq_admin_set(json_t *object, const char *name, json_t *value)
@@ -60,6 +62,21 @@ void lq_admin_set_client(json_t *object, const uint8_t *name, size_t len)
     lq_admin_set_bytes(object, "name", name, lq_name_len_without_address(name, len));
     if (address_len > 0) {
         lq_admin_set_bytes(object, "remote_address", address, address_len);
+    }
+}
+
+void lq_admin_set_value(json_t *object, const uint8_t *value, size_t len)
+{
+    char text[sodium_base64_ENCODED_LEN(LQ_VALUE_MAX, sodium_base64_VARIANT_ORIGINAL)];
+    if (len == 0) {
+        return;
+    }
+    if (lq_key_is_utf8(value, len)) {
+        lq_admin_set_bytes(object, "value", value, len);
+    } else {
+        lq_admin_set_text(
+            object, "value_base64",
+            sodium_bin2base64(text, sizeof text, value, len, sodium_base64_VARIANT_ORIGINAL));
     }
 }
 

@@ -12,6 +12,7 @@ static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder
     json_t *object = json_object();
     lq_admin_set_u64_string(object, "token", holder->token);
     lq_admin_set_client(object, holder->name, holder->name_len);
+    lq_admin_set_value(object, holder->value, holder->value_len);
     lq_admin_set_client_node(object, view, holder->node);
     lq_admin_set_since(object, "held_ms", holder->granted_ms, now_ms);
     lq_admin_set_number(object, "lease_ms", holder->lease_ms);
@@ -71,14 +72,13 @@ static struct lq_admin_response list(struct lq_admin_job *job, const struct lq_n
     }
     response = lq_admin_response_as_of(view, listing->as_of);
     locks = json_array();
-    for (size_t bytes = 0; n < listing->n && n < job->query.limit && bytes < LQ_PAGE_KEY_BYTES;
-         n++) {
+    for (size_t bytes = 0; n < listing->n && n < job->query.limit && bytes < LQ_PAGE_BYTES; n++) {
         const struct lq_row *row = listing->rows[n];
         json_t *lock = json_object();
         set_lock(lock, row->key, row->key_len, &row->holder);
         lq_admin_set(lock, "holder", holder_of(view, &row->holder, listing->as_of.time_ms));
         (void)json_array_append_new(locks, lock);
-        bytes += row->key_len;
+        bytes += (size_t)row->key_len + row->holder.value_len;
     }
     lq_admin_set_number(response.json, "keys", listing->counts.keys);
     lq_admin_set_number(response.json, "waiters", listing->counts.waiters);
@@ -101,13 +101,12 @@ json_t *lq_admin_match_row(const struct lq_node_view *view, const struct lq_gran
 static bool add_row(void *context, const struct lq_grant_match *match)
 {
     struct lq_admin_scan *scan = context;
-    if (json_array_size(scan->rows) == scan->page.limit ||
-        scan->page.key_bytes >= LQ_PAGE_KEY_BYTES) {
+    if (json_array_size(scan->rows) == scan->page.limit || scan->page.bytes >= LQ_PAGE_BYTES) {
         scan->page.has_more = true;
         return false;
     }
     (void)json_array_append_new(scan->rows, lq_admin_match_row(scan->view, match));
-    scan->page.key_bytes += match->key_len;
+    scan->page.bytes += match->key_len + match->holder.value_len;
     scan->last_lock_token = match->lock_token;
     return true;
 }
@@ -177,8 +176,9 @@ static json_t *holding_of(const struct lq_admin_job *job, const struct lq_node_v
                    ? lq_table_holders(view->locks, job->key, job->key_len, job->range, holders)
                    : lq_table_grant(view->locks, job->key, job->key_len, job->token, holders);
     json_t *array = json_array();
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0, bytes = 0; i < n && bytes < LQ_PAGE_BYTES; i++) {
         (void)json_array_append_new(array, holder_of(view, &holders[i], now_ms));
+        bytes += holders[i].value_len;
     }
     return array;
 }
@@ -189,11 +189,12 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
     struct lq_waiting waiters[LQ_PAGE_MAX];
     size_t n = lq_table_waiters(view->locks, job->key, job->key_len, job->range, waiters);
     json_t *array = json_array();
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0, bytes = 0; i < n && bytes < LQ_PAGE_BYTES; i++) {
         const struct lq_waiting *waiter = &waiters[i];
         json_t *object = json_object();
         lq_admin_set_number(object, "position", job->range.offset + i + 1);
         lq_admin_set_client(object, waiter->name, waiter->name_len);
+        lq_admin_set_value(object, waiter->value, waiter->value_len);
         lq_admin_set_client_node(object, view, waiter->node);
         lq_admin_set_since(object, "waited_ms", waiter->queued_ms, now_ms);
         lq_admin_set_since(object, "wait_left_ms",
@@ -202,6 +203,7 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
         lq_admin_set_number(object, "lease_ms", waiter->lease_ms);
         lq_admin_set_number(object, "limit", waiter->limit);
         (void)json_array_append_new(array, object);
+        bytes += waiter->value_len;
     }
     return array;
 }

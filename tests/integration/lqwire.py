@@ -34,6 +34,7 @@ ERROR_LEASE_TOO_LONG = 8
 ERROR_NO_RIGHT = 9
 ERROR_NEEDS_TLS = 10
 ERROR_CERTIFICATE = 11
+ERROR_VALUE_TOO_LONG = 13
 
 REASON_NO_RIGHT = 1
 REASON_OUT_OF_RANGE = 2
@@ -41,6 +42,7 @@ REASON_LEVEL = 3
 REASON_NO_LEADER = 4
 REASON_STOPPING = 5
 REASON_QUARANTINE = 6
+REASON_MAX_STATE_BYTES = 11
 REASON_MAX_WATCHES = 13
 
 WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = 0, 1, 2  # the modes of O
@@ -103,6 +105,11 @@ def share_frame(key, owner, wait_ms=0, lease_ms=30000, limit=1):
     """S wait(u32) lease(u32) limit(u16) owner(u64) key LF"""
     numbers = wait_ms.to_bytes(4, "big") + lease_ms.to_bytes(4, "big") + limit.to_bytes(2, "big")
     return b"S" + numbers + owner.to_bytes(8, "big") + key + b"\n"
+
+
+def value_frame(key, owner, value, wait_ms=0, lease_ms=30000, limit=1):
+    """V wait(u32) lease(u32) limit(u16) owner(u64) value_len(u16) value key LF"""
+    return b"V" + struct.pack(">IIHQH", wait_ms, lease_ms, limit, owner, len(value)) + value + key + b"\n"
 
 
 def prolong_frame(key, token, lease_ms=0):
@@ -478,6 +485,11 @@ class Connection:
     def share(self, key, owner, wait_ms=0, lease_ms=30000, limit=1):
         """An acquire as one of at most `limit` holders."""
         self.send(share_frame(key, owner, wait_ms, lease_ms, limit))
+        return self.match(lambda a: a.op in "ATBFE" and (a.op == "E" or (a.owner, a.key) == (owner, key)))
+
+    def acquire_with(self, key, owner, value, wait_ms=0, lease_ms=30000, limit=1):
+        """An acquire with a value."""
+        self.send(value_frame(key, owner, value, wait_ms, lease_ms, limit))
         return self.match(lambda a: a.op in "ATBFE" and (a.op == "E" or (a.owner, a.key) == (owner, key)))
 
     def prolong(self, key, token, lease_ms=0):

@@ -4,10 +4,11 @@ import { Feed } from "./api.js";
 import { announce, byId, el, field, render, replace, set } from "./dom.js";
 import { releaseButton } from "./release.js";
 import { count, duration, number } from "./text.js";
-import { asOf, client, failure, keyLink, leaseLeft, pager, table } from "./widgets.js";
+import { asOf, client, failure, keyLink, leaseLeft, pager, table, valueOf } from "./widgets.js";
 
 const QUEUES = 5;
 const PAGE = 20;
+const VALUE_CHARACTERS = 60;
 const TYPING_MS = 300;
 // A listing of queues has to look at each of them. It is repeated so seldom that this many a second are looked at.
 const SEARCHED_PER_S = 50000;
@@ -28,7 +29,8 @@ let typing = 0;
 function cellsOf(lock) {
   return [
     keyLink(lock.key),
-    [...client(lock.holder), lock.holders > 1 && el("small", `and ${count(lock.holders - 1, "other")}`)],
+    [...client(lock.holder), valueOf(lock.holder, VALUE_CHARACTERS),
+      lock.holders > 1 && el("small", `and ${count(lock.holders - 1, "other")}`)],
     lock.waiters ? el("span.state.warn", number(lock.waiters)) : el("span.quiet", "0"),
     duration(lock.holder.held_ms),
   ];

@@ -5,7 +5,7 @@ import { el, field, render, replace } from "./dom.js";
 import { historyOf } from "./history.js";
 import { releaseButton } from "./release.js";
 import { count, duration, foreign, number } from "./text.js";
-import { asOf, client, failure, leaseLeft, pager, table } from "./widgets.js";
+import { asOf, client, failure, leaseLeft, pager, table, valueOf } from "./widgets.js";
 
 const PAGE = 20;
 const HISTORY_REST_MS = 2000;
@@ -53,7 +53,8 @@ function showHolders(lock) {
     const left = [leaseLeft(holder), holder.lease_ms !== null && el("small", `of ${duration(holder.lease_ms)}`)];
     return {
       id: holder.token,
-      cells: [client(holder), el("code", holder.token), duration(holder.held_ms), left, renewed, releaseButton(lock, holder)],
+      cells: [[...client(holder), valueOf(holder)], el("code", holder.token), duration(holder.held_ms), left, renewed,
+        releaseButton(lock, holder)],
     };
   });
   render("holders", table("Holders", columns, rows) || el("p.quiet", lock.holders ? "No holders on this page." : "No holders."));
@@ -65,8 +66,8 @@ function showQueue(lock) {
   const columns = { Position: "count", Client: "lead", Requested: "", Waited: "time", "Times out within": "time.last" };
   const rows = lock.queue.map(waiter => ({
     id: String(waiter.position),
-    cells: [number(waiter.position), client(waiter), `${kindOf(waiter.limit)}, lease ${duration(waiter.lease_ms)}`,
-      duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
+    cells: [number(waiter.position), [...client(waiter), valueOf(waiter)],
+      `${kindOf(waiter.limit)}, lease ${duration(waiter.lease_ms)}`, duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
   }));
   render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "No waiters on this page." : "No waiters."));
   showPager("queue", lock.waiters);

@@ -19,6 +19,17 @@ export function client({ name, node, remote_address: remote }) {
   return [foreign(called || address), el("small", called && foreign(address), ...at, node !== null && ` via node ${node}`)];
 }
 
+/**
+ * The value of a holder or waiter, or false if it has none.
+ * @param {Valued} who
+ * @param {number} max the number of characters beyond which the value is truncated
+ */
+export function valueOf({ value, value_base64: encoded }, max = Infinity) {
+  const characters = [...value ?? encoded ?? ""];
+  const shown = el("code", foreign(characters.slice(0, max).join("")));
+  return characters.length > 0 && el("small.value", encoded ? "value (base64): " : "value: ", shown, characters.length > max && "…");
+}
+
 /** @param {Holder} holder */
 export const leaseLeft = holder => holder.left_ms === 0 ? "expired" : duration(holder.left_ms);
 
