@@ -3,6 +3,7 @@
 #include "lq_locks_parser.h"
 
 #include "lq_key.h"
+#include "lq_limits.h"
 #include "lq_number.h"
 
 #include <string.h>
@@ -106,10 +107,22 @@ static const char *remote_address_of(const json_t *object)
     return address == NULL ? "" : address;
 }
 
+static struct lq_locks_json_value value_of(bool *ok, const json_t *object)
+{
+    const json_t *encoded = json_object_get(object, "value_base64");
+    const json_t *field = encoded != NULL ? encoded : json_object_get(object, "value");
+    struct lq_locks_json_value value = {json_string_value(field), json_string_length(field),
+                                        encoded != NULL};
+    need(ok, field == NULL || value.bytes != NULL);
+    need(ok, value.is_base64 || value.len <= LQ_VALUE_MAX);
+    return value;
+}
+
 static struct lq_locks_json_holder holder_of(bool *ok, const json_t *object)
 {
     return (struct lq_locks_json_holder){.name = text_or_none(ok, object, "name"),
                                          .address = remote_address_of(object),
+                                         .value = value_of(ok, object),
                                          .token = token_of(ok, object),
                                          .lease_ms = number_or_none(ok, object, "lease_ms"),
                                          .left_ms = number(ok, object, "left_ms"),
@@ -123,6 +136,7 @@ static struct lq_locks_json_waiter waiter_of(bool *ok, const json_t *object)
 {
     return (struct lq_locks_json_waiter){.name = text_or_none(ok, object, "name"),
                                          .address = remote_address_of(object),
+                                         .value = value_of(ok, object),
                                          .position = number(ok, object, "position"),
                                          .node = number_or_none(ok, object, "node"),
                                          .lease_ms = number_or_none(ok, object, "lease_ms"),

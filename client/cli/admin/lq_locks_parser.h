@@ -30,6 +30,14 @@ struct lq_locks_json_key {
     size_t len;
 };
 
+/* The value of a holder or waiter. */
+struct lq_locks_json_value {
+    const char *bytes; /* may contain NUL bytes */
+    size_t len;        /* 0 if there is no value */
+    /* The value is not UTF-8, and `bytes` is its encoding. Otherwise `len` is at most LQ_VALUE_MAX. */
+    bool is_base64;
+};
+
 struct lq_locks_json_as_of {
     uint64_t index, time_ms;
     uint64_t node; /* LQ_LOCKS_JSON_NONE for a standalone server */
@@ -40,12 +48,14 @@ struct lq_locks_json_as_of {
 /* In this struct and the following ones, a string field is "" if its value is unknown. */
 struct lq_locks_json_holder {
     const char *name, *address; /* `address` is "" unless the client has a certificate */
+    struct lq_locks_json_value value;
     uint64_t token, left_ms;
     uint64_t node, lease_ms, held_ms, renewed_ago_ms; /* LQ_LOCKS_JSON_NONE if unknown */
 };
 
 struct lq_locks_json_waiter {
     const char *name, *address; /* `address` is "" unless the client has a certificate */
+    struct lq_locks_json_value value;
     uint64_t position;
     /* each is LQ_LOCKS_JSON_NONE if unknown or not applicable */
     uint64_t node, lease_ms, limit, waited_ms, wait_left_ms;

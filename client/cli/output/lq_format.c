@@ -51,6 +51,19 @@ struct lq_format lq_format_key(const char *key)
     return formatf("'%s'", shown);
 }
 
+struct lq_format lq_format_value(const struct lq_locks_json_value *value, size_t width)
+{
+    _Static_assert(LQ_VALUE_MAX <= LQ_KEY_MAX, "lq_text_quote accepts any value");
+    char shown[LQ_TEXT_QUOTED_MAX] = "";
+    if (value->len > 0 && value->is_base64) {
+        lq_text_escape(shown, sizeof shown, value->bytes);
+    } else if (value->len > 0) {
+        lq_text_quote(shown, value->bytes, value->len);
+    }
+    lq_text_shorten(shown, width);
+    return formatf("%s%s", value->is_base64 ? "(base64) " : "", shown);
+}
+
 struct lq_format lq_format_number(uint64_t number)
 {
     return number == LQ_LOCKS_JSON_NONE ? formatf("-") : formatf("%" PRIu64, number);

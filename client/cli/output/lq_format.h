@@ -15,6 +15,10 @@ struct lq_format lq_format_text(const char *text);
 /* Formats a key in quotes, eliding the middle of a long key. */
 struct lq_format lq_format_key(const char *key);
 
+/* Formats the value of a holder or waiter as a shell word, or as "(base64) TEXT" if it is not UTF-8.
+ * Elides the middle if it is wider than `width`. Returns "" if there is no value. */
+struct lq_format lq_format_value(const struct lq_locks_json_value *value, size_t width);
+
 /* Formats a number, or "-" for LQ_LOCKS_JSON_NONE. */
 struct lq_format lq_format_number(uint64_t number);
 

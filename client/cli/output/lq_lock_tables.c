@@ -9,6 +9,10 @@
 /* A key wider than this shifts the rest of its own line instead of widening the whole column. */
 #define KEY_COLUMNS 60
 
+/* Values are shortened to these widths: in a listing of locks, and in the tables of a single lock. */
+#define LISTED_VALUE_COLUMNS 40
+#define VALUE_COLUMNS        120
+
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static struct lq_row rows[LQ_LOCKS_JSON_ROWS_MAX];
@@ -24,6 +28,10 @@ static void set(char ret_cell[LQ_CELL_MAX], struct lq_format formatted)
 void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock)
 {
     set(ret_cell, lq_format_client_at(lock->holder.name, lock->holder.address, "?"));
+    if (lock->holder.value.len > 0) {
+        lq_format_append(ret_cell, LQ_CELL_MAX, " with value %s",
+                         lq_format_value(&lock->holder.value, LISTED_VALUE_COLUMNS).text);
+    }
     if (lock->holders > 1) {
         lq_format_append(ret_cell, LQ_CELL_MAX, " and %" PRIu64 " more", lock->holders - 1);
     }
@@ -66,6 +74,24 @@ void lq_lock_tables_page(FILE *stream, const struct lq_locks_json_page *page,
 
 /* ---- A single lock. The last column, NODE, is omitted for a standalone server. */
 
+/* Prints the first `n` rows. If any has a value, the values follow as a further column. */
+static void print_with_values(FILE *stream, struct lq_columns_layout layout,
+                              const struct lq_locks_json_value *values, size_t n)
+{
+    struct lq_column columns[LQ_COLUMNS_MAX];
+    bool has_values = false;
+
+    for (size_t i = 0; i < n; i++) {
+        set(rows[i].cells[layout.n], lq_format_value(&values[i], VALUE_COLUMNS));
+        has_values = has_values || values[i].len > 0;
+    }
+    layout.columns = memcpy(columns, layout.columns, layout.n * sizeof *columns);
+    columns[layout.n] = (struct lq_column){"VALUE", false};
+    layout.labels[layout.n] = "value: ";
+    layout.n += has_values;
+    lq_columns_print_fitted(stream, &layout, rows, n);
+}
+
 static void set_renewal(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_holder *holder)
 {
     if (holder->renewed_ago_ms != LQ_LOCKS_JSON_NONE) {
@@ -80,6 +106,7 @@ void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *hol
     static const struct lq_column columns[] = {
         {"HOLDER", false}, {"TOKEN", false},  {"HELD FOR", true}, {"LEASE", true},
         {"LEFT", true},    {"RENEWED", true}, {"NODE", true}};
+    struct lq_locks_json_value values[LQ_LOCKS_JSON_ROWS_MAX];
     bool has_nodes = false;
 
     for (size_t i = 0; i < n; i++) {
@@ -90,11 +117,12 @@ void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *hol
         set(rows[i].cells[4], lq_format_left(holders[i].left_ms));
         set_renewal(rows[i].cells[5], &holders[i]);
         set(rows[i].cells[6], lq_format_number(holders[i].node));
+        values[i] = holders[i].value;
         has_nodes = has_nodes || holders[i].node != LQ_LOCKS_JSON_NONE;
     }
     if (n > 0) {
         struct lq_columns_layout layout = {columns, COUNT(columns) - !has_nodes, {"holder: "}};
-        lq_columns_print_fitted(stream, &layout, rows, n);
+        print_with_values(stream, layout, values, n);
     }
 }
 
@@ -112,6 +140,7 @@ void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
     static const struct lq_column columns[] = {
         {"POSITION", true}, {"WAITER", false},   {"WAITED", true}, {"GIVES UP IN", true},
         {"LEASE", true},    {"WANTS IT", false}, {"NODE", true}};
+    struct lq_locks_json_value values[LQ_LOCKS_JSON_ROWS_MAX];
     bool has_nodes = lock->as_of.node != LQ_LOCKS_JSON_NONE;
 
     for (size_t i = 0; i < lock->n_queue; i++) {
@@ -123,11 +152,12 @@ void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
         set(rows[i].cells[4], lq_format_lease(waiter->lease_ms));
         set_limit(rows[i].cells[5], waiter->limit);
         set(rows[i].cells[6], lq_format_number(waiter->node));
+        values[i] = waiter->value;
     }
     if (lock->n_queue > 0) {
         struct lq_columns_layout layout = {
             columns, COUNT(columns) - !has_nodes, {[1] = "waiter: "}};
-        lq_columns_print_fitted(stream, &layout, rows, lock->n_queue);
+        print_with_values(stream, layout, values, lock->n_queue);
     }
 }
 
