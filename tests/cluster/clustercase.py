@@ -23,7 +23,6 @@ class ClusterCase(lqcase.LoquetCase):
         super().setUp()
         self.cluster = Cluster(self.n_nodes, self.options, self.prepare)
         self.addCleanup(self.cluster.kill)
-        self.addCleanup(self.tell_story)
         self.start_cluster()
 
     def start_cluster(self):
@@ -32,12 +31,9 @@ class ClusterCase(lqcase.LoquetCase):
     def prepare(self, node):
         """May change a node before its first start."""
 
-    def tell_story(self):
-        """The logs, if the test failed."""
-        outcome = getattr(self, "_outcome", None)
-        if outcome is not None and not outcome.success:
-            for node in self.cluster.nodes.values():
-                lqcase.notes.append("after %s, node %d%s" % (self.id(), node.id, node.story(25)))
+    def note_logs(self):
+        for node in self.cluster.nodes.values() if hasattr(self, "cluster") else ():
+            lqcase.notes.append("after %s, node %d%s" % (self.id(), node.id, node.story(40)))
 
     def to(self, node, **kwargs):
         c = lqwire.Connection(node.client, **kwargs)

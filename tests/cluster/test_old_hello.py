@@ -71,7 +71,6 @@ class OldHello(ClusterCase):
         lqcase.LoquetCase.setUp(self)
         self.cluster = Cluster(3)
         self.addCleanup(self.cluster.kill)
-        self.addCleanup(self.tell_story)
         self.old = OldPeer(self.cluster[3])
         self.addCleanup(self.old.close)
 

@@ -91,7 +91,12 @@ class LoquetCase(unittest.TestCase):
     def run(self, result=None):
         before = len(result.failures) + len(result.errors) if result is not None else 0
         super().run(result)
-        if result is not None and len(result.failures) + len(result.errors) > before and self.server is not None:
+        if result is not None and len(result.failures) + len(result.errors) > before:
+            self.note_logs()
+
+    def note_logs(self):
+        """Called after a test has failed."""
+        if self.server is not None:
             notes.append("after %s, loquetd%s" % (self.id(), self.server.story(20)))
 
     # Connections
