@@ -287,7 +287,8 @@ static void run_effect(struct lq_node *node, const struct lq_effect *effect)
 void lq_node_run_effects(struct lq_node *node)
 {
     struct lq_effect effect;
-    while (!node->has_failed && lq_replica_next_effect(node->replica, &effect)) {
+    while (!node->has_failed && !node->has_new_id &&
+           lq_replica_next_effect(node->replica, &effect)) {
         run_effect(node, &effect);
     }
 }

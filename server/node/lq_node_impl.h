@@ -91,6 +91,9 @@ struct lq_node {
     bool is_awake;      /* the clock has been read in this event loop iteration */
     bool is_rolled_back;
     bool has_failed;
+    /* The node is about to restart under a new id. The old id takes no further action: its removal
+     * from the cluster must not stop the process, and it must not write any Raft state. */
+    bool has_new_id;
     bool is_transferring, is_leaving;
     uint64_t transfer_until_ms;
     /* The reason why a peer most recently rejected this node's handshake. It is used to explain why

@@ -28,6 +28,7 @@ enum lq_init_result lq_node_rejoin(struct lq_node *node, uint64_t cluster, uint3
         lq_log(LQ_LOG_ERROR, node->dir.text, LQ_TEXT("data_dir", node->dir.path));
         return LQ_INIT_DISK_FAILED;
     }
+    node->has_new_id = true;
     lq_log(LQ_LOG_INFO, "restarting under a new node ID", LQ_NUMBER("node", id),
            LQ_NUMBER("replaces", replaces));
     return LQ_INIT_DONE;

@@ -116,7 +116,7 @@ static void on_wake(void *context)
 static bool can_send_hello(void *context)
 {
     const struct lq_node *node = context;
-    return !node->has_failed && lq_replica_status(node->replica).boot != 0;
+    return !node->has_failed && !node->has_new_id && lq_replica_status(node->replica).boot != 0;
 }
 
 static struct lq_hello hello(void *context, uint32_t to)

@@ -1,6 +1,7 @@
 """Nodes move to new addresses, and nodes that lost their disk rejoin, with one command each."""
 
 import http.client
+import json
 import os
 import pathlib
 import select
@@ -8,6 +9,7 @@ import shutil
 import socket
 import socketserver
 import threading
+import time
 
 from operatorcase import OperatorCase
 from lqcluster import NO_CREATE_DELAY, free_port, wait_until
@@ -191,6 +193,22 @@ class Replace(MemberCase):
         node.start()
         self.member("replace", 1)
         self.assertReplaced(node, 6)
+
+    def test_the_old_id_is_removed_before_the_node_has_restarted(self):
+        node = self.lose_disk(self.cluster[2])
+        body = json.dumps({"cluster_id": self.cluster[1].status()["cluster_id"], "node": 4, "replaces": 2})
+        node.freeze()
+        request = http.client.HTTPConnection(*node.admin, timeout=30)
+        self.addCleanup(request.close)
+        request.request("POST", "/v1/cluster/rejoin", body, {"Content-Type": "application/json"})
+        wait_until("the old ID is removed", lambda: any(other.ask("DELETE", "/v1/members/2")[0] == 200
+                                                        for other in (self.cluster[1], self.cluster[3])))
+        time.sleep(1.1)  # the longest backoff, so that the node dials its peers as soon as it runs again
+        node.thaw()
+        self.assertEqual(request.getresponse().status, 200)
+        wait_until("the node has restarted", lambda: (node.status() or {}).get("node") == 4, 10)
+        self.member("replace", 2)
+        self.assertReplaced(node, 4)
 
     def test_an_assigned_id_that_another_node_has_taken_is_not_resumed(self):
         """Two commands that run at the same time choose the same ID."""
