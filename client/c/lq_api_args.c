@@ -149,6 +149,12 @@ const char *lq_api_args_validate(const struct lq_request_params *params)
     if (leased && (params->lease_ms < LQ_LEASE_MIN_MS || params->lease_ms > LQ_LEASE_MAX_MS)) {
         return "the lease must be 1 second to 24 hours";
     }
+    if (params->value_len > LQ_VALUE_MAX) {
+        return "the value must be at most 1024 bytes";
+    }
+    if (params->value_len > 0 && params->value == NULL) {
+        return "value_len is set, but the value is NULL";
+    }
     if (params->wait_ms > LQ_WAIT_MAX_MS) {
         return "the wait must be at most 24 hours";
     }

@@ -66,7 +66,10 @@ void lq_client_wake_worker(struct loquet_client *client)
 
 bool lq_client_has_to_poll(const struct loquet_client *client)
 {
-    return !lq_list_is_empty(&client->callers) || lq_core_is_waiting(client->driver.cluster.core);
+    const struct lq_core *core = client->driver.cluster.core;
+
+    return !lq_list_is_empty(&client->callers) || lq_core_is_waiting(core) ||
+           (lq_core_is_watching(core) && lq_time_now_ms() >= client->watch_from_ms);
 }
 
 /* Wakes another thread to poll, if polling is needed and no thread is doing it. */
@@ -95,6 +98,10 @@ static void set_alarm(struct loquet_client *client)
 {
     uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver), client->close_by_ms);
 
+    if (lq_core_is_watching(client->driver.cluster.core) &&
+        lq_time_now_ms() < client->watch_from_ms) {
+        due_ms = lq_earlier(due_ms, client->watch_from_ms);
+    }
     if (due_ms < client->alarm_ms || client->alarm_ms <= lq_time_now_ms()) {
         client->alarm_ms = due_ms;
         lq_alarm_set(client->alarm_fd, due_ms);
@@ -134,6 +141,9 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
     }
     caller->outcome = *outcome;
     caller->over = true;
+    if (lq_core_is_watching(client->driver.cluster.core)) {
+        client->watch_from_ms = lq_time_now_ms() + LQ_WATCH_LINGER_MS;
+    }
     if (caller->lock_state != NULL) {
         end_lock_update(client, caller);
     }

@@ -14,8 +14,8 @@
  *        '--------------------> sleeps ------------------------'
  *
  * The worker is the client's background thread (lq_background_thread.c). It is idle while nothing
- * is pending or a caller is polling. It polls on behalf of sleeping callers, automatic renewals and
- * cleanup releases. It also runs callbacks, without holding the mutex, and a caller polls in its
+ * is pending or a caller is polling. It polls on behalf of sleeping callers, automatic renewals,
+ * watches and cleanup releases. It also runs callbacks, without holding the mutex, and a caller polls in its
  * place meanwhile. Host names are resolved in separate threads (lq_name_lookup.h), because
  * that may take a long time.
  *
@@ -40,6 +40,8 @@ struct loquet_client {
      * and the background thread. */
     int alarm_fd, wake_fd, worker_fd;
     uint64_t alarm_ms; /* when the timerfd `alarm_fd` is due */
+
+    uint64_t watch_from_ms; /* until this time, watches alone are no reason to poll */
 
     bool polling; /* a thread is polling the sockets */
     bool woken;   /* `wake_fd` has been signaled to wake the polling thread */
@@ -122,7 +124,7 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request
 void lq_client_enter(struct loquet_client *client);
 void lq_client_leave(struct loquet_client *client);
 
-/* Returns whether any caller or request is waiting for network events. */
+/* Returns whether any caller, request or watch is waiting for network events. */
 bool lq_client_has_to_poll(const struct loquet_client *client);
 
 /* Wakes the background thread so that it checks for work. */

@@ -24,8 +24,10 @@ enum loquet_error lq_error_class_of(const struct lq_operation_outcome *outcome)
     case LQ_WHY_HELD:
         return LOQUET_ERROR_HELD;
     case LQ_WHY_FULL:
+    case LQ_WHY_MAX_WATCHES:
         return LOQUET_ERROR_BUSY;
     case LQ_WHY_NOT_HELD:
+    case LQ_WHY_UNCONFIRMED:
         return LOQUET_ERROR_LOST;
     case LQ_WHY_NO_PERMISSION:
         return LOQUET_ERROR_DENIED;

@@ -96,6 +96,10 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
                    ? "this token does not hold the lock any more: either its lease expired, or the "
                      "first request released it and the response was lost"
                    : "this token does not hold the lock: it was released, or its lease expired";
+    case LQ_WHY_UNCONFIRMED:
+        return "no renewal was confirmed in time";
+    case LQ_WHY_MAX_WATCHES:
+        return "the server has reached its limit on watches";
     case LQ_WHY_STRAY_RENEWAL:
         return "an unanswered renewal may still arrive and shorten the lease";
     case LQ_WHY_RANGE:
@@ -302,6 +306,8 @@ bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
     case LQ_WHY_FEATURE_LEVEL:
     case LQ_WHY_SERVER_TOO_OLD:
     case LQ_WHY_STRAY_RENEWAL:
+    case LQ_WHY_MAX_WATCHES:
+    case LQ_WHY_UNCONFIRMED:
         return false;
     }
     return false;

@@ -120,12 +120,12 @@ static void add_notice(void *context, const struct lq_notice *notice)
     struct lq_events *events = context;
     struct loquet_event fields = {.kind = notice->kind,
                                   .priority = priority_of(events, notice),
+                                  .key = (const char *)notice->key,
+                                  .key_len = notice->key_len,
                                   .duration_ms = notice->duration_ms};
     struct loquet_why why;
 
     if (notice->lease != NULL) {
-        fields.key = (const char *)notice->lease->key;
-        fields.key_len = notice->lease->key_len;
         fields.token = notice->lease->token;
     }
     lq_server_set_explain(events->cluster, notice->outcome, &why);

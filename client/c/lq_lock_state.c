@@ -11,6 +11,7 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
     state->token = token;
     state->known.stray_ms = state->unanswered_ms = UINT32_MAX;
     state->cap_ms = LQ_NEVER;
+    state->limit = LOQUET_READER;
     lq_list_init(&state->by_key);
     state->key_len = key_len;
     state->key = lq_malloc(key_len + 1);
@@ -57,6 +58,7 @@ void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,
 {
     state->token = outcome->token;
     state->owner = outcome->owner;
+    state->limit = outcome->limit;
     state->lease_ms = lease_ms;
     state->known.sent_ms = outcome->sent_ms;
     state->known.ends_ms = outcome->ends_ms;
@@ -71,6 +73,7 @@ static void keep(struct lq_lock_state *state, struct lq_core *core)
 {
     struct lq_request_params lock = lq_lock_state_params(state, LQ_GOAL_RENEW, 0);
 
+    lock.limit = state->limit;
     state->kept = true;
     lq_core_start_auto_renewal(core, &state->lease, &lock, &state->known);
     lq_core_cap_lease(core, &state->lease,
@@ -88,14 +91,21 @@ bool lq_lock_state_start_auto_renew(struct lq_lock_state *state, struct lq_core 
     return true;
 }
 
-void lq_lock_state_stop_auto_renew(struct lq_lock_state *state, struct lq_core *core)
+/* Stops automatic renewal, but keeps the lock's watch. */
+static void interrupt(struct lq_lock_state *state, struct lq_core *core)
 {
     if (state->kept) {
         state->kept = false;
         state->known.ends_ms = state->lease.plan.ends_ms;
-        lq_core_stop_auto_renewal(core, &state->lease);
+        lq_core_interrupt_auto_renewal(core, &state->lease);
         record_automatic_strays(state);
     }
+}
+
+void lq_lock_state_stop_auto_renew(struct lq_lock_state *state, struct lq_core *core)
+{
+    interrupt(state, core);
+    lq_core_stop_auto_renewal(core, &state->lease);
 }
 
 void lq_lock_state_lose(struct lq_lock_state *state, enum loquet_loss loss)
@@ -185,7 +195,7 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
     }
     /* An automatic renewal may still be awaiting its response. If so, the call below records that a
      * server may yet execute that renewal. */
-    lq_lock_state_stop_auto_renew(state, core);
+    interrupt(state, core);
     if (outcome->result == LOQUET_RENEWED) {
         renewed(state, lease_ms, outcome);
     } else if (outcome->result == LOQUET_NOT_HELD) {
@@ -197,6 +207,8 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
     }
     if (kept && !state->loss_confirmed) {
         keep(state, core);
+    } else {
+        lq_lock_state_stop_auto_renew(state, core);
     }
 }
 

@@ -16,6 +16,7 @@ struct lq_lock_state {
      * renewal runs, the `lease` field below is more up to date. */
     struct lq_lease_info known;
     uint32_t lease_ms;
+    uint16_t limit; /* LOQUET_READER if unknown */
     /* The shortest lease requested by any renewal that got no response, or UINT32_MAX if there is
      * none.
      *

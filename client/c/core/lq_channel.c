@@ -23,7 +23,9 @@ struct lq_channel *lq_channel_new(size_t address)
     lq_list_init(&channel->queued);
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
         lq_list_init(&channel->sent[i]);
+        lq_list_init(&channel->watches[i]);
     }
+    lq_list_init(&channel->unwatches);
     return channel;
 }
 
@@ -49,10 +51,14 @@ bool lq_channel_is_usable(const struct lq_channel *channel)
 
 /* ---- Tracking queued and sent requests. */
 
+size_t lq_channel_bucket(uint64_t number)
+{
+    return (size_t)((number * UINT64_C(0x9E3779B97F4A7C15)) >> 32) % LQ_CHANNEL_BUCKETS;
+}
+
 static struct lq_list *bucket(struct lq_channel *channel, uint64_t number)
 {
-    uint64_t mixed = (number * UINT64_C(0x9E3779B97F4A7C15)) >> 32;
-    return &channel->sent[mixed % LQ_CHANNEL_BUCKETS];
+    return &channel->sent[lq_channel_bucket(number)];
 }
 
 static bool is_sent(const struct lq_operation *request)
@@ -121,13 +127,14 @@ void lq_channel_make_placeholder(struct lq_operation *request)
  * opcode that is never matched to a request.
  *
  * A response matches a request only if both have the same common opcode and the same ID. The ID is
- * the owner for acquires, the token for releases and renewals, the nonce for pings, and the index
- * for holder queries. */
+ * the owner for acquires, the token for releases and renewals, the nonce for pings, the index
+ * for holder queries, and the watch's own ID for watches. */
 static uint8_t kind_of(uint8_t op)
 {
     switch ((enum lq_op)op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
         return LQ_OP_ACQUIRE;
@@ -141,14 +148,14 @@ static uint8_t kind_of(uint8_t op)
         return LQ_OP_PING;
     case LQ_OP_WHO:
         return LQ_OP_WHO;
+    case LQ_OP_WATCH:
+        return LQ_OP_WATCH;
+    case LQ_OP_UNWATCH:
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
     case LQ_OP_FAILED:
     case LQ_OP_INSTANCE:
-    case LQ_OP_VALUE:
-    case LQ_OP_WATCH:
-    case LQ_OP_UNWATCH:
         return 0;
     }
     return 0;
@@ -343,7 +350,7 @@ static void sent_first(struct lq_core *core, struct lq_channel *channel)
     if (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && channel->out_sent < channel->out_fixed) {
         request->outcome.maybe_sent = false;
     }
-    if (channel->n_sent == 0) {
+    if (channel->n_sent + channel->n_watches == 0) {
         channel->received_ms = request->encoded_ms; /* start measuring the server's silence now */
     }
     lq_list_append(bucket(channel, lq_operation_match_id(request)), &request->link);
@@ -361,8 +368,9 @@ void lq_channel_wrote(struct lq_core *core, struct lq_channel *channel, size_t l
 
 bool lq_channel_has_output(const struct lq_channel *channel)
 {
-    return lq_channel_is_connected(channel) && (channel->n_queued > 0 || channel->owes_cancels ||
-                                                channel->out_sent < channel->out_fixed);
+    return lq_channel_is_connected(channel) &&
+           (channel->n_queued > 0 || channel->owes_cancels ||
+            !lq_list_is_empty(&channel->unwatches) || channel->out_sent < channel->out_fixed);
 }
 
 /* ---- Input. */
@@ -459,7 +467,7 @@ bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce)
 
 uint64_t lq_channel_silence_ms(const struct lq_channel *channel)
 {
-    if (channel->n_sent == 0) {
+    if (channel->n_sent + channel->n_watches == 0) {
         return LQ_NEVER;
     }
     if (channel->ping_pending) {

@@ -76,7 +76,7 @@ struct lq_channel {
     bool is_probed;    /* the server has answered the handshake PING */
     /* the server sends INFO and FAILED, so it also supports SHARE, EXTEND and WHO */
     bool has_extensions;
-    /* the server's last INFO frame reported feature level 3, so the server supports EXTEND_ONLY */
+    /* the server's last INFO frame reported feature level 3, so it supports EXTEND_ONLY, VALUE and WATCH */
     bool knows_level_3;
     /* the server (at feature level 3) is not ready, and has yet to be asked why */
     bool needs_inquiry;
@@ -118,6 +118,10 @@ struct lq_channel {
     size_t n_sent_acquires; /* number of acquires in `sent`, including placeholders */
     struct lq_list sent[LQ_CHANNEL_BUCKETS];
 
+    struct lq_list watches[LQ_CHANNEL_BUCKETS]; /* the live watches (lq_channel_watches.h) */
+    size_t n_watches;
+    struct lq_list unwatches; /* UNWATCH frames that are not in the output buffer yet */
+
     size_t in_len, in_used;
     size_t out_len, out_sent, out_fixed;
     uint8_t in[LQ_CHANNEL_IN_MAX];
@@ -141,6 +145,9 @@ bool lq_channel_is_reached(const struct lq_channel *channel);
 bool lq_channel_is_usable(const struct lq_channel *channel);
 
 /* ---- Tracking queued and sent requests. */
+
+/* Returns the hash bucket for an owner, token, nonce or watch ID. */
+size_t lq_channel_bucket(uint64_t number);
 
 /* Appends a request to the channel's queue. */
 void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request);
@@ -227,7 +234,7 @@ void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t 
 bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce);
 
 /* Returns when to ping a silent server or, if a PING is pending, when to declare the server dead.
- * Returns LQ_NEVER if no response is expected. */
+ * Returns LQ_NEVER if no response or event is expected. */
 uint64_t lq_channel_silence_ms(const struct lq_channel *channel);
 
 #endif

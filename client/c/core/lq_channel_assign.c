@@ -39,6 +39,10 @@ static bool is_barred(struct lq_core *core, const struct lq_channel *channel,
          * acquires in the queue for now. */
         return true;
     }
+    if (lq_operation_needs_level_3(request) && !channel->knows_level_3) {
+        core->lacks_level_3 = true;
+        return true;
+    }
     core->has_unsupported |= !supports(channel, request);
     return !supports(channel, request);
 }

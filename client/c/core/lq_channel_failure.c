@@ -338,6 +338,30 @@ static size_t newer_address(const struct lq_core *core, uint64_t now_ms)
     return SIZE_MAX;
 }
 
+/* Fails the queued requests for which `is_affected` returns true. */
+static void refuse_queued(struct lq_core *core, bool (*is_affected)(const struct lq_operation *),
+                          enum lq_why why, uint64_t now_ms)
+{
+    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+        struct lq_list *queue = &core->queues[kind], *at = queue->next;
+        while (at != queue) {
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            at = at->next;
+            if (is_affected(request)) {
+                lq_operation_unsupported(core, request, why, now_ms);
+            }
+        }
+    }
+}
+
+void lq_channel_pool_refuse_level_3(struct lq_core *core, uint64_t now_ms)
+{
+    if (core->lacks_level_3) {
+        core->lacks_level_3 = false;
+        refuse_queued(core, lq_operation_needs_level_3, LQ_WHY_FEATURE_LEVEL, now_ms);
+    }
+}
+
 void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
 {
     size_t next;
@@ -347,17 +371,9 @@ void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
     }
     core->has_unsupported = false;
     next = may_search(core) ? newer_address(core, now_ms) : SIZE_MAX;
-    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS && next == SIZE_MAX; kind++) {
-        struct lq_list *queue = &core->queues[kind], *at = queue->next;
-        while (at != queue) {
-            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-            at = at->next;
-            if (lq_operation_needs_extensions(request)) {
-                lq_operation_unsupported(core, request, now_ms);
-            }
-        }
-    }
-    if (next != SIZE_MAX) {
+    if (next == SIZE_MAX) {
+        refuse_queued(core, lq_operation_needs_extensions, LQ_WHY_SERVER_TOO_OLD, now_ms);
+    } else {
         /* Assume that the next server is also too old, until its handshake shows otherwise. */
         core->old_ms[next] = now_ms;
         lq_dial_try(&core->dial, next);

@@ -1,6 +1,7 @@
 /* Keeps the lists and timers of channels (connections to servers), and decides when to dial. */
 #include "lq_channel_pool.h"
 
+#include "lq_channel_watches.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
@@ -77,7 +78,8 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
 static void update_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_suspended;
-    bool idle = may_idle && channel->phase == LQ_CHANNEL_OPEN && !lq_channel_is_busy(channel);
+    bool idle = may_idle && channel->phase == LQ_CHANNEL_OPEN && !lq_channel_is_busy(channel) &&
+                channel->n_watches == 0;
 
     if (idle == channel->is_idle) {
         return;
@@ -104,6 +106,8 @@ void lq_channel_pool_mark_closed(struct lq_core *core, struct lq_channel *channe
     }
     core->scarce_until_ms = 0; /* this channel's descriptor becomes available */
     channel->phase = LQ_CHANNEL_CLOSED;
+    lq_channel_evict_watches(core, channel);
+    lq_channel_drop_unwatches(channel);
     lq_channel_pool_refresh(core, channel);
     lq_list_remove(&channel->link);
     lq_list_append(&core->closed, &channel->link);
@@ -153,6 +157,10 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
     }
     if (channel->phase == LQ_CHANNEL_OPEN && channel->n_sent == 0 && channel->has_responded) {
         channel->is_reused = true;
+    }
+    /* A suspect channel is likely to resume, so it keeps its watches. */
+    if (channel->is_draining || (channel->is_suspended && !channel->is_suspect)) {
+        lq_channel_evict_watches(core, channel);
     }
     update_idleness(core, channel, now_ms);
     if (core->leases.count > 0) {

@@ -1,9 +1,11 @@
 /* Runs the protocol handshake on a new connection, and dispatches the frames that the
  * server sends. */
 #include "lq_channel_pool.h"
+#include "lq_channel_watches.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
+#include "lq_lease.h"
 #include "lq_split_brain_guard.h"
 
 /* Opens the channel for requests. */
@@ -52,6 +54,9 @@ static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64
     lq_tls_backoff_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
     if (channel->address != SIZE_MAX) {
         core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
+    }
+    if (!channel->has_extensions) {
+        lq_client_watch_set_level(core, false);
     }
     if (channel->phase == LQ_CHANNEL_PROBING) {
         /* the server is alive, but may not be ready to execute requests */
@@ -118,6 +123,8 @@ static enum lq_why why_not_done(uint8_t reason)
         return LQ_WHY_STOPPING;
     case LQ_REASON_QUARANTINE:
         return LQ_WHY_QUARANTINE;
+    case LQ_REASON_MAX_WATCHES:
+        return LQ_WHY_MAX_WATCHES;
     default:
         return LQ_WHY_REFUSED;
     }
@@ -137,6 +144,9 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
     struct lq_fault fault = {
         .why = why_not_done(reason), .code = reason, .address = channel->address};
 
+    if (fault.why == LQ_WHY_MAX_WATCHES && request->step != LQ_OP_WATCH) {
+        fault.why = LQ_WHY_REFUSED;
+    }
     if (!once && lq_operation_tries_each_once(request, fault.why)) {
         lq_channel_pool_avoid(core, channel);
         lq_channel_pool_drain(core, channel, now_ms);
@@ -157,6 +167,58 @@ static bool is_busy(const struct lq_operation *request, const struct lq_frame *f
     return request->step == LQ_OP_ACQUIRE && lq_reason_is_limit(failed->code);
 }
 
+/* ---- Watches. */
+
+static void pass_hint(struct lq_core *core, struct lq_client_watch *watch, uint64_t now_ms)
+{
+    if (watch->lease != NULL) {
+        lq_lease_hint(core, watch->lease, now_ms);
+    }
+}
+
+/* Handles a FAILED frame that ends a live watch. */
+static void handle_watch_failed(struct lq_core *core, struct lq_client_watch *watch, uint8_t reason,
+                                uint64_t now_ms)
+{
+    struct lq_channel *channel = watch->channel;
+    struct lq_operation_outcome outcome = {.why = why_not_done(reason),
+                                           .code = reason,
+                                           .address = channel->address,
+                                           .denied = lq_denied_of(watch->key, watch->key_len)};
+
+    outcome.result = lq_why_is_refusal(outcome.why) ? LOQUET_INVALID : LOQUET_CLOSED;
+    outcome.denied.is_read = true;
+    lq_client_watch_failed(core, watch, &outcome);
+    if (outcome.why == LQ_WHY_NO_LEADER || outcome.why == LQ_WHY_STOPPING) {
+        lq_channel_pool_suspend(core, channel, outcome.why, now_ms);
+    } else if (outcome.why == LQ_WHY_QUARANTINE) {
+        lq_channel_pool_avoid(core, channel);
+        lq_channel_pool_drain(core, channel, now_ms);
+    }
+}
+
+/* Handles a frame that responds to no request. Returns false unless it belongs to a watch. That watch
+ * may be unknown, because frames can follow an UNWATCH. */
+static bool handle_watch_frame(struct lq_core *core, struct lq_channel *channel,
+                               const struct lq_frame *frame, uint64_t now_ms)
+{
+    struct lq_client_watch *watch;
+
+    if ((frame->op == LQ_OP_FAILED ? frame->failed_op : frame->op) != LQ_OP_WATCH) {
+        return false;
+    }
+    watch = lq_channel_find_watch(channel, frame);
+    if (watch != NULL && frame->op == LQ_OP_FAILED) {
+        handle_watch_failed(core, watch, frame->code, now_ms);
+    } else if (watch != NULL) {
+        lq_client_watch_event(core, watch, frame);
+        pass_hint(core, watch, now_ms);
+    }
+    return true;
+}
+
+/* ---- Dispatch. */
+
 /* Handles a response to a request. Returns false if it matches no request. */
 static bool handle_response(struct lq_core *core, struct lq_channel *channel,
                             const struct lq_frame *frame, uint64_t now_ms)
@@ -164,7 +226,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
     struct lq_operation *request = lq_channel_match(channel, frame);
 
     if (request == NULL) {
-        return false;
+        return handle_watch_frame(core, channel, frame, now_ms);
     }
     lq_channel_remove(request);
     if (frame->op == LQ_OP_FAILED && !is_busy(request, frame)) {
@@ -175,6 +237,10 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
     if (frame->op == LQ_OP_TIMEOUT && channel->has_extensions && !channel->is_expired &&
         lq_operation_wants_holder(core, request)) {
         lq_operation_query_holder(core, request, channel, now_ms);
+    } else if (request->role == LQ_OPERATION_WATCH) {
+        struct lq_client_watch *watch = request->watch;
+        lq_client_watch_started(core, watch, channel, frame);
+        pass_hint(core, watch, now_ms);
     } else {
         lq_operation_handle_response(core, request, frame, now_ms);
     }
@@ -193,12 +259,14 @@ static void handle_info(struct lq_core *core, struct lq_channel *channel,
     channel->needs_inquiry =
         channel->phase == LQ_CHANNEL_PROBING && channel->knows_level_3 && frame->ready == 0;
     if (frame->ready != 0) {
+        lq_client_watch_set_level(core, channel->knows_level_3);
         lq_channel_pool_resume(core, channel, now_ms);
     } else if (!channel->needs_inquiry && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
         lq_channel_pool_suspend(core, channel, LQ_WHY_NO_LEADER, now_ms);
     }
     if (frame->ready == LQ_READY_EXPIRED && channel->phase == LQ_CHANNEL_OPEN) {
         channel->is_expired = true;
+        lq_channel_drop_unwatches(channel);
         lq_channel_pool_drain(core, channel, now_ms);
     }
 }

@@ -176,6 +176,16 @@
  * milliseconds. Callers that did not request this information are not delayed. */
 #define LQ_WHO_MS 250
 
+/* ---- Watches (lq_client_watch.h). */
+
+/* An automatically renewed lock is watched once it has been held for this long. Shorter holds thus
+ * cause no further traffic. */
+#define LQ_HINT_AFTER_MS 1000
+
+/* After a blocking call, the background thread leaves the sockets to the next caller for this long,
+ * even if there are watches. A series of calls then needs no context switch. */
+#define LQ_WATCH_LINGER_MS 5
+
 /* ---- Stopping the work that a lock protects before its lease expires (lq_renewal_plan.h). */
 
 /* If no renewal is confirmed, the protected work is killed shortly before the lease may expire. The

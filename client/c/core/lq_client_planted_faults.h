@@ -41,6 +41,8 @@ enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126,
     LQ_PLANT_CLIENT_SHORTEN_TWICE = 127, /* a renewal that may shorten the lease is resent */
     LQ_PLANT_CLIENT_NEVER_SHORTEN = 128, /* a renewal never shortens the lease */
+    LQ_PLANT_CLIENT_OLD_EVENT = 129,     /* an observer reports an event with an old revision */
+    LQ_PLANT_CLIENT_ONE_HINT = 130,      /* a hint is ignored while a renewal is in flight */
 };
 
 #endif

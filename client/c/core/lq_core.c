@@ -1,12 +1,15 @@
 /* The entry points of the client core, a state machine that does no I/O. */
 #include "lq_core.h"
 
+#include "lq_campaign.h"
 #include "lq_channel_pool.h"
+#include "lq_channel_watches.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
+#include "lq_key_set.h"
 #include "lq_lease.h"
 #include "lq_mem.h"
 #include "lq_split_brain_guard.h"
@@ -17,12 +20,14 @@
 struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
 {
     struct lq_core *core = lq_calloc(1, sizeof *core);
-    struct lq_list *lists[] = {&core->all,   &core->done,      &core->lost,  &core->open,
-                               &core->ready, &core->with_room, &core->closed};
+    struct lq_list *lists[] = {&core->all,     &core->done,      &core->lost,   &core->open,
+                               &core->ready,   &core->with_room, &core->closed, &core->lost_members,
+                               &core->watches, &core->dormant,   &core->news,   &core->withheld};
 
     lq_heap_init(&core->operations);
     lq_heap_init(&core->channels);
     lq_heap_init(&core->leases);
+    lq_heap_init(&core->paused_watches);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         lq_list_init(lists[i]);
     }
@@ -47,12 +52,16 @@ void lq_core_free(struct lq_core *core)
     LQ_CHECK(lq_list_is_empty(&core->open) && core->leases.count == 0);
     while (lq_core_next_closed(core, &io) != NULL) {
     }
+    while (!lq_list_is_empty(&core->watches)) {
+        lq_client_watch_free(core, LQ_CONTAINER(core->watches.next, struct lq_client_watch, all));
+    }
     while (!lq_list_is_empty(&core->all)) {
         lq_operation_free(core, LQ_CONTAINER(core->all.next, struct lq_operation, all));
     }
     lq_heap_done(&core->operations);
     lq_heap_done(&core->channels);
     lq_heap_done(&core->leases);
+    lq_heap_done(&core->paused_watches);
     lq_free(core->forgotten);
     lq_free(core);
 }
@@ -122,9 +131,17 @@ bool lq_core_wants_lookup(struct lq_core *core)
 
 /* ---- Requests. */
 
+/* Returns whether a request is queued. Watches do not count, because they must not delay a call. */
 static bool has_queued(const struct lq_core *core)
 {
-    return !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]) || core->n_queued_waits > 0;
+    const struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON];
+
+    for (struct lq_list *at = queue->prev; at != queue; at = at->prev) {
+        if (LQ_CONTAINER(at, struct lq_operation, link)->role != LQ_OPERATION_WATCH) {
+            return true;
+        }
+    }
+    return core->n_queued_waits > 0;
 }
 
 struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_request_params *params,
@@ -158,16 +175,31 @@ void lq_core_last_error(const struct lq_operation *request,
     ret_outcome->n_stray = request->outcome.n_stray;
 }
 
+static bool continues(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    if (request->key_set != NULL) {
+        return lq_key_set_continues(core, request, now_ms);
+    }
+    return request->is_campaign && lq_campaign_continues(core, request, now_ms);
+}
+
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome)
 {
-    struct lq_list *first = lq_list_take(&core->done);
+    struct lq_list *first;
 
-    if (first == NULL) {
-        return false;
+    core->now_ms = now_ms;
+    lq_key_set_check_losses(core, now_ms);
+    while ((first = lq_list_take(&core->done)) != NULL) {
+        struct lq_operation *request = LQ_CONTAINER(first, struct lq_operation, link);
+        core->n_done--;
+        lq_operation_conclude(core, request, now_ms);
+        if (!continues(core, request, now_ms)) {
+            *ret_outcome = request->outcome;
+            lq_operation_free(core, request);
+            return true;
+        }
     }
-    core->n_done--;
-    lq_operation_take(core, LQ_CONTAINER(first, struct lq_operation, link), now_ms, ret_outcome);
-    return true;
+    return false;
 }
 
 void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
@@ -181,6 +213,8 @@ void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
     while (core->leases.count > 0) {
         lq_lease_end(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer));
     }
+    lq_key_set_check_losses(core, now_ms);
+    lq_client_watch_end_all(core);
     at = core->all.next;
     while (at != &core->all) { /* the body may free the current request, but no other */
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
@@ -197,13 +231,19 @@ void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
 
 bool lq_core_is_idle(const struct lq_core *core)
 {
-    return core->n_requests == 0 && core->leases.count == 0 && lq_list_is_empty(&core->lost);
+    return core->n_requests == 0 && core->leases.count == 0 && core->n_watches == 0 &&
+           lq_list_is_empty(&core->lost);
 }
 
 bool lq_core_is_waiting(const struct lq_core *core)
 {
     return core->n_requests > core->n_done || core->n_dialing[LQ_CHANNEL_COMMON] > 0 ||
            core->n_dialing[LQ_CHANNEL_WAITING] > 0;
+}
+
+bool lq_core_is_watching(const struct lq_core *core)
+{
+    return core->n_live_watches > 0;
 }
 
 /* ---- Channels. */
@@ -214,6 +254,7 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
 
     core->now_ms = now_ms;
     lq_split_brain_guard_check(core, now_ms);
+    lq_channel_pool_refuse_level_3(core, now_ms);
     lq_channel_pool_reroute_unsupported(core, now_ms);
     do {
         if (now_ms < lq_channel_pool_dial_ms(core)) {
@@ -256,6 +297,7 @@ static void encode_queued(struct lq_core *core, struct lq_channel *channel, uint
     struct lq_list *at = channel->queued.next;
 
     lq_channel_begin_output(channel);
+    lq_channel_put_unwatches(channel);
     while (at != &channel->queued) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
 
@@ -346,6 +388,7 @@ struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
 
 void lq_core_drop_all(struct lq_core *core, uint64_t now_ms)
 {
+    core->now_ms = now_ms;
     while (!lq_list_is_empty(&core->open)) {
         lq_channel_pool_drop(core, channel_at(core->open.next), now_ms);
     }
@@ -379,20 +422,27 @@ void lq_core_tick(struct lq_core *core, uint64_t now_ms)
         lq_lease_tick(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer),
                       now_ms);
     }
+    while (lq_heap_first_ms(&core->paused_watches) <= now_ms) {
+        lq_client_watch_tick(
+            core, LQ_CONTAINER(lq_heap_first(&core->paused_watches), struct lq_client_watch, timer),
+            now_ms);
+    }
 }
 
 uint64_t lq_core_timer_ms(const struct lq_core *core)
 {
     return lq_earlier(
-        lq_heap_first_ms(&core->operations),
+        lq_earlier(lq_heap_first_ms(&core->operations), lq_heap_first_ms(&core->paused_watches)),
         lq_earlier(lq_heap_first_ms(&core->channels), lq_heap_first_ms(&core->leases)));
 }
 
 uint64_t lq_core_due_ms(const struct lq_core *core)
 {
     bool must_close = core->is_shut && lq_core_is_idle(core) && !lq_list_is_empty(&core->open);
+    bool has_result = !lq_list_is_empty(&core->done) || !lq_list_is_empty(&core->lost) ||
+                      !lq_list_is_empty(&core->lost_members) || !lq_list_is_empty(&core->news);
 
-    if (must_close || !lq_list_is_empty(&core->done) || !lq_list_is_empty(&core->lost) ||
+    if (must_close || has_result || core->lacks_level_3 || core->wants_instance_check ||
         !lq_list_is_empty(&core->ready) || !lq_list_is_empty(&core->closed)) {
         return 0;
     }

@@ -7,7 +7,11 @@
  * takes an ACQUIRE step and, after a long wait, a RENEW step that confirms the lease. A release,
  * renewal, ping or holder query takes a single step. If ACQUIRE and RENEW frames cannot express the
  * parameters, SHARE and EXTEND frames replace them (lq_operation_encode.c). Those are sent only to
- * servers that support them.
+ * servers that support them. VALUE replaces SHARE if the acquire has a value. It and WATCH need
+ * feature level 3, and fail without being sent if the server has a lower level.
+ *
+ * Campaigns (lq_campaign.h) and sets of keys (lq_key_set.h) are acquires that start again until they
+ * have a final outcome. Watches (lq_client_watch.h) have a stream of events instead of an outcome.
  *
  * A RENEW step may be sent more than once, and a delayed copy must not shorten a later lease. At
  * feature level 3 the step is therefore sent as EXTEND_ONLY. If the caller wants a shorter lease
@@ -51,7 +55,7 @@
  * The driver (lq_poll_driver.c, uv/lq_uv.c) must read before it writes, and before it calls
  * lq_core_tick. At the end of each event loop iteration it must call the following functions in
  * this order, each until it returns nothing: lq_core_next_dial, lq_core_next_output,
- * lq_core_next_closed, lq_core_take, lq_core_take_lost. */
+ * lq_core_next_closed, lq_core_take, lq_core_take_lost, lq_core_take_news. */
 #ifndef LQ_CORE_H
 #define LQ_CORE_H
 
@@ -66,8 +70,16 @@ struct lq_core;
 struct lq_operation; /* a request in progress */
 struct lq_channel;   /* a connection */
 struct lq_lease;     /* the renewal state of one lock (lq_lease.h), in the caller's memory */
+struct lq_key_set;   /* several keys that one request acquires (lq_key_set.h) */
 
-enum lq_goal { LQ_GOAL_ACQUIRE, LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING, LQ_GOAL_WHO };
+enum lq_goal {
+    LQ_GOAL_ACQUIRE,
+    LQ_GOAL_RELEASE,
+    LQ_GOAL_RENEW,
+    LQ_GOAL_PING,
+    LQ_GOAL_WHO,
+    LQ_GOAL_WATCH, /* as a caller's request: reads the key's state once */
+};
 
 /* The most recent error of a request. lq_error_text.h turns it into a message. */
 enum lq_why {
@@ -105,6 +117,8 @@ enum lq_why {
     LQ_WHY_TWO_INSTANCES, /* servers report different cluster instance IDs; see `conflict` */
     /* the lease was renewed, but an earlier, unanswered renewal may still shorten it */
     LQ_WHY_STRAY_RENEWAL,
+    LQ_WHY_MAX_WATCHES,      /* the server or the connection has too many watches */
+    LQ_WHY_UNCONFIRMED,      /* a held key of a set may be lost, because no renewal was confirmed */
     LQ_WHY_CONNECTION_QUOTA, /* the server allows this identity no further connection */
 };
 
@@ -121,7 +135,16 @@ struct lq_holder {
     char remote_address[64]; /* the holder's IP address if it has a certificate, or else "" */
 };
 
-/* The parameters of a request. The core copies the key. */
+/* The state of a key, as reported by a watch. */
+struct lq_key_state {
+    struct lq_holder holder; /* the oldest; only `holders` and the names are known */
+    uint64_t instance, revision;
+    bool is_reset; /* the previous state belongs to another instance */
+    uint16_t value_len;
+    uint8_t value[LOQUET_VALUE_MAX];
+};
+
+/* The parameters of a request. The core copies the key and the value. */
 struct lq_request_params {
     enum lq_goal goal;
     const void *key; /* must satisfy lq_key_is_valid; unused for PING */
@@ -132,9 +155,15 @@ struct lq_request_params {
     uint32_t lease_ms;
     /* RENEW: if true, the renewal need not shorten a lease that ends later than requested */
     bool extends_only;
-    uint32_t wait_ms; /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
-    uint16_t limit;   /* ACQUIRE: the maximum number of holders; 0 means 1 */
-    uint16_t index;   /* WHO: which holder to return, from 0 for the oldest */
+    uint32_t wait_ms;  /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
+    uint16_t limit;    /* ACQUIRE: the maximum number of holders; 0 means 1 */
+    uint16_t index;    /* WHO: which holder to return, from 0 for the oldest */
+    const void *value; /* ACQUIRE: up to LOQUET_VALUE_MAX bytes that watches report */
+    size_t value_len;
+    bool is_campaign;           /* ACQUIRE: set by lq_campaign_prepare */
+    struct lq_key_set *key_set; /* ACQUIRE: set by lq_key_set_prepare */
+    struct lq_key_state
+        *state; /* WATCH: receives the response, and must stay valid like `holder` */
     /* Output: where the core stores information about the lock's holder. The memory must stay valid
      * until the outcome is taken or the core is freed.
      * - WHO: the core stores the response here.
@@ -166,10 +195,12 @@ struct lq_conflict {
 struct lq_operation_outcome {
     enum loquet_result result;
     void *user;
-    uint64_t token;   /* the request's token or, for ACQUIRED, the granted token */
-    uint64_t owner;   /* ACQUIRE: the owner ID last sent; each attempt uses a new ID */
-    uint64_t sent_ms; /* when the client sent the frame that started the lease */
-    uint64_t ends_ms; /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
+    uint64_t token;       /* the request's token or, for ACQUIRED, the granted token */
+    uint64_t owner;       /* ACQUIRE: the owner ID last sent; each attempt uses a new ID */
+    uint64_t sent_ms;     /* when the client sent the frame that started the lease */
+    uint64_t ends_ms;     /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
+    uint64_t deadline_ms; /* ACQUIRE: the deadline of the last attempt */
+    uint16_t limit;       /* ACQUIRE: the request's limit, at least 1 */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
     bool maybe_sent; /* a server may have received part of the request; always false for WHO */
     /* The number of unanswered copies of this renewal that could shorten the lease (RENEW, or
@@ -218,10 +249,13 @@ void lq_core_resolved(struct lq_core *core, uint64_t now_ms);
 
 /* An event that is not the outcome of a caller's request. */
 struct lq_notice {
-    enum loquet_event_kind kind; /* CONNECTED, DISCONNECTED, RENEWED or RENEW_FAILED */
+    /* CONNECTED, DISCONNECTED, RENEWED, RENEW_FAILED, or for a campaign ACQUIRE_FAILED */
+    enum loquet_event_kind kind;
     const struct lq_operation_outcome *outcome; /* the address, and the error if there is one */
-    const struct lq_lease *lease;               /* NULL for events of connections */
-    uint64_t duration_ms;                       /* how long connecting or renewing took */
+    const struct lq_lease *lease;               /* set for events of renewals */
+    const uint8_t *key;                         /* NULL for events of connections */
+    size_t key_len;
+    uint64_t duration_ms; /* how long connecting or renewing took */
 };
 
 /* Receives events. It runs inside the core, and so must not call the core. */
@@ -260,24 +294,29 @@ bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_out
  * applies:
  * - LQ_CLEANUP_RELEASE_MS, if the client is closing;
  * - LQ_LEASE_FIRST_MS, if the lease is longer than LQ_LEASE_DIRECT_MAX_MS;
- * - LQ_REQUEST_TIMEOUT_MS. */
-void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
-                           uint64_t token, uint64_t now_ms);
+ * - LQ_REQUEST_TIMEOUT_MS.
+ * The result is only for the core's own use. */
+struct lq_operation *lq_core_release_grant(struct lq_core *core,
+                                           const struct lq_request_params *acquire, uint64_t token,
+                                           uint64_t now_ms);
 
 /* Starts shutting down the core. This function is idempotent.
  * - Acquires in progress are canceled.
  * - Other requests in progress get LQ_CANCEL_MARGIN_MS to finish.
  * - New requests fail with CLOSED.
- * - Automatic renewal stops.
+ * - Automatic renewal stops, and watches end.
  * - Background releases of unwanted grants may still finish. */
 void lq_core_shutdown(struct lq_core *core, uint64_t now_ms);
 
-/* Returns whether the core has no requests, background releases or auto-renewed leases. */
+/* Returns whether the core has no requests, background releases, auto-renewed leases or watches. */
 bool lq_core_is_idle(const struct lq_core *core);
 
 /* Returns whether the core is waiting for a response or a connection, so that the driver must poll
  * its sockets. */
 bool lq_core_is_waiting(const struct lq_core *core);
+
+/* Returns whether events of watches may arrive, for which the driver must also poll. */
+bool lq_core_is_watching(const struct lq_core *core);
 
 /* ---- Channels. */
 
@@ -378,7 +417,8 @@ struct lq_lease_info {
     uint32_t stray_ms;
 };
 
-/* Starts renewing a lock automatically. The key is copied. */
+/* Starts renewing a lock automatically, and watching it for an early notice of its loss. The key is
+ * copied. */
 void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
                                 const struct lq_request_params *lock,
                                 const struct lq_lease_info *known);
@@ -390,6 +430,10 @@ void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lo
 
 /* Stops automatic renewal. Does nothing if the lock is not being renewed. */
 void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease);
+
+/* Like lq_core_stop_auto_renewal, but keeps the lock's watch. Follow it at once with
+ * lq_core_start_auto_renewal or lq_core_stop_auto_renewal. */
+void lq_core_interrupt_auto_renewal(struct lq_core *core, struct lq_lease *lease);
 
 /* Declares an auto-renewed lock certainly lost. Does nothing if the lock is not being renewed. */
 void lq_core_revoke(struct lq_core *core, struct lq_lease *lease);

@@ -8,21 +8,26 @@
  *     lq_stall.c               allowance for time in which the client was not running
  *     lq_split_brain_guard.c   detection of connections to different cluster instances
  *   Policy
+ *     lq_campaign.c            acquires that are repeated until they succeed
+ *     lq_key_set.c             acquires of several keys
  *     lq_operation_deadline.c  deadlines, cancellation and failover of slow requests
  *     lq_channel_failure.c     lost, silent, unready and outdated servers
  *     lq_dial_race.c           setting slow connection attempts aside to try other servers
  *     lq_retry.c               whether an unanswered or failed request is retried
  *     lq_operation_response.c  what each response means, and completion of requests
  *     lq_lease.c               automatic renewal
+ *     lq_client_watch.c        observers, and early notice of a loss
  *   Mechanism
  *     lq_operation_submit.c    creation of requests, and queueing of their steps
  *     lq_channel_assign.c      assignment of requests to channels
  *     lq_channel_pool.c        the lists and timers of channels, and dialing
  *     lq_stagger.c             how long to wait for one server before trying the next
  *     lq_tls_backoff.c         backoff after TLS rejections, and reconnect jitter
+ *     lq_channel_watches.c     the live watches of one connection
  *     lq_channel.c             the buffers and sent requests of one connection
  *     lq_operation.c           the timer and phases of one request, and the `done` list
  *     lq_operation_encode.c    encoding of steps as frames
+ *     lq_key_state.c           decoding of holders and states
  *     lq_dial.c                address rotation and backoff
  *     lq_renewal_plan.c        renewal and termination times of a lease */
 #ifndef LQ_CORE_IMPL_H
@@ -44,12 +49,22 @@ struct lq_core {
 
     struct lq_list all; /* all requests, except abandoned ones that only await a late response */
     struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests not yet assigned to a channel */
-    struct lq_list done;     /* finished requests whose outcome has not been taken */
-    struct lq_list lost;     /* lost leases that lq_core_take_lost has yet to return */
-    size_t n_requests;       /* length of `all` */
-    size_t n_done;           /* length of `done` */
-    size_t n_queued_waits;   /* length of queues[LQ_CHANNEL_WAITING] */
-    bool has_unsorted_waits; /* the queue of waits may not be in submission order */
+    struct lq_list done;         /* finished requests whose outcome has not been taken */
+    struct lq_list lost;         /* lost leases that lq_core_take_lost has yet to return */
+    struct lq_list lost_members; /* lost leases of key sets that are still being acquired */
+    size_t n_requests;           /* length of `all` */
+    size_t n_done;               /* length of `done` */
+    size_t n_queued_waits;       /* length of queues[LQ_CHANNEL_WAITING] */
+    bool has_unsorted_waits;     /* the queue of waits may not be in submission order */
+
+    struct lq_list watches;        /* all watches */
+    struct lq_heap paused_watches; /* ordered by when they start */
+    struct lq_list dormant;        /* hints that wait for feature level 3 */
+    struct lq_list news;           /* watches that lq_core_take_news has yet to return */
+    struct lq_list withheld;       /* watches whose news wait until `has_conflict` ends */
+    size_t n_watches;              /* number of watches that have not ended */
+    size_t n_live_watches;
+    bool knows_level_3; /* the server that last reported being ready has feature level 3 */
 
     struct lq_list open;      /* channels that are open or dialing */
     struct lq_list ready;     /* open channels with bytes to write */
@@ -80,13 +95,15 @@ struct lq_core {
     /* For each address, the time at which its server was found to be too old for the protocol
      * extensions; 0 if it was not. */
     uint64_t old_ms[LQ_ADDRESSES_MAX];
-    bool has_unsupported;       /* an open channel's server is too old for some queued request */
+    bool has_unsupported; /* an open channel's server is too old for some queued request */
+    bool lacks_level_3;   /* some queued request needs feature level 3, which its server lacks */
     char name[LQ_NAME_MAX + 1]; /* the name sent to servers; "" for none */
     /* Two channels report different cluster instance IDs, so acquires stay queued. */
     bool has_conflict;
     /* Servers have reported two different cluster instance IDs. The client has pinged all its
      * connections, and is waiting to see whether both clusters are still running. */
     bool is_checking;
+    bool wants_instance_check; /* news were withheld since the connections were last pinged */
     bool is_shut;
 };
 

@@ -73,10 +73,16 @@ void lq_dial_failed_at(struct lq_dial *dial, size_t address)
     dial->failed_in[address] = ++dial->failures;
 }
 
+uint64_t lq_dial_backoff(struct lq_dial *dial, uint64_t *backoff_ms)
+{
+    uint64_t full_ms = lq_later(*backoff_ms, LQ_BACKOFF_MIN_MS), half_ms = full_ms / 2;
+
+    *backoff_ms = lq_earlier(2 * full_ms, LQ_BACKOFF_MAX_MS);
+    return half_ms + lq_dial_random(dial) % (half_ms + 1);
+}
+
 bool lq_dial_failed(struct lq_dial *dial, uint64_t now_ms)
 {
-    uint64_t half = dial->backoff_ms / 2;
-
     dial->failed++;
     lq_dial_failed_at(dial, dial->at);
     begin_attempt(dial, lq_dial_next(dial));
@@ -84,11 +90,7 @@ bool lq_dial_failed(struct lq_dial *dial, uint64_t now_ms)
         return false;
     }
     dial->failed = 0;
-    dial->not_before_ms = now_ms + half + lq_dial_random(dial) % (half + 1);
-    dial->backoff_ms *= 2;
-    if (dial->backoff_ms > LQ_BACKOFF_MAX_MS) {
-        dial->backoff_ms = LQ_BACKOFF_MAX_MS;
-    }
+    dial->not_before_ms = now_ms + lq_dial_backoff(dial, &dial->backoff_ms);
     return true;
 }
 

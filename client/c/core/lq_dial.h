@@ -82,6 +82,10 @@ void lq_dial_use(struct lq_dial *dial, size_t address);
 /* Records that the current address responded, which resets the backoff. */
 void lq_dial_succeeded(struct lq_dial *dial);
 
+/* Returns the next pause of an exponential backoff with jitter. `*backoff_ms` is its state, and
+ * starts at 0. */
+uint64_t lq_dial_backoff(struct lq_dial *dial, uint64_t *backoff_ms);
+
 /* Returns a pseudorandom number for jitter. It is not cryptographically secure. */
 uint64_t lq_dial_random(struct lq_dial *dial);
 

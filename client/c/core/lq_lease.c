@@ -3,6 +3,7 @@
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
+#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
 #include "lq_operation.h"
@@ -19,10 +20,15 @@ static uint64_t kill_ms(const struct lq_lease *lease)
     return lq_earlier(lease->plan.lease_kill_ms, lease->lost_ms);
 }
 
+static uint64_t renew_ms(const struct lq_lease *lease)
+{
+    return may_renew(lease) ? lq_earlier(lease->plan.renew_ms, lease->hinted_ms) : LQ_NEVER;
+}
+
 /* Returns when the lease must next be renewed or declared lost. */
 static uint64_t due_ms(const struct lq_lease *lease)
 {
-    return lq_earlier(may_renew(lease) ? lease->plan.renew_ms : LQ_NEVER, kill_ms(lease));
+    return lq_earlier(renew_ms(lease), kill_ms(lease));
 }
 
 /* Records any automatic renewal that was sent but not answered. */
@@ -41,7 +47,7 @@ static uint32_t certain_ms(const struct lq_lease *lease)
     return lq_renewal_plan_shorter(lease->lease_ms, lease->stray_ms);
 }
 
-/* Stops automatic renewal and frees its resources. */
+/* Stops automatic renewal and frees its resources, except the hint. */
 static void stop(struct lq_core *core, struct lq_lease *lease)
 {
     LQ_CHECK(lease->state == LQ_LEASE_AUTO_RENEWED);
@@ -56,32 +62,46 @@ static void stop(struct lq_core *core, struct lq_lease *lease)
     lease->state = LQ_LEASE_FREE;
 }
 
+static void end_hint(struct lq_core *core, struct lq_lease *lease)
+{
+    lq_client_watch_free(core, lease->hint);
+    lease->hint = NULL;
+}
+
 static void lose(struct lq_core *core, struct lq_lease *lease, enum loquet_loss loss)
 {
     stop(core, lease);
+    end_hint(core, lease);
     lease->state = LQ_LEASE_LOST;
     lease->loss = loss;
-    lq_list_append(&core->lost, &lease->link);
+    lq_list_append(lease->key_set != NULL ? &core->lost_members : &core->lost, &lease->link);
 }
 
 void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
                                 const struct lq_request_params *lock,
                                 const struct lq_lease_info *known)
 {
+    struct lq_client_watch *hint = lease->hint;
+    uint64_t hinted_ms = hint != NULL ? lease->hinted_ms : LQ_NEVER;
+
     LQ_CHECK(lease->state == LQ_LEASE_FREE && lock->lease_ms >= LQ_LEASE_MIN_MS);
     if (core->is_shut) {
         return;
     }
-    *lease = (struct lq_lease){.timer.place = LQ_HEAP_OUT,
-                               .key = lq_malloc(lock->key_len),
-                               .key_len = lock->key_len,
-                               .token = lock->token,
-                               .lease_ms = lock->lease_ms,
-                               .stray_ms = known->stray_ms,
-                               .lost_ms = LQ_NEVER,
-                               .confirmed_ms = known->sent_ms,
-                               .state = LQ_LEASE_AUTO_RENEWED};
+    *lease = (struct lq_lease){
+        .timer.place = LQ_HEAP_OUT,
+        .hint = hint != NULL ? hint : lq_client_watch_hint(core, lock, core->now_ms),
+        .hinted_ms = hinted_ms,
+        .key = lq_malloc(lock->key_len),
+        .key_len = lock->key_len,
+        .token = lock->token,
+        .lease_ms = lock->lease_ms,
+        .stray_ms = known->stray_ms,
+        .lost_ms = LQ_NEVER,
+        .confirmed_ms = known->sent_ms,
+        .state = LQ_LEASE_AUTO_RENEWED};
     memcpy(lease->key, lock->key, lock->key_len);
+    lease->hint->lease = lease;
     lq_list_init(&lease->link);
     lq_renewal_plan_init(&lease->plan, certain_ms(lease), known->sent_ms, known->ends_ms);
     lq_heap_insert(&core->leases, &lease->timer, due_ms(lease));
@@ -104,7 +124,7 @@ void lq_core_revoke(struct lq_core *core, struct lq_lease *lease)
     }
 }
 
-void lq_lease_end(struct lq_core *core, struct lq_lease *lease)
+void lq_core_interrupt_auto_renewal(struct lq_core *core, struct lq_lease *lease)
 {
     switch (lease->state) {
     case LQ_LEASE_FREE:
@@ -117,6 +137,12 @@ void lq_lease_end(struct lq_core *core, struct lq_lease *lease)
         lease->state = LQ_LEASE_FREE;
         break;
     }
+}
+
+void lq_lease_end(struct lq_core *core, struct lq_lease *lease)
+{
+    lq_core_interrupt_auto_renewal(core, lease);
+    end_hint(core, lease);
 }
 
 void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease)
@@ -140,6 +166,7 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
     lease->renewal->lease = lease;
     lease->renewal->is_capped = lease->is_capped;
     lease->began_ms = now_ms;
+    lease->hinted_ms = LQ_NEVER;
     lq_channel_pool_borrow(core, lease->renewal);
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }
@@ -148,8 +175,17 @@ void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms
 {
     if (now_ms >= kill_ms(lease)) {
         lose(core, lease, LOQUET_LOSS_POSSIBLE);
-    } else if (may_renew(lease) && now_ms >= lease->plan.renew_ms) {
+    } else if (now_ms >= renew_ms(lease)) {
         renew(core, lease, now_ms);
+    }
+}
+
+void lq_lease_hint(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
+{
+    LQ_CHECK(lease->state == LQ_LEASE_AUTO_RENEWED);
+    if (lease->renewal == NULL || !LQ_PLANTED(LQ_PLANT_CLIENT_ONE_HINT)) {
+        lease->hinted_ms = now_ms;
+        lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
     }
 }
 
@@ -164,12 +200,15 @@ void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
                                                                 : LOQUET_EVENT_RENEW_FAILED,
                                              .outcome = outcome,
                                              .lease = lease,
+                                             .key = lease->key,
+                                             .key_len = lease->key_len,
                                              .duration_ms = now_ms - lease->began_ms});
     if (outcome->result == LOQUET_NOT_HELD) {
         lose(core, lease, LOQUET_LOSS_CERTAIN);
         return;
     }
     record_stray(lease, outcome);
+    lease->hinted_ms = lq_later(lease->hinted_ms, now_ms); /* an overdue timer would mean a stall */
     if (is_renewed) {
         uint32_t duration_ms = certain_ms(lease);
         lease->confirmed_ms = outcome->sent_ms;

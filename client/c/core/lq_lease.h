@@ -4,10 +4,14 @@
  * successful renewal moves that schedule forward, and a failed one is retried. A NOT_HELD response
  * means that the lock is certainly lost. If no renewal is confirmed until shortly before the lease
  * expires (lq_renewal_plan_kill_ms), the lock counts as possibly lost. A lost lock is not renewed
- * again. */
+ * again.
+ *
+ * Each event of the lock's hint (lq_client_watch.h) causes a renewal at once, or after the one in
+ * flight, which a server may have executed before the event. */
 #ifndef LQ_LEASE_H
 #define LQ_LEASE_H
 
+#include "lq_client_watch.h"
 #include "lq_core.h"
 #include "lq_heap.h"
 #include "lq_list.h"
@@ -27,7 +31,10 @@ struct lq_lease {
     struct lq_list link; /* in the core's `lost` list */
     struct lq_renewal_plan plan;
     struct lq_operation *renewal; /* the renewal in progress, or NULL */
-    uint8_t *key;                 /* an allocated copy, valid while the lock is being renewed */
+    struct lq_client_watch *hint;
+    uint64_t hinted_ms;         /* when an event asked for another renewal, or LQ_NEVER */
+    struct lq_key_set *key_set; /* if set, a loss goes to the set instead of lq_core_take_lost */
+    uint8_t *key;               /* an allocated copy, valid while the lock is being renewed */
     size_t key_len;
     uint64_t token;
     uint64_t began_ms;     /* when the latest renewal began */
@@ -47,6 +54,9 @@ struct lq_lease {
 
 /* Handles the expiry of the lease's timer, by renewing the lock or declaring it lost. */
 void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms);
+
+/* Handles an event of the lock's hint. */
+void lq_lease_hint(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms);
 
 /* Handles the outcome of an automatic renewal. */
 void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,

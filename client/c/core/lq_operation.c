@@ -15,6 +15,7 @@ static uint64_t due_ms(const struct lq_operation *request)
     switch (request->phase) {
     case LQ_PHASE_QUEUED:
     case LQ_PHASE_CANCELING:
+    case LQ_PHASE_PAUSED:
         return request->step_by_ms;
     case LQ_PHASE_SENT:
         return request->step == LQ_OP_ACQUIRE
@@ -64,6 +65,34 @@ void lq_operation_grant(struct lq_core *core, struct lq_operation *request)
     append_done(core, request, LQ_PHASE_GRANTED);
 }
 
+void lq_operation_pause(struct lq_core *core, struct lq_operation *request, uint64_t until_ms)
+{
+    LQ_CHECK(request->phase == LQ_PHASE_DONE && lq_list_is_empty(&request->link));
+    request->phase = LQ_PHASE_PAUSED;
+    request->has_paused = true;
+    request->step_by_ms = until_ms;
+    lq_operation_set_timer(core, request);
+}
+
+void lq_operation_await(struct lq_operation *request, struct lq_operation *release)
+{
+    LQ_CHECK(request->phase == LQ_PHASE_PAUSED && release->role == LQ_OPERATION_CLEANUP);
+    release->awaited_by = request;
+    request->n_awaited++;
+}
+
+void lq_operation_resume(struct lq_core *core, struct lq_operation *request)
+{
+    for (struct lq_list *at = core->all.next; request->n_awaited > 0; at = at->next) {
+        struct lq_operation *release = LQ_CONTAINER(at, struct lq_operation, all);
+        if (release->awaited_by == request) {
+            release->awaited_by = NULL;
+            request->n_awaited--;
+        }
+    }
+    append_done(core, request, LQ_PHASE_DONE);
+}
+
 void lq_operation_free(struct lq_core *core, struct lq_operation *request)
 {
     LQ_CHECK(request->channel == NULL);
@@ -89,7 +118,8 @@ uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t n
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
 {
     struct lq_operation_outcome *outcome = &request->outcome;
-    bool is_query = request->step == LQ_OP_EXTEND || request->step == LQ_OP_WHO;
+    bool is_query =
+        request->step == LQ_OP_EXTEND || request->step == LQ_OP_WHO || request->step == LQ_OP_WATCH;
 
     request->sent_before = outcome->maybe_sent;
     outcome->repeated = outcome->maybe_sent && request->goal != LQ_GOAL_ACQUIRE;
@@ -97,7 +127,8 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
     outcome->n_stray += lq_operation_can_shorten(request);
     outcome->address = request->channel->address;
     request->phase = LQ_PHASE_SENT;
-    request->failover_ms =
-        request->is_shortening ? LQ_NEVER : lq_operation_failover_ms(request, request->encoded_ms);
+    request->failover_ms = request->is_shortening || request->role == LQ_OPERATION_WATCH
+                               ? LQ_NEVER
+                               : lq_operation_failover_ms(request, request->encoded_ms);
     lq_operation_set_timer(core, request);
 }

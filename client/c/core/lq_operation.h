@@ -21,11 +21,13 @@
 #include "lq_list.h"
 
 struct lq_channel;
+struct lq_client_watch;
 
 /* Who receives the outcome of a request. */
 enum lq_operation_role {
     LQ_OPERATION_CALLER,
     LQ_OPERATION_LEASE,       /* the outcome goes to automatic renewal (lq_lease.h) */
+    LQ_OPERATION_WATCH,       /* starts a watch, which receives the outcome (lq_client_watch.h) */
     LQ_OPERATION_CLEANUP,     /* releases an unwanted grant; the outcome is discarded */
     LQ_OPERATION_PLACEHOLDER, /* absorbs a late response; the outcome is discarded */
 };
@@ -35,6 +37,7 @@ enum lq_phase {
     LQ_PHASE_SENT,      /* at least one byte of the current frame may have been sent */
     LQ_PHASE_CANCELING, /* a CANCEL has followed the acquire */
     LQ_PHASE_GRANTED,   /* the grant has arrived, but has not been delivered to the caller */
+    LQ_PHASE_PAUSED,    /* the request has an outcome, and is DONE again at `step_by_ms` */
     LQ_PHASE_DONE,      /* the outcome is waiting to be taken */
 };
 
@@ -44,18 +47,24 @@ struct lq_operation {
     struct lq_heap_node timer; /* in the core's heap while the request has a deadline */
     /* the channel on which the request is queued or was sent, or NULL */
     struct lq_channel *channel;
-    struct lq_lease *lease; /* set for the role LQ_OPERATION_LEASE */
+    struct lq_lease *lease;        /* set for the role LQ_OPERATION_LEASE */
+    struct lq_client_watch *watch; /* set for the role LQ_OPERATION_WATCH */
+    struct lq_key_set *key_set;
+    struct lq_operation *awaited_by; /* the paused request that awaits this cleanup release */
+    unsigned n_awaited;              /* number of releases that this paused request awaits */
     enum lq_operation_role role;
     enum lq_goal goal;
     /* The type of frame that the request is sending, or whose response it awaits: ACQUIRE, RELEASE,
-     * RENEW, PING, WHO or EXTEND. An EXTEND step renews nothing. It only asks whether the servers
+     * RENEW, PING, WHO, WATCH or EXTEND. An EXTEND step renews nothing. It only asks whether the servers
      * allow a long lease. */
     enum lq_op step;
-    /* The opcode on the wire. SHARE may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
+    /* The opcode on the wire. SHARE or VALUE may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
      * RENEW. */
     uint8_t op;
     enum lq_phase phase;
     bool is_given_up;
+    bool is_campaign;
+    bool has_paused;    /* the current attempt has been PAUSED */
     bool owes_cancel;   /* the request's CANCEL has yet to fit in the channel's output buffer */
     bool awaits_lookup; /* the request has found no server, and was given time for a DNS lookup */
     /* the renewal must set the requested lease even if the current lease ends later */
@@ -71,11 +80,13 @@ struct lq_operation {
     unsigned n_refused;   /* number of FAILED responses with a reason unknown to this client */
     uint64_t number;      /* sequence number in submission order */
     uint64_t deadline_ms; /* deadline of the whole request */
+    uint64_t began_ms;    /* when the current attempt began */
+    uint64_t backoff_ms;  /* between the attempts of a campaign */
     uint64_t redial_until_ms;
     uint64_t step_by_ms;  /* deadline for the response to the current frame, or to CANCEL */
     uint64_t failover_ms; /* when to resend an unanswered idempotent frame on another channel */
     uint64_t encoded_ms;  /* when the current frame was last encoded */
-    uint64_t nonce;       /* for a ping: its nonce */
+    uint64_t nonce;       /* a ping's nonce, or a watch's ID */
     /* The value of `core->dial.failures`, the count of failed dials, when the request started to
      * wait for a connection. Used to tell whether every address has failed since then. */
     uint64_t failures_seen;
@@ -84,7 +95,11 @@ struct lq_operation {
     uint32_t wait_ms, lease_ms;
     uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
-    struct lq_holder *holder; /* receives the lock's holder; NULL if not wanted */
+    struct lq_holder *holder;   /* receives the lock's holder; NULL if not wanted */
+    struct lq_key_state *state; /* receives the first event of a caller's watch */
+    enum lq_watch_mode mode;
+    uint8_t *value; /* points behind the key; invalid in a placeholder */
+    uint16_t value_len;
     /* Index of the server address that responded to this acquire with TIMEOUT. It is saved here
      * while the client asks who holds the lock. */
     size_t refused_by;
@@ -124,6 +139,13 @@ void lq_operation_grant(struct lq_core *core, struct lq_operation *request);
 void lq_operation_deliver(struct lq_core *core, struct lq_operation *request,
                           enum loquet_result result);
 
+/* Postpones a request's outcome until `until_ms`, or until the releases that it awaits are done. */
+void lq_operation_pause(struct lq_core *core, struct lq_operation *request, uint64_t until_ms);
+void lq_operation_await(struct lq_operation *request, struct lq_operation *release);
+
+/* Ends a pause, and queues the outcome for delivery. */
+void lq_operation_resume(struct lq_core *core, struct lq_operation *request);
+
 /* Frees a request that is not on a channel. */
 void lq_operation_free(struct lq_core *core, struct lq_operation *request);
 
@@ -136,6 +158,9 @@ uint64_t lq_operation_match_id(const struct lq_operation *request);
 /* Returns whether the request's current frame needs a server that supports the protocol extensions,
  * that is, one that sends INFO in the handshake. */
 bool lq_operation_needs_extensions(const struct lq_operation *request);
+
+/* Returns whether the request's current frame needs feature level 3. */
+bool lq_operation_needs_level_3(const struct lq_operation *request);
 
 /* Returns whether the request's most recently encoded frame could shorten a lease when executed. */
 bool lq_operation_can_shorten(const struct lq_operation *request);
@@ -150,6 +175,11 @@ struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_m
 struct lq_operation *lq_operation_begin(struct lq_core *core,
                                         const struct lq_request_params *params,
                                         enum lq_operation_role role, uint64_t now_ms);
+
+/* Starts another attempt of a finished acquire, at `core->now_ms`. Only the request for a key set may
+ * change its key. */
+void lq_operation_restart(struct lq_core *core, struct lq_operation *request, const void *key,
+                          size_t key_len, uint32_t wait_ms);
 
 /* Queues a request to send its next frame, of type `step`, with the deadline `by_ms`. The request
  * must not be in any queue or channel. */
@@ -179,10 +209,9 @@ void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *r
  * the grant is still usable, it is delivered with its original expiry. Otherwise it is released. */
 void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* Returns the outcome of a finished request and frees the request. If the outcome is a grant whose
+/* Completes the outcome of a request that was taken from the `done` list. If the outcome is a grant whose
  * deadline or lease has expired by now, the lock is released instead of delivered. */
-void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                       struct lq_operation_outcome *ret_outcome);
+void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Returns whether an acquire that got a TIMEOUT response should now query the holder. */
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request);
@@ -202,6 +231,12 @@ void lq_operation_end_holder_query(struct lq_core *core, struct lq_operation *re
 
 /* ---- Retries (lq_retry.c). */
 
+/* Returns whether the rejection is permanent, so that retrying on another server is pointless. */
+bool lq_why_is_refusal(enum lq_why why);
+
+/* Describes the denial of the lock permission on a key. */
+struct lq_denied lq_denied_of(const uint8_t *key, uint16_t key_len);
+
 /* Completes a request that will get no response, because its deadline has passed or no connection
  * can be made. The request must not be in any queue or channel, but its `phase` must still show
  * whether its frame was sent. */
@@ -216,7 +251,8 @@ bool lq_operation_is_single_attempt(const struct lq_operation *request);
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why);
 
 /* Fails a queued request because no known server supports it. */
-void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, enum lq_why why,
+                              uint64_t now_ms);
 
 /* Retries or fails a request that was definitely not executed because of `fault`, such as a FAILED
  * response. The request must not be in any queue or channel. */

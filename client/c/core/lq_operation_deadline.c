@@ -80,7 +80,12 @@ void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uin
         request->step_by_ms = lq_earlier(request->step_by_ms, until_ms);
         lq_operation_set_timer(core, request);
         break;
-    case LQ_PHASE_GRANTED: /* the lock is released later, when lq_operation_take runs */
+    case LQ_PHASE_PAUSED:
+        if (request->is_campaign) { /* a key set still awaits its releases */
+            lq_operation_resume(core, request);
+        }
+        break;
+    case LQ_PHASE_GRANTED: /* the lock is released later, when lq_operation_conclude runs */
     case LQ_PHASE_DONE:
         break;
     }
@@ -203,6 +208,11 @@ void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint6
     case LQ_PHASE_CANCELING:
         if (over) {
             end_margin(core, request, now_ms);
+        }
+        break;
+    case LQ_PHASE_PAUSED:
+        if (over) {
+            lq_operation_resume(core, request);
         }
         break;
     case LQ_PHASE_GRANTED:

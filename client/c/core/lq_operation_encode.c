@@ -15,6 +15,7 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     case LQ_OP_EXTEND:
         return request->outcome.token;
     case LQ_OP_PING:
+    case LQ_OP_WATCH:
         return request->nonce;
     case LQ_OP_WHO:
         return request->index;
@@ -27,10 +28,9 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     case LQ_OP_FAILED:
     case LQ_OP_EXTEND_ONLY:
     case LQ_OP_INSTANCE:
-    case LQ_OP_VALUE:
-    case LQ_OP_WATCH:
-    case LQ_OP_UNWATCH:
     case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
+    case LQ_OP_UNWATCH:
         LQ_BUG("this opcode is not a request step");
     }
     LQ_BUG("invalid request step");
@@ -39,6 +39,13 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
 bool lq_operation_needs_extensions(const struct lq_operation *request)
 {
     return !request->is_plain || request->is_capped || request->step == LQ_OP_WHO;
+}
+
+bool lq_operation_needs_level_3(const struct lq_operation *request)
+{
+    return request->step == LQ_OP_WATCH ||
+           (request->value_len > 0 &&
+            (request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND));
 }
 
 bool lq_operation_can_shorten(const struct lq_operation *request)
@@ -92,7 +99,7 @@ static uint32_t lease_to_request(const struct lq_operation *request)
 static uint8_t op_of(const struct lq_operation *request)
 {
     if (request->step == LQ_OP_ACQUIRE && !request->is_plain) {
-        return LQ_OP_SHARE;
+        return request->value_len > 0 ? LQ_OP_VALUE : LQ_OP_SHARE;
     }
     if (request->step != LQ_OP_RENEW) {
         return (uint8_t)request->step;
@@ -109,6 +116,7 @@ static uint8_t op_of(const struct lq_operation *request)
 static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now_ms)
 {
     uint64_t left_ms = request->step == LQ_OP_ACQUIRE ? wait_left(request, now_ms) : 0;
+    bool has_nonce = request->step == LQ_OP_PING || request->step == LQ_OP_WATCH;
 
     return (struct lq_frame){
         .op = request->op,
@@ -118,7 +126,10 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
         .lease_ms = request->requested_ms,
         .limit = request->limit,
         .index = request->index,
-        .owner = request->step == LQ_OP_PING ? request->nonce : request->outcome.owner,
+        .mode = (uint8_t)request->mode,
+        .value = request->value,
+        .value_len = request->op == LQ_OP_VALUE ? request->value_len : 0,
+        .owner = has_nonce ? request->nonce : request->outcome.owner,
         .token = request->outcome.token,
         .key = request->key,
         .key_len = request->key_len,

@@ -5,11 +5,10 @@
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
+#include "lq_key_state.h"
 #include "lq_lease.h"
 #include "lq_operation.h"
 #include "lq_renewal_plan.h"
-
-#include <string.h>
 
 void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms)
@@ -25,7 +24,13 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
     case LQ_OPERATION_LEASE:
         lq_lease_renewal_done(core, request->lease, &request->outcome, now_ms);
         break;
+    case LQ_OPERATION_WATCH:
+        lq_client_watch_failed(core, request->watch, &request->outcome);
+        break;
     case LQ_OPERATION_CLEANUP:
+        if (request->awaited_by != NULL && --request->awaited_by->n_awaited == 0) {
+            lq_operation_resume(core, request->awaited_by);
+        }
         break;
     case LQ_OPERATION_PLACEHOLDER:
         LQ_BUG("a placeholder has no outcome");
@@ -35,8 +40,9 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
 
 /* ---- Grants. */
 
-void lq_core_release_grant(struct lq_core *core, const struct lq_request_params *acquire,
-                           uint64_t token, uint64_t now_ms)
+struct lq_operation *lq_core_release_grant(struct lq_core *core,
+                                           const struct lq_request_params *acquire, uint64_t token,
+                                           uint64_t now_ms)
 {
     /* An unreleased long lease could block other clients for hours, so its release is retried for
      * longer. */
@@ -51,9 +57,10 @@ void lq_core_release_grant(struct lq_core *core, const struct lq_request_params 
                                        .deadline_ms = until_ms,
                                        .redial_until_ms = until_ms};
 
-    if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CHORE)) {
-        (void)lq_operation_begin(core, &params, LQ_OPERATION_CLEANUP, now_ms);
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CHORE)) {
+        return NULL;
     }
+    return lq_operation_begin(core, &params, LQ_OPERATION_CLEANUP, now_ms);
 }
 
 static void release_grant(struct lq_core *core, const struct lq_operation *request, uint64_t token,
@@ -144,8 +151,7 @@ void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request
     }
 }
 
-void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                       struct lq_operation_outcome *ret_outcome)
+void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (request->phase == LQ_PHASE_GRANTED) {
         bool in_time = is_in_time(request, now_ms) || LQ_PLANTED(LQ_PLANT_CLIENT_NO_GATE);
@@ -156,8 +162,7 @@ void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint6
             request->outcome.ends_ms = 0;
         }
     }
-    *ret_outcome = request->outcome;
-    lq_operation_free(core, request);
+    request->phase = LQ_PHASE_DONE;
 }
 
 /* ---- Holder queries. */
@@ -190,28 +195,6 @@ void lq_operation_end_holder_query(struct lq_core *core, struct lq_operation *re
     request->outcome.why = LQ_WHY_HELD;
     request->outcome.address = request->refused_by;
     lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
-}
-
-static void record_holder(struct lq_holder *holder, const struct lq_frame *frame)
-{
-    char *suffix;
-    *holder = (struct lq_holder){.is_known = true,
-                                 .holders = frame->holders,
-                                 .limit = frame->limit,
-                                 .waiters = frame->waiters,
-                                 .held_ms = frame->held_ms,
-                                 .left_ms = frame->lease_ms,
-                                 .name_len = frame->name_len};
-    if (frame->name_len > 0) {
-        memcpy(holder->name, frame->name, frame->name_len);
-    }
-    suffix = strstr(holder->name, "  ");
-    if (suffix != NULL) {
-        memcpy(holder->remote_address, suffix + 2,
-               strnlen(suffix + 2, sizeof holder->remote_address - 1));
-        holder->name_len = (uint16_t)(suffix - holder->name);
-        *suffix = '\0';
-    }
 }
 
 /* ---- Responses. */
@@ -286,7 +269,7 @@ static void handle_holder(struct lq_core *core, struct lq_operation *request,
                           const struct lq_frame *frame, uint64_t now_ms)
 {
     if (request->holder != NULL) {
-        record_holder(request->holder, frame);
+        lq_key_state_read_holder(request->holder, frame);
     }
     if (lq_operation_is_querying_holder(request)) {
         lq_operation_end_holder_query(core, request, now_ms);
@@ -344,15 +327,18 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     case LQ_OP_WHO:
         handle_holder(core, request, frame, now_ms);
         break;
+    case LQ_OP_WATCH:
+        lq_key_state_read(request->state, frame);
+        succeed(core, request, LOQUET_ALIVE, now_ms);
+        break;
+    case LQ_OP_VALUE:
+    case LQ_OP_UNWATCH:
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
-    case LQ_OP_VALUE:
-    case LQ_OP_WATCH:
-    case LQ_OP_UNWATCH:
         LQ_BUG("this frame does not respond to a request");
     }
 }

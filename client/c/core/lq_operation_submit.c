@@ -24,16 +24,19 @@ static enum lq_op first_step(const struct lq_request_params *params)
         return LQ_OP_PING;
     case LQ_GOAL_WHO:
         return LQ_OP_WHO;
+    case LQ_GOAL_WATCH:
+        return LQ_OP_WATCH;
     }
     LQ_BUG("invalid request goal");
 }
 
 /* Returns whether ACQUIRE and RENEW frames can express the request. They support only exclusive
- * locks, and durations in whole seconds that fit in one byte. */
+ * locks without a value, and durations in whole seconds that fit in one byte. */
 static bool is_plain(const struct lq_request_params *params)
 {
     bool fits = params->lease_ms % 1000 == 0 && params->lease_ms <= LQ_SECONDS_MAX * 1000 &&
-                params->wait_ms <= LQ_SECONDS_MAX * 1000 && params->limit <= 1;
+                params->wait_ms <= LQ_SECONDS_MAX * 1000 && params->limit <= 1 &&
+                params->value_len == 0;
 
     return fits && (params->goal != LQ_GOAL_RENEW || params->lease_ms > 0);
 }
@@ -49,17 +52,13 @@ void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum
     lq_channel_pool_enqueue(core, request);
 }
 
-struct lq_operation *lq_operation_begin(struct lq_core *core,
-                                        const struct lq_request_params *params,
-                                        enum lq_operation_role role, uint64_t now_ms)
+/* Initializes a request, except for its value, and adds it to the core. */
+static void init(struct lq_core *core, struct lq_operation *request,
+                 const struct lq_request_params *params, enum lq_operation_role role)
 {
     bool acquire = params->goal == LQ_GOAL_ACQUIRE;
     uint32_t limit_ms = params->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : params->wait_ms;
-    struct lq_operation *request = lq_malloc(sizeof *request + params->key_len);
 
-    LQ_CHECK(params->key_len <= LQ_KEY_MAX && params->wait_ms <= LQ_WAIT_MAX_MS);
-    LQ_CHECK(params->lease_ms <= LQ_LEASE_MAX_MS);
-    core->now_ms = now_ms;
     if (acquire && params->wait_ms == 0 && LQ_PLANTED(LQ_PLANT_CLIENT_ZERO_FOREVER)) {
         limit_ms = LOQUET_WAIT_MAX;
     }
@@ -68,33 +67,59 @@ struct lq_operation *lq_operation_begin(struct lq_core *core,
         .role = role,
         .goal = params->goal,
         .number = ++core->n_begun,
-        .deadline_ms = acquire ? now_ms + limit_ms : params->deadline_ms,
+        .began_ms = core->now_ms,
+        .deadline_ms = acquire ? core->now_ms + limit_ms : params->deadline_ms,
         .redial_until_ms = params->redial_until_ms,
         .wait_ms = acquire ? params->wait_ms : 0,
         .lease_ms = params->lease_ms,
         .limit = params->limit > 0 ? params->limit : 1,
         .index = params->index,
         .is_plain = is_plain(params),
+        .is_campaign = params->is_campaign,
         .must_shorten =
             params->goal == LQ_GOAL_RENEW && params->lease_ms > 0 && !params->extends_only,
+        .key_set = params->key_set,
         .holder = params->holder,
+        .state = params->state,
+        .mode = LQ_WATCH_ONCE,
+        .value_len = (uint16_t)params->value_len,
         .key_len = (uint16_t)params->key_len,
         .outcome = {.user = params->user,
                     .token = acquire ? 0 : params->token,
                     .owner = acquire ? ++core->owner : 0,
                     .address = SIZE_MAX},
     };
+    request->outcome.deadline_ms = request->deadline_ms;
+    request->outcome.limit = request->limit;
     if (params->key_len > 0) {
         memcpy(request->key, params->key, params->key_len);
     }
     lq_list_init(&request->link);
     lq_list_append(&core->all, &request->all);
     core->n_requests++;
-    if (params->goal == LQ_GOAL_PING) {
+    if (params->goal == LQ_GOAL_PING || params->goal == LQ_GOAL_WATCH) {
         request->nonce = ++core->nonce;
     }
     if (params->holder != NULL) {
         *params->holder = (struct lq_holder){.is_known = false};
+    }
+}
+
+struct lq_operation *lq_operation_begin(struct lq_core *core,
+                                        const struct lq_request_params *params,
+                                        enum lq_operation_role role, uint64_t now_ms)
+{
+    size_t key_cap = params->key_set != NULL ? LQ_KEY_MAX : params->key_len;
+    struct lq_operation *request = lq_malloc(sizeof *request + key_cap + params->value_len);
+
+    LQ_CHECK(params->key_len <= LQ_KEY_MAX && params->wait_ms <= LQ_WAIT_MAX_MS);
+    LQ_CHECK(params->lease_ms <= LQ_LEASE_MAX_MS && params->value_len <= LQ_VALUE_MAX);
+    core->now_ms = now_ms;
+    init(core, request, params, role);
+    if (params->value_len > 0) {
+        /* The key may start in the struct's padding, which a restart overwrites. */
+        request->value =
+            memcpy((uint8_t *)(request + 1) + key_cap, params->value, params->value_len);
     }
     if (core->is_shut && role == LQ_OPERATION_CALLER) {
         request->outcome.why = LQ_WHY_CLIENT_CLOSING;
@@ -103,6 +128,34 @@ struct lq_operation *lq_operation_begin(struct lq_core *core,
         lq_operation_start(core, request, first_step(params), request->deadline_ms);
     }
     return request;
+}
+
+void lq_operation_restart(struct lq_core *core, struct lq_operation *request, const void *key,
+                          size_t key_len, uint32_t wait_ms)
+{
+    uint8_t copy[LQ_KEY_MAX], *value = request->value;
+    uint64_t backoff_ms = request->backoff_ms;
+    const struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE,
+                                             .key = memcpy(copy, key, key_len),
+                                             .key_len = key_len,
+                                             .lease_ms = request->lease_ms,
+                                             .wait_ms = wait_ms,
+                                             .limit = request->limit,
+                                             .value_len = request->value_len,
+                                             .is_campaign = request->is_campaign,
+                                             .key_set = request->key_set,
+                                             .holder = request->holder,
+                                             .redial_until_ms =
+                                                 wait_ms == 0 ? 0 : core->now_ms + wait_ms,
+                                             .user = request->outcome.user};
+
+    LQ_CHECK(request->phase == LQ_PHASE_DONE && !request->is_given_up && !core->is_shut);
+    lq_list_remove(&request->all);
+    core->n_requests--;
+    init(core, request, &params, LQ_OPERATION_CALLER);
+    request->value = value;
+    request->backoff_ms = backoff_ms;
+    lq_operation_start(core, request, first_step(&params), request->deadline_ms);
 }
 
 void lq_operation_disown(struct lq_core *core, struct lq_operation *request)

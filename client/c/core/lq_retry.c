@@ -8,11 +8,23 @@
 
 #include <string.h>
 
-/* Returns whether the rejection is permanent, so that retrying on another server is pointless. */
-static bool is_refusal(enum lq_why why)
+bool lq_why_is_refusal(enum lq_why why)
 {
     return why == LQ_WHY_RANGE || why == LQ_WHY_FEATURE_LEVEL || why == LQ_WHY_SERVER_TOO_OLD ||
-           why == LQ_WHY_NO_PERMISSION;
+           why == LQ_WHY_NO_PERMISSION || why == LQ_WHY_MAX_WATCHES;
+}
+
+struct lq_denied lq_denied_of(const uint8_t *key, uint16_t key_len)
+{
+    struct lq_denied denied = {.key_len = key_len};
+
+    memcpy(denied.key, key, key_len < sizeof denied.key ? key_len : sizeof denied.key);
+    return denied;
+}
+
+static bool is_read(const struct lq_operation *request)
+{
+    return request->step == LQ_OP_WHO || request->step == LQ_OP_WATCH;
 }
 
 static bool is_unready(enum lq_why why)
@@ -33,7 +45,7 @@ static enum loquet_result unanswered(const struct lq_operation *request, uint64_
     if (request->outcome.maybe_sent && request->goal != LQ_GOAL_PING) {
         return LOQUET_INDETERMINATE;
     }
-    if (is_refusal(request->outcome.why)) {
+    if (lq_why_is_refusal(request->outcome.why)) {
         return LOQUET_INVALID;
     }
     if (request->is_given_up || (request->wait_ms > 0 && now_ms >= request->deadline_ms)) {
@@ -64,17 +76,17 @@ static void record_fault(struct lq_operation *request, const struct lq_fault *fa
     request->outcome.code = fault->code;
     request->outcome.address = fault->address;
     if (fault->why == LQ_WHY_NO_PERMISSION) {
-        struct lq_denied *denied = &request->outcome.denied;
-        denied->is_read = request->step == LQ_OP_WHO;
-        denied->key_len = request->key_len;
-        memcpy(denied->key, request->key,
-               request->key_len < sizeof denied->key ? request->key_len : sizeof denied->key);
+        request->outcome.denied = lq_denied_of(request->key, request->key_len);
+        request->outcome.denied.is_read = is_read(request);
     }
 }
 
 /* Queues a request to be sent again. It must not be in any queue or channel. */
 static void queue_again(struct lq_core *core, struct lq_operation *request)
 {
+    if (request->step == LQ_OP_WATCH) {
+        request->nonce = ++core->nonce;
+    }
     request->phase = LQ_PHASE_QUEUED;
     lq_operation_set_timer(core, request);
     lq_channel_pool_enqueue(core, request);
@@ -124,7 +136,7 @@ bool lq_operation_is_single_attempt(const struct lq_operation *request)
 
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why)
 {
-    return why == LQ_WHY_REFUSED || (why == LQ_WHY_QUARANTINE && request->step == LQ_OP_WHO);
+    return why == LQ_WHY_REFUSED || (why == LQ_WHY_QUARANTINE && is_read(request));
 }
 
 /* Returns whether a request that got a FAILED response must not be retried. The main cases are that
@@ -134,7 +146,7 @@ static bool is_last_try(const struct lq_core *core, const struct lq_operation *r
                         uint64_t now_ms)
 {
     return lq_operation_is_single_attempt(request) || lq_operation_is_querying_holder(request) ||
-           is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELING ||
+           lq_why_is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELING ||
            now_ms >= request->step_by_ms || request->n_refused >= core->dial.n;
 }
 
@@ -165,9 +177,10 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
     queue_again(core, request);
 }
 
-void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, enum lq_why why,
+                              uint64_t now_ms)
 {
-    const struct lq_fault fault = {.why = LQ_WHY_SERVER_TOO_OLD, .address = core->dial.at};
+    const struct lq_fault fault = {.why = why, .address = core->dial.at};
 
     record_fault(request, &fault);
     lq_channel_pool_withdraw(core, request, now_ms);
@@ -227,7 +240,8 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
 {
     bool all_tried = lq_dial_all_failed(&core->dial, request->failures_seen);
     bool is_acquired = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
-    bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_backoff_all_refuse(core);
+    bool is_awaited = request->role == LQ_OPERATION_CALLER || request->role == LQ_OPERATION_WATCH;
+    bool is_hopeless = is_awaited && lq_tls_backoff_all_refuse(core);
 
     if (lq_operation_is_querying_holder(request)) {
         /* The acquire has already failed, and the client is now only asking who holds the lock.

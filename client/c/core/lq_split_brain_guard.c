@@ -99,17 +99,23 @@ static void refuse_acquires(struct lq_core *core, const struct lq_conflict *conf
 
 void lq_split_brain_guard_check(struct lq_core *core, uint64_t now_ms)
 {
+    bool wants_check = core->wants_instance_check;
     struct lq_conflict conflict;
 
+    core->wants_instance_check = false;
     if (!core->has_conflict) {
         return;
     }
     recall_acquires(core, now_ms);
     if (!find_conflict(core, LQ_NEVER, &conflict)) {
         core->has_conflict = core->is_checking = false;
+        lq_list_splice(&core->news, &core->withheld);
         lq_channel_pool_assign(core);
     } else if (first_queued_acquire(core) == NULL) {
         core->is_checking = false;
+        if (wants_check) {
+            ping_all(core, now_ms);
+        }
     } else if (!core->is_checking) {
         core->is_checking = true;
         ping_all(core, now_ms);

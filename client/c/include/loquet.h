@@ -262,6 +262,8 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 #define LOQUET_WAIT_MAX_MS  86400000 /* the longest wait for loquet_lock: one day */
 #define LOQUET_LEASE_MIN_MS 1000     /* the shortest lease for loquet_lock and loquet_renew_ms */
 #define LOQUET_LEASE_MAX_MS 86400000 /* one day; servers allow one hour unless max_lease is set */
+#define LOQUET_VALUE_MAX    1024     /* bytes */
+#define LOQUET_KEYS_MAX     64       /* the most keys for loquet_lock_all */
 #define LOQUET_READER       65535    /* the `limit` for a read lock: any number of readers */
 #define LOQUET_UNKNOWN_MS   UINT64_MAX
 

@@ -20,6 +20,7 @@
  * - Each request uses the oldest frame that can express it, and no server gets a frame that it does
  *   not support. A long lease is first acquired for a minute, and is extended before it is
  *   delivered.
+ * - An observer never goes backwards, and converges. A forced release is noticed early.
  * - The client's name is sent once per connection, before any request.
  *
  * A third of the rounds inject faults. In another third, servers only lose their leader for a
@@ -57,6 +58,7 @@ static void hold(struct call *call, const struct lq_operation_outcome *outcome)
         lq_core_start_auto_renewal(
             core, &call->lease, &lock,
             &(struct lq_lease_info){outcome->sent_ms, outcome->ends_ms, UINT32_MAX});
+        call->kept_ms = model.now_ms;
         call->next_ms += below(4000);
     }
 }
@@ -104,6 +106,7 @@ static void take_outcomes(void)
                            ? model.n_faults + model.n_outages > 0 || is_stranded(call)
                            : !is_held(call));
     }
+    take_news(core);
 }
 
 /* ---- One event loop iteration of the simulated I/O driver. */
@@ -147,6 +150,7 @@ static void turn(void)
             MUST(model.now_ms < call->ends_ms, "a lease expired without a reported loss");
         }
     }
+    check_watches();
 }
 
 /* ---- The simulated application, which submits requests to the client. */
@@ -186,6 +190,11 @@ static void begin_acquire(void)
         call->params.lease_ms =
             (uint32_t[]){1000, 1500, 2999, 300000, MODEL_LEASE_MAX + 1}[below(5)];
         call->params.wait_ms = chance(10) ? 300000 : call->params.wait_ms;
+    }
+    if (chance(8)) {
+        call->value = (uint8_t)model.n_calls;
+        call->params.value = &call->value;
+        call->params.value_len = 1;
     }
     call->params.holder = chance(2) ? &call->holder : NULL;
     call->deadline_ms =
@@ -254,6 +263,9 @@ static void act(void)
     if (model.n_calls < MODEL_CALLS && chance(100)) {
         begin_other(LQ_GOAL_PING, NULL);
     }
+    if (chance(300)) {
+        toggle_observer(core, below(MODEL_KEYS));
+    }
 }
 
 /* ---- Running one simulation (a round) from start to shutdown. */
@@ -300,6 +312,7 @@ static void reset(uint64_t round)
         model.conns[i].channel = NULL;
     }
     memset(model.calls, 0, sizeof model.calls);
+    memset(model.observed, 0, sizeof model.observed);
     model.n_conns = 0;
     model.n_calls = 0;
     model.tokens = model.turns = 0;
@@ -368,6 +381,7 @@ START_TEST(rounds)
     for (size_t i = 0; i < sizeof seen / sizeof *seen; i++) {
         MUST(seen[i] > 0, "a result was never seen, so this proves nothing");
     }
+    MUST(model.n_states > 0, "no observer reported a state");
 }
 END_TEST
 

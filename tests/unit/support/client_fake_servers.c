@@ -42,9 +42,7 @@ bool is_held(const struct call *call)
 
 /* ---- Responses. */
 
-/* Schedules a response. Responses that share the same non-NULL `ordered_ms` arrive in the order in
- * which they were sent. */
-static void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
+void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
 {
     uint64_t delay_ms = below(15);
     struct model_answer answer = {.frame = frame};
@@ -218,13 +216,15 @@ static bool is_awaited(size_t key)
 /* If the request exceeds the cluster's feature level or limits, sends FAILED and returns true. */
 static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
 {
+    bool is_level_3 = frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_VALUE ||
+                      frame->op == LQ_OP_WATCH || frame->op == LQ_OP_UNWATCH;
     bool is_new = frame->op == LQ_OP_SHARE || frame->op == LQ_OP_EXTEND || frame->op == LQ_OP_WHO ||
-                  frame->op == LQ_OP_EXTEND_ONLY;
+                  is_level_3;
     uint8_t reason = model.level < 2 ? LQ_REASON_LEVEL : LQ_REASON_RANGE;
 
     MUST(!is_new || !model.is_old[conn->address],
          "a frame was sent that the server does not support");
-    MUST(frame->op != LQ_OP_EXTEND_ONLY || conn->probed_3, "EXTEND_ONLY was sent below level 3");
+    MUST(!is_level_3 || conn->probed_3, "a frame of level 3 was sent below level 3");
     if (is_new && (model.level < 2 || frame->lease_ms > MODEL_LEASE_MAX)) {
         send_failed(conn, frame->op, frame, reason);
         return true;
@@ -251,8 +251,8 @@ static void serve_acquire(int index, const struct lq_frame *frame)
 
     call->conn = index;
     call->op = frame->op;
-    call->limit = frame->op == LQ_OP_SHARE ? frame->limit : 1;
-    call->length_ms = frame->op == LQ_OP_SHARE ? frame->lease_ms : frame->lease_s * 1000U;
+    call->limit = frame->op != LQ_OP_ACQUIRE ? frame->limit : 1;
+    call->length_ms = frame->op != LQ_OP_ACQUIRE ? frame->lease_ms : frame->lease_s * 1000U;
     if (model.conns[index].probed && (is_unready(&model.conns[index]) || refuses_randomly())) {
         send_not_executed(&model.conns[index], frame->op, frame);
     } else if (fits(call) && !is_awaited(call->key)) {
@@ -265,7 +265,7 @@ static void serve_acquire(int index, const struct lq_frame *frame)
         call->waiting = true;
         call->turn = model.turns++;
         call->wait_until_ms =
-            model.now_ms + (frame->op == LQ_OP_SHARE ? frame->wait_ms : frame->wait_s * 1000U);
+            model.now_ms + (frame->op != LQ_OP_ACQUIRE ? frame->wait_ms : frame->wait_s * 1000U);
     }
 }
 
@@ -307,7 +307,8 @@ void serve(int index, const struct lq_frame *frame)
     if (conn->broken || refuse_unsupported(conn, frame)) {
         return;
     }
-    if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || frame->op == LQ_OP_WHO) &&
+    if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || frame->op == LQ_OP_WHO ||
+         frame->op == LQ_OP_WATCH) &&
         conn->probed && (is_unready(conn) || refuses_randomly())) {
         send_not_executed(conn, frame->op, frame);
         return;
@@ -315,7 +316,12 @@ void serve(int index, const struct lq_frame *frame)
     switch ((enum lq_op)frame->op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
         serve_acquire(index, frame);
+        break;
+    case LQ_OP_WATCH:
+    case LQ_OP_UNWATCH:
+        serve_watch(conn, frame);
         break;
     case LQ_OP_RELEASE:
         if (call != NULL) {
@@ -490,6 +496,7 @@ void serve_all(void)
     for (size_t key = 0; key < MODEL_KEYS; key++) {
         grant_next(key);
     }
+    notify_watches();
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
         if (call->waiting && model.now_ms >= call->wait_until_ms &&

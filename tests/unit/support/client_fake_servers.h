@@ -61,8 +61,11 @@ struct call {
     uint32_t stray_ms;   /* shortest lease of any unanswered renewal of this grant */
     uint64_t claimed_ms; /* the lease expiry time that the client has promised to its caller */
 
+    uint64_t kept_ms, forced_ms; /* when automatic renewal began, and a forced release; or 0 */
+    uint8_t value;
+
     size_t key;
-    uint8_t op; /* LQ_OP_ACQUIRE or LQ_OP_SHARE */
+    uint8_t op; /* LQ_OP_ACQUIRE, LQ_OP_SHARE or LQ_OP_VALUE */
     uint16_t limit;
     uint32_t length_ms; /* length of the current lease */
     bool waiting;
@@ -86,6 +89,21 @@ struct delayed {
 struct model_answer {
     struct lq_frame frame;
     uint64_t due_ms;
+};
+
+struct model_watch {
+    uint64_t id;
+    size_t key;
+    uint8_t mode;
+    bool is_due; /* an event is to be sent */
+};
+
+/* The changes of one key, and what its observer has reported. */
+struct observed {
+    uint64_t tokens; /* a digest of the holders' tokens */
+    uint64_t changed_ms;
+    struct lq_client_watch *watch; /* NULL if the key is not observed */
+    struct lq_key_state state;
 };
 
 struct conn {
@@ -117,6 +135,8 @@ struct conn {
     uint8_t in[8192]; /* bytes that have arrived at the client */
     size_t in_len;
     uint64_t in_total; /* total number of bytes that have arrived */
+    struct model_watch watches[MODEL_CALLS];
+    size_t n_watches;
 };
 
 struct model {
@@ -145,7 +165,9 @@ struct model {
     struct delayed delayed[MODEL_DELAYED];
     size_t n_delayed;
     uint64_t turns, numbers;
-    uint64_t tokens;
+    uint64_t tokens, revision;
+    uint64_t n_states; /* reported by observers */
+    struct observed observed[MODEL_KEYS];
     struct call *by_token[MODEL_CALLS + 1];
     struct call *by_owner[MODEL_ATTEMPTS];
 };
@@ -168,6 +190,15 @@ struct call *call_of_token(uint64_t token);
 bool is_held(const struct call *call);
 
 /* ---- Responses. */
+
+static inline bool is_acquire(uint8_t op)
+{
+    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE;
+}
+
+/* Schedules a response. Responses that share the same non-NULL `ordered_ms` arrive in the order in
+ * which they were sent. */
+void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms);
 
 void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token);
 
@@ -199,6 +230,24 @@ void execute_delayed(void);
 /* begin_renewal records the start of a manual renewal. check_renewal checks its outcome. */
 void begin_renewal(struct call *grant, uint32_t lease_ms);
 void check_renewal(const struct call *call, const struct lq_operation_outcome *outcome);
+
+/* ---- Watches (client_model_watches.c). */
+
+/* Executes a WATCH or UNWATCH frame. */
+void serve_watch(struct conn *conn, const struct lq_frame *frame);
+
+/* Sends the events that are due. */
+void notify_watches(void);
+
+/* Occasionally releases an auto-renewed lock by force. */
+void maybe_force(struct call *call);
+
+/* Starts or stops the observer of a key. */
+void toggle_observer(struct lq_core *core, size_t key);
+
+/* take_news checks what observers report, and check_watches that they and holders keep up. */
+void take_news(struct lq_core *core);
+void check_watches(void);
 
 /* ---- Losing and regaining the leader. */
 

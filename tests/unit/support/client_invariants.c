@@ -28,7 +28,7 @@ static struct call *take_owner(uint64_t owner)
 static bool is_plain(const struct lq_request_params *params)
 {
     return params->limit <= 1 && params->lease_ms % 1000 == 0 && params->lease_ms <= 255000 &&
-           params->wait_ms <= 255000;
+           params->wait_ms <= 255000 && params->value_len == 0;
 }
 
 void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
@@ -55,6 +55,9 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
              "a wrong lease");
         MUST(frame->limit == (call->params.limit == 0 ? 1 : call->params.limit), "a wrong limit");
     }
+    MUST(frame->value_len == call->params.value_len &&
+             (frame->value_len == 0 || frame->value[0] == call->value),
+         "a wrong value");
     MUST(!model.is_named || !conn->informed || conn->named,
          "an acquire was sent before the client's name");
     call->begun = true;
@@ -128,7 +131,7 @@ static void check_unasked(const struct call *call)
 }
 
 /* Checks that a permanent rejection had a valid cause. */
-static void check_refusal(enum lq_why why)
+static void check_refusal(const struct call *call, enum lq_why why)
 {
     /* A fault may have dropped a server's INFO frame. The client may then mistake that server for
      * an old release. */
@@ -136,6 +139,9 @@ static void check_refusal(enum lq_why why)
 
     for (size_t i = 0; i < model.n_addresses; i++) {
         has_old |= model.is_old[i];
+    }
+    if (call->params.value_len > 0 && why == LQ_WHY_FEATURE_LEVEL && (model.level < 3 || has_old)) {
+        return;
     }
     MUST((why == LQ_WHY_FEATURE_LEVEL && model.level < 2) ||
              (why == LQ_WHY_SERVER_TOO_OLD && has_old) || (why == LQ_WHY_RANGE && model.level > 1),
@@ -172,7 +178,7 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
     case LOQUET_INVALID:
         MUST(call->token == 0 && !is_plain(&call->params),
              "a rejected request was or could have been executed");
-        check_refusal(outcome->why);
+        check_refusal(call, outcome->why);
         break;
     case LOQUET_RELEASED:
     case LOQUET_RENEWED:
@@ -203,7 +209,7 @@ void check_other_outcome(const struct call *call, const struct lq_operation_outc
     case LOQUET_INVALID:
         LQ_FAST_ASSERT(!outcome->repeated);
         if (outcome->why != LQ_WHY_ERROR_FRAME) {
-            check_refusal(outcome->why);
+            check_refusal(call, outcome->why);
         }
         break;
     case LOQUET_INDETERMINATE:

@@ -17,6 +17,7 @@ uint8_t execute_renewal(const struct lq_frame *frame)
     call->length_ms = lease_ms;
     call->ends_ms = model.now_ms + lease_ms;
     MUST(call->ends_ms >= call->claimed_ms, "a delayed renewal cut a later lease short");
+    maybe_force(call);
     return LQ_OP_RENEW;
 }
 

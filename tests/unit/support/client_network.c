@@ -30,7 +30,7 @@ static void check_frames(struct conn *conn, int index, const uint8_t *bytes, siz
         struct lq_frame frame;
         size_t used;
         LQ_FAST_ASSERT(lq_request_decode(bytes + at, len - at, &frame, &used) == LQ_DECODED_FRAME);
-        if (frame.op == LQ_OP_ACQUIRE || frame.op == LQ_OP_SHARE) {
+        if (is_acquire(frame.op)) {
             check_acquire(conn, index, &frame);
         } else if (frame.op == LQ_OP_INFO) {
             MUST(!conn->named, "the name was sent twice");
@@ -99,8 +99,7 @@ static void note_stop(const struct conn *conn)
 /* Records the effect of a response once the client has received all of it. */
 static void note_delivery(struct conn *conn, const struct lq_frame *frame)
 {
-    bool undone = frame->op == LQ_OP_FAILED &&
-                  (frame->failed_op == LQ_OP_ACQUIRE || frame->failed_op == LQ_OP_SHARE);
+    bool undone = frame->op == LQ_OP_FAILED && is_acquire(frame->failed_op);
     struct call *call;
 
     if (frame->op == LQ_OP_INFO) {

@@ -1,0 +1,293 @@
+#include "lq_client_watch.h"
+
+#include "lq_channel_pool.h"
+#include "lq_channel_watches.h"
+#include "lq_check.h"
+#include "lq_client_planted_faults.h"
+#include "lq_core_impl.h"
+#include "lq_key_state.h"
+#include "lq_mem.h"
+
+#include <string.h>
+
+static bool is_hint(const struct lq_client_watch *watch)
+{
+    return watch->state == NULL;
+}
+
+/* ---- News. */
+
+/* Returns whether the unread state may come from the second of two live cluster instances. */
+static bool is_withheld(const struct lq_core *core, const struct lq_client_watch *watch)
+{
+    return core->has_conflict && watch->is_unread && !is_hint(watch) &&
+           watch->state->instance != watch->read_instance;
+}
+
+static void announce(struct lq_core *core, struct lq_client_watch *watch)
+{
+    bool withheld = is_withheld(core, watch) && watch->phase != LQ_CLIENT_WATCH_ENDED;
+
+    if (watch->lease == NULL) {
+        lq_list_remove(&watch->news);
+        lq_list_append(withheld ? &core->withheld : &core->news, &watch->news);
+        core->wants_instance_check |= withheld;
+    }
+}
+
+struct lq_client_watch *lq_core_take_news(struct lq_core *core)
+{
+    struct lq_list *first = lq_list_take(&core->news);
+
+    return first == NULL ? NULL : LQ_CONTAINER(first, struct lq_client_watch, news);
+}
+
+enum lq_news lq_client_watch_read(struct lq_core *core, struct lq_client_watch *watch,
+                                  struct lq_key_state *ret_state)
+{
+    if (watch->is_unread && !is_withheld(core, watch)) {
+        watch->is_unread = false;
+        if (!is_hint(watch)) {
+            *ret_state = *watch->state;
+            watch->read_instance = watch->state->instance;
+        }
+        return LQ_NEWS_EVENT;
+    }
+    if (watch->phase == LQ_CLIENT_WATCH_ENDED) {
+        return LQ_NEWS_END;
+    }
+    if (watch->is_unread) {
+        announce(core, watch); /* so that it is returned again after the conflict */
+    }
+    return LQ_NEWS_NONE;
+}
+
+/* ---- Ending. */
+
+static void withdraw_request(struct lq_core *core, struct lq_operation *request)
+{
+    if (request->phase == LQ_PHASE_SENT) {
+        lq_channel_unwatch(request->channel, request->nonce, request->key, request->key_len);
+    }
+    lq_channel_pool_withdraw(core, request, core->now_ms);
+    lq_operation_free(core, request);
+}
+
+static void end(struct lq_core *core, struct lq_client_watch *watch)
+{
+    struct lq_channel *channel = watch->channel;
+
+    if (watch->phase == LQ_CLIENT_WATCH_ENDED) {
+        return;
+    }
+    watch->phase = LQ_CLIENT_WATCH_ENDED;
+    core->n_watches--;
+    if (lq_heap_is_linked(&watch->timer)) {
+        lq_heap_remove(&core->paused_watches, &watch->timer);
+    }
+    if (watch->request != NULL) {
+        withdraw_request(core, watch->request);
+        watch->request = NULL;
+    }
+    if (channel != NULL) {
+        lq_channel_unwatch(channel, watch->id, watch->key, watch->key_len);
+        lq_channel_detach_watch(core, watch);
+        lq_channel_pool_settle(core, channel, core->now_ms);
+    }
+    lq_list_remove(&watch->link);
+}
+
+static void end_for_closing(struct lq_core *core, struct lq_client_watch *watch)
+{
+    end(core, watch);
+    watch->outcome = (struct lq_operation_outcome){
+        .result = LOQUET_CLOSED, .why = LQ_WHY_CLIENT_CLOSING, .address = SIZE_MAX};
+    announce(core, watch);
+}
+
+void lq_client_watch_end_all(struct lq_core *core)
+{
+    for (struct lq_list *at = core->watches.next; at != &core->watches; at = at->next) {
+        struct lq_client_watch *watch = LQ_CONTAINER(at, struct lq_client_watch, all);
+        if (watch->phase != LQ_CLIENT_WATCH_ENDED) {
+            end_for_closing(core, watch);
+        }
+    }
+}
+
+void lq_client_watch_free(struct lq_core *core, struct lq_client_watch *watch)
+{
+    if (watch != NULL) {
+        end(core, watch);
+        lq_list_remove(&watch->all);
+        lq_list_remove(&watch->news);
+        lq_free(watch->state);
+        lq_free(watch);
+    }
+}
+
+/* ---- Starting. */
+
+static struct lq_client_watch *create(struct lq_core *core, const struct lq_request_params *params,
+                                      uint64_t from_ms)
+{
+    struct lq_client_watch *watch = lq_calloc(1, sizeof *watch + params->key_len);
+
+    watch->user = params->user;
+    watch->timer.place = LQ_HEAP_OUT;
+    watch->key_len = (uint16_t)params->key_len;
+    memcpy(watch->key, params->key, params->key_len);
+    lq_list_init(&watch->link);
+    lq_list_init(&watch->news);
+    lq_list_append(&core->watches, &watch->all);
+    core->n_watches++;
+    lq_heap_insert(&core->paused_watches, &watch->timer, from_ms);
+    if (core->is_shut) {
+        end_for_closing(core, watch);
+    }
+    return watch;
+}
+
+static void sleep_until_level_3(struct lq_core *core, struct lq_client_watch *watch)
+{
+    lq_heap_remove(&core->paused_watches, &watch->timer);
+    watch->phase = LQ_CLIENT_WATCH_DORMANT;
+    lq_list_append(&core->dormant, &watch->link);
+}
+
+struct lq_client_watch *
+lq_client_watch_observe(struct lq_core *core, const struct lq_request_params *key, uint64_t now_ms)
+{
+    struct lq_client_watch *watch = create(core, key, now_ms);
+
+    watch->state = lq_calloc(1, sizeof *watch->state);
+    if (watch->phase == LQ_CLIENT_WATCH_PAUSED) {
+        lq_client_watch_tick(core, watch, now_ms);
+    }
+    return watch;
+}
+
+struct lq_client_watch *lq_client_watch_hint(struct lq_core *core,
+                                             const struct lq_request_params *lock,
+                                             uint64_t granted_ms)
+{
+    struct lq_client_watch *watch = create(core, lock, granted_ms + LQ_HINT_AFTER_MS);
+
+    watch->mode = lock->limit <= 1 ? LQ_WATCH_CHANGES : LQ_WATCH_FORCED;
+    watch->live_ms = granted_ms + LQ_HINT_AFTER_MS;
+    if (watch->phase == LQ_CLIENT_WATCH_PAUSED && !core->knows_level_3) {
+        sleep_until_level_3(core, watch);
+    }
+    return watch;
+}
+
+void lq_client_watch_set_level(struct lq_core *core, bool is_level_3)
+{
+    core->knows_level_3 = is_level_3;
+    while (is_level_3 && !lq_list_is_empty(&core->dormant)) {
+        struct lq_client_watch *watch =
+            LQ_CONTAINER(lq_list_take(&core->dormant), struct lq_client_watch, link);
+        watch->phase = LQ_CLIENT_WATCH_PAUSED;
+        lq_heap_insert(&core->paused_watches, &watch->timer,
+                       lq_later(watch->live_ms, core->now_ms));
+    }
+}
+
+void lq_client_watch_tick(struct lq_core *core, struct lq_client_watch *watch, uint64_t now_ms)
+{
+    /* The request needs no deadline: pings detect a silent server, and a live one sends FAILED. */
+    const struct lq_request_params params = {.goal = LQ_GOAL_WATCH,
+                                             .key = watch->key,
+                                             .key_len = watch->key_len,
+                                             .deadline_ms = LQ_NEVER,
+                                             .redial_until_ms = LQ_NEVER};
+
+    LQ_CHECK(watch->phase == LQ_CLIENT_WATCH_PAUSED);
+    if (is_hint(watch) && !core->knows_level_3) {
+        sleep_until_level_3(core, watch);
+        return;
+    }
+    lq_heap_remove(&core->paused_watches, &watch->timer);
+    watch->phase = LQ_CLIENT_WATCH_STARTING;
+    watch->request = lq_operation_begin(core, &params, LQ_OPERATION_WATCH, now_ms);
+    watch->request->watch = watch;
+    watch->request->mode = watch->mode;
+}
+
+/* ---- Events. */
+
+/* Records an observer's event. Returns false if it must not be reported. */
+static bool record_state(struct lq_client_watch *watch, const struct lq_frame *event, bool is_first)
+{
+    struct lq_key_state *last = watch->state, next;
+    bool is_continued = last->holder.is_known && event->instance == last->instance;
+
+    if (is_continued && event->revision <= watch->revision &&
+        !LQ_PLANTED(LQ_PLANT_CLIENT_OLD_EVENT)) {
+        return false;
+    }
+    watch->revision = event->revision;
+    lq_key_state_read(&next, event);
+    if (is_continued && is_first && lq_key_state_is_same(last, &next)) {
+        return false;
+    }
+    next.is_reset = is_continued ? watch->is_unread && last->is_reset : last->holder.is_known;
+    *last = next;
+    return true;
+}
+
+static void receive(struct lq_core *core, struct lq_client_watch *watch,
+                    const struct lq_frame *event, bool is_first)
+{
+    if (is_hint(watch) || record_state(watch, event, is_first)) {
+        watch->is_unread = true;
+        announce(core, watch);
+    }
+}
+
+void lq_client_watch_started(struct lq_core *core, struct lq_client_watch *watch,
+                             struct lq_channel *channel, const struct lq_frame *event)
+{
+    LQ_CHECK(watch->phase == LQ_CLIENT_WATCH_STARTING);
+    lq_operation_free(core, watch->request);
+    watch->request = NULL;
+    lq_channel_attach_watch(core, channel, watch, event->owner);
+    receive(core, watch, event, true);
+}
+
+void lq_client_watch_event(struct lq_core *core, struct lq_client_watch *watch,
+                           const struct lq_frame *event)
+{
+    LQ_CHECK(watch->phase == LQ_CLIENT_WATCH_LIVE);
+    receive(core, watch, event, false);
+}
+
+/* ---- Failures. */
+
+static bool is_final(const struct lq_client_watch *watch,
+                     const struct lq_operation_outcome *outcome)
+{
+    if (!is_hint(watch)) {
+        return outcome->result == LOQUET_INVALID || lq_tls_backoff_is_refusal(outcome->why);
+    }
+    /* Without a code, no server has refused the hint. The client has found that the level is too
+     * low, and the level may be raised. */
+    return outcome->code != 0 &&
+           (outcome->result == LOQUET_INVALID || outcome->why == LQ_WHY_REFUSED);
+}
+
+void lq_client_watch_failed(struct lq_core *core, struct lq_client_watch *watch,
+                            const struct lq_operation_outcome *outcome)
+{
+    watch->request = NULL;
+    if (!is_final(watch, outcome)) {
+        lq_channel_pause_watch(core, watch);
+        return;
+    }
+    if (watch->channel != NULL) {
+        lq_channel_detach_watch(core, watch);
+    }
+    end(core, watch);
+    watch->outcome = *outcome;
+    announce(core, watch);
+}

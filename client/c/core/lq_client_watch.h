@@ -1,0 +1,123 @@
+/* A watch on one key, which outlives the connections that carry it. It does no I/O.
+ *
+ * An observer reports the key's states (the "resume watches" rule in docs/protocol.md). A hint tells
+ * the holder of a lock when to renew early (the "notice a loss early" rule). Automatic renewal has
+ * its own hint, so only a driver that schedules renewals itself creates one.
+ *
+ * A watch starts with a request, whose response is the first event. The watch then stays on that
+ * channel (lq_channel_watches.h), and starts again when the channel is lost, drained or suspended.
+ *
+ *                     timer                first event
+ *     DORMANT <--> PAUSED -----> STARTING -------------> LIVE
+ *                   ^  ^            |  |                  | |
+ *                   |  '-- failed --'  '---> ENDED <------' |
+ *                   |                   refused, or closing |
+ *                   '----------- outage --------------------'
+ *
+ * A hint is dormant while the servers are below feature level 3.
+ *
+ * After lq_core_take_lost, a driver with watches runs:
+ *
+ *     while ((watch = lq_core_take_news(core)) != NULL) {
+ *         while ((news = lq_client_watch_read(core, watch, &state)) == LQ_NEWS_EVENT) {
+ *             ... show `state`; for a hint, renew now, or after the renewal in flight ...
+ *         }
+ *         if (news == LQ_NEWS_END) {
+ *             ... report `watch->outcome`; for a hint, ignore it ...
+ *         }
+ *     } */
+#ifndef LQ_CLIENT_WATCH_H
+#define LQ_CLIENT_WATCH_H
+
+#include "lq_core.h"
+#include "lq_frame.h"
+#include "lq_heap.h"
+#include "lq_list.h"
+
+enum lq_client_watch_phase {
+    LQ_CLIENT_WATCH_PAUSED,
+    LQ_CLIENT_WATCH_DORMANT,
+    LQ_CLIENT_WATCH_STARTING,
+    LQ_CLIENT_WATCH_LIVE,
+    LQ_CLIENT_WATCH_ENDED,
+};
+
+/* Drivers may read `user`, `phase` and `outcome`. */
+struct lq_client_watch {
+    void *user;
+    enum lq_client_watch_phase phase;
+    struct lq_operation_outcome outcome; /* once ENDED, the reason */
+
+    struct lq_list all;           /* in the core's list of all watches */
+    struct lq_list link;          /* in the channel's `watches` or the core's `dormant` list */
+    struct lq_list news;          /* in the core's `news` or `withheld` list */
+    struct lq_heap_node timer;    /* in the core's heap while PAUSED */
+    struct lq_operation *request; /* set while STARTING */
+    struct lq_channel *channel;   /* set while LIVE */
+    struct lq_lease *lease;       /* the automatic renewal that receives the events, or NULL */
+    uint64_t id, live_ms;         /* while LIVE: the ID on the wire, and the first event's time */
+    uint64_t backoff_ms;
+    enum lq_watch_mode mode;
+    bool is_unread; /* an event awaits lq_client_watch_read */
+    /* An observer's latest state, or NULL for a hint. `holder.is_known` is false before the first
+     * event. */
+    struct lq_key_state *state;
+    uint64_t revision;      /* the highest revision seen of `state->instance` */
+    uint64_t read_instance; /* the instance of the state that was last read */
+    uint16_t key_len;
+    uint8_t key[];
+};
+
+enum lq_news {
+    LQ_NEWS_NONE,
+    LQ_NEWS_EVENT,
+    LQ_NEWS_END, /* final: the servers refuse the watch, or the client is closing */
+};
+
+/* ---- For drivers. */
+
+/* Starts observing `key->key`, which must be valid. `key->user` becomes the watch's `user`. */
+struct lq_client_watch *
+lq_client_watch_observe(struct lq_core *core, const struct lq_request_params *key, uint64_t now_ms);
+
+/* Creates the hint for a lock that was granted at `granted_ms`. Reads `key`, `limit` and `user` of
+ * `lock`. Nothing is sent until the lock has been held for LQ_HINT_AFTER_MS. */
+struct lq_client_watch *lq_client_watch_hint(struct lq_core *core,
+                                             const struct lq_request_params *lock,
+                                             uint64_t granted_ms);
+
+/* Ends and frees a watch. `watch` may be NULL. lq_core_free frees the watches that remain. */
+void lq_client_watch_free(struct lq_core *core, struct lq_client_watch *watch);
+
+/* Returns the next watch that has had an event or has ended, or NULL. It may be read later. */
+struct lq_client_watch *lq_core_take_news(struct lq_core *core);
+
+/* Returns a watch's latest unread event, or else whether it has ended. For an observer's event, fills
+ * in `ret_state`. For a hint, `ret_state` may be NULL. */
+enum lq_news lq_client_watch_read(struct lq_core *core, struct lq_client_watch *watch,
+                                  struct lq_key_state *ret_state);
+
+/* ---- For the core. */
+
+/* Handles the expiry of the watch's timer. */
+void lq_client_watch_tick(struct lq_core *core, struct lq_client_watch *watch, uint64_t now_ms);
+
+/* Handles the first event, which responds to `watch->request`, and frees that request. */
+void lq_client_watch_started(struct lq_core *core, struct lq_client_watch *watch,
+                             struct lq_channel *channel, const struct lq_frame *event);
+
+/* Handles a later event. */
+void lq_client_watch_event(struct lq_core *core, struct lq_client_watch *watch,
+                           const struct lq_frame *event);
+
+/* Handles the failure of `watch->request`, or a FAILED frame for a live watch. */
+void lq_client_watch_failed(struct lq_core *core, struct lq_client_watch *watch,
+                            const struct lq_operation_outcome *outcome);
+
+/* Records whether a ready server has feature level 3. If so, dormant hints start. */
+void lq_client_watch_set_level(struct lq_core *core, bool is_level_3);
+
+/* Ends all watches, because the client is closing. */
+void lq_client_watch_end_all(struct lq_core *core);
+
+#endif

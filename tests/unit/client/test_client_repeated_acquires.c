@@ -1,0 +1,195 @@
+/* Campaigns (lq_campaign.h) and sets of keys (lq_key_set.h) in the client core. */
+#include "lq_campaign.h"
+#include "lq_key_set.h"
+#include "support/client_rig.h"
+
+static struct lq_channel *live;
+
+/* ---- Campaigns. */
+
+static struct lq_operation *campaign(void)
+{
+    struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 0);
+    struct lq_operation *request;
+
+    params.value = "me";
+    params.value_len = 2;
+    lq_campaign_prepare(&params, 0);
+    request = lq_core_submit(core, &params, 0);
+    live = connect_level_3(7, true, 0);
+    return request;
+}
+
+START_TEST(campaign_backs_off_and_keeps_its_value)
+{
+    uint64_t now_ms = 0, owner = 0;
+
+    (void)campaign();
+    for (uint64_t backoff_ms = LQ_BACKOFF_MIN_MS; backoff_ms <= 320; backoff_ms *= 2) {
+        struct lq_frame frame = written(live, now_ms);
+        ck_assert(frame.op == 'V' && frame.owner != owner && frame.value_len == 2);
+        ck_assert_mem_eq(frame.value, "me", 2);
+        ck_assert_mem_eq(frame.key, "key", 3);
+        owner = frame.owner;
+        answer(live, frame, 'B', now_ms);
+        expect_nothing(now_ms);
+        ck_assert_uint_ge(lq_core_due_ms(core), now_ms + backoff_ms / 2);
+        ck_assert_uint_le(lq_core_due_ms(core), now_ms + backoff_ms);
+        now_ms = lq_core_due_ms(core);
+        lq_core_tick(core, now_ms);
+        expect_nothing(now_ms);
+    }
+    answer(live, written(live, now_ms), 'A', now_ms);
+    expect(LOQUET_ACQUIRED, now_ms);
+}
+END_TEST
+
+START_TEST(late_grant_is_no_win)
+{
+    (void)campaign();
+    answer(live, written(live, 0), 'A', 0);
+    expect_nothing(30000);
+    ck_assert_int_eq(written(connect_level_3(7, true, 30000), 30000).op, 'R');
+}
+END_TEST
+
+START_TEST(campaign_ends_during_its_backoff)
+{
+    struct lq_operation *request = campaign();
+
+    answer(live, written(live, 0), 'B', 0);
+    expect_nothing(0);
+    if (_i == 0) {
+        lq_core_cancel(core, request, 1);
+    } else {
+        lq_core_shutdown(core, 1);
+    }
+    expect(_i == 0 ? LOQUET_TIMEOUT : LOQUET_CLOSED, 1);
+    ck_assert_int_eq(outcome.why, _i == 0 ? LQ_WHY_CANCELED : LQ_WHY_CLIENT_CLOSING);
+    ck_assert(lq_core_is_idle(core));
+}
+END_TEST
+
+/* ---- Sets of keys. */
+
+static struct lq_key_set *set;
+
+static struct lq_frame expect_acquire(const char *key, uint64_t now_ms)
+{
+    struct lq_frame frame = written(live, now_ms);
+
+    ck_assert(frame.op == 'A' && frame.key_len == strlen(key));
+    ck_assert_mem_eq(frame.key, key, frame.key_len);
+    return frame;
+}
+
+/* Starts to acquire "a" and "ab", and grants "a" at time 100. */
+static void hold_first(uint32_t wait_ms)
+{
+    static const struct lq_key_set_key keys[] = {{"ab", 2}, {"a", 1}, {"ab", 2}};
+    struct lq_request_params params = {
+        .goal = LQ_GOAL_ACQUIRE, .lease_ms = 3000, .wait_ms = wait_ms};
+
+    set = lq_key_set_new(keys, 3);
+    lq_key_set_prepare(set, &params);
+    (void)lq_core_submit(core, &params, 0);
+    live = connect_now(0);
+    answer(live, expect_acquire("a", 0), 'A', 100);
+    expect_nothing(100);
+}
+
+static void free_set(void)
+{
+    teardown();
+    lq_key_set_free(set);
+    set = NULL;
+}
+
+START_TEST(set_ends_with_its_first_lease)
+{
+    hold_first(0);
+    answer(live, expect_acquire("ab", 100), 'A', 200);
+    expect(LOQUET_ACQUIRED, 200);
+    ck_assert(set->n_members == 2 && set->member_of[0] == 1 && set->member_of[1] == 0);
+    ck_assert_uint_eq(set->member_of[2], 1);
+    ck_assert_uint_eq(outcome.ends_ms, lq_renewal_plan_safe_ms(3000));
+    ck_assert_uint_eq(set->members[1].grant.ends_ms, 100 + lq_renewal_plan_safe_ms(3000));
+    ck_assert(lq_core_is_idle(core));
+}
+END_TEST
+
+START_TEST(failure_awaits_the_releases_briefly)
+{
+    struct lq_frame release;
+    uint64_t now_ms = _i == 0 ? 201 : 200 + LQ_CANCEL_MARGIN_MS;
+
+    hold_first(0);
+    answer(live, expect_acquire("ab", 100), 'B', 200);
+    expect_nothing(200);
+    release = written(live, 200);
+    ck_assert(release.op == 'R' && release.key_len == 1 && release.token == TOKEN);
+    if (_i == 0) {
+        answer(live, release, 'R', now_ms);
+    }
+    lq_core_tick(core, now_ms);
+    expect(LOQUET_BUSY, now_ms);
+    ck_assert_uint_eq(set->failed, 1);
+    if (_i == 1) {
+        answer(live, release, 'R', now_ms);
+    }
+    ck_assert(lq_core_is_idle(core));
+}
+END_TEST
+
+START_TEST(loss_of_a_member_cancels_the_wait)
+{
+    struct lq_channel *common;
+    struct lq_frame waiting;
+    enum loquet_loss loss;
+
+    hold_first(20000);
+    common = live; /* kept for the renewals */
+    live = connect_now(100);
+    waiting = expect_acquire("ab", 100);
+    ck_assert_uint_eq(waiting.wait_s, 20);
+    lq_core_tick(core, 1000);
+    answer(common, written(common, 1000), 'N', 1000);
+    expect_nothing(1000);
+    ck_assert_ptr_null(lq_core_take_lost(core, 1000, &loss));
+    ck_assert_int_eq(written(live, 1000).op, 'C');
+    answer(live, waiting, 'T', 1000);
+    expect_nothing(1000);
+    answer(common, written(common, 1000), 'N', 1000);
+    expect(LOQUET_NOT_HELD, 1000);
+    ck_assert(set->failed == 0 && set->loss == LOQUET_LOSS_CERTAIN);
+}
+END_TEST
+
+START_TEST(set_is_not_delivered_if_a_member_may_have_expired)
+{
+    hold_first(0);
+    answer(live, expect_acquire("ab", 100), 'A', 200);
+    expect_nothing(2700);
+    answer(live, written(live, 2700), 'R', 2700);
+    answer(live, written(live, 2700), 'R', 2700);
+    expect(LOQUET_NOT_HELD, 2700);
+    ck_assert_int_eq(outcome.why, LQ_WHY_UNCONFIRMED);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client repeated acquires");
+    TCase *tcase = tcase_create("client repeated acquires");
+
+    tcase_add_checked_fixture(tcase, setup, free_set);
+    tcase_add_test(tcase, campaign_backs_off_and_keeps_its_value);
+    tcase_add_test(tcase, late_grant_is_no_win);
+    tcase_add_loop_test(tcase, campaign_ends_during_its_backoff, 0, 2);
+    tcase_add_test(tcase, set_ends_with_its_first_lease);
+    tcase_add_loop_test(tcase, failure_awaits_the_releases_briefly, 0, 2);
+    tcase_add_test(tcase, loss_of_a_member_cancels_the_wait);
+    tcase_add_test(tcase, set_is_not_delivered_if_a_member_may_have_expired);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,304 @@
+/* Observers, single reads and early notice of loss in the client core (lq_client_watch.h). */
+#include "lq_client_watch.h"
+#include "lq_lease.h"
+#include "support/client_rig.h"
+
+#define OLD 7 /* cluster instances */
+#define NEW 8
+
+static struct lq_key_state state;
+static struct lq_lease lease;
+
+static void send_event(struct lq_channel *channel, struct lq_frame watch, uint64_t revision,
+                       const char *value, uint64_t now_ms)
+{
+    const struct lq_frame event = {.op = LQ_OP_WATCH,
+                                   .owner = watch.owner,
+                                   .instance = channel->instance,
+                                   .revision = revision,
+                                   .holders = 1,
+                                   .value = (const uint8_t *)value,
+                                   .value_len = (uint16_t)strlen(value),
+                                   .key = watch.key,
+                                   .key_len = watch.key_len};
+
+    answer_frame(channel, &event, now_ms);
+}
+
+static struct lq_frame expect_frame(struct lq_channel *channel, char op, uint64_t now_ms)
+{
+    struct lq_frame frame = written(channel, now_ms);
+
+    ck_assert_int_eq(frame.op, op);
+    return frame;
+}
+
+static void expect_state(struct lq_client_watch *watch, uint64_t revision, bool is_reset)
+{
+    ck_assert_ptr_eq(lq_core_take_news(core), watch);
+    ck_assert_int_eq(lq_client_watch_read(core, watch, &state), LQ_NEWS_EVENT);
+    ck_assert_uint_eq(state.revision, revision);
+    ck_assert_int_eq(state.is_reset, is_reset);
+    ck_assert_int_eq(lq_client_watch_read(core, watch, &state), LQ_NEWS_NONE);
+}
+
+static void announce_level(struct lq_channel *channel, uint8_t level, uint8_t ready,
+                           uint64_t now_ms)
+{
+    const struct lq_frame info = {
+        .op = LQ_OP_INFO, .level = level, .ready = ready, .key = (const uint8_t *)""};
+
+    answer_frame(channel, &info, now_ms);
+}
+
+/* ---- Observers. */
+
+static struct lq_client_watch *observer;
+static struct lq_channel *live;
+static struct lq_frame started;
+
+/* Starts an observer, and delivers the value "a" at revision 10. */
+static void observe(void)
+{
+    const struct lq_request_params key = params_of(LQ_GOAL_WATCH, 0);
+
+    observer = lq_client_watch_observe(core, &key, 0);
+    live = connect_level_3(OLD, true, 0);
+    started = expect_frame(live, 'O', 0);
+    ck_assert_int_eq(started.mode, LQ_WATCH_CHANGES);
+    send_event(live, started, 10, "a", 0);
+    expect_state(observer, 10, false);
+}
+
+/* Breaks the observer's connection, and lets it resume a second later. */
+static void resume(uint64_t instance, uint64_t now_ms)
+{
+    uint64_t id = started.owner;
+
+    lq_core_lost(core, live, now_ms - 1000, LQ_WHY_EOF, 0);
+    ck_assert_uint_eq(closed(), 1);
+    lq_core_tick(core, now_ms);
+    live = connect_level_3(instance, true, now_ms);
+    started = expect_frame(live, 'O', now_ms);
+    ck_assert_uint_ne(started.owner, id);
+}
+
+START_TEST(resuming_drops_old_and_unchanged_states)
+{
+    observe();
+    resume(OLD, 1000);
+    send_event(live, started, 20, "a", 1000);
+    send_event(live, started, 20, "b", 1000);
+    ck_assert_ptr_null(lq_core_take_news(core));
+    send_event(live, started, 21, "a", 1000);
+    expect_state(observer, 21, false);
+}
+END_TEST
+
+START_TEST(slow_reader_gets_the_latest_state_and_a_skipped_reset)
+{
+    observe();
+    resume(NEW, 1000);
+    send_event(live, started, 2, "a", 1000);
+    send_event(live, started, 3, "b", 1000);
+    expect_state(observer, 3, true);
+    ck_assert(state.instance == NEW && state.value_len == 1 && state.value[0] == 'b');
+    send_event(live, started, 4, "c", 1000);
+    expect_state(observer, 4, false);
+}
+END_TEST
+
+START_TEST(second_instance_is_withheld_until_the_first_is_gone)
+{
+    struct lq_channel *other;
+
+    use_addresses(2);
+    observe();
+    announce_level(live, 3, 0, 1000);
+    (void)expect_frame(live, 'U', 1000);
+    lq_core_tick(core, 1000);
+    other = connect_level_3(NEW, true, 1000);
+    send_event(other, expect_frame(other, 'O', 1000), 2, "b", 1000);
+    ck_assert_ptr_null(lq_core_take_news(core));
+    ck_assert_int_eq(lq_client_watch_read(core, observer, &state), LQ_NEWS_NONE);
+    expect_no_dial(1000);
+    answer(other, expect_frame(other, 'P', 1000), 'P', 1000);
+    (void)expect_frame(live, 'P', 1000);
+    lq_core_tick(core, 1000 + LQ_INSTANCE_CHECK_MS);
+    expect_no_dial(1000 + LQ_INSTANCE_CHECK_MS);
+    expect_state(observer, 2, true);
+}
+END_TEST
+
+START_TEST(refusal_follows_the_unread_state)
+{
+    static const uint8_t reasons[] = {LQ_REASON_NO_RIGHT, LQ_REASON_RANGE, LQ_REASON_LEVEL,
+                                      LQ_REASON_MAX_WATCHES};
+
+    observe();
+    send_event(live, started, 11, "b", 1);
+    refuse(live, started, reasons[_i], 1);
+    ck_assert_int_eq(lq_client_watch_read(core, observer, &state), LQ_NEWS_EVENT);
+    ck_assert_int_eq(lq_client_watch_read(core, observer, &state), LQ_NEWS_END);
+    ck_assert_int_eq(observer->outcome.result, LOQUET_INVALID);
+    ck_assert(lq_core_is_idle(core) && !lq_core_is_watching(core));
+    expect_silence(live, 1);
+}
+END_TEST
+
+START_TEST(ending_many_watches_overflows_no_buffer)
+{
+    enum { N = 100 };
+    char long_key[LQ_KEY_MAX];
+    struct lq_request_params key = {.key = memset(long_key, 'k', LQ_KEY_MAX),
+                                    .key_len = LQ_KEY_MAX};
+    struct lq_client_watch *watches[N];
+    size_t n_bytes = 0, len;
+
+    observe();
+    for (size_t i = 0; i < N; i++) {
+        watches[i] = lq_client_watch_observe(core, &key, 1);
+        (void)expect_frame(live, 'O', 1);
+    }
+    for (size_t i = 0; i < N; i++) {
+        lq_client_watch_free(core, watches[i]);
+    }
+    while (lq_core_next_output(core) != NULL) {
+        (void)lq_core_output(core, live, 1, &len);
+        lq_core_wrote(core, live, len);
+        n_bytes += len;
+    }
+    ck_assert_uint_eq(n_bytes, (size_t)N * (9 + LQ_KEY_MAX + 1));
+}
+END_TEST
+
+START_TEST(expired_connection_gets_no_unwatch)
+{
+    observe();
+    (void)submit(LQ_GOAL_RELEASE, 1);
+    (void)expect_frame(live, 'R', 1);
+    announce_level(live, 3, LQ_READY_EXPIRED, 1);
+    expect_silence(live, 1);
+    ck_assert_int_eq(observer->phase, LQ_CLIENT_WATCH_PAUSED);
+}
+END_TEST
+
+START_TEST(single_read_leaves_no_watch)
+{
+    struct lq_request_params read = params_of(LQ_GOAL_WATCH, 0);
+
+    read.state = &state;
+    (void)lq_core_submit(core, &read, 0);
+    live = connect_level_3(OLD, true, 0);
+    started = expect_frame(live, 'O', 0);
+    ck_assert_int_eq(started.mode, LQ_WATCH_ONCE);
+    send_event(live, started, 5, "a", 0);
+    expect(LOQUET_ALIVE, 0);
+    ck_assert(state.revision == 5 && lq_core_is_idle(core));
+    ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
+}
+END_TEST
+
+START_TEST(level_3_requests_are_not_sent_to_older_servers)
+{
+    struct lq_request_params params = params_of(_i == 0 ? LQ_GOAL_WATCH : LQ_GOAL_ACQUIRE, 0);
+
+    params.state = &state;
+    params.value = "v";
+    params.value_len = 1;
+    (void)lq_core_submit(core, &params, 0);
+    live = connect_now(0);
+    expect_no_dial(0);
+    expect_silence(live, 0);
+    expect(LOQUET_INVALID, 0);
+    ck_assert_int_eq(outcome.why, LQ_WHY_FEATURE_LEVEL);
+}
+END_TEST
+
+/* ---- Early notice. */
+
+/* Holds a lock from time 0, with a lease of 30 s. */
+static void keep(uint16_t limit, uint8_t level)
+{
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
+
+    (void)acquire(0, 30, 0);
+    live = connect_level_3(OLD, true, 0);
+    announce_level(live, level, 1, 0);
+    answer(live, written(live, 0), 'A', 0);
+    expect(LOQUET_ACQUIRED, 0);
+    lock.limit = limit;
+    lease = (struct lq_lease){0};
+    lq_core_start_auto_renewal(core, &lease, &lock,
+                               &(struct lq_lease_info){0, outcome.ends_ms, UINT32_MAX});
+}
+
+START_TEST(every_event_causes_a_renewal)
+{
+    struct lq_frame renewal;
+    enum loquet_loss loss;
+
+    keep((uint16_t)(1 + _i), 3);
+    ck_assert_uint_eq(lq_core_due_ms(core), LQ_HINT_AFTER_MS);
+    lq_core_tick(core, 1000);
+    started = expect_frame(live, 'O', 1000);
+    ck_assert_int_eq(started.mode, _i == 0 ? LQ_WATCH_CHANGES : LQ_WATCH_FORCED);
+    send_event(live, started, 10, "", 1001);
+    lq_core_tick(core, 1001);
+    renewal = expect_frame(live, 'X', 1001);
+    send_event(live, started, 11, "", 1002);
+    lq_core_tick(core, 1002);
+    expect_silence(live, 1002);
+    answer(live, renewal, 'K', 1003);
+    lq_core_tick(core, 1003);
+    answer(live, expect_frame(live, 'X', 1003), 'N', 1004);
+    ck_assert_ptr_eq(lq_core_take_lost(core, 1004, &loss), &lease);
+    ck_assert_uint_eq(expect_frame(live, 'U', 1004).owner, started.owner);
+    ck_assert(lq_core_is_idle(core) && lq_core_take_news(core) == NULL);
+}
+END_TEST
+
+START_TEST(hint_waits_for_level_3)
+{
+    keep(1, 2);
+    ck_assert_uint_eq(lq_core_due_ms(core), 10000);
+    announce_level(live, 3, 1, 5000);
+    lq_core_tick(core, 5000);
+    refuse(live, expect_frame(live, 'O', 5000), LQ_REASON_NO_RIGHT, 5000);
+    ck_assert_uint_eq(lq_core_due_ms(core), 10000);
+    ck_assert_int_eq(lease.state, LQ_LEASE_AUTO_RENEWED);
+}
+END_TEST
+
+START_TEST(watch_in_backoff_delays_no_call)
+{
+    observe();
+    lq_core_lost(core, live, 1000, LQ_WHY_EOF, 0);
+    lq_core_tick(core, 1000);
+    lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 0);
+    expect_no_dial(1000);
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    (void)dial(1000);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client watches");
+    TCase *tcase = tcase_create("client watches");
+
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, resuming_drops_old_and_unchanged_states);
+    tcase_add_test(tcase, slow_reader_gets_the_latest_state_and_a_skipped_reset);
+    tcase_add_test(tcase, second_instance_is_withheld_until_the_first_is_gone);
+    tcase_add_loop_test(tcase, refusal_follows_the_unread_state, 0, 4);
+    tcase_add_test(tcase, ending_many_watches_overflows_no_buffer);
+    tcase_add_test(tcase, expired_connection_gets_no_unwatch);
+    tcase_add_test(tcase, single_read_leaves_no_watch);
+    tcase_add_loop_test(tcase, level_3_requests_are_not_sent_to_older_servers, 0, 2);
+    tcase_add_loop_test(tcase, every_event_causes_a_renewal, 0, 2);
+    tcase_add_test(tcase, hint_waits_for_level_3);
+    tcase_add_test(tcase, watch_in_backoff_delays_no_call);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}
