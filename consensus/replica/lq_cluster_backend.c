@@ -73,6 +73,10 @@ static void backend_submit(struct lq_backend *backend, struct lq_request *reques
         /* Tell the session that the acquire is now waiting and can be canceled. */
         lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0);
     }
+    if (LQ_PLANTED(LQ_PLANT_WATCH_LOCAL_READ) && request->frame_op == LQ_OP_WATCH) {
+        lq_proposer_answer(replica, request, LQ_ANSWER_FOUND, 0);
+        return;
+    }
     if (replica->proposer.n_held == 0 && can_number(replica)) {
         lq_proposer_submit_request(replica, request);
     } else {

@@ -49,7 +49,8 @@ enum lq_planted_fault {
     LQ_PLANT_WATCH_MISSES_EXPIRY = 34,   /* an expiry causes no event */
     LQ_PLANT_WATCH_MISSES_SNAPSHOT = 35, /* the installation of a snapshot causes no event */
     LQ_PLANT_WATCH_OUTLIVES_READY = 36,  /* a node that is not ready keeps its watches */
-    LQ_PLANT_LAST = LQ_PLANT_FOUND_DESPITE_STATE,
+    LQ_PLANT_WATCH_LOCAL_READ = 37,      /* the first event does not go through the log */
+    LQ_PLANT_LAST = LQ_PLANT_WATCH_LOCAL_READ,
 };
 
 /* Mutants in parts of loquetd that the simulator does not include. Each has a dedicated test. */

@@ -12,7 +12,8 @@ target_link_libraries(loquet_sim PRIVATE lq_sim)
 add_executable(test_sim_checks test_sim_checks.c sim_client_key_names.c
     sim_checks.c sim_check_log.c sim_reference_model.c sim_reference_model_state.c sim_check_leases.c
     sim_check_requests.c sim_check_responses.c sim_check_fencing.c sim_check_holder_queries.c
-    sim_check_availability.c sim_check_nodes.c sim_check_dead_waiters.c sim_check_holders.c)
+    sim_check_availability.c sim_check_nodes.c sim_check_dead_waiters.c sim_check_holders.c
+    sim_check_watches.c)
 target_link_libraries(test_sim_checks PRIVATE lq_replica lq_test)
 add_test(NAME unit.sim_checks COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_checks>)
 

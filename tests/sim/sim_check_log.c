@@ -165,6 +165,7 @@ static void check_new_command(struct sim_checks *checks, uint64_t index,
         sim_requests_fact(checks, &model->facts[i]);
         sim_holders_fact(checks, &model->facts[i]);
         sim_leases_fact(checks, &model->facts[i]);
+        sim_watches_fact(checks, &model->facts[i]);
     }
 }
 
@@ -187,6 +188,7 @@ static bool begin_entry(struct sim_observed_node *node, uint64_t index)
                  node->node, index, checks->n_entries - 1);
         return false;
     }
+    node->installed_index = index > node->index + 1 ? index - 1 : node->installed_index;
     node->index = index;
     node->at = 0;
     node->is_entry_done = false;
@@ -298,6 +300,7 @@ static void end_entry(struct sim_observed_node *node, struct sim_entry *entry)
     }
     sim_nodes_committed(node, node->index);
     sim_leases_entry(checks, entry);
+    sim_watches_entry(checks, node->index);
     checks->last_index = node->index;
     checks->last_us = entry->first_us;
     checks->last_stamp_ms = entry->stamp_ms;

@@ -105,7 +105,7 @@ static void check_indexes(struct sim_observed_node *node, const struct lq_replic
     node->commit_index = status->commit_index;
     node->durable_index = status->durable_index;
     if (status->applied_index > node->index && (node->is_entry_done || node->index == 0)) {
-        node->index = status->applied_index;
+        node->index = node->installed_index = status->applied_index;
         node->is_entry_done = true;
         sim_log_compare(node, node->index);
     }

@@ -35,6 +35,7 @@ void sim_checks_free(struct sim_checks *checks)
     lq_free(checks->queries);
     sim_store_done(&checks->store);
     sim_holders_done(checks);
+    sim_watches_done(checks);
     sim_hash_table_done(&checks->by_owner);
     sim_hash_table_done(&checks->by_token);
     sim_hash_table_done(&checks->leaders);

@@ -8,6 +8,7 @@
  *   requests   sim_check_requests.c     committed commands were requested and take effect once
  *              sim_check_responses.c    responses match what was committed during the request
  *   holders    sim_check_holders.c      holder limits are respected; queues are FIFO
+ *   watches    sim_check_watches.c      events match the model; watches catch up or end
  *   store      sim_check_fencing.c      fencing tokens and leases protect a shared store
  *   service    sim_check_availability.c healthy nodes keep serving their clients
  *   nodes      sim_check_nodes.c        one leader per term; clock rates; memory limits
@@ -136,5 +137,39 @@ void sim_checks_probe_failed(struct sim_checks *checks, uint32_t node, const cha
 /* Returns whether the node is a running member of the latest committed configuration, and so must
  * serve clients. */
 bool sim_checks_must_serve(const struct sim_checks *checks, uint32_t node);
+
+/* ---- Called by the observers. */
+
+/* Only keys below this number may be watched. */
+#define SIM_OBSERVED_KEYS 12
+
+/* A watch. The observer sets the first three fields, and the checker the others. */
+struct sim_watch {
+    uint32_t node, key;
+    uint8_t mode;
+    uint64_t sent_at;  /* the last entry that any node had applied when the request was sent */
+    uint64_t revision; /* of the latest event; 0 before the first */
+    /* A revision that the watch must reach, and for how long it has failed to. */
+    uint64_t awaited, awaited_us;
+};
+
+/* Records that the request that starts `watch` is being sent now. */
+void sim_checks_watch_sent(struct sim_checks *checks, struct sim_watch *watch);
+
+void sim_checks_watch_event(struct sim_checks *checks, struct sim_watch *watch,
+                            const struct lq_frame *event);
+
+/* Records that the node has kept `watch` and its connection alive for another `us`, and checks that
+ * no event is overdue. */
+void sim_checks_watch_alive(struct sim_checks *checks, struct sim_watch *watch, uint64_t us);
+
+/* Returns the revision that `watch` must reach to be up to date. */
+uint64_t sim_checks_watch_target(const struct sim_checks *checks, const struct sim_watch *watch);
+
+/* Returns whether the cluster's feature level supports watches. */
+bool sim_checks_has_watches(const struct sim_checks *checks);
+
+/* Returns the number of events that took a watch across the installation of a snapshot. */
+uint64_t sim_checks_watched_installs(const struct sim_checks *checks);
 
 #endif

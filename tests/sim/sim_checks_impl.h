@@ -61,6 +61,21 @@ struct sim_who_query {
     struct sim_model_holder holder; /* the queried holder */
 };
 
+/* What a watch must report about a key, from the entry `revision` on. */
+struct sim_key_state {
+    uint64_t revision;
+    uint64_t changed,
+        forced;      /* the latest entries that changed the holders, and forced a release */
+    uint64_t oldest; /* hash of what an event says about the oldest holder */
+    uint32_t n_holders;
+};
+
+struct sim_key_history {
+    struct sim_key_state *states; /* by revision */
+    size_t n, cap;
+    bool has_changed, was_forced; /* in the entry being applied */
+};
+
 /* The holders (by token) or waiters (by owner id) of one key, in order of arrival. */
 struct sim_id_list {
     struct sim_id_item {
@@ -115,10 +130,11 @@ struct sim_observed_node {
     uint64_t level_us;   /* when the node learned that feature level 2 is active, or 0 */
     uint64_t fault_us;   /* time of the latest fault on this node */
     bool had_fault;
-    bool is_tainted;    /* its state may have come from a deliberately corrupted node */
-    uint64_t index;     /* the entry last applied, or being applied */
-    size_t at;          /* bytes of entry `index` applied so far */
-    bool is_entry_done; /* entry `index` has been applied completely */
+    bool is_tainted;          /* its state may have come from a deliberately corrupted node */
+    uint64_t index;           /* the entry last applied, or being applied */
+    size_t at;                /* bytes of entry `index` applied so far */
+    bool is_entry_done;       /* entry `index` has been applied completely */
+    uint64_t installed_index; /* the latest entry that the node reached through a snapshot */
     uint64_t commit_index, durable_index; /* as of the node's latest event loop iteration */
     unsigned n_iterations;
     /* Whether the node is the leader. If so, the next three fields hold its term, and the real time
@@ -159,6 +175,10 @@ struct sim_checks {
     size_t n_queries, cap_queries;
 
     struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* used by sim_check_holders.c */
+
+    /* ---- sim_check_watches.c */
+    struct sim_key_history observed[SIM_OBSERVED_KEYS];
+    uint64_t n_watched_installs;
 
     /* ---- sim_check_leases.c */
     /* A lower bound, in real time, on when the leader timestamped any entry that is applied from
@@ -242,6 +262,12 @@ const char *sim_fact_name(enum sim_fact_kind kind);
 
 /* Records the model's state when a WHO query is applied for the first time. */
 void sim_who_applied(struct sim_checks *checks, const struct lq_command *command);
+
+/* These functions record the observed keys: call the first for each fact, and the second once the
+ * entry is complete. */
+void sim_watches_fact(struct sim_checks *checks, const struct sim_fact *fact);
+void sim_watches_entry(struct sim_checks *checks, uint64_t index);
+void sim_watches_done(struct sim_checks *checks);
 
 void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact);
 

@@ -1,9 +1,12 @@
 #include "sim_faults.h"
 
 #include "sim_checks.h"
+#include "sim_observers.h"
 #include "sim_world.h"
 
 #include <string.h>
+
+#define OUTRUN_US (800 * SIM_MS)
 
 typedef void inject_fn(struct sim *sim);
 
@@ -204,6 +207,29 @@ static void inject_one_way(struct sim *sim)
             sim_network_block(sim, b, a, true);
         }
     }
+}
+
+/* Cuts a follower off too briefly for it to report that it is not ready, so its watches survive. */
+static void inject_outrun(struct sim *sim)
+{
+    bool is_cut[SIM_NODES_MAX + 1] = {false};
+    struct sim_node *node = draw_up(sim);
+    uint32_t leader = sim_leader(sim);
+    if (node == NULL || leader == 0 || node->id == leader || sim->faults.is_partitioned) {
+        return;
+    }
+    is_cut[node->id] = true;
+    if (!sim_operator_is_minority(sim, is_cut)) {
+        return;
+    }
+    sim->faults.is_partitioned = true;
+    (void)sim_at(sim, sim->now_us + OUTRUN_US, on_heal, NULL);
+    for (uint32_t id = 1; id <= SIM_NODES_MAX; id++) {
+        sim_network_block(sim, node->id, id, id != node->id);
+        sim_network_block(sim, id, node->id, id != node->id);
+    }
+    report_fault(sim, node, "partitioned briefly");
+    sim_observers_poll(sim->observers, leader, OUTRUN_US * 3 / 4);
 }
 
 /* Tells the checker that all nodes are affected by a fault. There is nothing to inject, because
@@ -426,6 +452,7 @@ static const struct {
     [SIM_FAULT_HELLO_FALLBACK] = {"fallback", sim_restarts_inject_fallback, 1500},
     [SIM_FAULT_ROLLBACK] = {"copy", sim_rollback_inject, 8000},
     [SIM_FAULT_BOOTSTRAP] = {"founders", sim_lost_disks_inject, 8000},
+    [SIM_FAULT_OUTRUN] = {"outrun", inject_outrun, 8000},
 };
 
 const char *sim_faults_name(enum sim_fault fault)

@@ -28,6 +28,7 @@ enum sim_fault {
     SIM_FAULT_HELLO_FALLBACK, /* peer connections fall back to version 1 of the HELLO handshake */
     SIM_FAULT_ROLLBACK,       /* a disk is rolled back to an older copy */
     SIM_FAULT_BOOTSTRAP,      /* initial members start on empty disks while later members run */
+    SIM_FAULT_OUTRUN, /* a follower misses so many entries in a second that it needs a snapshot */
     SIM_N_FAULTS,
 };
 

@@ -166,6 +166,9 @@ static struct lq_replica_options options_of(struct sim_node *node)
 static struct lq_hub *new_hub(struct sim_node *node)
 {
     struct lq_hub_options options = {.requests_max = sim_percent(node->sim, 20) ? 4 : 256,
+                                     .watches_per_connection_max =
+                                         LQ_WATCHES_PER_CONNECTION_DEFAULT,
+                                     .watches_max = LQ_WATCHES_DEFAULT,
                                      .unread_max = 4096,
                                      .unread_total_max = 1U << 20,
                                      .unread_timeout_ms = 3000};

@@ -4,6 +4,7 @@
 #include "sim_checks.h"
 #include "sim_clients.h"
 #include "sim_conn.h"
+#include "sim_observers.h"
 
 #include <string.h>
 
@@ -164,9 +165,14 @@ void sim_free(struct sim *sim)
 
 static void run_calm(struct sim *sim)
 {
+    bool has_converged = false;
     while (!sim->trace.has_failed && sim->now_us < sim->end_us &&
-           !sim_clients_are_done(sim->clients)) {
+           !(has_converged && sim_clients_are_done(sim->clients))) {
         sim_run_until(sim, sim->now_us + 200 * SIM_MS);
+        has_converged = has_converged || sim_observers_have_converged(sim->observers);
+    }
+    if (!has_converged) {
+        sim_fail(sim, "watches: faults have stopped, but the observers have not caught up");
     }
 }
 
@@ -179,6 +185,7 @@ struct sim_result sim_run(const struct sim_options *options)
         sim_fail(sim, "unknown fault profile (see --help)");
     }
     sim->clients = sim_clients_start(sim, sim->checks);
+    sim->observers = sim_observers_start(sim, sim->checks);
     sim_run_until(sim, sim->calm_us);
     if (!sim->trace.has_failed) {
         sim_faults_end(sim);
@@ -188,10 +195,13 @@ struct sim_result sim_run(const struct sim_options *options)
         sim_checks_end(sim->checks);
     }
     sim_clients_stop(sim->clients);
+    sim_observers_stop(sim->observers);
     sim_add_to_hash(sim, lq_rand_next(&sim->rand));
     sim_add_to_hash(sim, sim->n_events);
-    result = (struct sim_result){
-        .has_failed = sim->trace.has_failed, .hash = sim->trace.hash, .n_events = sim->n_events};
+    result = (struct sim_result){.has_failed = sim->trace.has_failed,
+                                 .hash = sim->trace.hash,
+                                 .n_events = sim->n_events,
+                                 .n_watched_installs = sim_checks_watched_installs(sim->checks)};
     if (result.has_failed && !options->is_silent) {
         sim_trace_print(&sim->trace);
     }

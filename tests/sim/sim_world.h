@@ -49,6 +49,7 @@ struct sim {
 
     struct sim_checks *checks; /* NULL if the run has no checker and no clients */
     struct sim_clients *clients;
+    struct sim_observers *observers;
 };
 
 /* The result of a run. */
@@ -56,6 +57,7 @@ struct sim_result {
     bool has_failed;
     uint64_t hash; /* hash of the run's behavior (see sim_add_to_hash) */
     uint64_t n_events;
+    uint64_t n_watched_installs; /* see sim_checks_watched_installs */
 };
 
 /* Runs one seed to completion and frees all its resources. */

@@ -573,6 +573,66 @@ START_TEST(detects_missing_response)
 }
 END_TEST
 
+/* ---- Watches. The origin opens at entry 1, and the key is granted at 2 and released at 4. */
+
+static struct sim_watch watch;
+
+static void report(uint64_t revision, uint16_t holders)
+{
+    sim_checks_watch_event(
+        checks, &watch,
+        &(struct lq_frame){.instance = 9, .revision = revision, .holders = holders});
+}
+
+static void watch_a_release(void)
+{
+    (void)hold(1);
+    watch = (struct sim_watch){.node = 2, .key = 3};
+    sim_checks_watch_sent(checks, &watch);
+    apply(command_of(LQ_COMMAND_WHO, 0, 0));
+    apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
+    apply(command_of(LQ_COMMAND_WHO, 0, 0));
+}
+
+static const struct {
+    uint64_t first, second;
+    uint16_t first_holders, second_holders;
+    const char *error;
+} event_pairs[] = {
+    {3, 5, 1, 0, ""},
+    {1, 5, 0, 0, "is older than the request"},
+    {3, 4, 1, 1, "differs from the model"},
+    {4, 3, 0, 1, "does not increase"},
+    {4, 4, 0, 0, "does not increase"},
+    {4, 5, 0, 0, "follows no change"},
+    {3, 6, 1, 0, "is not part of"},
+};
+
+START_TEST(checks_events)
+{
+    watch_a_release();
+    report(event_pairs[_i].first, event_pairs[_i].first_holders);
+    report(event_pairs[_i].second, event_pairs[_i].second_holders);
+    if (event_pairs[_i].error[0] == '\0') {
+        passes();
+    } else {
+        fails(event_pairs[_i].error);
+    }
+}
+END_TEST
+
+START_TEST(detects_missing_event)
+{
+    watch_a_release();
+    report(3, 1);
+    sim_checks_watch_alive(checks, &watch, SIM_S);
+    sim_checks_watch_alive(checks, &watch, SIM_S);
+    passes();
+    sim_checks_watch_alive(checks, &watch, 2 * SIM_S);
+    fails("has left a watch");
+}
+END_TEST
+
 static Suite *suite_of_checks(void)
 {
     Suite *suite = suite_create("simulator checks");
@@ -620,6 +680,8 @@ static Suite *suite_of_checks(void)
     tcase_add_test(tcase, detects_close_after_only_short_pauses);
     tcase_add_test(tcase, detects_close_after_outage_ended);
     tcase_add_test(tcase, detects_missing_response);
+    tcase_add_loop_test(tcase, checks_events, 0, (int)(sizeof event_pairs / sizeof *event_pairs));
+    tcase_add_test(tcase, detects_missing_event);
     suite_add_tcase(suite, tcase);
     return suite;
 }

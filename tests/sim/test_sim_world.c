@@ -71,12 +71,31 @@ START_TEST(hello_on_blocked_path_is_delayed_not_lost)
 }
 END_TEST
 
+/* ---- Coverage. */
+
+START_TEST(some_watches_outlive_the_installation_of_a_snapshot)
+{
+    struct sim_options options = {
+        .seed = lq_test_seed(), .n_nodes = 3, .seconds = 60, .profile = "outrun"};
+    struct sim_result result = {0};
+    for (int n = 0; result.n_watched_installs == 0; n++, options.seed++) {
+        ck_assert_int_lt(n, 200);
+        result = sim_run(&options);
+        ck_assert(!result.has_failed);
+    }
+}
+END_TEST
+
 static Suite *suite_of_world(void)
 {
     Suite *suite = suite_create("simulated world");
     TCase *tcase = tcase_create("links");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, hello_on_blocked_path_is_delayed_not_lost);
+    suite_add_tcase(suite, tcase);
+    tcase = tcase_create("coverage");
+    tcase_set_timeout(tcase, 300);
+    tcase_add_test(tcase, some_watches_outlive_the_installation_of_a_snapshot);
     suite_add_tcase(suite, tcase);
     return suite;
 }
