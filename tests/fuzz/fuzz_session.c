@@ -103,13 +103,14 @@ static void send_request(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
-/* Sends a SHARE, EXTEND, EXTEND_ONLY, WHO or INFO request, selected by the next four input bytes.
+/* Sends a SHARE, VALUE, EXTEND, EXTEND_ONLY, WHO or INFO request, selected by the next four input bytes.
  * Some field values are deliberately out of range. */
 static void send_shared(struct input *input, struct lq_rig_client *client)
 {
-    static const char ops[] = "SSLWIX";
+    static const char ops[] = "SVLWIX";
     static const uint32_t waits_ms[] = {0, 1, 1500, 86400001}, leases_ms[] = {0, 999, 1000, 2001};
-    static const uint16_t limits[] = {1, 2, 65535, 0};
+    static const uint16_t limits[] = {1, 2, 65535, 0}, value_lens[] = {0, 1, 64, LQ_VALUE_MAX};
+    static const uint8_t value[LQ_VALUE_MAX] = "\n\xff";
     uint8_t bytes[LQ_FRAME_MAX], kind = take(input), durations = take(input), number = take(input);
     uint8_t limit = take(input);
     const char *key = "k";
@@ -118,6 +119,8 @@ static void send_shared(struct input *input, struct lq_rig_client *client)
                              .lease_ms = leases_ms[durations / 4 % 4],
                              .limit = limits[limit % 4],
                              .index = (uint16_t)(limit / 4 * 20),
+                             .value = value,
+                             .value_len = value_lens[durations / 16 % 4],
                              .owner = number,
                              .token = number,
                              .key = (const uint8_t *)key,

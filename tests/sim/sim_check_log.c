@@ -385,6 +385,8 @@ static const char *state_error(const struct sim_checks *checks, uint64_t index,
     } else if (index < checks->n_entries && checks->entries[index].has_digest &&
                lq_table_digest(table) != checks->entries[index].digest) {
         fault = "the state differs from the one applied at that index";
+    } else if (!sim_requests_match_values(checks, table)) {
+        fault = "a holder's value differs from that of its request";
     }
     lq_table_free(table);
     return fault;

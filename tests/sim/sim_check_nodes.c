@@ -89,6 +89,9 @@ static void check_digest(const struct sim_observed_node *node)
     if (lq_table_digest(table) != lq_table_digest_recomputed(table)) {
         sim_fail(node->checks->sim, "digest: the digest of node %u does not match its state",
                  node->node);
+    } else if (!sim_requests_match_values(node->checks, table)) {
+        sim_fail(node->checks->sim,
+                 "values: a holder at node %u has another value than its request", node->node);
     }
 }
 

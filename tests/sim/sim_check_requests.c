@@ -4,6 +4,7 @@
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 struct sim_request *sim_requests_at(struct sim_checks *checks, uint64_t id)
 {
@@ -39,6 +40,33 @@ struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token)
     return &checks->grants[at];
 }
 
+/* ---- Values. */
+
+static bool has_value(const struct sim_request *request, const uint8_t *value, size_t len)
+{
+    uint16_t sent_len = 0;
+    const uint8_t *sent =
+        request->frame_op == LQ_OP_VALUE ? sim_value_of(request->owner, &sent_len) : NULL;
+    return len == sent_len && (sent_len == 0 || memcmp(value, sent, len) == 0);
+}
+
+bool sim_requests_match_values(const struct sim_checks *checks, const struct lq_table *table)
+{
+    for (uint32_t key = 0; key < SIM_KEYS; key++) {
+        uint8_t name[SIM_KEY_NAME];
+        size_t len = sim_key_name(key, name);
+        struct lq_holder holder;
+        for (size_t i = 0; lq_table_holder(table, name, len, i, &holder); i++) {
+            uint32_t at = sim_hash_table_get(&checks->by_token, holder.token);
+            uint64_t id = at == SIM_HASH_TABLE_NONE ? 0 : checks->grants[at].acquire;
+            if (id != 0 && !has_value(&checks->requests[id - 1], holder.value, holder.value_len)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 /* ---- Events from the log. */
 
 const char *sim_fact_name(enum sim_fact_kind kind)
@@ -68,7 +96,8 @@ static void command_acquire(struct sim_checks *checks, const struct lq_command *
                  " received response '%c' before its acquire was committed",
                  command->owner, request->response);
     } else if (request->key != sim_key_of(command->key, command->key_len) ||
-               request->lease_ms != command->lease_ms) {
+               request->lease_ms != command->lease_ms ||
+               !has_value(request, command->value, command->value_len)) {
         sim_fail(checks->sim, "requests: the acquire of owner %" PRIu64 " differs from the request",
                  command->owner);
     }

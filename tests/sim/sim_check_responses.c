@@ -179,7 +179,8 @@ void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t re
                (request->frame_op == request->op && request->op != LQ_OP_WHO)) {
         fail_response(checks, request, LQ_OP_FAILED,
                       "the request is supported at every feature level");
-    } else if (reason == LQ_REASON_LEVEL && request->frame_op == LQ_OP_EXTEND_ONLY) {
+    } else if (reason == LQ_REASON_LEVEL &&
+               (request->frame_op == LQ_OP_EXTEND_ONLY || request->frame_op == LQ_OP_VALUE)) {
         fail_response(checks, request, LQ_OP_FAILED,
                       "the node had already reported feature level 3");
     } else if (reason == LQ_REASON_LEVEL && node->level_us != 0 &&

@@ -62,7 +62,7 @@ void sim_checks_end(struct sim_checks *checks);
 struct sim_request {
     uint64_t id;
     uint8_t op; /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
-    /* opcode on the wire: `op` itself, or its newer variant LQ_OP_SHARE, _EXTEND or _EXTEND_ONLY */
+    /* opcode on the wire: `op` itself, or its newer variant LQ_OP_SHARE, _VALUE, _EXTEND or _EXTEND_ONLY */
     uint8_t frame_op;
     bool is_invalid;           /* a field is out of range, so the request must be rejected */
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */

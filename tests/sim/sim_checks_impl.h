@@ -258,6 +258,9 @@ struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
 /* Removes a request from the list of outstanding requests. */
 void sim_requests_forget(struct sim_checks *checks, uint64_t id);
 
+/* Returns whether every holder in `table` has the value that its client sent. */
+bool sim_requests_match_values(const struct sim_checks *checks, const struct lq_table *table);
+
 const char *sim_fact_name(enum sim_fact_kind kind);
 
 /* Records the model's state when a WHO query is applied for the first time. */

@@ -1,6 +1,8 @@
 /* Converts between the simulator's key numbers and the key names that clients send. */
 #include "sim_client_key_names.h"
 
+#include "lq_limits.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -19,6 +21,15 @@ size_t sim_key_name(uint32_t key, uint8_t ret_name[SIM_KEY_NAME])
         return SIM_KEY_NAME;
     }
     return (size_t)len;
+}
+
+const uint8_t *sim_value_of(uint64_t owner, uint16_t *ret_len)
+{
+    static const uint16_t lens[] = {0, 1, 1, 14, 14, 255, LQ_VALUE_MAX};
+    static const uint8_t bytes[LQ_VALUE_MAX + 8] = "\xff\n\0a value that is not text";
+    size_t which = owner % (sizeof lens / sizeof *lens);
+    *ret_len = lens[which];
+    return bytes + which;
 }
 
 uint32_t sim_key_of(const uint8_t *name, size_t len)

@@ -1,5 +1,6 @@
 /* Maps the key numbers that simulated clients use to names on the wire. A few keys are heavily
- * contended (hot), most are not, and some have long names. */
+ * contended (hot), most are not, and some have long names. Also provides the values that
+ * clients attach to acquires. */
 #ifndef SIM_CLIENT_KEY_NAMES_H
 #define SIM_CLIENT_KEY_NAMES_H
 
@@ -19,5 +20,9 @@ size_t sim_key_name(uint32_t key, uint8_t ret_name[SIM_KEY_NAME]);
 
 /* Returns the key number for a name, or SIM_KEY_UNKNOWN. */
 uint32_t sim_key_of(const uint8_t *name, size_t len);
+
+/* Returns the value that the acquire `owner` has if it has one, and sets `ret_len`, which may be 0.
+ * There are only a few values, so that clients also repeat them. The memory is static. */
+const uint8_t *sim_value_of(uint64_t owner, uint16_t *ret_len);
 
 #endif

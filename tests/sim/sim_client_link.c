@@ -288,6 +288,9 @@ static struct lq_frame frame_of(const struct sim_pending *request, uint8_t name[
                              .lease_ms = request->keeps_lease ? 0 : request->lease_ms,
                              .owner = request->owner,
                              .token = request->token};
+    if (frame.op == LQ_OP_VALUE) {
+        frame.value = sim_value_of(request->owner, &frame.value_len);
+    }
     if (request->op != LQ_OP_PING) {
         frame.key_len = (uint16_t)sim_key_name(request->key, name);
         frame.key = name;

@@ -11,9 +11,10 @@
 
 /* An outstanding request. */
 struct sim_pending {
-    uint64_t id;      /* assigned by the checker */
-    uint8_t op;       /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
-    uint8_t frame_op; /* opcode sent instead of `op`: SHARE, EXTEND or EXTEND_ONLY; 0 if none */
+    uint64_t id; /* assigned by the checker */
+    uint8_t op;  /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
+    uint8_t
+        frame_op; /* opcode sent instead of `op`: SHARE, VALUE, EXTEND or EXTEND_ONLY; 0 if none */
     /* Renewal: send a lease of 0, which tells the server to reuse the current lease length. The
      * current length is at least `lease_ms`. */
     bool keeps_lease;

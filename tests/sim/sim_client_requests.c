@@ -1,7 +1,7 @@
 /* Builds client requests. There are two kinds of client, which compete for the same keys. Basic
  * clients use only ACQUIRE, RENEW and RELEASE. The other clients also use SHARE, EXTEND and WHO, if
  * the cluster supports them. Those requests provide shared locks, long leases in milliseconds, and
- * holder queries. */
+ * holder queries. At feature level 3, some of their acquires have a value. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "sim_client_impl.h"
@@ -85,6 +85,12 @@ static void make_invalid(struct sim_client *client, struct sim_pending *request)
     }
 }
 
+/* Picks SHARE or, if the connection supports it, VALUE. */
+static uint8_t draw_share_op(struct sim_client *client)
+{
+    return client->link->level >= 3 && chance(client, 40) ? LQ_OP_VALUE : LQ_OP_SHARE;
+}
+
 void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s)
 {
     uint64_t lease_s = 1 + (chance(client, 60) ? below(client, 5) : below(client, 20));
@@ -95,7 +101,7 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
                                   .key = key,
                                   .owner = ++client->clients->last_owner};
     if (sim_client_uses_level_2(client, client->link)) {
-        request.frame_op = LQ_OP_SHARE;
+        request.frame_op = draw_share_op(client);
         request.limit = draw_limit(client, key);
         request.lease_ms = draw_lease(client, key, request.lease_ms);
         request.may_exceed_max_lease = may_exceed_max_lease(client, request.lease_ms);
@@ -116,7 +122,7 @@ void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
                                   .key = key,
                                   .owner = ++client->clients->last_owner};
     if (sim_client_uses_level_2(client, client->link)) {
-        request.frame_op = LQ_OP_SHARE;
+        request.frame_op = draw_share_op(client);
         request.limit = UINT16_MAX;
         request.lease_ms += (uint32_t)below(client, 16);
     }

@@ -77,7 +77,8 @@ static bool may_wait(struct sim_model *model, const struct sim_model_lock *lock,
            fits(model, SIM_LIMIT_KEY_WAITERS, lock->n_waiters, 1, limits->waiters_per_key) &&
            fits(model, SIM_LIMIT_WAITERS, model->n_waiters, 1, limits->waiters) &&
            fits(model, SIM_LIMIT_WAITER_BYTES, model->bytes,
-                lq_waiter_bytes(lock->key_len) + sim_model_name_bytes(model, waiter->name),
+                sim_model_waiter_bytes(model, lock, waiter->name) +
+                    sim_model_name_bytes(model, waiter->name),
                 limits->state_bytes);
 }
 

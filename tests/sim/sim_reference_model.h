@@ -45,7 +45,7 @@ struct sim_model_waiter {
     uint64_t seq, owner;
     uint32_t lease_ms;
     uint16_t limit;
-    size_t name; /* index into sim_model.names; 0 if unnamed */
+    size_t name; /* index into sim_model.names; 0 if there is neither a name nor a value */
 };
 
 struct sim_model_holder {
@@ -57,10 +57,13 @@ struct sim_model_holder {
     size_t name;
 };
 
+/* A pair of client name and value. One of them may be empty. */
 struct sim_model_name {
-    uint8_t text[LQ_NAME_MAX];
     uint8_t len;
-    size_t count; /* number of holders and waiters with this name */
+    uint16_t value_len;
+    size_t count; /* number of holders and waiters with this pair */
+    uint8_t text[LQ_NAME_MAX];
+    uint8_t *value; /* NULL if there is none */
 };
 
 struct sim_model_lock {

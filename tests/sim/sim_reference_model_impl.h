@@ -13,7 +13,7 @@ void sim_model_fact(struct sim_model *model, struct sim_fact fact);
 
 uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_lock *lock);
 
-/* Returns the index of the command's client name, adding the name if it is new. */
+/* Returns the index of the command's client name and value, adding the pair if it is new. */
 size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command);
 
 /* For the identity of a client name, these two functions return its lock quota (0 if it has none),
@@ -21,9 +21,11 @@ size_t sim_model_name_of(struct sim_model *model, const struct lq_command *comma
 uint64_t sim_model_quota(const struct sim_model *model, size_t name, const struct lq_quota *quota);
 uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name);
 
-/* These two functions return how many bytes the state grows by: for one more use of a client name,
- * and for one more holder (not counting the holder's lock and name). */
+/* These functions return how many bytes the state grows by: for one more use of a client name and
+ * value, and, apart from that use and the lock, for one more waiter or holder. */
 uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name);
+uint64_t sim_model_waiter_bytes(const struct sim_model *model, const struct sim_model_lock *lock,
+                                size_t name);
 uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock, uint16_t limit);
 
 /* Returns whether the lock can take another holder without exceeding `limit` or the holder limit of

@@ -13,6 +13,9 @@ void sim_model_done(struct sim_model *model)
         lq_free(model->locks[key].ended);
         lq_free(model->locks[key].waiters);
     }
+    for (size_t i = 1; i <= model->n_names; i++) {
+        lq_free(model->names[i].value);
+    }
     lq_free(model->names);
     lq_free(model->outcomes);
     lq_free(model->facts);
@@ -51,33 +54,54 @@ uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_loc
     return (uint32_t)(lock - model->locks);
 }
 
-/* ---- Client names. Each distinct name counts once toward the state size. */
+/* ---- Client names and values. Each distinct pair counts once toward the state size, and its value
+ * with each use. */
 
-static size_t find_name(const struct sim_model *model, const uint8_t *text, uint8_t len)
+static bool is_pair_of(const struct sim_model_name *name, const struct lq_command *command)
 {
-    size_t at = model->n_names;
-    while (at > 0 &&
-           (model->names[at].len != len || memcmp(model->names[at].text, text, len) != 0)) {
-        at--;
-    }
-    return at;
+    return name->len == command->name_len && name->value_len == command->value_len &&
+           (name->len == 0 || memcmp(name->text, command->name, name->len) == 0) &&
+           (name->value_len == 0 || memcmp(name->value, command->value, name->value_len) == 0);
 }
 
 size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command)
 {
-    size_t at = command->name_len == 0 ? 0 : find_name(model, command->name, command->name_len);
-    if (command->name_len > 0 && at == 0) {
-        at = ++model->n_names;
-        model->names = lq_realloc(model->names, at + 1, sizeof *model->names);
-        model->names[at] = (struct sim_model_name){.len = command->name_len};
-        memcpy(model->names[at].text, command->name, command->name_len);
+    struct sim_model_name name = {.len = command->name_len, .value_len = command->value_len};
+    if (name.len == 0 && name.value_len == 0) {
+        return 0;
     }
-    return at;
+    for (size_t at = model->n_names; at > 0; at--) {
+        if (is_pair_of(&model->names[at], command)) {
+            return at;
+        }
+    }
+    if (name.len > 0) {
+        memcpy(name.text, command->name, name.len);
+    }
+    if (name.value_len > 0) {
+        name.value = memcpy(lq_malloc(name.value_len), command->value, name.value_len);
+    }
+    model->names = lq_realloc(model->names, ++model->n_names + 1, sizeof *model->names);
+    model->names[model->n_names] = name;
+    return model->n_names;
+}
+
+static uint64_t value_bytes(const struct sim_model *model, size_t name)
+{
+    return name == 0 ? 0 : model->names[name].value_len;
 }
 
 uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name)
 {
-    return name == 0 || model->names[name].count > 0 ? 0 : LQ_NAME_BYTES + model->names[name].len;
+    bool is_new = name != 0 && model->names[name].count == 0;
+    return (is_new ? LQ_NAME_BYTES + (uint64_t)model->names[name].len : 0) +
+           value_bytes(model, name);
+}
+
+uint64_t sim_model_waiter_bytes(const struct sim_model *model, const struct sim_model_lock *lock,
+                                size_t name)
+{
+    return lq_waiter_bytes(lock->key_len) + value_bytes(model, name);
 }
 
 static bool has_identity(const struct sim_model_name *name, const uint8_t *identity, size_t len)
@@ -89,7 +113,10 @@ static bool has_identity(const struct sim_model_name *name, const uint8_t *ident
 uint64_t sim_model_quota(const struct sim_model *model, size_t name, const struct lq_quota *quota)
 {
     struct lq_reader reader = lq_reader_of(quota->overrides, quota->overrides_len);
-    while (name != 0 && reader.left > 0) {
+    if (name == 0 || model->names[name].len == 0) {
+        return 0;
+    }
+    while (reader.left > 0) {
         uint8_t len = lq_read_u8(&reader);
         const uint8_t *identity = lq_read_bytes(&reader, len);
         uint32_t limit = lq_read_u32(&reader);
@@ -97,7 +124,7 @@ uint64_t sim_model_quota(const struct sim_model *model, size_t name, const struc
             return limit;
         }
     }
-    return name == 0 ? 0 : quota->limit;
+    return quota->limit;
 }
 
 uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name)
@@ -200,7 +227,7 @@ void sim_model_remove(struct sim_model *model, struct sim_model_lock *lock, size
     memmove(&lock->waiters[at], &lock->waiters[at + 1],
             (lock->n_waiters - at) * sizeof *lock->waiters);
     model->n_waiters--;
-    model->bytes -= lq_waiter_bytes(lock->key_len);
+    model->bytes -= sim_model_waiter_bytes(model, lock, name);
     drop_name(model, name);
 }
 
@@ -301,5 +328,5 @@ void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
     lock->waiters[lock->n_waiters++] = *waiter;
     take_name(model, waiter->name);
     model->n_waiters++;
-    model->bytes += lq_waiter_bytes(lock->key_len);
+    model->bytes += sim_model_waiter_bytes(model, lock, waiter->name);
 }

@@ -186,13 +186,16 @@ static uint32_t draw_lease(struct table_gen *gen)
     return 1000 * (uint32_t)(table_gen_chance(gen, 90) ? 1 + below(gen, 3) : 1 + below(gen, 255));
 }
 
-/* Fills in the fields that only the long command encodings of feature level 2 can carry. */
+/* Fills in the fields that only the long command encodings, from feature level 2, can carry. */
 static void draw_long_form(struct table_gen *gen, struct lq_command *command)
 {
     static const uint16_t limits[] = {1, 2, 3, 3, 3, 5, 20, 65535, 65535, 65535, 65535};
     draw_name(gen, command);
     if (command->type == LQ_COMMAND_ACQUIRE) {
         command->limit = limits[below(gen, sizeof limits / sizeof *limits)];
+    }
+    if (command->type == LQ_COMMAND_ACQUIRE && gen->model.is_level_3 && table_gen_chance(gen, 40)) {
+        command->value = sim_value_of(lq_rand_next(&gen->rand), &command->value_len);
     }
     if (lq_command_is_renewal(command->type) && table_gen_chance(gen, 30)) {
         command->lease_ms = 0;

@@ -200,6 +200,32 @@ static void check_all_due(const struct run *run, const struct lq_table *table)
     LQ_FAST_ASSERT(actual.n == expected.n && actual.tokens == expected.tokens);
 }
 
+/* Returns true if the table's bytes equal the model's, and are NULL if empty. */
+static bool is_same(const uint8_t *actual, size_t actual_len, const uint8_t *expected, size_t len)
+{
+    return actual_len == len && (len == 0 ? actual == NULL : memcmp(actual, expected, len) == 0);
+}
+
+static const struct sim_model_name *name_at(const struct run *run, size_t name)
+{
+    static const struct sim_model_name none;
+    return name == 0 ? &none : &run->gen.model.names[name];
+}
+
+static void check_waiters(const struct run *run, const struct lq_table *table, size_t key)
+{
+    const struct sim_model_lock *lock = table_gen_lock(&run->gen, key);
+    struct lq_waiting actual[LQ_PAGE_MAX];
+    size_t n = lq_table_waiters(table, run->gen.keys[key], run->gen.key_len[key],
+                                (struct lq_range){.max = LQ_PAGE_MAX}, actual);
+    LQ_FAST_ASSERT(n == lock->n_waiters);
+    for (size_t i = 0; i < n; i++) {
+        const struct sim_model_name *name = name_at(run, lock->waiters[i].name);
+        LQ_FAST_ASSERT(is_same(actual[i].name, actual[i].name_len, name->text, name->len));
+        LQ_FAST_ASSERT(is_same(actual[i].value, actual[i].value_len, name->value, name->value_len));
+    }
+}
+
 /* Checks the key's holder at every index, and that there is none past the last. */
 static void check_holders(const struct run *run, const struct lq_table *table, size_t key)
 {
@@ -207,15 +233,14 @@ static void check_holders(const struct run *run, const struct lq_table *table, s
     struct lq_holder actual;
     for (size_t i = 0; i < lock->n_holders; i++) {
         const struct sim_model_holder *expected = &lock->holders[i];
-        const struct sim_model_name *name = &run->gen.model.names[expected->name];
+        const struct sim_model_name *name = name_at(run, expected->name);
         LQ_FAST_ASSERT(
             lq_table_holder(table, run->gen.keys[key], run->gen.key_len[key], i, &actual));
         LQ_FAST_ASSERT(actual.limit == sim_model_limit(lock) && actual.token == expected->token);
         LQ_FAST_ASSERT(actual.granted_ms == expected->granted_ms &&
                        actual.end_ms == expected->end_ms);
-        LQ_FAST_ASSERT(expected->name == 0 ? actual.name_len == 0 && actual.name == NULL
-                                           : actual.name_len == name->len &&
-                                                 memcmp(actual.name, name->text, name->len) == 0);
+        LQ_FAST_ASSERT(is_same(actual.name, actual.name_len, name->text, name->len));
+        LQ_FAST_ASSERT(is_same(actual.value, actual.value_len, name->value, name->value_len));
     }
     LQ_FAST_ASSERT(!lq_table_holder(table, run->gen.keys[key], run->gen.key_len[key],
                                     lock->n_holders, &actual));
@@ -256,6 +281,7 @@ static void check_all(const struct run *run, size_t key, uint64_t op)
         check_admit(run, run->tables[i]);
         if (op % RECOMPUTE == 0) {
             check_all_due(run, run->tables[i]);
+            check_waiters(run, run->tables[i], key);
             LQ_FAST_ASSERT(lq_table_digest_recomputed(run->tables[i]) == digest);
         }
     }

@@ -31,6 +31,8 @@ static const uint8_t *const names[] = {(const uint8_t *)"10.0.0.1 web-3/4711 dep
                                        (const uint8_t *)"10.0.0.2 web-4/4711 deploy",
                                        (const uint8_t *)"\xc3\xa9"};
 
+static const uint8_t value[LQ_VALUE_MAX + 1] = "\xff\n\0 any bytes";
+
 static bool is_named(uint8_t type)
 {
     return type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_RELEASE || type == LQ_COMMAND_RENEW ||
@@ -56,6 +58,10 @@ static struct lq_command draw(struct lq_rand *rand, uint8_t type, uint8_t key[LQ
         command.limit =
             (uint16_t)(lq_rand_below(rand, 2) == 0 ? 1 : 1 + lq_rand_below(rand, 65535));
         command.owner = lq_rand_next(rand);
+    }
+    if (type == LQ_COMMAND_ACQUIRE && lq_rand_below(rand, 3) == 0) {
+        command.value = value;
+        command.value_len = (uint16_t)(1 + lq_rand_below(rand, LQ_VALUE_MAX));
     }
     if (type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_RENEW) {
         command.lease_ms = lq_rand_below(rand, 2) == 0
@@ -108,6 +114,10 @@ static void assert_equal(const struct lq_command *got, const struct lq_command *
     ck_assert_uint_eq(got->reason_len, wanted->reason_len);
     if (wanted->reason_len > 0) {
         ck_assert_mem_eq(got->reason, wanted->reason, wanted->reason_len);
+    }
+    ck_assert_uint_eq(got->value_len, wanted->value_len);
+    if (wanted->value_len > 0) {
+        ck_assert_mem_eq(got->value, wanted->value, wanted->value_len);
     }
     ck_assert_uint_eq(got->name_len, wanted->name_len);
     if (wanted->name_len > 0) {
@@ -321,6 +331,71 @@ START_TEST(sequence_number_overflow_is_rejected)
 }
 END_TEST
 
+/* ---- Values. */
+
+/* Returns the feature level that a segment needs, or 0 if its first command is malformed. */
+static uint8_t level_of(const struct lq_buffer *segment)
+{
+    struct lq_commands commands;
+    struct lq_command command;
+    ck_assert(lq_segment_open(&commands, segment->bytes, segment->len));
+    return lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE ? commands.level : 0;
+}
+
+static struct lq_buffer acquire_with(uint16_t value_len)
+{
+    struct lq_buffer out;
+    struct lq_segment_writer at;
+    lq_buffer_init(&out);
+    at = lq_segment_begin(&out, LQ_SEGMENT_ORIGIN, origin, 1);
+    lq_segment_add(&out, &at,
+                   &(struct lq_command){.type = LQ_COMMAND_ACQUIRE,
+                                        .limit = 1,
+                                        .lease_ms = 1000,
+                                        .owner = 9,
+                                        .value = value,
+                                        .value_len = value_len,
+                                        .key = (const uint8_t *)"k",
+                                        .key_len = 1});
+    return out;
+}
+
+START_TEST(a_value_is_encoded_as_documented)
+{
+    static const char wanted[] = "\xc1"               /* type */
+                                 "\0\0\0\0"           /* wait */
+                                 "\0\0\x03\xe8"       /* lease */
+                                 "\0\1"               /* limit */
+                                 "\0\0\0\0\0\0\0\x09" /* owner */
+                                 "\0"                 /* name */
+                                 "\0\2\xff\n"         /* value */
+                                 "\0\1k";
+    struct lq_buffer out = acquire_with(2);
+    uint8_t *command = out.bytes + LQ_SEGMENT_HEADER;
+    ck_assert_uint_eq(out.len, LQ_SEGMENT_HEADER + sizeof wanted - 1);
+    ck_assert_mem_eq(command, wanted, sizeof wanted - 1);
+    for (unsigned type = 0x40; type <= UINT8_MAX; type++) {
+        command[0] = (uint8_t)(type | 0x40);
+        ck_assert_uint_eq(level_of(&out), command[0] == 0xc1 ? 3 : 0);
+    }
+    command[0] = 0xc1;
+    memcpy(command + 20, (const uint8_t[]){0, 0, 0, 3, 'k', 'e', 'y'},
+           7); /* an empty value, and a longer key instead */
+    ck_assert_uint_eq(level_of(&out), 0);
+    lq_buffer_done(&out);
+}
+END_TEST
+
+START_TEST(a_value_is_limited_and_needs_level_3)
+{
+    static const uint16_t lens[] = {0, 1, LQ_VALUE_MAX, LQ_VALUE_MAX + 1};
+    static const uint8_t levels[] = {1, 3, 3, 0};
+    struct lq_buffer out = acquire_with(lens[_i]);
+    ck_assert_uint_eq(level_of(&out), levels[_i]);
+    lq_buffer_done(&out);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("entry");
@@ -333,6 +408,8 @@ int main(void)
     tcase_add_loop_test(tests, invalid_field_values_are_rejected, 0,
                         (int)(sizeof faults / sizeof *faults));
     tcase_add_test(tests, sequence_number_overflow_is_rejected);
+    tcase_add_test(tests, a_value_is_encoded_as_documented);
+    tcase_add_loop_test(tests, a_value_is_limited_and_needs_level_3, 0, 4);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

@@ -161,6 +161,7 @@ static const char *check_answer(struct lq_session_checker *watch, struct watched
     case LQ_OP_INFO:
     case LQ_OP_FAILED:
     case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
         break;

@@ -4,6 +4,7 @@
 
 #include "lq_check.h"
 #include "lq_limits.h"
+#include "lq_request.h"
 #include "word_parser.h"
 
 #include <inttypes.h>
@@ -27,6 +28,20 @@ static void key(const char **at, struct lq_frame *frame)
 {
     frame->key = (const uint8_t *)lq_words_next(at);
     frame->key_len = (uint16_t)(*at - (const char *)frame->key);
+}
+
+/* Parses the arguments of SHARE or VALUE. */
+static void share(const char **at, struct lq_frame *frame)
+{
+    frame->wait_ms = (uint32_t)lq_words_number(at);
+    frame->lease_ms = (uint32_t)lq_words_number(at);
+    frame->limit = (uint16_t)lq_words_number(at);
+    frame->owner = lq_words_number(at);
+    if (frame->op == LQ_OP_VALUE) {
+        frame->value = (const uint8_t *)lq_words_next(at);
+        frame->value_len = (uint16_t)(*at - (const char *)frame->value);
+    }
+    key(at, frame);
 }
 
 static struct lq_frame request_of(const char **at)
@@ -63,11 +78,8 @@ static struct lq_frame request_of(const char **at)
         key(at, &frame);
         break;
     case LQ_OP_SHARE:
-        frame.wait_ms = (uint32_t)lq_words_number(at);
-        frame.lease_ms = (uint32_t)lq_words_number(at);
-        frame.limit = (uint16_t)lq_words_number(at);
-        frame.owner = lq_words_number(at);
-        key(at, &frame);
+    case LQ_OP_VALUE:
+        share(at, &frame);
         break;
     case LQ_OP_EXTEND:
     case LQ_OP_EXTEND_ONLY:
@@ -121,8 +133,8 @@ void lq_rig_send_text(struct lq_rig_client *client, const char *format, ...)
 
 static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 {
-    bool is_about_token = answer->op == LQ_OP_FAILED && answer->failed_op != LQ_OP_ACQUIRE &&
-                          answer->failed_op != LQ_OP_SHARE && answer->failed_op != LQ_OP_WHO;
+    bool is_about_token = answer->op == LQ_OP_FAILED && !lq_op_is_acquire(answer->failed_op) &&
+                          answer->failed_op != LQ_OP_WHO;
     if (answer->token > token_base) {
         answer->token -= token_base;
     }
@@ -209,6 +221,7 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
         break;
     case LQ_OP_CANCEL:
     case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
     case LQ_OP_EXTEND:
         LQ_CHECK(false && "not a response opcode");
     }

@@ -15,6 +15,7 @@
  *    I text                   info      I level ready name       info
  *                                       F op reason number key   failed
  *
+ * An acquire with a value is "V wait_ms lease_ms limit owner value key".
  * "P probe" is the ping that enables INFO and FAILED responses. */
 #ifndef LQ_SESSION_FRAME_NOTATION_H
 #define LQ_SESSION_FRAME_NOTATION_H

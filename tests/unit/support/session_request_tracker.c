@@ -80,9 +80,14 @@ static bool is_extend(uint8_t op)
     return op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
 }
 
+static bool is_share(uint8_t op)
+{
+    return op == LQ_OP_SHARE || op == LQ_OP_VALUE;
+}
+
 static bool needs_level_2(uint8_t op)
 {
-    return op == LQ_OP_SHARE || is_extend(op) || op == LQ_OP_WHO;
+    return is_share(op) || is_extend(op) || op == LQ_OP_WHO;
 }
 
 /* Returns the number that identifies the request in a FAILED frame. */
@@ -91,14 +96,14 @@ static uint64_t request_id(const struct lq_frame *frame)
     if (frame->op == LQ_OP_WHO) {
         return frame->index;
     }
-    return frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_SHARE ? frame->owner : frame->token;
+    return frame->op == LQ_OP_ACQUIRE || is_share(frame->op) ? frame->owner : frame->token;
 }
 
 /* Checks the field ranges that docs/protocol.md specifies. */
 static bool is_out_of_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= 1000 && frame->lease_ms <= 86400000;
-    if (frame->op == LQ_OP_SHARE) {
+    if (is_share(frame->op)) {
         return !is_lease || frame->wait_ms > 86400000 || frame->limit == 0;
     }
     return (is_extend(frame->op) && !is_lease && frame->lease_ms != 0) ||
@@ -113,13 +118,13 @@ static void record_request(struct lq_pending *pending, const struct lq_frame *fr
         .key_at = (size_t)(frame->key - pending->client->requests.at),
         .order = order,
         .at_ms = now_ms,
-        .kind = frame->op == LQ_OP_SHARE ? LQ_OP_ACQUIRE
-                : is_extend(frame->op)   ? LQ_OP_RENEW
-                                         : frame->op,
+        .kind = is_share(frame->op)    ? LQ_OP_ACQUIRE
+                : is_extend(frame->op) ? LQ_OP_RENEW
+                                       : frame->op,
         .is_invalid = is_out_of_range(frame),
         .wait_ms = frame->wait_ms + 1000 * (uint32_t)frame->wait_s,
         .lease_ms = frame->lease_ms + 1000 * (uint32_t)frame->lease_s,
-        .limit = frame->op == LQ_OP_SHARE ? frame->limit : 1};
+        .limit = is_share(frame->op) ? frame->limit : 1};
     pending->supports_instance |= frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE;
     pending->has_probed |=
         pending->supports_instance || (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE);
@@ -166,10 +171,10 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
  *
  * If two acquires have the same owner and key, an earlier response may have been attributed to the
  * wrong acquire. For such duplicates, it does not matter whether the FAILED frame names the opcode
- * ACQUIRE or SHARE. */
+ * ACQUIRE, SHARE or VALUE. */
 static bool is_failed(const struct lq_pending_request *request, const struct lq_frame *answer)
 {
-    bool is_acquire = answer->failed_op == LQ_OP_ACQUIRE || answer->failed_op == LQ_OP_SHARE;
+    bool is_acquire = answer->failed_op == LQ_OP_ACQUIRE || is_share(answer->failed_op);
     return (request->frame.op == answer->failed_op || (request->has_duplicate && is_acquire)) &&
            request_id(&request->frame) == answer->owner;
 }
@@ -201,6 +206,7 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
     case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
         break;

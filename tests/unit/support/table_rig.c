@@ -108,6 +108,10 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
         command.name = (const uint8_t *)rig->name;
         command.name_len = (uint8_t)strlen(rig->name);
     }
+    if (type == LQ_COMMAND_ACQUIRE) {
+        command.value = rig->value;
+        command.value_len = rig->value_len;
+    }
     return command;
 }
 

@@ -23,6 +23,8 @@
  *     D key                                       admit waiters
  *     I name                                      name the client of later commands ("-": none)
  *
+ * At feature level 3, acquires carry the value in `rig->value`.
+ *
  * An origin is the node incarnation that submits a command. It can submit only while it is open. It
  * is written NODE[.INCARNATION][/SEQ]. The incarnation defaults to 1, and the sequence number to
  * the next unused one of that node. Each outcome is printed after the origin/seq of the command
@@ -40,6 +42,8 @@ struct lq_table_rig {
     struct lq_outcomes outcomes; /* outcomes of the last command */
     uint64_t seqs[LQ_TABLE_RIG_NODES];
     char name[64];
+    const uint8_t *value;
+    uint16_t value_len;
     char text[4096];
 };
 
