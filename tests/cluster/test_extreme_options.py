@@ -17,10 +17,12 @@ class DifferentSegmentSizes(ClusterCase):
         node.extra += OPTIONS[node.id]
 
     def acquire_through(self, node):
-        """Acquires maximum-length keys through `node` and returns {key: token}."""
+        """Acquires maximum-length keys through `node`, half of them with maximum-length values, and returns {key: token}."""
         keys = [self.key().ljust(1024, b".") for _ in range(KEYS)]
         c = self.to(node)
-        c.send(b"I" + b"n" * 1024 + b"\n" + b"".join(lqwire.acquire_frame(key, 1, 10, 255) for key in keys))
+        frames = [lqwire.acquire_frame(key, 1, 10, 255) for key in keys[::2]]
+        frames += [lqwire.value_frame(key, 1, bytes(1024), 10_000, 255_000) for key in keys[1::2]]
+        c.send(b"I" + b"n" * 1024 + b"\n" + b"".join(frames))
         answers = c.receive_many(KEYS)
         self.assertEqual({answer.op for answer in answers}, {"A"})
         return {answer.key: answer.token for answer in answers}

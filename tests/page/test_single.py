@@ -6,6 +6,8 @@ import time
 from pagecase import Keys, PageCase
 from proxy import PATH, Proxy
 
+import lqwire
+
 NEXT = "button:last-of-type"
 PREVIOUS = "button:first-of-type"
 LOW_CONTRAST = pathlib.Path(__file__).with_name("contrast.js").read_text(encoding="utf-8") + "return lowContrast();"
@@ -119,6 +121,18 @@ class Locks(SingleCase):
         self.confirm()
         self.see("#summary", "is free")
         self.assertEqual(self.texts("img, i"), [])
+
+    def test_values_stay_text(self):
+        hostile, shown = "<img src=x>\0\x1b\u202e", "<img src=x>U+0000U+001BU+202E"
+        for value in ((hostile + "v" * 1000).encode(), b"\xff<i>", b""):
+            self.holder.send(lqwire.value_frame(b"leader", self.owner(), value, 250_000, 250_000))
+        self.open(self.node)
+        self.see_all("#locks .value", ["value: " + shown + "v" * 46 + "…"])
+        self.click("#locks tr:last-child a")
+        self.see_all("#holders .value, #queue .value", ["value: " + shown + "v" * 1000, "value (base64): /zxpPg=="])
+        self.assertEqual(self.texts("img, i"), [])
+        self.screen(360, "light")
+        self.assertLessEqual(self.script("return document.documentElement.scrollWidth"), 360)
 
     def test_it_says_what_it_cannot_show(self):
         node = self.single("--history-bytes=0")

@@ -41,7 +41,7 @@ class Frames(SecureCase):
                 for frame, number, right, good in (
                     (lqwire.look_frame(key), 0, "see", "W"), (lqwire.acquire_frame(key, 7), 7, "lock", "T"),
                     (lqwire.share_frame(key, 8), 8, "lock", "T"), (lqwire.renew_frame(key, token), token, "lock", "K"),
-                    (lqwire.prolong_frame(key, token), token, "lock", "K"),
+                    (lqwire.prolong_frame(key, token), token, "lock", "K"), (lqwire.value_frame(key, 9, b"v"), 9, "lock", "T"),
                     (b"X" + lqwire.prolong_frame(key, token, 600000)[1:], token, "lock", "K"),
                     (lqwire.release_frame(key, token), token, "lock", "R"),
                 ):

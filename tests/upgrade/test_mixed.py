@@ -56,6 +56,23 @@ class Status(MixedCluster):
         self.assertIn("node 1 is not ready for feature level %d" % TODAY.level, self.command(TODAY, "status").stdout)
 
 
+@for_releases(BELOW_TODAYS_LEVEL)
+class Values(MixedCluster):
+    def test_values_are_refused_until_the_level_is_raised(self):
+        key, owner = self.key(), self.owner()
+        for today in ((2,), (1, 3)):
+            for node in self.mix(*today):
+                answer = self.to(node).acquire_with(key, owner, b"v")
+                self.assertEqual(answer, lqwire.not_done("V", lqwire.REASON_LEVEL, owner, key))
+        self.raise_level()
+        c = self.to(self.cluster.wait_for_leader())
+        c.send(b"".join(lqwire.value_frame(key, owner, bytes(1024), 60_000, 60_000, limit=250) for owner in range(500)))
+        self.assertEqual(c.look(key).waiters, 250)
+        if self.release.level >= 2:  # its command line accepts the largest response with values
+            done = self.command(self.release, "show", key.decode(), "--rows", "250")
+            self.assertEqual(done.returncode, 0, done.stderr)
+
+
 @for_releases([V0_1_0])
 class Level1(MixedCluster):
     def test_new_frames_are_refused(self):

@@ -164,6 +164,8 @@ static const char *check_answer(struct lq_session_checker *watch, struct watched
     case LQ_OP_VALUE:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
+    case LQ_OP_WATCH:
+    case LQ_OP_UNWATCH:
         break;
     case LQ_OP_WHO:
         return answer->index < answer->holders && answer->holders > answer->limit

@@ -97,6 +97,8 @@ static struct lq_frame request_of(const char **at)
     case LQ_OP_ERROR:
     case LQ_OP_FAILED:
     case LQ_OP_INSTANCE:
+    case LQ_OP_WATCH:
+    case LQ_OP_UNWATCH:
         LQ_CHECK(false && "not a request opcode");
     }
     return frame;
@@ -223,6 +225,8 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
     case LQ_OP_EXTEND:
+    case LQ_OP_WATCH:
+    case LQ_OP_UNWATCH:
         LQ_CHECK(false && "not a response opcode");
     }
 }

@@ -209,6 +209,8 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     case LQ_OP_VALUE:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
+    case LQ_OP_WATCH:
+    case LQ_OP_UNWATCH:
         break;
     }
     return false;

@@ -1,0 +1,64 @@
+"""Tests how the commands that inspect locks show values, which are hostile."""
+
+import base64
+import re
+
+from clicase import CliCase, Single
+
+import lqwire
+
+HOSTILE = "\x1b[2J\u009b\u202e\0\n<b>'"
+ESCAPED = r"$'\x1b[2J\xc2\x9b\xe2\x80\xae\x00\x0a<b>\''"
+
+
+class Values(CliCase):
+    serverless = True
+
+    def setUp(self):
+        super().setUp()
+        server = Single().start()
+        self.addCleanup(server.kill)
+        self.environment.update(LOQUET_ENDPOINTS="%s:%d" % server.address, LOQUET_ADMIN=server.admin_text())
+        self.client = self.enterContext(lqwire.Connection(server.address))
+
+    def request(self, key, *values):
+        """The first value holds the key, and the others wait."""
+        self.client.send(b"".join(lqwire.value_frame(key, 1, value, 200_000, 200_000) for value in values))
+        self.client.look(key)
+
+    def test_listings(self):
+        for key, value in ((b"plain", b"10.0.0.7:8080"), (b"none", b""), (b"hostile", HOSTILE.encode()), (b"binary", b"\xff\x1b"),
+                           (b"posing", b"(base64) /xs="), (b"long", b"<" + b"v" * 1022 + b">")):
+            self.request(key, value)
+        lines = self.output("locks").splitlines()[1:-1]
+        self.assertEqual([line.partition(" with value ")[2] for line in lines], [
+            "10.0.0.7:8080", "", ESCAPED[:19] + "..." + ESCAPED[-18:], "(base64) /xs=", "'(base64) /xs='",
+            "'<" + "v" * 17 + "..." + "v" * 16 + ">'",
+        ])  # fmt: skip
+
+    def test_show(self):
+        self.request(b"k", HOSTILE.encode(), b"web-2:80", b"", b"\xff")
+        shown = self.output("show", "k")
+        self.assertRegex(shown, r"\n    value: %s\n" % re.escape(ESCAPED))
+        self.assertRegex(shown, r"(?s)\n +1  .*web-2:80\n +2  [^\n]*alone\n +3  .*\(base64\) /w==\n")
+        self.request(b"none", b"", b"")
+        self.assertNotRegex(self.output("show", "none"), "(?i)value")
+
+    def test_no_command_prints_a_control_character(self):
+        self.request(b"k", HOSTILE.encode(), HOSTILE.encode() * 70, ("e" + "\u0301" * 511).encode(), bytes(range(256)) * 4)
+        for words in (("locks",), ("show", "k"), ("top", "--interval", 0.1, "--count", 1), ("why", "k"), ("force-release", "k"),
+                      ("force-release", "--prefix", "k"), ("force-release", "k", 5)):
+            for style in ((), ("--json",)):
+                status, out, err = self.loquet(*words, *style)
+                self.assertNotIn("usage", err.lower(), words)
+                self.assertNotRegex(out + err, "[\0-\t\x0b-\x1f\x80-\x9f\u202e]", (words, style))
+
+    def test_json_has_the_whole_value(self):
+        binary = bytes(range(256)) * 4
+        self.request(b"k", HOSTILE.encode() * 70, binary)
+        self.assertEqual(self.ask("locks")["locks"][0]["holder"]["value"], HOSTILE * 70)
+        self.assertEqual(base64.b64decode(self.ask("show", "k")["queue"][0]["value_base64"]), binary)
+
+    def test_a_queue_of_long_values_continues_at_an_offset(self):
+        self.request(b"k", *[bytes(1024)] * 251)
+        self.assertIn("and 218 more: continue with --offset 32", self.output("show", "k", "--rows", 250))
