@@ -16,8 +16,10 @@ from ._event import Event
 from ._holder import Holder, Status
 from ._lock import BaseLock
 from ._decorator import current_lock
-from ._asyncio_client import AsyncClient, AsyncLock
-from ._blocking_client import Client, Lock
+from ._asyncio_client import AsyncClient
+from ._asyncio_lock import AsyncLock
+from ._blocking_client import Client
+from ._blocking_lock import Lock
 
 __version__ = "0.2.0"
 __all__ = [

@@ -7,194 +7,27 @@ import functools
 import inspect
 import sys
 import weakref
-from collections.abc import Awaitable, Callable, Coroutine, Generator
-from types import FrameType
-from typing import Any, NoReturn, TypeVar, cast
+from collections.abc import Awaitable, Callable
+from typing import Any, TypeVar, cast
 
 from ._arguments import SHARED, Seconds, checked_int, key_of, milliseconds, token_of
-from ._async_block import enclosing_generator, is_awaiting
+from ._asyncio_lock import Acquiring, AsyncLock, check_loop
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
-from ._core.lease import Lease, Renewal
-from ._core.operations import Adopt, Close, Query, Release
-from ._core.scheduler import Operation
+from ._core.operations import Adopt, Close, Query
 from ._decorator import Key, KeySource, as_current, refuse_generator
-from ._errors import Closed, Held, Invalid, LoquetError
+from ._errors import Closed, Held, LoquetError
 from ._holder import Holder, Status
 from ._io.aio import AsyncDriver
-from ._lock import AlreadyAcquired, BaseLock
 
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
-
-
-def _check_loop(driver: AsyncDriver) -> None:
-    if driver.loop is not asyncio.get_running_loop():
-        raise Invalid("this AsyncClient is in use in another event loop: create one client per loop")
 
 
 def _close_dropped(reference: weakref.ref[AsyncDriver]) -> None:
     """Closes the connections of a client that was collected. The loop would keep them open as long as it runs."""
     if (driver := reference()) and not driver.core.closed:
         driver.post(Close(driver.core).start)
-
-
-class AsyncLock(BaseLock):
-    """An acquired lock, which any task may use.
-
-    `async with` releases the lock on exit. If the lock is lost, the body is cancelled and Lost is raised.
-    """
-
-    _driver: AsyncDriver
-    _body: asyncio.Task[Any] | None = None
-    _generator: FrameType | None = None  # the async generator that contains the `async with` block
-    _cancelled = False  # Whether losing the lock has cancelled the body of the `async with` block.
-    _cancels_before = 0
-
-    def __init__(self, client: AsyncClient, key: str, lease: Seconds, limit: int, renew: bool) -> None:
-        driver = client._running()
-        BaseLock.__init__(self, driver, Lease(driver.core, key_of(key), milliseconds("lease", lease, 1), renew), limit)
-        self._client = client  # This reference keeps the client open as long as the lock is in use.
-        self._lost = asyncio.Event()
-
-    @property
-    def lost(self) -> asyncio.Event:
-        """An event that is set when the lock is lost. Releasing the lock does not set it."""
-        if self._lease.loss and self._driver.is_current():
-            self._lost.set()
-        return self._lost
-
-    async def renew(self, lease: Seconds | None = None) -> None:
-        """Restarts the lease. If `lease` is given, it also applies to later renewals."""
-        lease_ms = None if lease is None else milliseconds("lease", lease, 1)
-        self.check()
-        _check_loop(self._driver)
-        try:
-            await self._driver.call(Renewal(self._lease, lease_ms))
-        except LoquetError as error:
-            error.key = self.key
-            raise
-
-    async def release(self) -> None:
-        """Releases the lock. Raises Lost if the lock was already lost.
-
-        The release continues if the caller is cancelled. It is safe to call this method twice.
-        """
-        if self._lease.settled:
-            return
-        self._leave_block()
-        is_closed = self._driver.is_disowned() or self._driver.core.closed
-        if not is_closed:
-            _check_loop(self._driver)
-        try:
-            if is_closed:
-                self._why_not_held()
-                self._raise_loss()
-                raise Closed()
-            await self._driver.call(Release(self._lease))
-        except LoquetError as error:
-            self._report_release(error)
-            raise
-        finally:
-            if self._acquired_at:
-                self._report_release(None)
-
-    def acquire(self, *args: object, **kwargs: object) -> NoReturn:
-        """Releases the lock and raises an error that explains the API, like `Lock.acquire`."""
-        if not self._body:
-            self._driver.run(Release(self._lease).start)
-            self._report_release(None)
-        raise AlreadyAcquired()
-
-    async def __aenter__(self) -> AsyncLock:
-        self.check()
-        _check_loop(self._driver)
-        if self._body:
-            raise Invalid("this lock is already in use by an 'async with' block")
-        self._body, self._generator = asyncio.current_task(), enclosing_generator(sys._getframe())
-        self._enter_block(self._body)
-        if sys.version_info >= (3, 11) and self._body:
-            self._cancels_before = self._body.cancelling()
-        return self
-
-    async def __aexit__(self, kind: object, leaving: BaseException | None, traceback: object) -> None:
-        body, self._body, self._generator = self._body, None, None
-        only_ours = self._cancelled
-        if sys.version_info >= (3, 11) and body and self._cancelled:
-            only_ours = body.uncancel() <= self._cancels_before
-        if isinstance(leaving, GeneratorExit) and not self._driver.is_current():
-            self._leave_block()  # The garbage collector is closing a coroutine, which can no longer await anything.
-            self._driver.post(Release(self._lease).start)
-            return
-        try:
-            await self.release()
-        except LoquetError as error:
-            self._handle_exit_error(error, None if only_ours and isinstance(leaving, asyncio.CancelledError) else leaving)
-
-    async def _obtain(self, operation: Operation, began: float) -> AsyncLock:
-        try:
-            await self._driver.call(operation)
-            if self._driver.reporter.hook:
-                self._report_acquire(began, None)
-            return self
-        except LoquetError as error:
-            self._report_acquire(began, error)
-            raise
-        except BaseException:
-            self._driver.run(operation.abandon)
-            raise
-
-    def _notify_loss(self) -> None:
-        self._lost.set()
-        # Cancel later, not now: if the `async with` body detected the loss itself, it may exit before its next await.
-        self._driver.loop.call_soon(self._cancel)
-
-    def _cancel(self, delay: float = 0.005) -> None:
-        body, generator = self._body, self._generator
-        if not body or self._cancelled:
-            return
-        if generator:
-            # Each step of a generator may run in a different task, as with wait_for(anext(generator)).
-            body = next((task for task in (asyncio.all_tasks() if body.done() else [body]) if is_awaiting(task, generator)), None)
-            if not body:  # The consumer is running. Check again, in case it resumes the generator.
-                self._driver.call_later(delay, lambda: self._cancel(min(delay * 1.2, 0.25)))
-                return
-            if sys.version_info >= (3, 11):
-                self._cancels_before = body.cancelling()
-        self._body, self._cancelled = body, body.cancel()
-
-
-class Acquiring(Coroutine[Any, Any, AsyncLock]):
-    """A coroutine that returns a lock. It can also be used directly in `async with`, without `await`."""
-
-    def __init__(self, coroutine: Coroutine[Any, Any, AsyncLock]) -> None:
-        self._coroutine = coroutine
-        # Bypass the method below. KeyboardInterrupt there would end a task, but leave its acquire running.
-        self.send = coroutine.send  # type: ignore[assignment]
-
-    def __await__(self) -> Generator[Any, None, AsyncLock]:
-        return self._coroutine.__await__()
-
-    def send(self, value: Any) -> Any:
-        return self._coroutine.send(value)
-
-    def throw(self, *exception: Any, **details: Any) -> Any:
-        return self._coroutine.throw(*exception, **details)
-
-    def close(self) -> None:
-        self._coroutine.close()
-
-    def acquire(self, *args: object, **kwargs: object) -> NoReturn:
-        """Raises an error that explains the API, like `Lock.acquire`. Nothing has been acquired yet."""
-        self.close()
-        raise AlreadyAcquired()
-
-    async def __aenter__(self) -> AsyncLock:
-        self._lock = await self._coroutine
-        return await self._lock.__aenter__()
-
-    async def __aexit__(self, kind: object, leaving: BaseException | None, traceback: object) -> None:
-        await self._lock.__aexit__(kind, leaving, traceback)
 
 
 class AsyncClient(BaseClient):
@@ -320,5 +153,5 @@ class AsyncClient(BaseClient):
             driver = self._driver = AsyncDriver(self._settings, self._reporter, self._network)
             if not sys.is_finalizing():  # finalize() may import a module, which is impossible by then.
                 weakref.finalize(self, _close_dropped, weakref.ref(driver)).atexit = False
-        _check_loop(driver)
+        check_loop(driver)
         return driver

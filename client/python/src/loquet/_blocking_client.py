@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import inspect
 import os
@@ -10,191 +9,21 @@ import sys
 import threading
 import weakref
 from collections.abc import Callable
-from typing import Any, NoReturn, Optional, TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from ._arguments import SHARED, Seconds, checked_int, key_of, milliseconds, token_of
+from ._blocking_lock import Lock, OnLost
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
-from ._core.lease import Lease, Renewal
-from ._core.operations import Adopt, Query, Release
-from ._core.scheduler import Operation
+from ._core.operations import Adopt, Query
 from ._decorator import Key, KeySource, as_current, refuse_generator, refuse_unstarted
-from ._errors import Closed, Held, Invalid, LoquetError, Lost, Unavailable
-from ._holder import Holder, Status, quoted
+from ._errors import Closed, Held, Invalid, LoquetError
+from ._holder import Holder, Status
 from ._io.blocking import BlockingDriver
 from ._io.uwsgi import driver_class
-from ._lock import AlreadyAcquired, BaseLock
-from ._reporter import check_callback
 
 F = TypeVar("F", bound=Callable[..., Any])
-OnLost = Optional["Callable[[Lost], object]"]
-
-
-class Lock(BaseLock):
-    """An acquired lock, which any thread may use. `with` releases the lock on exit, and raises Lost if it was lost."""
-
-    _driver: BlockingDriver
-    _entered = False
-
-    def __init__(self, client: Client, key: str, lease: Seconds, limit: int, renew: bool, on_lost: OnLost) -> None:
-        if on_lost is not None:
-            check_callback("on_lost", on_lost, "error")
-        data, lease_ms, driver = key_of(key), milliseconds("lease", lease, 1), client._running(key)
-        BaseLock.__init__(self, driver, Lease(driver.core, data, lease_ms, renew), limit)
-        self._client = client  # This reference keeps the client open as long as the lock is in use.
-        self._on_lost = on_lost
-        self._events: dict[int, threading.Event] = {}  # by process ID, because an inherited event may be locked forever
-
-    @property
-    def lost(self) -> threading.Event:
-        """An event that is set when the lock is lost, but not when it is released.
-
-        `lock.lost.wait(5)` sleeps for 5 s, or until the lock is lost.
-        """
-        event = self._events.get(os.getpid())
-        if event is None:
-            if not self._driver.is_disowned():
-                self._driver.relay()
-            event = self._events.setdefault(os.getpid(), threading.Event())
-        if self._why_not_held() and self._lease.loss and not event.is_set():
-            event.set()
-        return event
-
-    def renew(self, lease: Seconds | None = None) -> None:
-        """Restarts the lease. If `lease` is given, it also applies to later renewals."""
-        lease_ms = None if lease is None else milliseconds("lease", lease, 1)
-        self.check()
-        try:
-            if self._driver.is_interrupted():
-                self._renew_with_spare(lease_ms or self._lease.lease_ms)
-            else:
-                self._driver.call(Renewal(self._lease, lease_ms), own_leases=1)
-        except LoquetError as error:
-            error.key = self.key
-            raise
-
-    def release(self) -> None:
-        """Releases the lock. Raises Lost if the lock was already lost.
-
-        Automatic renewal stops even if the release fails. It is safe to call this method twice.
-        """
-        lease, driver = self._lease, self._driver
-        if lease.settled:
-            return
-        release = Release(lease)
-        try:
-            self._leave_block()
-            if driver.is_disowned():
-                self._why_not_held()
-                raise Closed()
-            if driver.is_interrupted():
-                self._release_with_spare()
-            else:
-                driver.call(release, own_leases=1)
-        except LoquetError as error:
-            self._report_release(error)
-            if isinstance(error, Closed):
-                self._raise_loss()
-            raise
-        except BaseException:
-            driver.abandon(release)
-            raise
-        if self._acquired_at:
-            self._report_release(None)
-
-    def acquire(self, *args: object, **kwargs: object) -> NoReturn:
-        """Releases the lock and raises an error that explains the API.
-
-        With redis-py and `threading`, this method acquires the lock. Code that calls it does not know that it holds one.
-        """
-        if not self._entered:
-            with contextlib.suppress(LoquetError):
-                self.release()
-        raise AlreadyAcquired()
-
-    def __enter__(self) -> Lock:
-        if self._entered:
-            self.check()
-            raise Invalid("this lock is already in use by a 'with' block")
-        try:
-            self.check()
-            self._entered = True
-            self._enter_block(threading.get_ident())
-            return self
-        except LoquetError:
-            raise
-        except BaseException:  # Python will not call __exit__.
-            self._leave_block()
-            self._driver.abandon(Release(self._lease))
-            raise
-
-    def __exit__(self, kind: object, leaving: BaseException | None, traceback: object) -> None:
-        try:
-            self.release()
-        except LoquetError as error:
-            self._handle_exit_error(error, leaving)
-        except BaseException:
-            self._driver.abandon(Release(self._lease))
-            raise
-
-    def _obtain(self, operation: Operation, began: float) -> None:
-        try:
-            self._driver.call(operation)
-        except LoquetError as error:
-            self._report_acquire(began, error)
-            raise
-        if self._driver.reporter.hook:
-            self._report_acquire(began, None)
-
-    # A signal handler or finalizer may call a method in the middle of one of the driver's iterations. That iteration
-    # cannot continue before the method returns, so a spare driver sends the request for a copy of the lease.
-
-    def _copy_lease(self, spare: BlockingDriver) -> Lease:
-        lease = self._lease
-        copy = Lease(spare.core, lease.key, lease.lease_ms, False)
-        copy.token, copy.until, copy.unanswered_ms, copy.capped = lease.token, lease.until, lease.unanswered_ms, lease.capped
-        return copy
-
-    def _release_with_spare(self) -> None:
-        lease = self._lease
-        was_held = lease.why_not_held(now()) is None
-        lease.released = lease.released or was_held
-        self._driver.post(Release(lease).start)
-        self._raise_loss()
-        # A signal handler may exit the process next. Other threads run only finalizers, which need not wait.
-        if was_held and self._driver.in_main_thread():
-            spare = self._driver.usable()
-            spare.call(Release(self._copy_lease(spare)))
-
-    def _renew_with_spare(self, lease_ms: int) -> None:
-        lease, spare = self._lease, self._driver.usable()
-        if lease.renewal and lease_ms != lease.lease_ms:
-            raise Unavailable(f"cannot change the lease of {quoted(lease.key)} in a signal handler that interrupted its renewal")
-        copy = self._copy_lease(spare)
-        try:
-            spare.call(Renewal(copy, lease_ms))
-        finally:
-            lease.until, lease.lease_ms, lease.loss = copy.until, copy.lease_ms, lease.loss or copy.loss
-            lease.unanswered_ms = min(lease.unanswered_ms, copy.unanswered_ms)
-            lease.renew_at = min(lease.renew_at, copy.renew_at)
-            self._driver.post(lease.fire)
-
-    def _wants_notice(self) -> bool:
-        return bool(self._events or self._on_lost)
-
-    def _notify_loss(self) -> None:
-        """Runs in a thread or greenlet of its own, or in the background thread if none can be started."""
-        if event := self._events.get(os.getpid()):
-            event.set()
-        on_lost, self._on_lost = self._on_lost, None
-        if on_lost and self._lease.loss:
-            thread = threading.Thread(target=on_lost, args=(self._lease.error(self._lease.loss),), name="loquet-lost", daemon=True)
-            try:
-                thread.start()
-            except RuntimeError:  # The process is out of threads.
-                with contextlib.suppress(SystemExit):
-                    thread.run()
 
 
 class Client(BaseClient):

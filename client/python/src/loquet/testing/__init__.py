@@ -15,7 +15,8 @@ from typing import TypeVar
 from .. import _wire as wire
 from .._arguments import SHARED, Seconds, checked_int, key_of, milliseconds
 from .._asyncio_client import AsyncClient
-from .._blocking_client import Client, Lock
+from .._blocking_client import Client
+from .._blocking_lock import Lock
 from .._client import BaseClient
 from .._clock import now
 from .._core.lease import NOT_HELD, Lease
