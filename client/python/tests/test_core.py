@@ -101,6 +101,7 @@ class Racing(World):
 
     def test_one_ping_serves_all_acquires_after_idleness_and_delays_no_release(self):
         self.start()
+        self.core.notice_after = inf
         lease = self.hold()
         self.run_until(5)
         self.frozen.update(self.pool.servers.rotation)

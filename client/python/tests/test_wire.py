@@ -6,12 +6,12 @@ import unittest
 from loquet import _wire as wire
 from doc_examples import ROOT
 
-ORDER = ("failed reason number code level ready wait wait_ms lease lease_ms index holders limit waiters held left token owner nonce "
-         "instance").split()
+ORDER = ("failed reason number code level ready mode id instance revision wait wait_ms lease lease_ms index holders limit waiters held "
+         "left token owner nonce").split()
 
 
 def files(kind):
-    return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in ("", "_probe", "_shared", "_level_3")]
+    return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in ("", "_probe", "_shared", "_level_3", "_watch")]
 
 
 def response_of(frame):
@@ -19,16 +19,19 @@ def response_of(frame):
                for name in ORDER if (value := frame.get(name)) is not None]
     if "name" in frame:
         numbers.append(len(frame["name"].encode()))
-    return wire.Response(frame["op"], tuple(numbers), frame.get("key", frame.get("text", "")).encode(), frame.get("name", ""))
+    value = bytes.fromhex(frame.get("value", ""))
+    if "value" in frame:
+        numbers.append(len(value))
+    return wire.Response(frame["op"], tuple(numbers), frame.get("key", frame.get("text", "")).encode(), frame.get("name", ""), value)
 
 
 class Golden(unittest.TestCase):
     def test_requests(self):
         vectors = [each for file in files("requests") for each in file["vectors"] if "frame" in each]
-        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLWX"))
+        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLWXVOU"))
         for vector in vectors:
-            op, numbers, key, _ = response_of(vector["frame"])
-            self.assertEqual(wire.encode(op, key, *numbers).hex(), vector["hex"], vector["name"])
+            op, numbers, key, _, value = response_of(vector["frame"])
+            self.assertEqual(wire.encode(op, value + key, *numbers).hex(), vector["hex"], vector["name"])
 
     def decode(self, vectors):
         data, at = bytes.fromhex("".join(each["hex"] for each in vectors)), 0

@@ -11,20 +11,24 @@ Use `Client` with threads and `AsyncClient` with asyncio. `loquet.testing` has a
 # _io, which owns the sockets, threads and clock. The drivers run _core, which holds all protocol logic and does no I/O.
 
 from ._arguments import SHARED
-from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Lost, TlsError, Unavailable, Unknown
+from ._errors import Busy, Canceled, Closed, Denied, Held, Invalid, LoquetError, Lost, TlsError, Unavailable, Unknown
 from ._event import Event
-from ._holder import Holder, Status
+from ._holder import ElectionState, Holder, Leader, Status
 from ._lock import BaseLock
 from ._decorator import current_lock
 from ._asyncio_client import AsyncClient
-from ._asyncio_lock import AsyncLock
+from ._asyncio_election import AsyncElection, AsyncLeadership, AsyncObserver
+from ._asyncio_lock import AsyncLock, AsyncLockSet
 from ._blocking_client import Client
-from ._blocking_lock import Lock
+from ._blocking_election import Election, Leadership, Observer
+from ._blocking_lock import Lock, LockSet
 
 __version__ = "0.2.0"
 __all__ = [
     "Client", "Lock", "AsyncClient", "AsyncLock", "BaseLock", "Holder", "Status", "Event", "SHARED", "current_lock",
-    "LoquetError", "Held", "Busy", "Unavailable", "Unknown", "Lost", "Denied", "TlsError", "Invalid", "Closed",
+    "LockSet", "AsyncLockSet", "Election", "Leadership", "Observer", "AsyncElection", "AsyncLeadership", "AsyncObserver",
+    "ElectionState", "Leader",
+    "LoquetError", "Held", "Busy", "Unavailable", "Unknown", "Lost", "Denied", "TlsError", "Invalid", "Canceled", "Closed",
 ]
 
 for _error in (LoquetError, TlsError, *LoquetError.__subclasses__()):

@@ -14,11 +14,12 @@ from . import _limits as limits
 from ._core.servers import Endpoint
 from ._errors import Invalid
 from ._tls import Tls
-from ._wire import KEY_MAX
+from ._wire import KEY_MAX, VALUE_MAX
 
 SHARED = 65535  #: The `limit` of a read lock: admits any number of readers, but no exclusive holder (limit 1).
 
 Seconds = Union[float, timedelta]
+Value = Union[bytes, bytearray, memoryview, str]
 File = Union[str, "os.PathLike[str]", None]
 
 
@@ -31,6 +32,34 @@ def key_of(key: str) -> bytes:
         data = b""
     if not 0 < len(data) <= KEY_MAX or b"\n" in data:
         raise Invalid(f"key must be 1 to {KEY_MAX} bytes of UTF-8 without a line feed, not {key!r:.80}")
+    return data
+
+
+def keys_of(keys: Iterable[str]) -> list[bytes]:
+    """Returns the distinct keys."""
+    if isinstance(keys, (str, bytes)) or not isinstance(keys, Iterable):
+        raise Invalid(f"keys must be a list of str, not {type(keys).__name__}")
+    found: dict[bytes, None] = {}
+    for key in keys:
+        found[key_of(key)] = None
+        if len(found) > limits.KEYS_MAX:
+            break
+    if not 0 < len(found) <= limits.KEYS_MAX:
+        raise Invalid(f"a lock set must have 1 to {limits.KEYS_MAX} keys")
+    return list(found)
+
+
+def value_of(value: Value | None) -> bytes:
+    if value is None:
+        return b""
+    if not isinstance(value, (bytes, bytearray, memoryview, str)):
+        raise Invalid(f"value must be bytes or a str, not {type(value).__name__}")
+    try:
+        data = value.encode() if isinstance(value, str) else bytes(value)
+    except UnicodeEncodeError:
+        raise Invalid("value cannot be encoded as UTF-8: pass bytes instead") from None
+    if len(data) > VALUE_MAX:
+        raise Invalid(f"value must be at most {VALUE_MAX} bytes, not {len(data)}")
     return data
 
 

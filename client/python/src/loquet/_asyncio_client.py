@@ -7,11 +7,12 @@ import functools
 import inspect
 import sys
 import weakref
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from ._arguments import SHARED, Seconds, checked_int, key_of, milliseconds, token_of
-from ._asyncio_lock import Acquiring, AsyncLock, check_loop
+from ._arguments import SHARED, Seconds, Value, checked_int, key_of, keys_of, milliseconds, token_of, value_of
+from ._asyncio_election import AsyncElection
+from ._asyncio_lock import Acquiring, AsyncLock, AsyncLockSet, check_loop
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
@@ -38,22 +39,24 @@ class AsyncClient(BaseClient):
 
     _driver: AsyncDriver | None = None
 
-    def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True) -> Acquiring:
+    def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
+             value: Value | None = None) -> Acquiring[AsyncLock]:
         """Like `Client.lock`, for use with `async with` or `await`.
 
         If the call is cancelled, it leaves the server's queue and releases any grant that arrives late.
         """
         async def acquire() -> AsyncLock:
-            lock, operation, began = self._prepare(key, wait, lease, limit, renew)
+            lock, operation, began = self._prepare(key, wait, lease, limit, renew, value)
             return await lock._obtain(operation, began)
 
         return Acquiring(acquire())
 
     acquire = lock
 
-    async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True) -> AsyncLock | None:
+    async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
+                       value: Value | None = None) -> AsyncLock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, operation, began = self._prepare(key, wait, lease, limit, renew)
+        lock, operation, began = self._prepare(key, wait, lease, limit, renew, value)
         operation.names_holder = False
         try:
             return await lock._obtain(operation, began)
@@ -62,18 +65,36 @@ class AsyncClient(BaseClient):
 
     try_acquire = try_lock
 
-    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int, renew: bool) -> tuple[AsyncLock, Acquire, float]:
+    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int, renew: bool,
+                 value: Value | None) -> tuple[AsyncLock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
             lock = AsyncLock(self, key, lease, checked_int("limit", limit, 1, SHARED), renew)
+            acquire = Acquire(lock._lease, wait_ms, limit, began)
+            if value is not None:
+                acquire.value = value_of(value)
         except LoquetError as error:
             error.key = key if isinstance(key, str) else None
             raise
         if wait_ms and lock._driver.blocks:
             lock._warn_if_waiting_for_itself(asyncio.current_task())
-        return lock, Acquire(lock._lease, wait_ms, limit, began), began
+        return lock, acquire, began
 
-    def adopt(self, key: str, token: int | str, *, lease: Seconds = 30, renew: bool = True) -> Acquiring:
+    def lock_all(self, keys: Iterable[str], *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
+                 value: Value | None = None) -> Acquiring[AsyncLockSet]:
+        """Like `Client.lock_all`, for use with `async with` or `await`."""
+        async def acquire() -> AsyncLockSet:
+            began, wait_ms, encoded, data = now(), milliseconds("wait", wait, 0), keys_of(keys), value_of(value)
+            locks = AsyncLockSet(self, encoded[0].decode(), lease, checked_int("limit", limit, 1, SHARED), renew)
+            return await locks._obtain(locks._prepare(encoded, wait_ms, began, data), began)
+
+        return Acquiring(acquire())
+
+    def election(self, key: str, *, lease: Seconds = 30) -> AsyncElection:
+        """Like `Client.election`."""
+        return AsyncElection(self, key, lease)
+
+    def adopt(self, key: str, token: int | str, *, lease: Seconds = 30, renew: bool = True) -> Acquiring[AsyncLock]:
         """Takes over a lock that was acquired elsewhere, by renewing it. Raises Lost if the token does not hold the key."""
         async def adopt() -> AsyncLock:
             number, began = token_of(token), now()
@@ -84,7 +105,7 @@ class AsyncClient(BaseClient):
         return Acquiring(adopt())
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
-               lease: Seconds = 30, limit: int = 1) -> Callable[[F], F]:
+               lease: Seconds = 30, limit: int = 1, value: Value | None = None) -> Callable[[F], F]:
         """Like `Client.locked`, for an `async def`."""
         def decorate(function: F) -> F:
             refuse_generator(function)
@@ -94,14 +115,14 @@ class AsyncClient(BaseClient):
 
             @functools.wraps(function)
             async def guarded(*args: Any, **kwargs: Any) -> Any:
-                async with self.lock(key_for(*args, **kwargs), wait=wait, lease=lease, limit=limit) as lock:
+                async with self.lock(key_for(*args, **kwargs), wait=wait, lease=lease, limit=limit, value=value) as lock:
                     with as_current(lock):
                         return await function(*args, **kwargs)
 
             return cast(F, guarded)
 
         source = KeySource(fixed_key, key, template)
-        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), checked_int("limit", limit, 1, SHARED)
+        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), checked_int("limit", limit, 1, SHARED), value_of(value)
         return decorate
 
     async def who(self, key: str, index: int = 0) -> Holder | None:

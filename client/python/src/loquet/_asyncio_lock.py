@@ -6,19 +6,21 @@ import asyncio
 import sys
 from collections.abc import Coroutine, Generator
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from ._arguments import Seconds, key_of, milliseconds
 from ._async_block import enclosing_generator, is_awaiting
-from ._core.lease import Lease, Renewal
-from ._core.operations import Release
+from ._core.lease import Lease
 from ._core.scheduler import Operation
 from ._errors import Closed, Invalid, LoquetError
 from ._io.aio import AsyncDriver
 from ._lock import AlreadyAcquired, BaseLock
+from ._lock_set import BaseLockSet
 
 if TYPE_CHECKING:
     from ._asyncio_client import AsyncClient
+
+L = TypeVar("L", bound="AsyncLock")
 
 
 def check_loop(driver: AsyncDriver) -> None:
@@ -57,9 +59,9 @@ class AsyncLock(BaseLock):
         self.check()
         check_loop(self._driver)
         try:
-            await self._driver.call(Renewal(self._lease, lease_ms))
+            await self._driver.call(self._new_renewal(self._lease, lease_ms))
         except LoquetError as error:
-            error.key = self.key
+            error.key = error.key or self.key
             raise
 
     async def release(self) -> None:
@@ -78,7 +80,7 @@ class AsyncLock(BaseLock):
                 self._why_not_held()
                 self._raise_loss()
                 raise Closed()
-            await self._driver.call(Release(self._lease))
+            await self._driver.call(self._new_release(self._lease))
         except LoquetError as error:
             self._report_release(error)
             raise
@@ -89,11 +91,11 @@ class AsyncLock(BaseLock):
     def acquire(self, *args: object, **kwargs: object) -> NoReturn:
         """Releases the lock and raises an error that explains the API, like `Lock.acquire`."""
         if not self._body:
-            self._driver.run(Release(self._lease).start)
+            self._driver.run(self._new_release(self._lease).start)
             self._report_release(None)
         raise AlreadyAcquired()
 
-    async def __aenter__(self) -> AsyncLock:
+    async def __aenter__(self: L) -> L:
         self.check()
         check_loop(self._driver)
         if self._body:
@@ -111,14 +113,14 @@ class AsyncLock(BaseLock):
             only_ours = body.uncancel() <= self._cancels_before
         if isinstance(leaving, GeneratorExit) and not self._driver.is_current():
             self._leave_block()  # The garbage collector is closing a coroutine, which can no longer await anything.
-            self._driver.post(Release(self._lease).start)
+            self._driver.post(self._new_release(self._lease).start)
             return
         try:
             await self.release()
         except LoquetError as error:
             self._handle_exit_error(error, None if only_ours and isinstance(leaving, asyncio.CancelledError) else leaving)
 
-    async def _obtain(self, operation: Operation, began: float) -> AsyncLock:
+    async def _obtain(self: L, operation: Operation, began: float) -> L:
         try:
             await self._driver.call(operation)
             if self._driver.reporter.hook:
@@ -151,15 +153,19 @@ class AsyncLock(BaseLock):
         self._body, self._cancelled = body, body.cancel()
 
 
-class Acquiring(Coroutine[Any, Any, AsyncLock]):
+class AsyncLockSet(BaseLockSet, AsyncLock):
+    """A lock on several keys, each with its own token. Losing one key loses the set."""
+
+
+class Acquiring(Coroutine[Any, Any, L]):
     """A coroutine that returns a lock. It can also be used directly in `async with`, without `await`."""
 
-    def __init__(self, coroutine: Coroutine[Any, Any, AsyncLock]) -> None:
+    def __init__(self, coroutine: Coroutine[Any, Any, L]) -> None:
         self._coroutine = coroutine
         # Bypass the method below. KeyboardInterrupt there would end a task, but leave its acquire running.
         self.send = coroutine.send  # type: ignore[assignment]
 
-    def __await__(self) -> Generator[Any, None, AsyncLock]:
+    def __await__(self) -> Generator[Any, None, L]:
         return self._coroutine.__await__()
 
     def send(self, value: Any) -> Any:
@@ -176,7 +182,7 @@ class Acquiring(Coroutine[Any, Any, AsyncLock]):
         self.close()
         raise AlreadyAcquired()
 
-    async def __aenter__(self) -> AsyncLock:
+    async def __aenter__(self) -> L:
         self._lock = await self._coroutine
         return await self._lock.__aenter__()
 

@@ -8,11 +8,12 @@ import os
 import sys
 import threading
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from ._arguments import SHARED, Seconds, checked_int, key_of, milliseconds, token_of
-from ._blocking_lock import Lock, OnLost
+from ._arguments import SHARED, Seconds, Value, checked_int, key_of, keys_of, milliseconds, token_of, value_of
+from ._blocking_election import Election
+from ._blocking_lock import Lock, LockSet, OnLost
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
@@ -36,13 +37,14 @@ class Client(BaseClient):
     """
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
-             renew: bool = True, on_lost: OnLost = None) -> Lock:
+             renew: bool = True, on_lost: OnLost = None, value: Value | None = None) -> Lock:
         """Acquires the key as one of at most `limit` holders. Raises Held if it is still held by others after `wait` seconds.
 
         Unless `renew` is false, the lock is renewed until it is released. If this process dies, the lock is freed after
-        `lease` seconds. If the lock is lost, `on_lost` is called with the error in a separate thread.
+        `lease` seconds. If the lock is lost, `on_lost` is called with the error in a separate thread. Observers
+        of the key see `value`.
         """
-        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost, value)
         try:
             lock._obtain(acquire, began)
             return lock
@@ -55,9 +57,9 @@ class Client(BaseClient):
     acquire = lock
 
     def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
-                 renew: bool = True, on_lost: OnLost = None) -> Lock | None:
+                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None) -> Lock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost, value)
         acquire.names_holder = False
         try:
             lock._obtain(acquire, began)
@@ -72,16 +74,40 @@ class Client(BaseClient):
 
     try_acquire = try_lock
 
-    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int, renew: bool, on_lost: OnLost) -> tuple[Lock, Acquire, float]:
+    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int, renew: bool, on_lost: OnLost,
+                 value: Value | None) -> tuple[Lock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
             lock = Lock(self, key, lease, checked_int("limit", limit, 1, SHARED), renew, on_lost)
+            acquire = Acquire(lock._lease, wait_ms, limit, began)
+            if value is not None:
+                acquire.value = value_of(value)
         except Invalid as error:
             error.key = key if isinstance(key, str) else None
             raise
         if wait_ms and lock._driver.blocks:
             lock._warn_if_waiting_for_itself(threading.get_ident())
-        return lock, Acquire(lock._lease, wait_ms, limit, began), began
+        return lock, acquire, began
+
+    def lock_all(self, keys: Iterable[str], *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
+                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None) -> LockSet:
+        """Like `lock`, for 1 to 64 keys under one deadline. On failure, no key stays held.
+
+        The keys are acquired in a fixed order, so callers with overlapping keys cannot deadlock.
+        """
+        began, wait_ms, encoded, data = now(), milliseconds("wait", wait, 0), keys_of(keys), value_of(value)
+        locks = LockSet(self, encoded[0].decode(), lease, checked_int("limit", limit, 1, SHARED), renew, on_lost)
+        acquire = locks._prepare(encoded, wait_ms, began, data)
+        try:
+            locks._obtain(acquire, began)
+            return locks
+        except BaseException:
+            locks._driver.abandon(acquire)
+            raise
+
+    def election(self, key: str, *, lease: Seconds = 30) -> Election:
+        """Returns the election for a key, without contacting a server. A leader that dies is replaced after `lease` seconds."""
+        return Election(self, key, lease)
 
     def adopt(self, key: str, token: int | str, *, lease: Seconds = 30, renew: bool = True, on_lost: OnLost = None) -> Lock:
         """Takes over a lock that was acquired elsewhere, by renewing it. Raises Lost if the token does not hold the key."""
@@ -97,7 +123,7 @@ class Client(BaseClient):
             raise
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
-               lease: Seconds = 30, limit: int = 1, on_lost: OnLost = None) -> Callable[[F], F]:
+               lease: Seconds = 30, limit: int = 1, on_lost: OnLost = None, value: Value | None = None) -> Callable[[F], F]:
         """Returns a decorator that runs each call of a function under a lock. `loquet.current_lock()` returns that lock.
 
         A str key is used as it is. To derive the key from the call, pass a `template` such as "users/{user_id}", or as
@@ -111,7 +137,8 @@ class Client(BaseClient):
 
             @functools.wraps(function)
             def guarded(*args: Any, **kwargs: Any) -> Any:
-                with self.lock(key_for(*args, **kwargs), wait=wait, lease=lease, limit=limit, on_lost=on_lost) as lock, as_current(lock):
+                name = key_for(*args, **kwargs)
+                with self.lock(name, wait=wait, lease=lease, limit=limit, on_lost=on_lost, value=value) as lock, as_current(lock):
                     result = function(*args, **kwargs)
                     refuse_unstarted(function, result)
                     return result
@@ -119,7 +146,7 @@ class Client(BaseClient):
             return cast(F, guarded)
 
         source = KeySource(fixed_key, key, template)
-        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), checked_int("limit", limit, 1, SHARED)
+        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), checked_int("limit", limit, 1, SHARED), value_of(value)
         return decorate
 
     def who(self, key: str, index: int = 0) -> Holder | None:

@@ -6,7 +6,7 @@ import contextlib
 import os
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, NoReturn, Optional
+from typing import TYPE_CHECKING, NoReturn, Optional, TypeVar
 
 from ._arguments import Seconds, key_of, milliseconds
 from ._clock import now
@@ -17,11 +17,13 @@ from ._errors import Closed, Invalid, LoquetError, Lost, Unavailable
 from ._holder import quoted
 from ._io.blocking import BlockingDriver
 from ._lock import AlreadyAcquired, BaseLock
+from ._lock_set import BaseLockSet
 from ._reporter import check_callback
 
 if TYPE_CHECKING:
     from ._blocking_client import Client
 
+L = TypeVar("L", bound="Lock")
 OnLost = Optional["Callable[[Lost], object]"]
 
 
@@ -51,7 +53,7 @@ class Lock(BaseLock):
             if not self._driver.is_disowned():
                 self._driver.relay()
             event = self._events.setdefault(os.getpid(), threading.Event())
-        if self._why_not_held() and self._lease.loss and not event.is_set():
+        if self._why_not_held() and self._is_lost() and not event.is_set():
             event.set()
         return event
 
@@ -61,11 +63,12 @@ class Lock(BaseLock):
         self.check()
         try:
             if self._driver.is_interrupted():
-                self._renew_with_spare(lease_ms or self._lease.lease_ms)
+                for part in self._lease.parts():
+                    self._renew_with_spare(part, lease_ms or part.lease_ms)
             else:
-                self._driver.call(Renewal(self._lease, lease_ms), own_leases=1)
+                self._driver.call(self._new_renewal(self._lease, lease_ms), own_leases=1)
         except LoquetError as error:
-            error.key = self.key
+            error.key = error.key or self.key
             raise
 
     def release(self) -> None:
@@ -76,7 +79,7 @@ class Lock(BaseLock):
         lease, driver = self._lease, self._driver
         if lease.settled:
             return
-        release = Release(lease)
+        release = self._new_release(lease)
         try:
             self._leave_block()
             if driver.is_disowned():
@@ -107,7 +110,7 @@ class Lock(BaseLock):
                 self.release()
         raise AlreadyAcquired()
 
-    def __enter__(self) -> Lock:
+    def __enter__(self: L) -> L:
         if self._entered:
             self.check()
             raise Invalid("this lock is already in use by a 'with' block")
@@ -120,7 +123,7 @@ class Lock(BaseLock):
             raise
         except BaseException:  # Python will not call __exit__.
             self._leave_block()
-            self._driver.abandon(Release(self._lease))
+            self._driver.abandon(self._new_release(self._lease))
             raise
 
     def __exit__(self, kind: object, leaving: BaseException | None, traceback: object) -> None:
@@ -129,7 +132,7 @@ class Lock(BaseLock):
         except LoquetError as error:
             self._handle_exit_error(error, leaving)
         except BaseException:
-            self._driver.abandon(Release(self._lease))
+            self._driver.abandon(self._new_release(self._lease))
             raise
 
     def _obtain(self, operation: Operation, began: float) -> None:
@@ -144,8 +147,8 @@ class Lock(BaseLock):
     # A signal handler or finalizer may call a method in the middle of one of the driver's iterations. That iteration
     # cannot continue before the method returns, so a spare driver sends the request for a copy of the lease.
 
-    def _copy_lease(self, spare: BlockingDriver) -> Lease:
-        lease = self._lease
+    @staticmethod
+    def _copy_lease(lease: Lease, spare: BlockingDriver) -> Lease:
         copy = Lease(spare.core, lease.key, lease.lease_ms, False)
         copy.token, copy.until, copy.unanswered_ms, copy.capped = lease.token, lease.until, lease.unanswered_ms, lease.capped
         return copy
@@ -153,19 +156,21 @@ class Lock(BaseLock):
     def _release_with_spare(self) -> None:
         lease = self._lease
         was_held = lease.why_not_held(now()) is None
-        lease.released = lease.released or was_held
-        self._driver.post(Release(lease).start)
+        for each in (lease, *lease.parts()):
+            each.released = each.released or was_held
+        self._driver.post(self._new_release(lease).start)
         self._raise_loss()
         # A signal handler may exit the process next. Other threads run only finalizers, which need not wait.
         if was_held and self._driver.in_main_thread():
             spare = self._driver.usable()
-            spare.call(Release(self._copy_lease(spare)))
+            for part in lease.parts():
+                spare.call(Release(self._copy_lease(part, spare)))
 
-    def _renew_with_spare(self, lease_ms: int) -> None:
-        lease, spare = self._lease, self._driver.usable()
+    def _renew_with_spare(self, lease: Lease, lease_ms: int) -> None:
+        spare = self._driver.usable()
         if lease.renewal and lease_ms != lease.lease_ms:
             raise Unavailable(f"cannot change the lease of {quoted(lease.key)} in a signal handler that interrupted its renewal")
-        copy = self._copy_lease(spare)
+        copy = self._copy_lease(lease, spare)
         try:
             spare.call(Renewal(copy, lease_ms))
         finally:
@@ -189,3 +194,7 @@ class Lock(BaseLock):
             except RuntimeError:  # The process is out of threads.
                 with contextlib.suppress(SystemExit):
                     thread.run()
+
+
+class LockSet(BaseLockSet, Lock):
+    """A lock on several keys, each with its own token. Losing one key loses the set."""

@@ -52,6 +52,10 @@ class Invalid(LoquetError, ValueError):
     """The request was not executed: an argument is invalid, or the servers do not support the request."""
 
 
+class Canceled(LoquetError):
+    """The campaign was ended by `Election.cancel`."""
+
+
 class Closed(LoquetError):
     """The client is closed."""
 

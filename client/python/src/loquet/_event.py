@@ -11,7 +11,7 @@ from ._errors import LoquetError
 class Event:
     """Something that happened in a client. Fields that do not apply are None."""
 
-    #: connected, disconnected, acquired, acquire_failed, renewed, renew_failed, lost or released
+    #: connected, disconnected, acquired, acquire_failed, campaign_failed, renewed, renew_failed, lost or released
     kind: str
     key: str | None = None
     token: int | None = field(default=None, repr=False)  #: left out of repr(), because a token authorizes a release

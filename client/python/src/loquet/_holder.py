@@ -58,11 +58,52 @@ class Status:
     holder: Holder | None  #: the holder at the requested index, if there is one
 
 
+@dataclass(frozen=True)
+class Leader:
+    """The oldest holder of a key. `str()` and `repr()` escape the fields, which other clients control."""
+
+    name: str  #: the name that the holder chose; not authenticated
+    identity: str  #: the name in the holder's certificate, or else its address, as seen by the server
+    value: bytes
+    remote_address: str | None = None  #: the holder's address, if `identity` is the name in its certificate
+
+    @property
+    def text(self) -> str:
+        """The value as UTF-8, with U+FFFD for invalid bytes. It is not escaped."""
+        return self.value.decode(errors="replace")
+
+    def __str__(self) -> str:
+        return printable(self.name or self.identity or "another client") + (f" with value {self.text!r}" if self.value else "")
+
+
+@dataclass(frozen=True)
+class ElectionState:
+    """The state of a key at one revision."""
+
+    leader: Leader | None  #: None if the key is free
+    holders: int
+    instance: int  #: identifies the cluster, or one run of a standalone server
+    revision: int  #: increases within an instance
+    reset: bool = False  #: True if the instance has changed since the observer's previous state
+
+
+def _split_name(text: str) -> tuple[str, str, str | None]:
+    names, _, address = text.partition("  ")
+    identity, _, name = names.partition(" ")
+    return name, identity, address or None
+
+
+def parse_state(event: Response) -> ElectionState:
+    """Builds an ElectionState from an event (O)."""
+    _, instance, revision, holders, _, _ = event.numbers
+    name, identity, address = _split_name(event.name)
+    return ElectionState(Leader(name, identity, event.value, address) if holders else None, holders, instance, revision)
+
+
 def parse_status(response: Response) -> Status:
     """Builds a Status from a holder-query (W) response."""
     index, holders, limit, waiters, held_ms, left_ms, _ = response.numbers
-    names, _, address = response.name.partition("  ")
-    identity, _, name = names.partition(" ")
+    name, identity, address = _split_name(response.name)
     held_for = None if held_ms == 2**64 - 1 else held_ms / 1000
-    holder = Holder(name, identity, held_for, left_ms / 1000, holders, limit, waiters, address or None)
+    holder = Holder(name, identity, held_for, left_ms / 1000, holders, limit, waiters, address)
     return Status(holders, waiters, holder if index < holders else None)

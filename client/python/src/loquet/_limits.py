@@ -4,6 +4,7 @@ REQUEST_TIMEOUT = 5.0  # timeout of a release, a renewal, or an acquire without 
 CANCEL_MARGIN = 1.25  # how long to wait for the response to a cancel
 RESPONSE_MIN = 0.5  # minimum wait before a server counts as slow; a lost packet costs at least 0.2 s
 HOLDER_QUERY = 0.25  # timeout for finding out who holds a key after a failed acquire
+ROLLBACK = 0.25  # how long a failed acquire of several keys waits for the releases of those that it got
 CLOSE = 2.0  # how long close() waits for pending requests
 
 DIAL = 2.0  # connect timeout; allows for one lost SYN
@@ -19,6 +20,10 @@ RECONNECT_JITTER = 0.25  # After a server fails, waiting acquires spread their n
 # A silent server is pinged after PING_AFTER, and considered dead after a further PING_TIMEOUT.
 PING_AFTER, PING_TIMEOUT = 2.0, 5.0
 INSTANCE_CHECK = 2.0  # If servers report different cluster instance IDs, each has this long to answer a ping.
+INSTANCE_RECHECK = 0.5  # how often an observer repeats that check while it withholds an event
+RETRY_MIN, RETRY_LONGEST = 0.05, 1.0  # delay before a watch or campaign starts again
+STABLE = 2.0  # An attempt that lasted this long resets that delay.
+NOTICE_AFTER = 1.0  # A lock is watched once it has been held this long, so that short locks cause no extra traffic.
 SWEEP = 0.25  # interval between checks for silent servers and idle connections
 # Maximum waiting acquires per connection. Closing a connection to abort one wait aborts all waits on it.
 WAITS_PER_CONNECTION = 8
@@ -33,6 +38,7 @@ EPSILON = 1e-6  # A remaining time below this counts as over, so that rounding c
 EVENTS_MAX = 10_000  # If a hook falls this far behind, the oldest events are dropped.
 
 ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
+KEYS_MAX = 64  # in one lock set
 DAY = 86400  # maximum wait and lease
 # The longest wait or lease that the basic acquire (A) and renew (K) frames can encode. A longer lease is first acquired
 # for FIRST_LEASE_MS and then extended.

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import os
-from typing import NoReturn
+from collections.abc import Callable
+from typing import NoReturn, Optional
 
 from . import _limits as limits
 from ._clock import now
-from ._core.lease import Lease
+from ._core.lease import Lease, Renewal
+from ._core.operations import Release
+from ._core.scheduler import Operation
 from ._errors import Invalid, LoquetError, Lost
 from ._event import Event
 from ._holder import quoted
@@ -28,11 +31,13 @@ class BaseLock:
 
     _block: tuple[bytes, object] | None = None  # this lock's entry in Driver.blocks
     _acquired_at = 0.0  # set only if there is a hook, and only until the release has been reported
+    _new_release: type[Release] = Release
+    _new_renewal: Callable[[Lease, Optional[int]], Operation] = Renewal
 
     def __init__(self, driver: Driver, lease: Lease, limit: int) -> None:
         self._driver = driver
         self._lease = lease
-        self._limit = limit
+        self._limit = lease.limit = limit
         lease.holder = self
 
     @property
@@ -60,11 +65,17 @@ class BaseLock:
             raise self._lease.error(why)
 
     def __repr__(self) -> str:
-        state = "held" if self.held else "lost" if self._lease.loss else "released"
-        return f"<loquet.{type(self).__name__} {quoted(self._lease.key)} {state}>"
+        state = "held" if self.held else "lost" if self._is_lost() else "released"
+        return f"<loquet.{type(self).__name__} {self._subject()} {state}>"
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("cannot copy or pickle a lock: pass its key and token to adopt() instead")
+
+    def _subject(self) -> str:
+        return quoted(self._lease.key)
+
+    def _is_lost(self) -> bool:
+        return self._lease.loss is not None
 
     def _why_not_held(self) -> str | None:
         driver, lease, time = self._driver, self._lease, now()
@@ -100,14 +111,14 @@ class BaseLock:
     def _report_acquire(self, began: float, error: LoquetError | None) -> None:
         """Completes the error of a failed acquire, and reports the outcome to the hook."""
         if error:
-            error.key = self.key
+            error.key = error.key or self.key
         if self._driver.reporter.hook:
             self._acquired_at = now()
             self._report("acquire_failed" if error else "acquired", self._acquired_at - began, error)
 
     def _report_release(self, error: LoquetError | None) -> None:
         if error:
-            error.key = self.key
+            error.key = error.key or self.key
         if acquired_at := self._acquired_at:
             self._acquired_at = 0.0
             self._report("released", now() - acquired_at, error)
@@ -115,8 +126,11 @@ class BaseLock:
     def _report(self, kind: str, duration: float, error: LoquetError | None) -> None:
         if not self._driver.is_disowned():
             self._driver.deliver_events()
-            token = None if kind == "acquire_failed" else self.token
-            self._driver.reporter.report(Event(kind, self.key, token, self._lease.server(), duration, error))
+            for event in self._events_of(kind, duration, error):
+                self._driver.reporter.report(event)
+
+    def _events_of(self, kind: str, duration: float, error: LoquetError | None) -> list[Event]:
+        return [Event(kind, self.key, None if kind == "acquire_failed" else self.token, self._lease.server(), duration, error)]
 
     def _handle_exit_error(self, error: LoquetError, leaving: BaseException | None) -> None:
         """Handles a failed release at the end of a `with` block.
@@ -125,6 +139,6 @@ class BaseLock:
         with Lost, a process exit or a cancellation. Other errors are only logged.
         """
         if not isinstance(error, Lost):
-            logger.warning("%s may stay locked until its lease expires: %s", quoted(self._lease.key), error)
+            logger.warning("%s may stay locked until its lease expires: %s", self._subject(), error)
         elif leaving is None or (isinstance(leaving, Exception) and not isinstance(leaving, Lost)):
             raise error from leaving

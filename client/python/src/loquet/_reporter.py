@@ -41,6 +41,8 @@ class Reporter:
             self._log(logging.INFO, "reconnected to %s", event.server)
         elif event.kind == "renew_failed":
             self._log(logging.WARNING, "cannot renew %s: %s", quoted((event.key or "").encode()), event.error)
+        elif event.kind == "campaign_failed":
+            self._log(logging.WARNING, "the campaign for %s continues after an error: %s", quoted((event.key or "").encode()), event.error)
         elif event.kind == "lost":
             self._log(logging.ERROR, "%s", event.error)
         # The hook is not told about the locks that it acquires itself, which would recurse without end.

@@ -7,11 +7,14 @@ from typing import NamedTuple
 
 KEY_MAX = 1024
 NAME_MAX = 200
+VALUE_MAX = 1024
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 
 READY_EXPIRED = 2  # the readiness in an INFO frame once the connection's certificate has expired
 F_NO_RIGHT, F_RANGE, F_LEVEL, F_NO_LEADER, F_STOPPING, F_QUARANTINE = range(1, 7)
+F_MAX_WATCHES = 13
+WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = range(3)  # the modes of a watch
 E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE, E_CONNECTION_QUOTA = 6, 7, 10, 11, 12
 # A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
 LIMITS = {7: "this client's identity has reached its lock quota (lock_quota)",
@@ -26,8 +29,8 @@ def _headers(**layouts: str) -> dict[str, Struct]:
     return {op: Struct(">" + layout) for op, layout in layouts.items()}
 
 
-REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H")
-RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB")
+REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H", V="IIHQH", O="BQ", U="Q")
+RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB", O="QQQHBH")
 # By the first byte of a response: its opcode, how to unpack its header, the length of both, and its longest key.
 _LAYOUTS = {ord(op): (op, header.unpack_from, 1 + header.size, 0 if op in "PD" else KEY_MAX) for op, header in RESPONSES.items()}
 _new_tuple = tuple.__new__  # twice as fast as calling Response()
@@ -41,10 +44,12 @@ class Response(NamedTuple):
     op: str
     numbers: tuple[int, ...]  # the header fields, in wire order
     key: bytes  # the key, or the text of an ERROR or INFO frame; valid UTF-8
-    name: str  # the holder's name; set only in the response to a holder query (W)
+    name: str  # the holder's name; set only in the response to a holder query (W) and in an event (O)
+    value: bytes = b""  # the holder's value; set only in an event
 
 
 def encode(op: str, key: bytes, *numbers: int) -> bytes:
+    """For V, `key` is the value followed by the key."""
     return op.encode() + REQUESTS[op].pack(*numbers) + key + b"\n"
 
 
@@ -73,10 +78,12 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
     if size < name_at:
         return None
     numbers = unpack(data, at + 1)
-    if op == "W":
-        if numbers[-1] > NAME_MAX:
-            raise ProtocolError("a name that is too long")
-        key_at += numbers[-1]
+    if has_holder := op in "WO":
+        name_size, value_size = numbers[-2:] if op == "O" else (numbers[-1], 0)
+        if name_size > NAME_MAX or value_size > VALUE_MAX:
+            raise ProtocolError(f"a {'name' if name_size > NAME_MAX else 'value'} that is too long")
+        value_at = name_at + name_size
+        key_at = value_at + value_size
     last = key_at + key_max
     end = data.find(b"\n", key_at, last + 1)
     if end < 0:
@@ -88,6 +95,8 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
         raise ProtocolError("an empty key")
     try:
         key.decode()
-        return _new_tuple(Response, (op, numbers, key, data[name_at:key_at].decode() if op == "W" else "")), end + 1
+        if has_holder:
+            return Response(op, numbers, key, data[name_at:value_at].decode(), data[value_at:key_at]), end + 1
+        return _new_tuple(Response, (op, numbers, key, "", b"")), end + 1
     except UnicodeDecodeError:
         raise ProtocolError("text that is not UTF-8") from None

@@ -21,7 +21,8 @@ def write(number, word, **fields):
 
 
 def write_error(number, error):
-    write(number, "denied" if isinstance(error, loquet.Denied) else type(error).__name__.lower(), text=error)
+    words = {loquet.TlsError: "denied", loquet.Canceled: "cancelled"}
+    write(number, words.get(type(error), type(error).__name__.lower()), text=error)
 
 
 def settings(fields):
@@ -29,13 +30,38 @@ def settings(fields):
     return {**given, "tls": True} if fields.get("tls") == "1" else given
 
 
+def value(fields):
+    return bytes.fromhex(fields.get("value", ""))
+
+
+def election(client, fields):
+    return client.election(fields["key"], lease=int(fields.get("lease", 30000)) / 1000)
+
+
 def acquire_call(client, word, fields):
-    """Returns the client method and its arguments for an acquire, try or adopt command."""
-    common = {"key": fields["key"], "lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1"}
+    """Returns the client method and its arguments for an acquire, acquire_all, try or adopt command."""
+    common = {"lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1"}
     if word == "adopt":
-        return client.adopt, {**common, "token": fields["token"]}
-    method = client.lock if word == "acquire" else client.try_lock
-    return method, {**common, "wait": int(fields.get("wait", 0)) / 1000, "limit": int(fields["limit"])}
+        return client.adopt, {**common, "key": fields["key"], "token": fields["token"]}
+    common.update(wait=int(fields.get("wait", 0)) / 1000, limit=int(fields["limit"]), value=value(fields))
+    if word == "acquire_all":
+        return client.lock_all, {**common, "keys": fields["keys"].split("\n")}
+    return client.lock if word == "acquire" else client.try_lock, {**common, "key": fields["key"]}
+
+
+def lock_fields(lock, fields):
+    if "keys" in fields:
+        return {"tokens": ",".join(str(lock.tokens[key]) for key in fields["keys"].split("\n"))}
+    return {"token": lock.token}
+
+
+def state_fields(state):
+    leader = {"name": state.leader.name, "value": state.leader.value.hex()} if state.leader else {}
+    return {"holders": state.holders, "instance": state.instance, "revision": state.revision, **leader}
+
+
+def write_event(number, state):
+    write("*", "event", call=number, reset=int(state.reset), **state_fields(state))
 
 
 def check_fields(lock):

@@ -23,14 +23,33 @@ async def work(name, lock, done):
 
 
 async def take(client, word, fields):
-    method, arguments = line_protocol.acquire_call(client, word, fields)
+    if word == "campaign":
+        method, arguments = line_protocol.election(client, fields).campaign, {"value": line_protocol.value(fields)}
+    else:
+        method, arguments = line_protocol.acquire_call(client, word, fields)
     lock = locks[fields["lock"]] = await method(**arguments)
     if lock is None:
         return "none", {"text": "None"}
-    if arguments["renew"]:
+    if arguments.get("renew", True):
         done = asyncio.Event()
         bodies[lock] = done, asyncio.create_task(work(fields["lock"], lock, done))
-    return "ok", {"token": lock.token}
+    return "ok", line_protocol.lock_fields(lock, fields)
+
+
+async def lead(number, client, fields):
+    async def term(leadership):
+        line_protocol.write("*", "elected", call=number, token=leadership.token)
+        try:
+            await asyncio.Event().wait()
+        finally:
+            line_protocol.write("*", "deposed", call=number)
+
+    await line_protocol.election(client, fields).run(line_protocol.value(fields), term)
+
+
+async def observe(number, client, fields):
+    async for state in line_protocol.election(client, fields).observe():
+        line_protocol.write_event(number, state)
 
 
 async def pairs(client, fields):
@@ -45,20 +64,26 @@ async def pairs(client, fields):
     return sum(await asyncio.gather(*map(caller, range(int(fields["callers"])))))
 
 
-async def do(word, fields):
+async def do(number, word, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
-    if word in ("acquire", "try", "adopt"):
+    if word in ("acquire", "acquire_all", "try", "adopt", "campaign"):
         return await take(client, word, fields)
     if word == "check":
         return "ok", line_protocol.check_fields(lock)
     if word == "who":
         return "ok", line_protocol.status_fields(await client.status(fields["key"]))
+    if word == "leader":
+        return "ok", line_protocol.state_fields(await line_protocol.election(client, fields).leader())
     if word == "pairs":
         return "ok", {"pairs": await pairs(client, fields)}
     if word == "open":
         clients[fields["client"]] = loquet.AsyncClient(**line_protocol.settings(fields))
     elif word == "close":
         await client.aclose()
+    elif word == "lead":
+        await lead(number, client, fields)
+    elif word == "observe":
+        await observe(number, client, fields)
     elif word == "block":
         for _ in range(0, int(fields["time"]), int(fields["step"])):
             time.sleep(int(fields["step"]) / 1000)
@@ -93,7 +118,7 @@ async def main():
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     async for line in reader:
         number, word, fields = line_protocol.parse(line)
-        calls[number] = asyncio.create_task(do(word, fields))
+        calls[number] = asyncio.create_task(do(number, word, fields))
         calls[number].add_done_callback(functools.partial(report, number))
     os._exit(0)
 

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import line_protocol
 import loquet
 
-clients, locks = {}, {}
+clients, locks, elections = {}, {}, {}
 
 
 def pairs(client, fields):
@@ -32,16 +32,42 @@ def block(lock, fields):
         lock.check()
 
 
-def do(word, fields):
+def report_loss(fields):
+    return lambda error: line_protocol.write("*", "lost", lock=fields["lock"], text=error)
+
+
+def elect(number, word, fields):
+    def term(leadership):
+        line_protocol.write("*", "elected", call=number, token=leadership.token)
+        leadership.lost.wait()
+        line_protocol.write("*", "deposed", call=number)
+
+    if word == "campaign":
+        lock = locks[fields["lock"]] = elections[number].campaign(line_protocol.value(fields), on_lost=report_loss(fields))
+        return "ok", {"token": lock.token}
+    if word == "lead":
+        elections[number].run(line_protocol.value(fields), term)
+    else:
+        for state in elections[number].observe():
+            line_protocol.write_event(number, state)
+    return "cancelled", {"text": "returned"}
+
+
+def do(number, word, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
-    if word in ("acquire", "try", "adopt"):
+    if word in ("acquire", "acquire_all", "try", "adopt"):
         method, arguments = line_protocol.acquire_call(client, word, fields)
         if arguments["renew"]:
-            arguments["on_lost"] = lambda error: line_protocol.write("*", "lost", lock=fields["lock"], text=error)
+            arguments["on_lost"] = report_loss(fields)
         lock = locks[fields["lock"]] = method(**arguments)
-        return ("ok", {"token": lock.token}) if lock else ("none", {"text": "None"})
+        return ("ok", line_protocol.lock_fields(lock, fields)) if lock else ("none", {"text": "None"})
+    if number in elections:
+        return elect(number, word, fields)
     if word == "cancel":
-        return "unsupported", {"text": "only a signal interrupts a blocking call"}
+        if fields["call"] not in elections:
+            return "unsupported", {"text": "only a signal interrupts a blocking acquire"}
+        elections[fields["call"]].cancel()
+        return "ok", {}
     return "ok", {
         "open": lambda: clients.update({fields["client"]: loquet.Client(**line_protocol.settings(fields))}),
         "close": lambda: client.close(),
@@ -50,18 +76,28 @@ def do(word, fields):
         "check": lambda: line_protocol.check_fields(lock),
         "block": lambda: block(lock, fields),
         "who": lambda: line_protocol.status_fields(client.status(fields["key"])),
+        "leader": lambda: line_protocol.state_fields(line_protocol.election(client, fields).leader()),
         "pairs": lambda: {"pairs": pairs(client, fields)},
     }[word]() or {}
 
 
 def run(number, word, fields):
     try:
-        result, values = do(word, fields)
+        result, values = do(number, word, fields)
         line_protocol.write(number, result, **values)
     except loquet.LoquetError as error:
         line_protocol.write_error(number, error)
 
 
+def start(number, word, fields):
+    try:
+        if word in ("campaign", "lead", "observe"):  # The next command may cancel this one.
+            elections[number] = line_protocol.election(clients[fields["client"]], fields)
+        threading.Thread(target=run, args=(number, word, fields), daemon=True).start()
+    except loquet.LoquetError as error:
+        line_protocol.write_error(number, error)
+
+
 for line in sys.stdin.buffer:
-    threading.Thread(target=run, args=line_protocol.parse(line), daemon=True).start()
+    start(*line_protocol.parse(line))
 os._exit(0)

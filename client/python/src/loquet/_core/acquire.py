@@ -21,6 +21,8 @@ class Acquire(Operation):
     """Fills in and monitors `lease`, or fails."""
 
     delays_close = False
+    aborts_on_close = True
+    value = b""
     names_holder = True  # Whether to query the holder for the Held error.
     _cancelled = False
 
@@ -38,6 +40,8 @@ class Acquire(Operation):
         lease, scheduler, deadline, core = self.lease, self.scheduler, self._deadline, self.lease.core
         lease_ms, waits = lease.lease_ms, self._wait_ms > 0
         op = "A" if self._limit == 1 and self._wait_ms <= limits.BASIC_MAX_MS and fits_basic_frame(lease_ms) else "S"
+        if self.value:
+            op = "V"
         if lease_ms > limits.BASIC_MAX_MS:
             yield from self._check_long_lease()
             lease_ms = limits.FIRST_LEASE_MS
@@ -45,7 +49,7 @@ class Acquire(Operation):
             if core.closed:
                 raise Closed()
             request = self._request = Request(self, op, next(core.owners), lease.key, deadline)
-            request.lease_ms, request.limit, request.waits = lease_ms, self._limit, waits
+            request.lease_ms, request.limit, request.waits, request.value = lease_ms, self._limit, waits, self.value
             request.policy = _UNLESS_DENIED if waits else _ONE_ROUND
             core.pool.submit(request)
             while request.is_open and scheduler.now < deadline:

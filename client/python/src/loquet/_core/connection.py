@@ -6,20 +6,20 @@ The driver appends received bytes to `input` and removes sent bytes from `output
 from __future__ import annotations
 
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from .. import _limits as limits
 from .. import _wire as wire
-from .._errors import Denied, Invalid, TlsError, Unavailable, Unknown
+from .._errors import Busy, Denied, Invalid, TlsError, Unavailable, Unknown
 from .._holder import printable, quoted
 from .instance_conflict import INSTANCE_CONFLICT, conflict
-from .request import Failure, Request, RetryPolicy
+from .request import Failure, Request, RetryPolicy, WatchRequest
 from .servers import Server
 
 if TYPE_CHECKING:
     from .pool import Pool
 
-_REQUEST_OPS_BY_RESPONSE = {"A": "AS", "T": "AS", "B": "AS", "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W"}
+_REQUEST_OPS_BY_RESPONSE = {"A": "ASV", "T": "ASV", "B": "ASV", "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W", "O": "O"}
 _REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
             wire.F_QUARANTINE: "reports that the cluster is in quarantine: "
                                "locks granted before its restore or restart may still be held"}
@@ -27,6 +27,7 @@ _CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no lead
                   wire.E_CERTIFICATE: "no longer accepts the certificate of this connection",
                   wire.E_CONNECTION_QUOTA: "closed the connection: "
                                            "this client's identity has reached its connection quota (connection_quota)"}
+_MOVED = Failure(Unavailable, "the watch is moving to another connection")
 
 
 class Connection:
@@ -35,6 +36,8 @@ class Connection:
         self.input, self.output = bytearray(), bytearray()
         # Pending requests, oldest first, indexed by the number (such as an owner or token) and key that a response echoes.
         self._sent: dict[tuple[int, bytes], list[Request]] = {}
+        # Live watches, by ID. They are not part of `load`, because they never complete and can move to another connection.
+        self.watches: dict[int, WatchRequest] = {}
         self._identity: str | None = None
         self.received_at: float = -inf
         self.round_trip = 0.0  # the duration of the last ping or probe
@@ -43,7 +46,7 @@ class Connection:
         self.silent_since = self._scheduler.running  # when data last arrived, or when the connection last went from idle to busy
         self.opens_by = self._scheduler.running + limits.DIAL  # the end of the current stage of connecting
         self.instance: int = 0  # the cluster's instance ID; 0 if absent or not yet known
-        self._level = 0
+        self.level = 0
         self._querying_reason = False  # True while the handshake waits for the server to say why it is not ready.
         self._interrupted = False  # After an interruption, a response may be handled a second time.
         self.load = 0  # the number of sent requests that a caller is still waiting for
@@ -148,6 +151,7 @@ class Connection:
             for request in requests:
                 request.fail(failure)
         self._sent.clear()
+        self.end_watches()
         self.server.dials -= not self.established
         self._pool.changed[self] = None
         self._pool.connections.remove(self)
@@ -156,6 +160,7 @@ class Connection:
         self.usable, self.retired = False, True
         if not self.load:
             self.close()
+        self.end_watches()
 
     def recover(self) -> None:
         """Retires the connection after an interruption. Its pending requests still get their responses."""
@@ -191,13 +196,19 @@ class Connection:
         pool, scheduler = self._pool, self._scheduler
         if scheduler.now >= request.deadline:
             request.fail(pool.servers.explain())
+        elif self.level < 3 and request.op in "VO":
+            pool.level = self.level
+            request.fail(Failure(Invalid, self.describe("does not support values and watches, which require feature level 3: "
+                                                        "upgrade all servers, then raise the level"), too_old=True))
         elif not self.has_info and request.op in "SLW":
             request.fail(Failure(Invalid, self.describe("is too old: shared locks, holder queries, fractional leases "
                                                         "and times above 255 s require Loquet 0.2.0")))
-        elif pool.may_conflict and request.op in "AS" and conflict(pool.connections):
+        elif pool.may_conflict and request.op in "ASV" and conflict(pool.connections):
             request.fail(INSTANCE_CONFLICT)
+        elif request.streams:
+            self._start_watch(cast(WatchRequest, request))
         else:
-            if request.extend_ms is not None and self._level >= 3:
+            if request.extend_ms is not None and self.level >= 3:
                 request.op, request.lease_ms = "X", request.extend_ms
             if not self.load:
                 self.silent_since = scheduler.running
@@ -222,6 +233,39 @@ class Connection:
             if self.retired:
                 self.retire()
 
+    # Watches.
+
+    def _start_watch(self, request: WatchRequest) -> None:
+        if not self.load and not self.watches:
+            self.silent_since = self._scheduler.running
+        self._pool.sweep_soon()
+        self.watches[request.number] = request
+        request.connection = self
+        self.write(request.frame())
+
+    def unwatch(self, request: WatchRequest) -> None:
+        is_live = request.is_open
+        request.fail(_MOVED)
+        # A retired connection closes soon. If its certificate has expired, a request would also end the pending ones.
+        if self.watches.pop(request.number, None) and is_live and not self.retired:
+            self.write(wire.encode("U", request.key, request.number))
+
+    def end_watches(self) -> None:
+        for request in list(self.watches.values()):
+            self.unwatch(request)
+
+    def _handle_watch_response(self, response: wire.Response, number: int) -> None:
+        request = self.watches.get(number)
+        if not request or request.key != response.key:
+            return  # The response was on its way when the watch ended.
+        if response.op == "F":
+            self._handle_failed(request, response.numbers[1])
+            self.watches.pop(number, None)
+        else:
+            self.server.backoff = limits.BACKOFF_MIN
+            request.on_event(response, not request.has_event)
+            request.has_event = True
+
     # Handling responses.
 
     def _handle_notification(self, response: wire.Response) -> None:
@@ -229,14 +273,14 @@ class Connection:
             self._handle_error(response.numbers[0], printable(response.key.decode()))
             return
         if response.op == "I":
-            self.has_info, self._level, self.ready = True, response.numbers[0], response.numbers[1] != 0
+            self.has_info, self.level, self.ready = True, response.numbers[0], response.numbers[1] != 0
             if self.established and response.numbers[1] == wire.READY_EXPIRED:
                 self.expired = self.retired = True
         elif self.established or response.numbers[0] == wire.PROBE_3:
             return
         elif response.numbers[0] != wire.PROBE:
             raise wire.ProtocolError("an unexpected pong")
-        elif not self.ready and self._level >= 3 and (key := self._pool.queued_key()):
+        elif not self.ready and self.level >= 3 and (key := self._pool.queued_key()):
             self._querying_reason = True
             # Ask why the server is not ready. Renewing token 0 changes nothing, and the FAILED response has the reason.
             self.write(wire.encode("X", key, 0, 0))
@@ -284,20 +328,22 @@ class Connection:
             self.fail(f"closed the connection with error {code}: {text}")
 
     def _handle_response(self, response: wire.Response) -> None:
-        op, numbers, key, _ = response
+        op, numbers, key, _, _ = response
         ops = chr(numbers[0]) if op == "F" else _REQUEST_OPS_BY_RESPONSE[op]
-        place = numbers[0 if op == "W" else -1], key
+        place = numbers[0 if op in "WO" else -1], key
         requests = self._sent.get(place, [])
         for request in requests:
             if request.op in ops:
                 break
         else:
-            if self._interrupted:
-                return
-            raise wire.ProtocolError("a response that matches no request")
+            if ops == "O":
+                self._handle_watch_response(response, place[0])
+            elif not self._interrupted:
+                raise wire.ProtocolError("a response that matches no request")
+            return
         if request.is_open and not request.abandoned:
             self.load -= 1
-        if op == "F" and not (request.op in "AS" and numbers[1] in wire.LIMITS):
+        if op == "F" and not (request.op in "ASV" and numbers[1] in wire.LIMITS):
             self._handle_failed(request, numbers[1])
         else:
             if request.unwanted and op == "A":
@@ -313,8 +359,12 @@ class Connection:
 
     def _handle_failed(self, request: Request, reason: int) -> None:
         if reason == wire.F_NO_RIGHT:
-            right = "see" if request.op == "W" else "lock"
+            right = "see" if request.op in "WO" else "lock"
             request.fail(Failure(Denied, f"{self._identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}"))
+        elif reason == wire.F_MAX_WATCHES and request.op == "O":
+            request.fail(Failure(Busy, self.describe(f"has reached its limit on watches and cannot watch {quoted(request.key)}")))
+        elif reason == wire.F_RANGE and request.op == "O":
+            request.fail(Failure(Invalid, self.describe("does not support this kind of watch")))
         elif reason == wire.F_RANGE:
             request.fail(Failure(Invalid, self.describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)")))
         elif reason == wire.F_LEVEL:
@@ -322,7 +372,8 @@ class Connection:
         else:
             failure = Failure(Unavailable, self.describe(_REASONS.get(reason, f"refused the request (reason {reason})")), reached=True)
             request.fail(failure)
-            if request.policy is not RetryPolicy.ONE_ROUND and self.usable:
+            is_hint = request.streams and request.policy is RetryPolicy.ENDLESS  # It must not delay any call.
+            if request.policy is not RetryPolicy.ONE_ROUND and not is_hint and self.usable:
                 # Stop using this connection until the server reports that it is ready. The caller retries the request.
                 self.ready = self.usable = False
                 self._pool.report_failure(self, failure)

@@ -6,6 +6,7 @@ import itertools
 from collections import deque
 from typing import Any
 
+from .. import _limits as limits
 from .lease import Lease
 from .operations import BackgroundRelease
 from .pool import Config, Pool
@@ -21,6 +22,8 @@ class Core:
         self.owners = itertools.count(config.rng.getrandbits(62))
         self.leases: dict[bytes, dict[Lease, None]] = {}  # the monitored leases, by key
         self.losses: deque[Any] = deque()  # Output for the driver: the `holder` of each lease that was lost.
+        self.watches: dict[Operation, None] = {}  # the operations that may run for ever without a caller
+        self.notice_after = limits.NOTICE_AFTER  # A driver that must not read between renewals sets infinity.
         self.closed = False
         self.nobody = Operation()  # stands in for the finished operation of a completed request
         self.nobody.done = True

@@ -12,6 +12,7 @@ Any thread may call `why_not_held` and `error`, and read attributes. Everything 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from math import inf
 from typing import TYPE_CHECKING, Any
 
@@ -22,9 +23,11 @@ from .._holder import quoted
 from .idempotent import IdempotentRequest
 from .request import Request, RetryPolicy
 from .scheduler import Operation, Steps, Timer
+from .watch import LossNotice
 
 if TYPE_CHECKING:
     from .core import Core
+    from .lease_set import LeaseSet
 
 NOT_HELD = "its lease expired, or another client released it"
 RELEASED = "it was released"
@@ -49,6 +52,11 @@ class Lease(Timer):
     # length, which keeps the current one.
     capped = False
     last_error = ""  # why the last automatic renewal failed
+    limit = 1  # the limit of the grant, or more if it is unknown
+    group: LeaseSet | None = None
+    _notice: LossNotice | None = None
+    _notice_at = inf  # when to start watching the key
+    _hinted = False  # An event has arrived since the last automatic renewal began.
 
     def __init__(self, core: Core, key: bytes, lease_ms: int, renews: bool) -> None:
         self.core = core
@@ -58,6 +66,17 @@ class Lease(Timer):
         self.token = 0
         self.holder: Any = None  # the object to notify of a loss, until monitoring ends
         self.confirmed_by: Request | None = None  # the request that `until` is counted from
+
+    def reset(self, lease_ms: int, holder: Any) -> None:
+        """Forgets a grant that the application never saw, so that another acquire can fill in this lease."""
+        self.stop()
+        self.lease_ms, self.holder, self.token, self.confirmed_by = lease_ms, holder, 0, None
+        self.until = self.renew_at = self.unanswered_ms = inf
+        self.loss, self.released = None, False
+
+    def parts(self) -> Sequence[Lease]:
+        """Returns the lease of each key."""
+        return (self,)
 
     def _valid_seconds(self, lease_ms: float) -> float:
         """Returns how many seconds the lock counts as held, measured from when a lease of `lease_ms` was requested."""
@@ -106,7 +125,19 @@ class Lease(Timer):
         self.core.leases.setdefault(self.key, {})[self] = None
         if self.renews:
             self.core.pool.renewing[self] = None
+            self._notice_at = self.core.scheduler.now + self.core.notice_after
         self.fire()
+
+    def stop_renewing(self) -> None:
+        self.renews, self._notice_at = False, inf
+        self.core.pool.renewing.pop(self, None)
+        if self._notice:
+            self._notice.abandon()
+
+    def renew_soon(self) -> None:
+        """Renews now, or else after the renewal that is in flight, whose response may be out of date."""
+        self._hinted = True
+        self.core.scheduler.set(self, self.core.scheduler.now)
 
     def stop(self) -> None:
         self.monitored, self.holder, self.when = False, None, inf
@@ -116,6 +147,8 @@ class Lease(Timer):
             if not leases:
                 del self.core.leases[self.key]
         self.core.pool.renewing.pop(self, None)
+        if self._notice:
+            self._notice.abandon()
         if self.renewal and isinstance(self.renewal, _AutomaticRenewal):
             self.renewal.stop(self.error(self.loss or RELEASED))
 
@@ -125,6 +158,8 @@ class Lease(Timer):
             self.monitored = False
             self.core.losses.append(self.holder)
             self.report("lost", error=self.error(self.loss))
+            if self.group:
+                self.group.lose_member(self)
         self.stop()
 
     def report(self, kind: str, duration: float | None = None, error: LoquetError | None = None) -> None:
@@ -140,13 +175,20 @@ class Lease(Timer):
             self.stop()
         elif why := self.why_not_held(scheduler.now):
             self.lose(why)
+        elif scheduler.now >= self._notice_at:
+            self._notice = self._notice or LossNotice(self)
+            self._notice.start()
+            self._notice_at = inf
+            self.fire()
         elif not self.renews or (self.renewal and not self.renewal.done):
             scheduler.set(self, self.until)
-        elif scheduler.now < self.renew_at:
-            scheduler.set(self, self.renew_at if self.renew_at < self.until else self.until)
+        elif scheduler.now < self.renew_at and not self._hinted:
+            when = self.renew_at if self.renew_at < self._notice_at else self._notice_at
+            scheduler.set(self, when if when < self.until else self.until)
         else:
             self.renewal = _AutomaticRenewal(self)
             self.renewal.start()
+            self._hinted = False
 
     def release_in_background(self) -> None:
         """Releases the lock without waiting for the response."""

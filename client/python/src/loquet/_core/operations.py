@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING
 
 from .. import _limits as limits
 from .._errors import Closed, LoquetError
-from .._holder import Status, parse_status
-from .acquire import Acquire
+from .._holder import ElectionState, Status, parse_state, parse_status
 from .idempotent import IdempotentRequest
 from .lease import NOT_HELD, Lease, Renewal
 from .scheduler import Operation, Steps
@@ -102,6 +101,19 @@ class Query(Operation):
         self.stop(Closed())
 
 
+class ReadState(Operation):
+    state: ElectionState
+
+    def __init__(self, core: Core, key: bytes) -> None:
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.pool, "O", next(core.owners), key)
+
+    def steps(self) -> Steps:
+        self.state = parse_state((yield from self._call.run(self, limits.REQUEST_TIMEOUT)))
+
+    def abandon(self) -> None:
+        self.stop(Closed())
+
+
 class Drain(Operation):
     """Waits briefly for pending cancellations and releases. Does not wait for acquires that still have a caller."""
 
@@ -121,7 +133,7 @@ class Close(Drain):
         core = self._core
         core.closed = True
         for operation in list(self.scheduler.operations):
-            if isinstance(operation, Acquire):
+            if operation.aborts_on_close:
                 operation.abandon()
         for lease in core.all_leases():
             lease.lose("the client was closed")

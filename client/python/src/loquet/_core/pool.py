@@ -1,7 +1,7 @@
 """The connection pool, which routes requests to a ready server.
 
-Waiting acquires use dedicated connections, a few per connection. All other requests share one connection. A request is
-queued if no connection is available, and servers are dialed as long as anything is queued.
+Waiting acquires use dedicated connections, a few per connection. All other requests and all watches share one
+connection. A request is queued if no connection is available, and servers are dialed as long as anything is queued.
 
 Dials race: if a server has not answered within the stagger, the next one is dialed too, and whichever is ready first is
 used. A slow handshake is not aborted, because it would lose its place in the server's TLS handshake queue. An idle
@@ -24,7 +24,7 @@ from .._event import Event
 from .connection import Connection
 from .queue import Queue
 from .request import Failure, Request, RetryPolicy
-from .scheduler import Alarm, Scheduler
+from .scheduler import Alarm, Operation, Scheduler
 from .servers import Address, Endpoint, Server, Servers
 
 _CLOSED = Failure(Closed, str(Closed()))
@@ -48,6 +48,8 @@ class Pool:
         self.connections: list[Connection] = []
         self.queue = Queue()
         self.renewing: dict[object, None] = {}  # the leases that will need a connection for their renewals
+        self.level = 0  # the feature level that a ready server reported last
+        self.awaiting_level: dict[Operation, None] = {}  # to be resumed when that level reaches 3
         # Outputs for the driver.
         self.changed: dict[Connection, None] = {}  # connections that are new, closed, or have output
         self.lookups: deque[Endpoint] = deque()  # The driver resolves these names and calls `resolved`.
@@ -115,10 +117,10 @@ class Pool:
             connection = self._find_for_wait()
         elif not (connection and connection.usable):
             connection = self._choose_shared()
-            if not connection and (request.op not in "AS" or self.scheduler.now < self._share_until):
+            if not connection and (self.queue.lane(request) is self.queue.idempotent or self.scheduler.now < self._share_until):
                 connection = min((each for each in self.connections if each.usable), key=_load, default=None)
         now = self.scheduler.now
-        if connection and now - connection.received_at > limits.PROBE_AFTER and request.op in "AS":
+        if connection and now - connection.received_at > limits.PROBE_AFTER and request.op in "ASV":
             if request.deadline - now >= 3 * connection.round_trip or connection in self._probes:
                 connection.ping()
                 self._probes[connection] = None
@@ -132,6 +134,8 @@ class Pool:
                 # Retire the old shared connection so that it gets no new requests. Otherwise waiting acquires could be
                 # put on it while its earlier requests are still pending.
                 self._shared.retire()
+            elif self._shared:
+                self._shared.end_watches()  # They move to the next shared connection.
             idle = (each for each in self.connections if not each.load and each.usable)
             self._shared = max(idle, key=attrgetter("received_at"), default=None)
         return self._shared
@@ -290,6 +294,10 @@ class Pool:
         """Records that the server of `connection` is ready. Switches to that server if the preferred one is failing or slow."""
         server, first = connection.server, self.servers.rotation[0]
         server.clear_failure()
+        self.level = connection.level
+        if self.level >= 3:
+            self.scheduler.ready.extend(self.awaiting_level)
+            self.awaiting_level.clear()
         if not self._works(first) or (first.dials and first.dialed_at < server.dialed_at):
             self.servers.rotate_to(server)
         server.dialed_at = self.scheduler.running
@@ -353,7 +361,7 @@ class Pool:
             if not connection.established:
                 if running >= connection.opens_by:
                     connection.fail("did not respond in time")
-            elif connection.load or connection.pinged_at != inf:
+            elif connection.load or connection.watches or connection.pinged_at != inf:
                 connection.watch(limits.PING_AFTER, limits.PING_TIMEOUT)
             elif connection is self._shared:
                 continue

@@ -15,14 +15,14 @@ class Queue:
         self.requests: dict[Request, None] = {}
         # Each kind of request needs a different kind of connection, so each has a lane of its own.
         self.idempotent: OrderedDict[Request, None] = OrderedDict()
-        self.attempts: OrderedDict[Request, None] = OrderedDict()  # acquires without a wait
+        self.attempts: OrderedDict[Request, None] = OrderedDict()  # acquires without a wait, and watches
         self.waits: OrderedDict[Request, None] = OrderedDict()
         self.lanes = (self.idempotent, self.attempts, self.waits)
         self._deadlines: list[tuple[float, int, Request]] = []  # a heap, which may still contain removed requests
         self._order = itertools.count()
 
     def lane(self, request: Request) -> OrderedDict[Request, None]:
-        return self.waits if request.waits else self.attempts if request.op in "AS" else self.idempotent
+        return self.waits if request.waits else self.attempts if request.op in "ASV" or request.streams else self.idempotent
 
     def add(self, request: Request) -> None:
         if len(self._deadlines) > 2 * len(self.requests) + 64:

@@ -10,11 +10,12 @@ A request is sent at most once. A retry uses a new Request.
 from __future__ import annotations
 
 import enum
+from collections.abc import Callable
 from math import ceil, inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from .._errors import LoquetError
-from .._wire import Response, encode, encode_acquire, encode_release
+from .._wire import WATCH_ONCE, Response, encode, encode_acquire, encode_release
 from .scheduler import Operation
 
 if TYPE_CHECKING:
@@ -28,6 +29,7 @@ class Failure(NamedTuple):
     text: str
     # Whether a server reported this failure. Such a failure is more informative than a connection error.
     reached: bool = False
+    too_old: bool = False  # The request was not sent, because the server's feature level is too low.
 
 
 class RetryPolicy(enum.Enum):
@@ -40,10 +42,12 @@ class RetryPolicy(enum.Enum):
 
 class Request:
     __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
-                 "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned")
+                 "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value")
+    value: bytes  # set only for V
+    streams = False  # Whether the request has any number of responses.
 
     def __init__(self, operation: Operation, op: str, number: int, key: bytes, deadline: float) -> None:
-        """`number` is the owner ID, token or holder index, depending on `op`. `operation` is resumed at the outcome."""
+        """`number` is the owner ID, token, holder index or watch ID. `operation` is resumed at the outcome."""
         self.operation = operation
         self.op = op
         self.number = number
@@ -77,6 +81,10 @@ class Request:
         left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
         if op == "A":
             return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
+        if op == "O":
+            return encode(op, self.key, WATCH_ONCE, self.number)
+        if op == "V":
+            return encode(op, self.value + self.key, left_ms, self.lease_ms, self.limit, self.number, len(self.value))
         return encode("S", self.key, left_ms, self.lease_ms, self.limit, self.number)
 
     def fail(self, failure: Failure) -> None:
@@ -84,3 +92,18 @@ class Request:
             self.failure = failure
             self.is_open = False
             self.operation.scheduler.ready.append(self.operation)
+
+
+class WatchRequest(Request):
+    """A watch that stays open after its first event. It ends only with a failure, or when it is withdrawn."""
+
+    streams = True
+    has_event = False
+
+    def __init__(self, operation: Operation, number: int, key: bytes, mode: int, on_event: Callable[[Response, bool], None]) -> None:
+        """`on_event` is called with each event, and with whether it is the first."""
+        super().__init__(operation, "O", number, key, inf)
+        self.mode, self.on_event = mode, on_event
+
+    def frame(self) -> bytes:
+        return encode("O", self.key, self.mode, self.number)

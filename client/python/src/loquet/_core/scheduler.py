@@ -7,6 +7,7 @@ which stops while this process is stalled. A stall shows as an iteration that st
 from __future__ import annotations
 
 import itertools
+import random
 from collections import deque
 from collections.abc import Callable, Generator
 from heapq import heapify, heappop, heappush
@@ -43,6 +44,9 @@ class Operation(Timer):
     done = False
     error: LoquetError | None = None
     waiter: Any = None  # what the driver uses to wake the caller
+    parent: Operation | None = None  # the operation to resume at the end, if there is no caller
+    aborts_on_close = False  # Whether closing the client abandons this operation at once.
+    restarts = False  # Whether the body starts again after an exception has interrupted it.
     delays_close = True  # Whether closing the client, or exiting, waits briefly for this operation.
     scheduler: Scheduler
     _steps: Any = None
@@ -77,6 +81,8 @@ class Operation(Timer):
             self.done = True
             if self.waiter is not None:
                 self.scheduler.finished.append(self)
+            elif self.parent:
+                self.scheduler.ready.append(self.parent)
         self.scheduler.operations.pop(self, None)
 
     def stop(self, error: LoquetError) -> None:
@@ -97,11 +103,30 @@ class Operation(Timer):
         self.when = inf
         if self.done:
             self.finish(None)
-        elif self._steps is None or self._steps.gi_frame is None:
+        elif self._steps is not None and self._steps.gi_frame is not None:
+            self.scheduler.ready.append(self)
+        elif self.restarts:
+            self._steps = self.steps()
+            self.scheduler.ready.append(self)
+        else:
             self.repair()
             self.finish(Unknown("the outcome is unknown, because an exception interrupted the client"))
-        else:
-            self.scheduler.ready.append(self)
+
+
+class Backoff:
+    """The delays between the attempts of an operation that never gives up."""
+
+    def __init__(self, scheduler: Scheduler, rng: random.Random) -> None:
+        self._scheduler, self._rng = scheduler, rng
+        self._delay, self._ended_at = limits.RETRY_MIN, -inf
+
+    def sleep(self) -> Steps:
+        scheduler = self._scheduler
+        is_stable = scheduler.now >= self._ended_at + limits.STABLE
+        self._delay = limits.RETRY_MIN if is_stable else min(2 * self._delay, limits.RETRY_LONGEST)
+        self._ended_at = scheduler.now + self._delay * self._rng.uniform(0.5, 1)
+        while scheduler.now < self._ended_at:
+            yield self._ended_at
 
 
 class Scheduler:

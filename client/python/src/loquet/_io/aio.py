@@ -96,7 +96,7 @@ class AsyncDriver(Driver):
                 scheduler.run_ready()
                 function()
             scheduler.run()
-            self._write(may_batch and len(scheduler.operations) > 1)
+            self._write(may_batch and len(scheduler.operations) > 1 + len(self.core.watches))
             self._deliver()
         except BaseException:  # such as KeyboardInterrupt, after which the loop may run again to cancel its tasks
             self._damaged = True

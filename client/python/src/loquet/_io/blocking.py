@@ -145,6 +145,23 @@ class BlockingDriver(Driver):
         if operation.error:
             raise operation.error
 
+    def wait(self, operation: Operation) -> None:
+        """Like `call`, for an operation that may take days. The caller takes no role, so it slows no other caller down."""
+        thread = thread_id()
+        if not self._has_thread(thread):
+            self.call(operation)
+            return
+        me = operation.waiter = thread, self._green_gate(thread)
+        try:
+            self.post(operation.start)
+            self._rest(me, operation)
+        except BaseException:
+            self._resign(me)
+            self.abandon(operation)
+            raise
+        if operation.error:
+            raise operation.error
+
     def abandon(self, operation: Operation) -> None:
         self.post(operation.abandon)
         if not self._has_thread(thread_id()) and not self.is_disowned():

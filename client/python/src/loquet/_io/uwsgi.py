@@ -3,7 +3,8 @@
 By default, uWSGI forks without the GIL and without Python's at-fork hooks. If another thread holds or awaits the GIL at
 that moment, the worker hangs. This driver therefore has no permanent background thread. Callers do all the work, and a
 *renewer* thread exists only while a lock is held or an operation has no caller. The renewer sleeps until a lease is
-due. A call returns only when every thread of the driver has exited or is asleep in the kernel.
+due. A call returns only when every thread of the driver has exited or is asleep in the kernel. Locks are
+not watched for an early notice of loss, and observers are served only during calls.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import threading
 from collections.abc import Callable
 from math import inf
 
+from .. import _limits as limits
 from .._clock import now, timer_delay
 from .._core.scheduler import Operation
 from . import native
@@ -67,6 +69,7 @@ class MasterDriver(BlockingDriver):
         self._threads: dict[_Thread, None] = {}
         self._renewer: dict[int, _Thread] = {}  # at most one entry, under the key 0
         self._wake_thread = self._resume
+        self.core.notice_after = inf
         self.network.start_thread = lambda function: self._start(_Thread(), function)
 
     def call(self, operation: Operation, own_leases: int = 0) -> None:
@@ -135,7 +138,8 @@ class MasterDriver(BlockingDriver):
         scheduler = self.core.scheduler
         if self.disowned or scheduler.stopped:
             return inf
-        if self._inbox or self._damaged or (scheduler.operations and not self._active) or not is_master():
+        has_operations = len(scheduler.operations) > len(self.core.watches)
+        if self._inbox or self._damaged or (has_operations and not self._active) or not is_master():
             return -inf
         return min((-inf if lease.renewal else lease.when for lease in self.core.all_leases()), default=inf)
 
@@ -153,6 +157,7 @@ class MasterDriver(BlockingDriver):
         me, scheduler = (native.thread_id(), native.closed_gate()), self.core.scheduler
         while (when := self._next_work()) < inf:
             if not is_master():
+                self.core.notice_after = limits.NOTICE_AFTER
                 self._serve()
                 return
             if when > now():

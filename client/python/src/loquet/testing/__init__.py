@@ -13,7 +13,7 @@ from math import inf
 from typing import TypeVar
 
 from .. import _wire as wire
-from .._arguments import SHARED, Seconds, checked_int, key_of, milliseconds
+from .._arguments import SHARED, Seconds, Value, checked_int, key_of, milliseconds, value_of
 from .._asyncio_client import AsyncClient
 from .._blocking_client import Client
 from .._blocking_lock import Lock
@@ -39,6 +39,7 @@ class FakeHolder:
     name: str
     token: int
     limit: int
+    value: bytes = b""
 
 
 class Hold:
@@ -60,7 +61,7 @@ class Hold:
 
 
 class FakeServer:
-    """Serves real clients with FIFO queues, limits, growing tokens and leases. It is thread-safe and uses no socket.
+    """Serves real clients with FIFO queues, limits, tokens, leases, values and watches. It is thread-safe and uses no socket.
 
     Leases and waits count real time, even while a test freezes the clock. `expire` ends a lease early.
     """
@@ -78,10 +79,10 @@ class FakeServer:
     def async_client(self, *, name: str | None = None, on_event: OnEvent = None) -> AsyncClient:
         return self._connect(AsyncClient("fake", name=name, tls=False, on_event=on_event))
 
-    def hold(self, key: str, *, name: str = "other", limit: int = 1, lease: Seconds | None = None) -> Hold:
+    def hold(self, key: str, *, name: str = "other", limit: int = 1, lease: Seconds | None = None, value: Value | None = None) -> Hold:
         """Acquires the key as another client, or raises Held. Without `lease`, the lock lasts until it is released."""
         data, seconds = key_of(key), inf if lease is None else milliseconds("lease", lease, 0) / 1000
-        claim = Claim(name, checked_int("limit", limit, 1, SHARED), seconds, bool)
+        claim = Claim(name, checked_int("limit", limit, 1, SHARED), seconds, bool, value_of(value))
         with self._state.mutex:
             if not self._state.table.acquire(data, claim, False, now()):
                 error = Held(f"cannot hold {quoted(data)}: it is already held")
@@ -99,7 +100,7 @@ class FakeServer:
                     if lease.token in tokens]
             for _, lease in lost:  # The old holders must stop before the next waiter starts.
                 lease.loss = lease.loss or NOT_HELD
-            self._state.table.remove(data, claims, now())
+            self._state.table.remove(data, claims, now(), forced=True)
         for driver, lease in lost:
             _announce_loss(driver, lease)
         return len(claims)
@@ -127,11 +128,17 @@ class FakeServer:
     def holders(self, key: str) -> list[FakeHolder]:
         """Returns the holders of the key, oldest first."""
         with self._state.mutex:
-            return [FakeHolder(each.name, each.token, each.limit) for each in self._state.table.entry(key_of(key), now()).holders]
+            claims = self._state.table.entry(key_of(key), now()).holders
+            return [FakeHolder(each.name, each.token, each.limit, each.value) for each in claims]
 
     def waiters(self, key: str) -> int:
         with self._state.mutex:
             return len(self._state.table.entry(key_of(key), now()).waiters)
+
+    def watches(self, key: str) -> int:
+        """Returns the number of watches on the key: those of observers, and those of holders after their first second."""
+        with self._state.mutex:
+            return sum(len(session.watches.get(key_of(key), ())) for session in self._state.sessions)
 
     def close(self) -> None:
         """Closes the blocking clients, which ends their threads. An AsyncClient has none."""
@@ -153,7 +160,7 @@ class FakeServer:
 
 
 def _announce_loss(driver: Driver, lease: Lease) -> None:
-    lock = lease.holder
+    lock = (lease.group or lease).holder
     if isinstance(driver, AsyncDriver):
         driver.run(lease.fire)
         if driver.is_current():

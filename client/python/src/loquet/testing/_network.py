@@ -14,7 +14,7 @@ from .._io.network import Network, Post, Wakeup
 from .._tls import Tls
 from ._session import Session, State
 
-_EXPIRY_INTERVAL = 0.02  # The server has no thread, so a client with waiting acquires checks for expired holders.
+_EXPIRY_INTERVAL = 0.02  # The server has no thread, so a client with waits or watches checks for expired holders.
 
 
 class _Wakeup:
@@ -77,7 +77,7 @@ class MemoryNetwork(Network):
         self._pool.dispatch()
 
     def _schedule_expiry(self) -> None:
-        if self._expiry.when == float("inf") and any(session.waits for session in self._sessions.values()):
+        if self._expiry.when == float("inf") and any(session.waits or session.watches for session in self._sessions.values()):
             self._pool.scheduler.set(self._expiry, self._pool.scheduler.now + _EXPIRY_INTERVAL)
 
     def _expire(self) -> None:

@@ -1,0 +1,188 @@
+"""Watches: the observers of applications, and the hints that tell a holder of a loss early.
+
+    backoff --> queued --> live --connection lost or replaced, F 4, 5 or 6--> backoff
+                             +--any other failure, or stop()--> ended
+
+A watch has no deadline. Each attempt is a new request with a fresh ID.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from math import inf
+from typing import TYPE_CHECKING
+
+from .. import _limits as limits
+from .. import _wire as wire
+from .._errors import Closed, LoquetError, Unavailable, Unknown
+from .._holder import ElectionState, parse_state
+from .instance_conflict import check_instances, conflict
+from .request import Failure, RetryPolicy, WatchRequest
+from .scheduler import Backoff, Operation, Steps
+
+if TYPE_CHECKING:
+    from .core import Core
+    from .lease import Lease
+
+
+class Watch(Operation):
+    delays_close = False
+    aborts_on_close = restarts = True
+    is_wanted = True  # Any thread may clear this before it has `abandon` called.
+    _request: WatchRequest | None = None
+
+    def __init__(self, core: Core, key: bytes, mode: int) -> None:
+        self.scheduler, self._core, self._key, self._mode = core.scheduler, core, key, mode
+        self._backoff = Backoff(core.scheduler, core.pool.config.rng)
+
+    def _attempt(self, policy: RetryPolicy) -> Generator[float, None, Failure]:
+        """Runs one watch on one connection, and returns why it ended."""
+        self._withdraw()
+        if self._core.closed:
+            raise Closed()
+        self._core.watches[self] = None
+        request = self._request = WatchRequest(self, next(self._core.owners), self._key, self._mode, self._on_event)
+        request.policy = policy
+        self._core.pool.submit(request)
+        while request.is_open:
+            yield from self._wait(request)
+        assert request.failure
+        return request.failure
+
+    def _wait(self, request: WatchRequest) -> Steps:
+        yield inf
+
+    def _on_event(self, event: wire.Response, is_first: bool) -> None:
+        raise NotImplementedError
+
+    def _withdraw(self) -> None:
+        if request := self._request:
+            if request.connection:
+                request.connection.unwatch(request)
+            else:
+                self._core.pool.withdraw(request)
+            self._request = None
+
+    def finish(self, error: LoquetError | None) -> None:
+        self.is_wanted = False
+        self._withdraw()
+        self._core.watches.pop(self, None)
+        super().finish(error)
+
+    def abandon(self) -> None:
+        self.is_wanted = False
+        self.stop(Closed())
+
+
+class LossNotice(Watch):
+    """Has a lease renewed whenever its key may have changed hands (the "notice a loss early" rule)."""
+
+    def __init__(self, lease: Lease) -> None:
+        super().__init__(lease.core, lease.key, wire.WATCH_CHANGES if lease.limit == 1 else wire.WATCH_FORCED)
+        self._lease = lease
+
+    def steps(self) -> Steps:
+        pool = self._core.pool
+        self._core.watches[self] = None
+        while self.is_wanted and self._lease.monitored:
+            if pool.level < 3:
+                pool.awaiting_level[self] = None
+                yield inf
+                continue
+            failure = yield from self._attempt(RetryPolicy.ENDLESS)
+            if failure.error not in (Unavailable, Unknown) and not failure.too_old:
+                return
+            yield from self._backoff.sleep()
+
+    def _on_event(self, event: wire.Response, is_first: bool) -> None:
+        self._lease.renew_soon()
+
+    def finish(self, error: LoquetError | None) -> None:
+        self._core.pool.awaiting_level.pop(self, None)
+        super().finish(error)
+
+
+class Observation(Watch):
+    """Follows the state of a key through outages (the "resume watches" rule).
+
+    Readers take nothing out of it, so an interrupted reader loses no state. Any thread may read `latest`.
+    """
+
+    # The last state to report, and the number of times that the instance had changed by then.
+    latest: tuple[ElectionState, int] | None = None
+    _revision = 0  # may be above that of `latest`
+    _withheld: tuple[wire.Response, bool] | None = None  # the last event that arrived while two instances were connected
+
+    def __init__(self, core: Core, key: bytes) -> None:
+        super().__init__(core, key, wire.WATCH_CHANGES)
+        self.readers: dict[Operation, None] = {}
+
+    def steps(self) -> Steps:
+        while self.is_wanted:
+            self._withheld = None
+            failure = yield from self._attempt(RetryPolicy.UNLESS_DENIED)
+            if failure.error not in (Unavailable, Unknown):
+                raise failure.error(failure.text)
+            yield from self._backoff.sleep()
+
+    def _wait(self, request: WatchRequest) -> Steps:
+        if not self._withheld:
+            yield inf
+            return
+        try:
+            yield from check_instances(self.scheduler, self._core.pool.connections, inf)
+        except Unavailable:
+            if request.is_open:
+                yield self.scheduler.now + limits.INSTANCE_RECHECK
+        else:
+            if request.is_open and self._withheld:
+                self._on_event(*self._withheld)
+
+    def _on_event(self, event: wire.Response, is_first: bool) -> None:
+        pool = self._core.pool
+        if pool.may_conflict and conflict(pool.connections):
+            if not self._withheld:
+                self.scheduler.ready.append(self)
+            self._withheld = event, is_first
+            return
+        self._withheld = None
+        state = parse_state(event)
+        last, resets = self.latest or (None, 0)
+        if last and last.instance == state.instance:
+            if state.revision <= self._revision:
+                return
+            if is_first and (state.holders, state.leader) == (last.holders, last.leader):
+                self._revision = state.revision
+                return
+        elif last:
+            resets += 1
+        self.latest, self._revision = (state, resets), state.revision
+        self.scheduler.ready.extend(self.readers)
+
+    def finish(self, error: LoquetError | None) -> None:
+        super().finish(error)
+        self.scheduler.ready.extend(self.readers)
+
+
+class AwaitState(Operation):
+    """Starts an observation if necessary, and waits until its `latest` is no longer `seen`, or until it has ended."""
+
+    delays_close = False
+    restarts = True
+
+    def __init__(self, observation: Observation, seen: object) -> None:
+        self.scheduler, self._observation, self._seen = observation.scheduler, observation, seen
+
+    def steps(self) -> Steps:
+        observation = self._observation
+        observation.readers[self] = None
+        observation.start()
+        while observation.latest is self._seen and not observation.done:
+            yield inf
+
+    def finish(self, error: LoquetError | None) -> None:
+        self._observation.readers.pop(self, None)
+        super().finish(error)
+
+    def abandon(self) -> None:
+        self.stop(Closed())
