@@ -24,7 +24,7 @@ class Values(CliCase):
     def request(self, key, *values):
         """The first value holds the key, and the others wait."""
         self.client.send(b"".join(lqwire.value_frame(key, 1, value, 200_000, 200_000) for value in values))
-        self.client.look(key)
+        self.assertEqual(self.client.look(key).waiters, len(values) - 1)
 
     def test_listings(self):
         for key, value in ((b"plain", b"10.0.0.7:8080"), (b"none", b""), (b"hostile", HOSTILE.encode()), (b"binary", b"\xff\x1b"),
@@ -45,7 +45,7 @@ class Values(CliCase):
         self.assertNotRegex(self.output("show", "none"), "(?i)value")
 
     def test_no_command_prints_a_control_character(self):
-        self.request(b"k", HOSTILE.encode(), HOSTILE.encode() * 70, ("e" + "\u0301" * 511).encode(), bytes(range(256)) * 4)
+        self.request(b"k", HOSTILE.encode(), HOSTILE.encode() * 60, ("e" + "\u0301" * 511).encode(), bytes(range(256)) * 4)
         for words in (("locks",), ("show", "k"), ("top", "--interval", 0.1, "--count", 1), ("why", "k"), ("force-release", "k"),
                       ("force-release", "--prefix", "k"), ("force-release", "k", 5)):
             for style in ((), ("--json",)):
@@ -55,8 +55,8 @@ class Values(CliCase):
 
     def test_json_has_the_whole_value(self):
         binary = bytes(range(256)) * 4
-        self.request(b"k", HOSTILE.encode() * 70, binary)
-        self.assertEqual(self.ask("locks")["locks"][0]["holder"]["value"], HOSTILE * 70)
+        self.request(b"k", HOSTILE.encode() * 60, binary)
+        self.assertEqual(self.ask("locks")["locks"][0]["holder"]["value"], HOSTILE * 60)
         self.assertEqual(base64.b64decode(self.ask("show", "k")["queue"][0]["value_base64"]), binary)
 
     def test_a_queue_of_long_values_continues_at_an_offset(self):

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -109,10 +110,16 @@ void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size
     (void)snprintf(ret_text, cap, "lease %s, ends %s (in %s)", lease, text, rest);
 }
 
+/* JSON allows C1 controls and bidirectional characters in strings, but a terminal interprets them. An
+ * object that has any is therefore printed in ASCII. */
 bool lq_out_print(FILE *stream, json_t *object)
 {
-    bool written =
-        json_dumpf(object, stream, JSON_REAL_PRECISION(DBL_DIG)) == 0 && fputc('\n', stream) != EOF;
+    size_t flags = JSON_REAL_PRECISION(DBL_DIG);
+    char *text = json_dumps(object, flags);
+    bool written;
+    flags |= text == NULL || lq_text_needs_escape(text) ? JSON_ENSURE_ASCII : 0;
+    written = json_dumpf(object, stream, flags) == 0 && fputc('\n', stream) != EOF;
+    free(text);
     json_decref(object);
     return fflush(stream) == 0 && written;
 }

@@ -54,6 +54,16 @@ void lq_text_escape(char *ret_text, size_t cap, const char *text)
     *to = '\0';
 }
 
+bool lq_text_needs_escape(const char *text)
+{
+    ucs4_t character;
+    int len;
+    while ((len = next(text, &character)) > 0 && !needs_escape(character)) {
+        text += len;
+    }
+    return len != 0;
+}
+
 size_t lq_text_width(const char *text)
 {
     int width = u8_strwidth((const uint8_t *)text, "UTF-8");

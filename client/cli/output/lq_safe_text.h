@@ -18,6 +18,9 @@
  * bytes ("\xff"). Truncates at a character boundary if `cap` is too small. */
 void lq_text_escape(char *ret_text, size_t cap, const char *text);
 
+/* Returns true if lq_text_escape would escape any part of `text`. */
+bool lq_text_needs_escape(const char *text);
+
 /* Returns the display width of escaped text, in terminal columns. */
 size_t lq_text_width(const char *text);
 
