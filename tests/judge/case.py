@@ -148,7 +148,7 @@ class Case:
             key.is_shared |= acquire.limit > 1
             if acquire.outcome == "A":
                 self._add_hold(key, Hold(acquire))
-            elif acquire.outcome is None:
+            if acquire.outcome is None or self.may_have_retried(acquire):
                 key.unknown.append(acquire)
         for touch in history.touches:
             self._add_touch(touch)
@@ -192,6 +192,10 @@ class Case:
         """Whether any fault may have had to do with what happened from begin to end."""
         at = bisect.bisect_right(self._windows, [end, FOREVER])
         return at > 0 and self._windows[at - 1][1] >= begin
+
+    def may_have_retried(self, acquire):
+        """Whether the acquire is a campaign whose earlier attempts may have been granted without anybody's knowledge."""
+        return acquire.is_campaign and self.in_fault(acquire.sent, acquire.answered or acquire.conn.closed or FOREVER)
 
     def stretch(self, begin, end):
         """`end`, made later by what faults from `begin` on may cost, and by the bound of lateness."""

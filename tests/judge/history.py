@@ -6,7 +6,9 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
     open      conn, client, node                       a connection is there
     send      conn, op A: key owner wait lease / R: key token / K: key token lease / C: key owner / P: nonce / I: name
               S: key owner wait_ms lease_ms limit / L: key token lease_ms / W: key index
+              V: as S, and value; campaign, if a client repeats it until it is granted / O: key watch mode / U: key watch
     recv      conn, op and fields of an answer         E: code; A, K: until, if the client says how long it is certain
+              O: key watch instance revision holders name value
     shut      conn                                     the client says that it will send nothing more
     stall     conn                                     the client does not read for a while
     close     conn, why                                own: the client closed it; else eof, reset, refused, ...
@@ -17,6 +19,7 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
               quiet                                    true: what these nodes said may reach their clients late
     healed    id                                       that fault has ended
     lead      node, term                               a node says that it leads in that term
+    snapshot  node                                     a node says that it has installed a snapshot
     store     key, token, ok                           the fenced store took or refused a write
     calm      within_s                                 from now on all is well, and everybody makes progress within that
     end                                                nothing was left out up to here
@@ -35,6 +38,7 @@ NS = 1_000_000_000
 MS = NS // 1000
 ANY_NODE = 0  # of clients that go where they like
 LEVEL = 3  # reason of F: the cluster does not know that request yet
+EVERY_CHANGE, ONCE = 0, 2  # modes of a watch
 TORN_NS = NS  # so long a thread may take from the time in a line to its writing
 
 _encode = json.JSONEncoder(separators=(",", ":")).encode
@@ -133,7 +137,7 @@ class Acquire:
 
     __slots__ = (
         "event", "answer", "conn", "key", "owner", "wait", "lease", "longest", "limit", "name", "sent", "answered", "outcome",
-        "token", "cancelled", "given_up",
+        "token", "cancelled", "given_up", "value", "is_campaign",
     )  # fmt: skip
 
     def __init__(self, event, conn):
@@ -141,6 +145,7 @@ class Acquire:
         self.key, self.owner = event["key"], event["owner"]
         self.wait, self.lease = _span(event, "wait"), _span(event, "lease")
         self.longest, self.limit, self.name = longest(self.lease), event.get("limit", 1), conn.name
+        self.value, self.is_campaign = event.get("value", ""), bool(event.get("campaign"))
         self.sent, self.answered = event["t"], None
         self.outcome = self.token = None
         self.cancelled = None  # when the first C was sent, at the earliest
@@ -173,6 +178,22 @@ class Look:
         self.sent, self.answered, self.outcome = event["t"], None, None
 
 
+class Watch:
+    """A watch (O) and its events. The watch of a client library is everything that one of its observers reports."""
+
+    def __init__(self, event, conn):
+        self.event, self.conn = event, conn
+        self.key, self.mode, self.sent = event["key"], event["mode"], event["t"]
+        self.events = []
+        self.failure = None  # the F that ended it
+        self.unwatched = None  # when U was sent
+
+    def end(self, history):
+        """Returns the time from which the server owes it no further events."""
+        ends = (self.failure and self.failure["t"], self.unwatched, self.conn.shut, self.conn.closed, history.end)
+        return min(end for end in ends if end is not None)
+
+
 class Fault:
     def __init__(self, event):
         self.event = event
@@ -189,6 +210,7 @@ class History:
         self.connections = {}
         self.acquires, self.touches, self.looks = [], [], []
         self.faults, self.stores, self.leads = [], [], []
+        self.watches, self.snapshots = [], []
         self.complaints = []
         self.calm = None  # event
         self.torn = []  # events
@@ -197,6 +219,7 @@ class History:
         self._owners = {}  # owner -> Acquire
         self._open_touches = {}  # (conn, token, key) -> [Touch]
         self._open_looks = {}  # (conn, index, key) -> [Look]
+        self._watches = {}  # (conn, ID, key) -> Watch
         self._faults = {}
         for event in events:
             handler = getattr(self, "_on_" + event["e"], None)
@@ -219,7 +242,7 @@ class History:
     def _on_send(self, event):
         conn = self.connections[event["conn"]]
         op = event["op"]
-        if op in "AS":
+        if op in "ASV":
             acquire = Acquire(event, conn)
             if self._owners.setdefault(acquire.owner, acquire) is not acquire:
                 raise BadHistory("owner %d was used twice" % acquire.owner)
@@ -244,6 +267,11 @@ class History:
             look = Look(event, conn)
             self.looks.append(look)
             self._open_looks.setdefault((event["conn"], look.index, look.key), []).append(look)
+        elif op == "O":
+            self.watches.append(Watch(event, conn))
+            self._watches[event["conn"], event["watch"], event["key"]] = self.watches[-1]
+        elif op == "U":
+            self._watches[event["conn"], event["watch"], event["key"]].unwatched = event["t"]
         else:
             raise BadHistory("unknown request %r" % (event,))
 
@@ -257,6 +285,8 @@ class History:
             self._complain("an answer behind an error", conn.error, event)
         if op == "E":
             conn.error = event
+        elif "watch" in event:
+            self._watch_answered(event)
         elif op in "ATB":
             self._acquire_answered(event, conn)
         elif op in "RKN":
@@ -305,6 +335,15 @@ class History:
         look = waiting.pop(0)
         look.answer, look.answered, look.outcome = event, event["t"], event["op"]
 
+    def _watch_answered(self, event):
+        watch = self._watches.get((event["conn"], event["watch"], event["key"]))
+        if watch is None or watch.failure or (watch.mode == ONCE and watch.events):
+            self._complain("a response to a watch that was never started, or that had ended", event)
+        elif event["op"] == "F":
+            watch.failure = event
+        else:
+            watch.events.append(event)
+
     def _on_shut(self, event):
         conn = self.connections[event["conn"]]
         conn.shut = event["t"]
@@ -333,6 +372,9 @@ class History:
 
     def _on_lead(self, event):
         self.leads.append(event)
+
+    def _on_snapshot(self, event):
+        self.snapshots.append(event)
 
     def _on_store(self, event):
         self.stores.append(event)

@@ -11,7 +11,8 @@ one holder (grants, releases, renewals and ends of leases have an order in which
 smallest limit among them, and no lease is cut short), certain leases (no more clients than that are certain of a key), store
 (the fenced store), N (not for a token that certainly holds), R and K (only for one that may), fifo, T (nobody was passed
 over, or refused while there was room), B, late, fresh (a grant that is told is news), W (it tells what was so), levels (what
-a cluster can do it does not unlearn), in time, connections, leaders, progress.
+a cluster can do it does not unlearn), in time, connections, leaders, progress. For watches: observed leader, first event,
+revisions, equal revisions, grant order, convergence.
 """
 
 import argparse
@@ -22,6 +23,7 @@ import rules_look
 import rules_queue
 import rules_service
 import rules_shared
+import rules_watch
 from case import Case, Limits
 from history import NS, BadHistory, History, load
 
@@ -46,6 +48,7 @@ def judge(events, limits=None):
     rules_shared.check_shared(case, positions)
     rules_look.check_looks(case)
     rules_look.check_levels(case)
+    rules_watch.check_watches(case)
     rules_service.check_connections(case)
     rules_service.check_leaders(case)
     rules_service.check_answered(case)
@@ -78,6 +81,9 @@ def tell(case, out=sys.stdout):
         counts[name] = counts.get(name, 0) + 1
     print("outcomes: " + ", ".join("%s %d" % item for item in sorted(counts.items())), file=out)
     print("looked at: " + ", ".join("%s %d" % item for item in sorted(case.checked.items())), file=out)
+    if history.watches:
+        print("%d watches with %d events; %d snapshots were installed" % (
+            len(history.watches), sum(len(watch.events) for watch in history.watches), len(history.snapshots)), file=out)  # fmt: skip
     refused = sum(not event["ok"] for event in history.stores)
     lost = sum("lost" in event for event in history.stores)
     if history.stores:

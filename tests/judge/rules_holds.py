@@ -221,7 +221,7 @@ def _first_turn(case, key, acquire):
 
 
 def _unknown_end(case, key, acquire):
-    closed = acquire.conn.closed
+    closed = acquire.answered or acquire.conn.closed  # only a campaign can have an answer
     if closed is None or any(touch.op == "K" and touch.outcome != "N" for touch in key.strange):
         return FOREVER
     end = case.stretch(acquire.sent, closed + case.late + int(case.limits.slow * acquire.longest))
@@ -251,6 +251,16 @@ def untold_spans(case, key):
     present = Presence((begin, end, 1) for begin, end in spans)
     queued = (each for each in crossed if present.within(each.sent, each.answered)[0] > 1)
     return sorted(lost + [(crossed_from(case, each), each.answered) for each in queued])
+
+
+def untold_grants(case, key):
+    """Yields (acquire, from, to) for each acquire that may have held the key without its client's knowledge."""
+    for acquire in key.unknown:
+        if (begin := _first_turn(case, key, acquire)) is not None:
+            yield acquire, begin, _unknown_end(case, key, acquire)
+    for acquire in key.acquires:
+        if (begin := crossed_from(case, acquire)) is not None:
+            yield acquire, begin, acquire.answered
 
 
 def possible_holders(case, key):

@@ -50,7 +50,7 @@ def check_fifo(case, positions):
         least_token, least_answer = _suffix_least(later)
         for acquire in key.acquires:
             position = positions[acquire]
-            if acquire.wait == 0 or acquire.outcome == "B":
+            if acquire.wait == 0 or acquire.outcome == "B" or case.may_have_retried(acquire):
                 continue
             at = bisect.bisect_right(sent, position)
             if at == len(later):
