@@ -9,6 +9,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 JUDGE = os.path.join(os.path.dirname(HERE), "judge")
 
+KEY_PREFIX = "d-"  # of the raw clients' keys
 FLOWING_BYTES = 1 << 15  # of history: some hundred events
 FLOWING_S = 20.0
 END_S = 60.0
@@ -68,7 +69,7 @@ class Clients:
 
     def _start_driver(self, seed, options):
         command = [sys.executable, os.path.join(JUDGE, "driver.py"), "--out", self._path("driver"), "--seconds", "100000"]
-        command += ["--seed", str(seed), "--store", str(self.store_port), "--prefix", "d-"]
+        command += ["--seed", str(seed), "--store", str(self.store_port), "--prefix", KEY_PREFIX]
         for number, address in self.places.items():
             command += ["--node", "%d=%s:%d" % (number, *address)]
         for option, value in options.items():

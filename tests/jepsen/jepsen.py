@@ -31,19 +31,21 @@ sys.path[:0] = [HERE, os.path.join(TESTS, "judge")]
 
 from clients import Clients, Trouble  # noqa: E402
 from nemeses import NEMESES  # noqa: E402
-from schedule import Schedule  # noqa: E402
+from schedule import Schedule, Strike  # noqa: E402
 from world import READY_S, World  # noqa: E402
+import all_workloads  # noqa: E402
 import case as judge_case  # noqa: E402
 import clocks  # noqa: E402
+import elections  # noqa: E402
 import history  # noqa: E402
 import inside  # noqa: E402
 import judge  # noqa: E402
 import lqtls  # noqa: E402
 import net as network  # noqa: E402
 import timeline  # noqa: E402
-import workloads  # noqa: E402
 
-MIX = "hot=12,churn=12,poll=4,long=4,dying=2,burst=4,cancel=4,stranger=4,brink=3,crowd=2,stall=1,cut=4,sleeper=2,reader=8,slots=6"
+MIX = ("hot=12,churn=12,poll=4,long=4,dying=2,burst=4,cancel=4,stranger=4,brink=3,crowd=2,stall=1,cut=4,sleeper=2,reader=8,slots=6,"
+       "candidate=6,incumbent=2,observer=3,resident=%(nodes)d")
 # In half of the runs the log is short, so that they see many segments and snapshots; in the others a node that was away
 # goes through all of the log.
 SHORT_LOG = ("--segment-bytes=1M", "--snapshot-entries=2000", "--trailing-entries=1000")
@@ -67,8 +69,8 @@ def between(least, most, kind=int):
 def mix_of(text):
     for part in text.split(","):
         name, _, count = part.partition("=")
-        if name not in workloads.KINDS or not count.isdigit():
-            raise argparse.ArgumentTypeError("'%s' is not NAME=COUNT with one of %s" % (part, ", ".join(workloads.KINDS)))
+        if name not in all_workloads.KINDS or not count.isdigit():
+            raise argparse.ArgumentTypeError("'%s' is not NAME=COUNT with one of %s" % (part, ", ".join(all_workloads.KINDS)))
     return text
 
 
@@ -94,7 +96,7 @@ def parse_options(arguments=None):
     parser.add_argument("--at-once", type=between(1, 20), default=2, metavar="N", help="so many nemeses at the same time (2)")
     parser.add_argument("--rate", type=between(1, 100000), default=500, help="requests a second of the raw clients (500)")
     parser.add_argument("--threads", type=between(0, 1000), default=8, help="threads with libloquet, beside the raw clients (8)")
-    parser.add_argument("--mix", type=mix_of, default=MIX, help="workloads of the raw clients (tests/judge/workloads.py)")
+    parser.add_argument("--mix", type=mix_of, help="workloads of the raw clients (tests/judge/all_workloads.py)")
     parser.add_argument("--with", default="release", dest="preset", metavar="PRESET",
                         help="the build that is tested: release, dev (sanitizers) or planted (clocks of different rates)")
     parser.add_argument("--build", metavar="FOLDER", help="the same, wherever it is")
@@ -105,7 +107,9 @@ def parse_options(arguments=None):
     parser.add_argument("--quiet", action="store_true", help="only the verdict")
     parser.add_argument("--list", action="store_true", help="the nemeses, and what each needs")
     parser.add_argument("--check", action="store_true", help="only look whether the options are right")
-    return parser.parse_args(arguments)
+    options = parser.parse_args(arguments)
+    options.mix = options.mix or MIX % vars(options)
+    return options
 
 
 # ---- What works here.
@@ -163,6 +167,8 @@ class Run:
         self.options, self.build = options, build
         self.lacks = lacking(build, is_loopback)
         self.nemeses = choose(options.nemesis, self.lacks)
+        self.mix = {name: int(count) for name, _, count in (part.partition("=") for part in options.mix.split(","))}
+        self.forces_snapshot = bool(self.nemeses) and 3 <= options.nodes <= self.mix.get("resident", 0)
         self.random = random.Random("world:%d" % options.seed)
         name = "%s-%d" % (time.strftime("%m%d-%H%M%S"), options.seed)
         self.folder = os.path.join(os.path.abspath(options.out), name)
@@ -191,6 +197,10 @@ class Run:
     def lead(self, node, term):
         if not self.is_over.is_set():
             self.record("lead", node=node, term=term)
+
+    def installed(self, node):
+        if not self.is_over.is_set():
+            self.record("snapshot", node=node)
 
     def watch(self, place):
         """Notes who leads, follows, or does not answer; a thread for each place."""
@@ -228,8 +238,9 @@ class Run:
             self.net.add("clients", 200)
         has_layer = "disk" not in self.lacks
         log = SHORT_LOG if random.Random("log:%d" % self.options.seed).random() < 0.5 else ()
-        self.world = World(self.folder, n, self.net, log, has_layer, self.environment)
-        self.world.on_lead = self.lead
+        self.world = World(self.folder, n, self.net, elections.FIRST_OPTIONS if self.forces_snapshot else log, has_layer, self.environment)
+        self.world.options = list(log)
+        self.world.on_lead, self.world.on_snapshot = self.lead, self.installed
         for place in self.world.places.values():
             place.wall = self.walls[place.number]
         self.world.start()
@@ -245,6 +256,9 @@ class Run:
 
     def hurt(self):
         self.schedule = Schedule(self.world, self.nemeses, self.options.seed, self.record, self.options.at_once)
+        if self.forces_snapshot:
+            strike = Strike(self.schedule, 0, None)
+            elections.ForcedSnapshot(self.world, strike, self.record, self.clients.processes[0].out, self.mix).run()
         self.schedule.start()
         end = time.monotonic() + self.options.time
         before = self.clients.recorded()
@@ -321,6 +335,8 @@ class Run:
             print("TROUBLE: nobody was answered, so this says nothing", file=file)
         elif self.nemeses and self.schedule and not self.schedule.struck:
             print("TROUBLE: no nemesis struck, so this says nothing: give it more time", file=file)
+        elif shortfalls := elections.shortfalls(case.history, self.mix):
+            print("TROUBLE: " + "; ".join(shortfalls), file=file)
         else:
             return True
         return False
@@ -336,6 +352,7 @@ class Run:
                 print("\nTROUBLE: %s" % trouble, file=file)
             try:
                 case = self.judge()
+                print("watches across a snapshot installation: %d" % elections.watches_across_snapshots(case.history), file=file)
                 judge.tell(case, file)
                 violations, is_judged = case.violations, self.was_of_use(case, file)
             except history.BadHistory as trouble:

@@ -31,6 +31,7 @@ CLIENT_PORT, PEER_PORT, ADMIN_PORT = 7311, 7312, 7313
 READY_S = 40.0
 EXPECTED = (0, -signal.SIGKILL)
 LEADS = re.compile(r'msg="leads the cluster" node=(\d+) term=(\d+)')
+INSTALLED = 'msg="has installed a snapshot'
 
 
 class Place(lqcluster.Node):
@@ -48,6 +49,7 @@ class Place(lqcluster.Node):
             self.client, self.peer, self.admin = ((host, port) for port in (CLIENT_PORT, PEER_PORT, ADMIN_PORT))
             self.prefix = world.net.prefix("n%d" % number)
         self.layer = None
+        self.snapshots = 0  # how many it has installed
         self.environment.update(world.environment(number))
         if world.has_layer:
             self.lay()
@@ -91,6 +93,9 @@ class Place(lqcluster.Node):
             leads = LEADS.search(line)
             if leads:
                 self.world.on_lead(*(int(number) for number in leads.groups()))
+            if INSTALLED in line:
+                self.snapshots += 1
+                self.world.on_snapshot(self.number)
             with self._changed:
                 self.lines.append(line)
                 del self.lines[:-2000]
@@ -120,6 +125,7 @@ class World:
         self.began = time.monotonic()
         self.options = list(options)
         self.on_lead = lambda node, term: None  # called for each leader, by threads that read logs
+        self.on_snapshot = lambda number: None  # likewise, for each installation of a snapshot
         self.lock = threading.RLock()
         self.ids = itertools.count(n + 1)
         self.places = {}

@@ -4,7 +4,7 @@
     tests/judge/driver.py --node 1=HOST:PORT [--node 2=...] --out HISTORY [--seconds 10] [--seed N] [--rate 2000]
                           [--mix hot=16,churn=16,...] [--keys 512] [--hot-keys 3] [--store PORT] [--name NAME]
 
-The workloads of --mix are in workloads.py. A client whose connection ends goes to another node, and takes what it holds
+The workloads of --mix are in all_workloads.py. A client whose connection ends goes to another node, and takes what it holds
 along. --rate bounds the requests of all clients in a second. At the end, or when stdin ends, nobody asks for more, what is
 held is released, and what is open is waited for. Several drivers can run side by side with different names; their
 histories are judged together.
@@ -22,12 +22,14 @@ import time
 import paths  # noqa: F401
 import lqtls
 import lqwire
-from history import NS, Recorder
+from history import NS, ONCE, Recorder
 
 DRAIN_S = 12  # for what is open at the end
 # As docs/protocol.md wants it of a client: P after so much silence, and the end of the connection after so much more. TCP
 # alone is silent behind a cut network for as long again as that was cut.
 QUIET_S, PATIENCE_S, CONNECT_S = 2, 5, 3
+PROBE_3 = int.from_bytes(b"loquet?3", "big")
+QUIET_KEY = "quiet"  # Observers watch it, but no workload acquires it.
 
 
 class Wire:
@@ -39,6 +41,8 @@ class Wire:
         self.number = "%s%d" % (driver.name, count)
         self.is_plain = count % 2 == 0 and not client.wants_more  # does not know the frames I and F
         self.is_known = False  # that the server knows I, S, L and W, at whatever level
+        self.level = 0
+        self.watches = {}  # ID -> (key, mode), of those that can have further events
         self.parser = lqwire.AnswerParser()
         self.out = bytearray()
         self.is_open = self.is_dead = self.is_stalled = self.is_shut = False
@@ -60,7 +64,7 @@ class Wire:
         if not self.is_open:
             self.drop(None)
             return
-        if self.is_stalled or self.is_shut or not self.asked:
+        if self.is_stalled or self.is_shut or not (self.asked or self.watches):
             self.heard_at, self.pinged_at = now, None  # nothing to hear of
         elif self.pinged_at is not None and now > self.pinged_at + PATIENCE_S:
             self.drop("silent")
@@ -80,7 +84,11 @@ class Wire:
         for op, key, fields in requests:
             self.driver.recorder.event("send", now, conn=self.number, op=op, key=key, **fields)
             self.driver.asked += 1
-            if op not in "CI":
+            if op == "O":
+                self.watches[fields["watch"]] = key, fields["mode"]
+            elif op == "U":
+                del self.watches[fields["watch"]]
+            elif op not in "CI":
                 self.asked.setdefault((*_ident(fields), key), []).append((op, key, fields))
         self.out += data
         self.flush()
@@ -161,7 +169,7 @@ class Wire:
         self.driver.recorder.event("open", conn=self.number, client=self.client.name, node=self.node)
         self.driver.selector.modify(self.sock, selectors.EVENT_READ, self)
         if not self.is_plain:
-            self.out[:0] = lqwire.ping_frame(lqwire.PROBE)
+            self.out[:0] = lqwire.ping_frame(PROBE_3 if self.client.wants_level_3 else lqwire.PROBE)
             self.flush()
         self.client.connected()
 
@@ -185,7 +193,8 @@ class Wire:
             return
         if not self.is_known and any(a.op == "I" for a in answers):
             self._say_name()
-        answers = [a for a in answers if a.op != "I" and a != lqwire.pong(lqwire.PROBE)]
+        self.level = max([self.level] + [a.level for a in answers if a.op == "I"])
+        answers = [a for a in answers if a.op not in "ID" and a.nonce not in (lqwire.PROBE, PROBE_3)]
         for answer in answers:
             self._record(answer, now)
         for answer in answers:
@@ -200,10 +209,12 @@ class Wire:
 
     def _record(self, answer, now):
         fields = {name: value for name, value in answer._asdict().items() if value is not None and name != "text"}
-        if "key" in fields:
-            fields["key"] = fields["key"].decode("latin-1")
-            if "name" in fields:
-                fields["name"] = fields["name"].decode("latin-1")
+        fields.update({name: fields[name].decode("latin-1") for name in ("key", "name", "value") if name in fields})
+        if "O" in (answer.op, answer.failed):
+            fields["watch"] = fields.pop("owner")
+            if answer.op == "F" or self.watches.get(answer.owner) == (fields["key"], ONCE):
+                self.watches.pop(answer.owner, None)
+        elif "key" in fields:
             place = (*_ident(fields), fields["key"])
             waiting = self.asked.get(place)
             if waiting:
@@ -245,6 +256,13 @@ def encode(op, key, fields):
     raw = key.encode("latin-1")
     if op == "S":
         return lqwire.share_frame(raw, fields["owner"], fields["wait_ms"], fields["lease_ms"], fields["limit"])
+    if op == "V":
+        value = fields["value"].encode("latin-1")
+        return lqwire.value_frame(raw, fields["owner"], value, fields["wait_ms"], fields["lease_ms"], fields["limit"])
+    if op == "O":
+        return lqwire.watch_frame(raw, fields["watch"], fields["mode"])
+    if op == "U":
+        return lqwire.unwatch_frame(raw, fields["watch"])
     if op == "L":
         return lqwire.prolong_frame(raw, fields["token"], fields["lease_ms"])
     if op == "W":
@@ -290,6 +308,8 @@ class Driver:
         self.crowd_key, self.sleepers_key, self.brinks_key = prefix + "crowd", prefix + "sleepers", prefix + "brinks"
         self.read_keys = ["%sread-%d" % (prefix, n) for n in range(2)]
         self.slots_keys = ["%sslots-%d" % (prefix, n) for n in range(2)]
+        self.election_keys = ["%selection-%d" % (prefix, n) for n in range(3)]  # The last one may have two holders.
+        self.incumbents_key, self.quiet_key = prefix + "incumbents", prefix + QUIET_KEY
         self.long_key = prefix + "long-" + 900 * "x"
         self.selector = selectors.DefaultSelector()
         self.store = StoreLink(self, options["store"]) if options.get("store") else None
@@ -371,7 +391,7 @@ def parse_options():
 
 
 def main():
-    import workloads  # it needs this module
+    import all_workloads  # it needs this module
 
     options = parse_options()
     nodes = {}
@@ -385,7 +405,7 @@ def main():
                         prefix=options.prefix)  # fmt: skip
         for part in options.mix.split(","):
             kind, _, count = part.partition("=")
-            driver.add(workloads.KINDS[kind], int(count))
+            driver.add(all_workloads.KINDS[kind], int(count))
         driver.stop_when(sys.stdin)
         began = time.monotonic()
         driver.run(options.seconds)

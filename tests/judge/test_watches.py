@@ -147,7 +147,11 @@ class Order(WatchCase):
         self.only("grant order", HANDOVER + "1.2 o < O k 1 11 1 ann one\n1.21 o < O k 1 12 0 - -\n1.22 o < O k 1 13 1 ann one")
 
     def test_a_key_is_not_free_during_a_term(self):
-        self.only("grant order", HANDOVER + "1.4 p > O k 1 2\n1.45 p < O k 1 12 1 bob two\n1.5 o < O k 1 13 0 - -\n1.5 o > U k 1")
+        self.only("grant order", HANDOVER + """
+            1.15 o < O k 1 11 1 ann one
+            1.4 p > O k 1 2
+            1.45 p < O k 1 12 1 bob two
+            1.5 o < O k 1 13 0 - -""")
 
     def test_equal_revisions_agree(self):
         both = HANDOVER + "1.3 o < O k 1 12 1 bob two\n1.25 p > O k 1 2\n1.31 p < O k 1 12 "

@@ -15,6 +15,7 @@ class Client:
     hold_s = 0.02  # mean time for which it is held
     receive_bytes = None  # of its sockets' buffers
     wants_more = False  # than the frames of the first release
+    wants_level_3 = False
 
     def __init__(self, driver, name):
         self.driver, self.name = driver, name
@@ -42,9 +43,12 @@ class Client:
     def disconnected(self):
         self.wire = None
         self.asking.clear()
-        others = [node for node in sorted(self.driver.nodes) if node != self.node]
-        self.node = self.random.choice(others) if others else self.node
+        self.node = self.next_node()
         self.driver.after(RETRY_S * (0.5 + self.random.random()), self.connect)
+
+    def next_node(self):
+        others = [node for node in sorted(self.driver.nodes) if node != self.node]
+        return self.random.choice(others) if others else self.node
 
     @property
     def is_up(self):

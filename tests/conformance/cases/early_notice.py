@@ -13,6 +13,13 @@ from .leases import lost, still_held
 from .observers import FINAL, INTERRUPTIONS
 
 WATCH_AFTER = 1  # seconds
+KEPT = {  # ways to get an automatically renewed lock on "job"
+    "exclusive": lambda client: client.acquire(lease=60, keep=1),
+    "shared": lambda client: client.acquire(lease=60, keep=1, limit=2),
+    "adopted": lambda client: client.adopt(5, lease=60, keep=1),
+    "leader": lambda client: client.campaign(lease=60),
+    "set": lambda client: client.acquire_all(["job", "a"], lease=60, keep=1),
+}
 
 
 async def watched(s, count=1, **fields):
@@ -37,13 +44,12 @@ async def starts(s, limit, wait):
     need((watch.key, watch.mode) == (b"job", frames.EVERY_CHANGE if limit == 1 else frames.FORCED_RELEASES), f"unexpected watch: {watch}")
 
 
-@case("Adopted locks, leaders and each key of a set are watched too", verb=("adopt", "campaign", "acquire_all"))
-async def other_locks(s, verb):
+@case("Adopted locks, leaders and each key of a set are watched too", kind=("adopted", "leader", "set"))
+async def other_locks(s, kind):
     s.serve("AKR")
     client = await s.start(**LEVEL_3)
-    lock = await {"adopt": lambda: client.adopt(5, lease=60, keep=1), "campaign": lambda: client.campaign(lease=60),
-                  "acquire_all": lambda: client.acquire_all(["a", "job"], lease=60, keep=1)}[verb]().gives("ok")
-    await until("the watches", lambda: len(s.watches()) == (2 if verb == "acquire_all" else 1), 3)
+    lock = await KEPT[kind](client).gives("ok")
+    await until("the watches", lambda: len(s.watches()) == (2 if kind == "set" else 1), 3)
     await asyncio.sleep(0.3)
     s.on["K"] = lambda request: s.answer(request, "N" if request.key == b"job" else "K")
     s.event(next(watch for watch in s.watches() if watch.key == b"job"), holders=0)

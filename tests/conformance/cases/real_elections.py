@@ -8,7 +8,7 @@ from driver_process import Lie, need
 from proxy import Proxy
 from case_fixture import SLACK, between, case, together, until
 
-from .early_notice import WATCH_AFTER
+from .early_notice import KEPT, WATCH_AFTER
 from .leases import lost, still_held
 from .observers import shown
 from .real_server import Observer, serve
@@ -36,10 +36,7 @@ async def converge(observers, value):
 async def forced_release(s, kind):
     server = await serve_with_admin(s)
     client = await s.client([server.address])
-    lock = await {
-        "exclusive": lambda: client.acquire(lease=60, keep=1), "shared": lambda: client.acquire(lease=60, keep=1, limit=2),
-        "leader": lambda: client.campaign(lease=60), "set": lambda: client.acquire_all(["job", "a"], lease=60, keep=1),
-    }[kind]().gives("ok")
+    lock = await KEPT[kind](client).gives("ok")
     # In the exclusive case this is a successor with the same name, so the key looks unchanged.
     other = client.acquire(wait=20, lease=60, keep=1, limit=2 if kind == "shared" else 1)
     await asyncio.sleep(WATCH_AFTER + SLACK)

@@ -17,7 +17,7 @@ CALLS = {
     "campaign": lambda client, value: client.campaign(value=value),
     "lead": lambda client, value: client.lead(value=value),
 }
-READS = {"leader": lambda client, value: client.leader(), "observe": lambda client, value: client.observe()}
+ALL_CALLS = {**CALLS, "leader": lambda client, value: client.leader(), "observe": lambda client, value: client.observe()}
 
 
 @case("A value goes over the wire byte for byte", value=VALUES, verb=("acquire", "campaign"))
@@ -49,11 +49,11 @@ async def empty(s, server, verb):
     await CALLS[verb](await s.start(**OLDER_SERVERS[server]), b"").gives("ok")
 
 
-@case("Below feature level 3, values and watches are refused with the reason", server=OLDER_SERVERS, verb={**CALLS, **READS})
+@case("Below feature level 3, values and watches are refused with the reason", server=OLDER_SERVERS, verb=ALL_CALLS)
 async def unsupported(s, server, verb):
     s.serve("A")
     client = await s.start(**OLDER_SERVERS[server])
-    call = await {**CALLS, **READS}[verb](client, b"me").gives("invalid")
+    call = await ALL_CALLS[verb](client, b"me").gives("invalid")
     need(re.search("level|upgrade", call.text, re.IGNORECASE), f"the message does not say what to do: {call.text!r}")
     await s.only(0, "A", 0)
     await client.acquire().gives("ok")
