@@ -25,7 +25,7 @@ export function client({ name, node, remote_address: remote }) {
  * @param {number} max the number of characters beyond which the value is truncated
  */
 export function valueOf({ value, value_base64: encoded }, max = Infinity) {
-  const characters = [...value ?? encoded ?? ""];
+  const characters = [...value || encoded || ""];
   const shown = el("code", foreign(characters.slice(0, max).join("")));
   return characters.length > 0 && el("small.value", encoded ? "value (base64): " : "value: ", shown, characters.length > max && "…");
 }
