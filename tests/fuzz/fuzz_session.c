@@ -31,6 +31,7 @@ enum event {
     EVENT_DEADLINE, /* advances the clock to the server's next timer */
     EVENT_STOP,
     EVENT_SHARED, /* four bytes select a request for send_shared() */
+    EVENT_WATCH,  /* two bytes select a WATCH or UNWATCH request */
     N_EVENTS,
 };
 
@@ -59,6 +60,7 @@ static struct lq_rig_options take_options(struct input *input)
     options.local.limits.waiters = choose(input, (const uint64_t[4]){1000, 0, 1, 3});
     /* The quota applies to the clients that have sent a name. */
     options.local.limits.lock_quota.limit = (uint32_t)(input->left % 4);
+    options.hub.watches_per_connection_max = 1 + input->left % 5;
     return options;
 }
 
@@ -131,6 +133,18 @@ static void send_shared(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
+static void send_watch(struct input *input, struct lq_rig_client *client)
+{
+    uint8_t bytes[LQ_FRAME_MAX], kind = take(input);
+    const char *key = kind >= 128 ? "key of another length" : "k";
+    struct lq_frame frame = {.op = kind / 4 % 4 == 3 ? LQ_OP_UNWATCH : LQ_OP_WATCH,
+                             .mode = kind % 4,
+                             .owner = take(input),
+                             .key = (const uint8_t *)key,
+                             .key_len = (uint16_t)strlen(key)};
+    lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
+}
+
 static void set_window(struct input *input, struct lq_rig_client *client)
 {
     uint8_t len = take(input);
@@ -153,6 +167,9 @@ static void play_event(struct play *play)
         break;
     case EVENT_SHARED:
         send_shared(&play->input, *client);
+        break;
+    case EVENT_WATCH:
+        send_watch(&play->input, *client);
         break;
     case EVENT_WINDOW:
         set_window(&play->input, *client);

@@ -40,7 +40,7 @@ static struct sim_key_state state_in(const struct sim_model *model, uint32_t key
         const struct sim_model_holder *holder = &lock->holders[i];
         if (holder->end_ms > model->time_ms && state.n_holders++ == 0 && holder->name != 0) {
             const struct sim_model_name *name = &model->names[holder->name];
-            state.oldest = hash_of(name->text, name->len, 0);
+            state.oldest = hash_of(name->value, name->value_len, hash_of(name->text, name->len, 0));
         }
     }
     return state;
@@ -116,7 +116,8 @@ static const char *event_error(const struct sim_checks *checks, const struct sim
         return "does not increase the revision";
     }
     if (event->holders != state.n_holders ||
-        hash_of(event->name, event->name_len, 0) != state.oldest) {
+        hash_of(event->value, event->value_len, hash_of(event->name, event->name_len, 0)) !=
+            state.oldest) {
         return "differs from the model's state at that revision";
     }
     if (watch->revision != 0 && last_change(checks, watch, event->revision) <= watch->revision &&

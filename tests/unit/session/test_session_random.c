@@ -25,7 +25,7 @@
 /* Number of actions before the server is replaced by a new one. */
 #define EPISODE 400
 
-static const char ops[] = "ATBRKNPEIFWXD";
+static const char ops[] = "ATBRKNPEIFWXDO";
 static const char *const keys[] = {
     "k", "j",
     ("a rather longer key, for the second size of request, which begins beyond "
@@ -75,6 +75,8 @@ static struct lq_rig_options draw_options(struct run *run)
     options.hub.unread_max = PICK(run, 40, 100, 20000, 1000000, 1000000);
     options.hub.unread_total_max = PICK(run, 60, 300, 1000000, 1000000);
     options.hub.unread_timeout_ms = PICK(run, 1, 1000, 30000);
+    options.hub.watches_per_connection_max = PICK(run, 1, 3, 1000);
+    options.hub.watches_max = PICK(run, 2, 1000, 1000);
     options.local.sweep_ms = PICK(run, 30, 300, 5000, 5000);
     options.local.quarantine_s = PICK(run, 0, 0, 0, 1, 5);
     options.local.limits.keys = PICK(run, 1, 2, 1000, 1000);
@@ -143,7 +145,10 @@ static uint64_t draw_token(struct run *run, const char *key)
 static struct lq_frame draw_request(struct run *run)
 {
     const char *key = keys[below(run, run->n_keys)];
-    struct lq_frame frame = {.op = (uint8_t) "AAASSSRRRKLXCPPIW"[below(run, 17)],
+    struct lq_frame frame = {.op = (uint8_t) "AAASSVRRRKLXCPPIWOOU"[below(run, 20)],
+                             .mode = (uint8_t)PICK(run, 0, 0, 0, 0, 1, 2, 3),
+                             .value = (const uint8_t *)"value",
+                             .value_len = (uint16_t)below(run, 6),
                              .wait_s = (uint8_t)PICK(run, 0, 1, 2, 3, 255),
                              .lease_s = (uint8_t)PICK(run, 1, 1, 2, 3, 255),
                              .wait_ms = (uint32_t)PICK(run, 0, 0, 1, 700, 2000, 300000, 86400001),
@@ -157,6 +162,9 @@ static struct lq_frame draw_request(struct run *run)
                              .key_len = (uint16_t)strlen(key)};
     if (frame.op == LQ_OP_CANCEL && chance(run, 90)) {
         frame.owner -= frame.owner > 4 ? below(run, 4) : 0;
+    }
+    if (frame.op == LQ_OP_UNWATCH && frame.owner > 20) {
+        frame.owner -= below(run, 20);
     }
     frame.key_len = frame.op == LQ_OP_PING ? 0 : frame.key_len;
     if (frame.op == LQ_OP_PING && chance(run, 20)) {

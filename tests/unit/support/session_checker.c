@@ -127,6 +127,9 @@ static const char *check_answer(struct lq_session_checker *watch, struct watched
         !watched->pending.supports_instance) {
         return "a limit was named to a client without the level 3 probe";
     }
+    if (answer->op == LQ_OP_WATCH || answer->failed_op == LQ_OP_WATCH) {
+        return lq_tracked_watches_response(&watched->pending.watches, answer);
+    }
     if (!lq_pending_take(&watched->pending, answer, now_ms, &request)) {
         return answer->op == LQ_OP_TIMEOUT ? "TIMEOUT is early or matches no acquire"
                                            : "response matches no request";
@@ -224,7 +227,8 @@ static bool was_held_back(const struct watched *watched)
             return true;
         }
     }
-    return !lq_session_wants_input(watched->client->session);
+    return lq_tracked_watches_are_starting(&watched->pending.watches) ||
+           !lq_session_wants_input(watched->client->session);
 }
 
 static bool has_strict_checks(const struct watched *watched)
@@ -358,6 +362,19 @@ static const char *check_quiet(const struct lq_session_checker *watch)
     return NULL;
 }
 
+static const char *check_watches(struct lq_session_checker *watch)
+{
+    const char *fault = NULL;
+    for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {
+        const struct lq_rig_client *client = watch->clients[i].client;
+        if (client->session != NULL && lq_session_wants_input(client->session) &&
+            client->delivered == client->answers.len) {
+            fault = lq_tracked_watches_check_idle(&watch->clients[i].pending.watches, watch->rig);
+        }
+    }
+    return fault;
+}
+
 const char *lq_session_checker_run_until_idle(struct lq_session_checker *watch)
 {
     const char *fault;
@@ -368,6 +385,7 @@ const char *lq_session_checker_run_until_idle(struct lq_session_checker *watch)
             return "hub never becomes idle";
         }
     } while (fault == NULL && lq_rig_is_busy(watch->rig));
+    fault = fault == NULL ? check_watches(watch) : fault;
     return fault == NULL ? check_quiet(watch) : fault;
 }
 
@@ -423,8 +441,9 @@ const char *lq_session_checker_finish(struct lq_session_checker *watch)
     for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {
         fault = check_ended(&watch->clients[i]);
     }
-    if (fault == NULL && (lq_hub_n_sessions(rig->hub) > 0 || lq_hub_input_work(rig->hub) > 0 ||
-                          lq_hub_deadline(rig->hub) != UINT64_MAX)) {
+    if (fault == NULL &&
+        (lq_hub_n_sessions(rig->hub) > 0 || lq_hub_input_work(rig->hub) > 0 ||
+         lq_hub_counters(rig->hub).watches > 0 || lq_hub_deadline(rig->hub) != UINT64_MAX)) {
         fault = "hub is not empty at the end";
     }
     if (fault == NULL && (lq_rig_counts(rig).keys > 0 || lq_rig_counts(rig).waiters > 0 ||

@@ -5,6 +5,7 @@
  * - Releases and renewals of one token get their responses in order.
  * - Wait queues are FIFO.
  * - ERROR is the last frame and has a cause.
+ * - A watch reports every change, and its latest event is current once the server is idle.
  * - The lock invariants of session_lock_invariants.h hold. */
 #ifndef LQ_SESSION_CHECKER_H
 #define LQ_SESSION_CHECKER_H

@@ -63,7 +63,13 @@ static struct lq_frame request_of(const char **at)
         frame.token = lq_words_number(at);
         key(at, &frame);
         break;
+    case LQ_OP_WATCH:
+        frame.mode = (uint8_t)lq_words_number(at);
+        frame.owner = lq_words_number(at);
+        key(at, &frame);
+        break;
     case LQ_OP_CANCEL:
+    case LQ_OP_UNWATCH:
         frame.owner = lq_words_number(at);
         key(at, &frame);
         break;
@@ -97,8 +103,6 @@ static struct lq_frame request_of(const char **at)
     case LQ_OP_ERROR:
     case LQ_OP_FAILED:
     case LQ_OP_INSTANCE:
-    case LQ_OP_WATCH:
-    case LQ_OP_UNWATCH:
         LQ_CHECK(false && "not a request opcode");
     }
     return frame;
@@ -136,7 +140,7 @@ void lq_rig_send_text(struct lq_rig_client *client, const char *format, ...)
 static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 {
     bool is_about_token = answer->op == LQ_OP_FAILED && !lq_op_is_acquire(answer->failed_op) &&
-                          answer->failed_op != LQ_OP_WHO;
+                          answer->failed_op != LQ_OP_WHO && answer->failed_op != LQ_OP_WATCH;
     if (answer->token > token_base) {
         answer->token -= token_base;
     }
@@ -221,11 +225,15 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
                     answer->holders, answer->limit, answer->waiters, (int64_t)answer->held_ms,
                     answer->lease_ms, answer->name_len, (const char *)answer->name, len, start);
         break;
+    case LQ_OP_WATCH:
+        append_text(text, "O %" PRIu64 " %u '%.*s' '%.*s' %.*s", answer->owner, answer->holders,
+                    answer->name_len, (const char *)answer->name, answer->value_len,
+                    (const char *)answer->value, len, start);
+        break;
     case LQ_OP_CANCEL:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
     case LQ_OP_EXTEND:
-    case LQ_OP_WATCH:
     case LQ_OP_UNWATCH:
         LQ_CHECK(false && "not a response opcode");
     }

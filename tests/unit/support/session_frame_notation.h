@@ -16,6 +16,7 @@
  *                                       F op reason number key   failed
  *
  * An acquire with a value is "V wait_ms lease_ms limit owner value key".
+ * A watch is "O mode id key", its end "U id key", and an event "O id holders 'name' 'value' key".
  * "P probe" is the ping that enables INFO and FAILED responses. */
 #ifndef LQ_SESSION_FRAME_NOTATION_H
 #define LQ_SESSION_FRAME_NOTATION_H

@@ -14,6 +14,7 @@ void lq_pending_init(struct lq_pending *pending, const struct lq_rig_client *cli
 void lq_pending_done(struct lq_pending *pending)
 {
     free(pending->items);
+    lq_tracked_watches_done(&pending->watches);
 }
 
 const uint8_t *lq_pending_key(const struct lq_pending *pending,
@@ -87,7 +88,7 @@ static bool is_share(uint8_t op)
 
 static bool needs_level_2(uint8_t op)
 {
-    return is_share(op) || is_extend(op) || op == LQ_OP_WHO;
+    return is_share(op) || is_extend(op) || op == LQ_OP_WHO || op == LQ_OP_WATCH;
 }
 
 /* Returns the number that identifies the request in a FAILED frame. */
@@ -131,6 +132,10 @@ static void record_request(struct lq_pending *pending, const struct lq_frame *fr
     pending->supports_failed |= pending->has_probed || needs_level_2(frame->op);
     if (frame->op == LQ_OP_CANCEL) {
         record_cancel(pending, frame);
+        return;
+    }
+    if (frame->op == LQ_OP_WATCH || frame->op == LQ_OP_UNWATCH) {
+        lq_tracked_watches_request(&pending->watches, frame);
         return;
     }
     if (frame->op == LQ_OP_INFO) {

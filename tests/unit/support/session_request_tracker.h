@@ -5,6 +5,7 @@
 
 #include "lq_frame.h"
 #include "session_rig.h"
+#include "session_watch_checker.h"
 
 struct lq_pending_request {
     struct lq_frame frame; /* `frame.key` is no longer valid; use `key_at` */
@@ -28,7 +29,8 @@ struct lq_pending {
     size_t n_read;                    /* bytes of the client's `requests` decoded so far */
     struct lq_pending_request *items; /* in arrival order */
     size_t n, cap;
-    bool has_probed; /* the client has opted in to INFO frames */
+    struct lq_tracked_watches watches; /* these are not in `items` */
+    bool has_probed;                   /* the client has opted in to INFO frames */
     bool supports_failed;
     bool supports_instance;
     uint8_t fault; /* error code of a malformed frame, or 0; later input is ignored */
