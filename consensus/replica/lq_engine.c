@@ -287,6 +287,7 @@ void lq_engine_tick(struct lq_engine *engine)
     }
     forget_silent_leader(engine);
     if (engine->raft.state == RAFT_LEADER) {
+        lq_engine_announce_commit(engine);
         if (engine->now_ms < engine->last_beat_ms + engine->options.heartbeat_ms) {
             return;
         }
@@ -309,7 +310,9 @@ uint64_t lq_engine_deadline(const struct lq_engine *engine)
         return UINT64_MAX;
     }
     if (engine->raft.state == RAFT_LEADER) {
-        return engine->last_beat_ms + engine->options.heartbeat_ms;
+        uint64_t beat_ms = engine->last_beat_ms + engine->options.heartbeat_ms;
+        return engine->announce_ms != 0 && engine->announce_ms < beat_ms ? engine->announce_ms
+                                                                         : beat_ms;
     }
     raft_ms = raft_timeout(&engine->raft);
     if (engine->raft.state == RAFT_FOLLOWER && engine->raft.follower_state.current_leader.id != 0 &&

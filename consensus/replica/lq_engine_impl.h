@@ -28,8 +28,10 @@ struct lq_engine {
     uint64_t now_ms;
     uint64_t skipped_ms;   /* how far libraft's clock is ahead of the node's clock */
     uint64_t last_beat_ms; /* when the leader's heartbeat timer last ran */
-    bool is_heartbeat;     /* a heartbeat timeout is being handled, so every peer gets a message */
-    uint64_t commit;       /* highest commit index so far; libraft's own value can decrease */
+    /* When to send the commit index to the peers that have not received it; 0 if all have. */
+    uint64_t announce_ms;
+    bool is_heartbeat; /* a heartbeat timeout is being handled, so every peer gets a message */
+    uint64_t commit;   /* highest commit index so far; libraft's own value can decrease */
     struct lq_members members;
     /* These three fields detect that `members` is out of date. When `members` is copied from
      * libraft, they save the address of libraft's server array and its two configuration indexes.
@@ -77,6 +79,9 @@ void lq_engine_reset_peers(struct lq_engine *engine);
 /* Sends each peer the entries that it lacks, as far as flow control allows. Call this after each
  * raft_step. */
 void lq_engine_stream(struct lq_engine *engine);
+
+/* Sends the commit index to the peers that lack it, if `announce_ms` has come. */
+void lq_engine_announce_commit(struct lq_engine *engine);
 
 /* These two functions record that `node` accepted or rejected an AppendEntries. Call
  * lq_engine_accepted after libraft has handled the response. */

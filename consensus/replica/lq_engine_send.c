@@ -23,6 +23,11 @@
  * layer reports that the queue is full only after the bytes have been added. */
 #define SEND_BYTES (UINT32_C(1) << 20)
 
+/* libraft leaves a new commit index to the next AppendEntries, which on an idle cluster is a
+ * heartbeat. A follower's watches and queries would wait that long. So the index gets its own
+ * message after this delay, within which a busy cluster sends entries anyway. */
+#define ANNOUNCE_MS 2
+
 struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
 {
     for (size_t i = 0; i < engine->n_peers; i++) {
@@ -172,11 +177,35 @@ static void stream(struct lq_engine *engine, struct lq_engine_peer *peer)
     }
 }
 
+static bool lacks_commit(const struct lq_engine *engine, const struct lq_engine_peer *peer)
+{
+    return peer->next != 0 && peer->sent_commit != raft_commit_index(&engine->raft);
+}
+
 void lq_engine_stream(struct lq_engine *engine)
 {
+    bool must_announce = false;
     for (size_t i = 0; i < engine->n_peers && engine->raft.state == RAFT_LEADER; i++) {
         stream(engine, &engine->peers[i]);
+        must_announce = must_announce || lacks_commit(engine, &engine->peers[i]);
     }
+    if (!must_announce) {
+        engine->announce_ms = 0;
+    } else if (engine->announce_ms == 0) {
+        engine->announce_ms = engine->now_ms + ANNOUNCE_MS;
+    }
+}
+
+void lq_engine_announce_commit(struct lq_engine *engine)
+{
+    if (engine->announce_ms == 0 || engine->now_ms < engine->announce_ms) {
+        return;
+    }
+    for (size_t i = 0; i < engine->n_peers; i++) {
+        struct lq_engine_peer *peer = &engine->peers[i];
+        peer->is_due = peer->is_due || lacks_commit(engine, peer);
+    }
+    lq_engine_stream(engine);
 }
 
 void lq_engine_accepted(struct lq_engine *engine, uint32_t node)

@@ -55,6 +55,7 @@ static enum lq_nodes_fate no_entries_for_node_3(uint32_t from, uint32_t to,
     return to == 3 && message->kind == LQ_MESSAGE_APPEND ? LQ_NODES_DROP : LQ_NODES_PASS;
 }
 
+/* The event is due within a few round trips. It must not wait for a heartbeat. */
 START_TEST(an_event_has_the_index_of_its_entry_and_adds_none)
 {
     struct lq_frame event;
@@ -174,7 +175,7 @@ static Suite *watches_suite(void)
     Suite *suite = suite_create("replica_watches");
     TCase *tcase = tcase_create("watches");
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, an_event_has_the_index_of_its_entry_and_adds_none, 0, 2);
+    tcase_add_loop_test(tcase, an_event_has_the_index_of_its_entry_and_adds_none, 0, 3);
     tcase_add_test(tcase, the_first_event_awaits_a_lagging_node);
     tcase_add_test(tcase, a_snapshot_causes_one_event_in_each_watch);
     tcase_add_test(tcase, a_watch_survives_an_election);
