@@ -12,7 +12,7 @@ class WatchCase(WatchSteps, ClusterCase):
 
 
 class Nodes(WatchCase):
-    def test_every_node_reports_a_change_without_a_log_entry(self):
+    def test_every_node_reports_a_change(self):
         leader, key = self.cluster.wait_for_leader(), self.key()
         observers = [self.observer(node) for node in self.cluster.nodes.values()]
         firsts = [self.start_watch(c, key) for c in observers]

@@ -39,6 +39,7 @@ class Frames(SecureCase):
                 key = text.encode()
                 token = self.grant(holder, key, wait=10)
                 for frame, number, right, good in (
+                    (lqwire.watch_frame(key, 6, lqwire.WATCH_ONCE), 6, "see", "O"),
                     (lqwire.look_frame(key), 0, "see", "W"), (lqwire.acquire_frame(key, 7), 7, "lock", "T"),
                     (lqwire.share_frame(key, 8), 8, "lock", "T"), (lqwire.renew_frame(key, token), token, "lock", "K"),
                     (lqwire.prolong_frame(key, token), token, "lock", "K"), (lqwire.value_frame(key, 9, b"v"), 9, "lock", "T"),
