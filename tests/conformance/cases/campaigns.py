@@ -155,9 +155,12 @@ async def refused(s, reason, verb):
     await s.only(1, "A")
 
 
-@case("A campaign with an invalid argument ends with an error", argument=("key", "lease"), verb=("campaign", "lead"))
-async def invalid(s, argument, verb):
-    await getattr(await s.start(**LEVEL_3), verb)(**{argument: "a\nb" if argument == "key" else 0.999}).gives("invalid")
+@case("A campaign with an invalid argument ends with an error")
+async def invalid(s):
+    client = await s.start(**LEVEL_3)
+    for start in (client.campaign, client.lead):
+        await start(key="a\nb").gives("invalid")
+        await start(lease=0.999).gives("invalid")
 
 
 @case("A TLS failure ends a campaign")

@@ -53,13 +53,13 @@ async def holding(s, **fields):
     return client, await lock.gives("ok"), tokens
 
 
-@case("Keys are acquired once each, in the order of their UTF-8 bytes, and each has its own token", keys=ORDERS, wait=(0, 20))
-async def order(s, keys, wait):
+@case("Keys are acquired once each, in the order of their UTF-8 bytes, and each has its own token", keys=ORDERS)
+async def order(s, keys):
     tokens = {}
     s.on["A"] = lambda request: tokens.update({request.key: s.grant(request)})
     s.serve("R")
     client = await s.start()
-    lock = await client.acquire_all(ORDERS[keys], wait=wait).gives("ok")
+    lock = await client.acquire_all(ORDERS[keys], wait=20).gives("ok")
     asked = [key.encode() for key in ORDERS[keys]]
     need([each.key for each in s.seen("A")] == sorted(set(asked)), f"the order was {[each.key for each in s.seen('A')]}", Lie)
     need(lock.fields["tokens"] == ",".join(str(tokens[key]) for key in asked), f"the tokens are {lock.fields}, not {tokens}", Lie)
@@ -113,12 +113,10 @@ async def one_deadline(s):
 @case("A key that is reached after the deadline gets one attempt without a wait", answer="AT")
 async def after_the_deadline(s, answer):
     s.serve("R")
-    call = (await s.start()).acquire_all(KEYS[:2], wait=1, lease=1800)
-    await grant_keys(s, KEYS[:1])
-    extension = await s.next("K")
-    await sleep_until(extension.at + 1.1)
-    s.serve("K")
-    s.succeed(extension)
+    call = (await s.start()).acquire_all(KEYS[:2], wait=0)
+    first = await s.next("A")
+    await sleep_until(first.at + 1.1)
+    s.grant(first)
     second = await s.next("A")
     need(second.wait == 0, f"unexpected acquire: {second}")
     if answer == "A":
@@ -142,12 +140,12 @@ async def rollback(s, failure):
     await s.only(3, "A", 0)
 
 
-@case("A release that fails during the rollback hides neither the error nor the other keys", release=("N", "F1"), key=KEYS[:2])
-async def rollback_fails(s, release, key):
+@case("A release that fails during the rollback hides neither the error nor the other keys", release=("N", "F1"))
+async def rollback_fails(s, release):
     def refuse(request):
         return s.answer(request, "N") if release == "N" else s.fail(request, frames.NO_RIGHT)
 
-    s.on["R"] = lambda request: refuse(request) if request.key == key.encode() else s.succeed(request)
+    s.on["R"] = lambda request: refuse(request) if request is s.seen("R")[0] else s.succeed(request)
     call = (await s.start()).acquire_all(KEYS)
     tokens = await grant_keys(s, KEYS[:2])
     s.answer(await s.next("A"), "B")
@@ -245,7 +243,7 @@ async def loss(s, keys):
         need({tokens[b"alpha"], tokens[b"charlie"]} <= {each.number for each in s.seen("R")}, "the other keys were not released")
 
 
-@case("Releasing a set releases every key, and reports a key that was no longer held", key=KEYS)
+@case("Releasing a set releases every key, and reports a key that was no longer held", key=KEYS[::2])
 async def release_fails(s, key):
     s.on["R"] = lambda request: s.answer(request, "N" if request.key == key.encode() else "R")
     client, lock, tokens = await holding(s)

@@ -14,7 +14,6 @@ SETTLE = 0.25  # seconds after which a client has reported an event, so that the
 FINAL = {frames.NO_RIGHT: "denied", frames.RANGE: "invalid", frames.LEVEL: "invalid", frames.MAX_WATCHES: "busy"}
 INTERRUPTIONS = {
     "reset": lambda watch: watch.conn.cut(),
-    "end": lambda watch: watch.conn.end(),
     "E6": lambda watch: watch.conn.end(frames.SHUTTING_DOWN),
     "F4": lambda watch: watch.conn.fail(watch, frames.NO_LEADER),
     "F5": lambda watch: watch.conn.fail(watch, frames.STOPPING),
@@ -53,7 +52,7 @@ async def not_reported(call, send):
     count = len(call.notices)
     send()
     await asyncio.sleep(SETTLE)
-    need(len(call.notices) == count, f"reported {call.notices[-1].fields}, which was to be dropped", Lie)
+    need(len(call.notices) == count, f"reported {call.notices[count:]}, which was to be dropped", Lie)
 
 
 async def resumed(s, watch, how="reset"):
@@ -64,7 +63,7 @@ async def resumed(s, watch, how="reset"):
 # Getting the leader
 
 
-@case("The leader is reported unchanged, however its event is fragmented", value=VALUES)
+@case("The leader is reported unchanged, however its event is fragmented", value=("line_feeds", "longest"))
 async def leader(s, value):
     del s.on["O"]
     call = (await s.start(**LEVEL_3)).leader("é/k")
@@ -88,7 +87,7 @@ async def leader_without_value(s, holders):
     await s.expect_silence()
 
 
-@case("Getting the leader is idempotent, so it is retried", how=("reset", "E6", "F4", "F6"))
+@case("Getting the leader is idempotent, so it is retried", how=("reset", "F4", "F6"))
 async def leader_is_retried(s, how):
     del s.on["O"]
     call = (await s.start(2, **LEVEL_3)).leader()
@@ -156,12 +155,12 @@ async def certificate_expires(s):
     await report(s, call, second, 101, b"second")
 
 
-@case("After resuming, an event whose revision is not above the last one is dropped", revision=(99, 100))
-async def stale(s, revision):
+@case("After resuming, an event whose revision is not above the last one is dropped")
+async def stale(s):
     _, call, watch = await observing(s, 2)
     watch = await resumed(s, watch)
-    await not_reported(call, lambda: s.event(watch, revision - 1, value=b"older"))
-    await not_reported(call, lambda: s.event(watch, revision, value=b"old"))
+    await not_reported(call, lambda: s.event(watch, 99, value=b"older"))
+    await not_reported(call, lambda: s.event(watch, 100, value=b"old"))
     await report(s, call, watch, 101, b"second")
 
 

@@ -20,11 +20,13 @@ CALLS = {
 ALL_CALLS = {**CALLS, "leader": lambda client, value: client.leader(), "observe": lambda client, value: client.observe()}
 
 
-@case("A value goes over the wire byte for byte", value=VALUES, verb=("acquire", "campaign"))
-async def exact(s, value, verb):
+@case("A value goes over the wire byte for byte", verb=("acquire", "try", "campaign"))
+async def exact(s, verb):
     s.serve("A")
-    await CALLS[verb](await s.start(**LEVEL_3), VALUES[value]).gives("ok")
-    need([(each.value, each.key) for each in s.seen("A")] == [(VALUES[value], b"job")], "the value or the key was changed")
+    client = await s.start(**LEVEL_3)
+    for name, value in VALUES.items():
+        await CALLS[verb](client, value).gives("ok")
+        need((s.seen("A")[-1].value, s.seen("A")[-1].key) == (value, b"job"), f"the value {name} or its key was changed")
 
 
 @case("An acquire with a value keeps its other arguments, even with the longest key", wait=(0, 300.5))
@@ -36,25 +38,30 @@ async def other_arguments(s, wait):
     need(0 <= wait - request.wait <= request.at - lock.began + 0.01, f"unexpected wait: {request}")
 
 
-@case("A value of more than 1024 bytes is refused before anything is sent", verb=CALLS)
-async def too_long(s, verb):
+@case("A value of more than 1024 bytes is refused before anything is sent")
+async def too_long(s):
     s.serve("A")
-    await CALLS[verb](await s.start(**LEVEL_3), "é".encode() * 512 + b"x").gives("invalid")
+    client = await s.start(**LEVEL_3)
+    for start in CALLS.values():
+        await start(client, "é".encode() * 512 + b"x").gives("invalid")
     await s.only(0, "A", 0)
 
 
-@case("An empty value works with every server", server=OLDER_SERVERS, verb=("acquire", "campaign"))
-async def empty(s, server, verb):
-    s.serve("A")
-    await CALLS[verb](await s.start(**OLDER_SERVERS[server]), b"").gives("ok")
-
-
-@case("Below feature level 3, values and watches are refused with the reason", server=OLDER_SERVERS, verb=ALL_CALLS)
-async def unsupported(s, server, verb):
+@case("An empty value works with every server", server=OLDER_SERVERS)
+async def empty(s, server):
     s.serve("A")
     client = await s.start(**OLDER_SERVERS[server])
-    call = await ALL_CALLS[verb](client, b"me").gives("invalid")
-    need(re.search("level|upgrade", call.text, re.IGNORECASE), f"the message does not say what to do: {call.text!r}")
+    for verb in ("acquire", "campaign"):
+        await CALLS[verb](client, b"").gives("ok")
+
+
+@case("Below feature level 3, values and watches are refused with the reason", server=OLDER_SERVERS)
+async def unsupported(s, server):
+    s.serve("A")
+    client = await s.start(**OLDER_SERVERS[server])
+    for start in ALL_CALLS.values():
+        call = await start(client, b"me").gives("invalid")
+        need(re.search("level|upgrade", call.text, re.IGNORECASE), f"the message does not say what to do: {call.text!r}")
     await s.only(0, "A", 0)
     await client.acquire().gives("ok")
 
