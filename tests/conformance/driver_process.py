@@ -104,11 +104,11 @@ class Call:
         self.number, self.verb, self.asked, self.note = number, verb, asked, note
         self.began, self.ended, self.word, self.fields = now(), None, None, {}
         self.notices = []
+        self.patience = TIMEOUT + asked.get("time", 0)  # seconds to wait for the result
         self.over = asyncio.get_running_loop().create_future()
 
     def __await__(self):
-        seconds = TIMEOUT + self.asked.get("time", 0)
-        yield from arrival(self.over, f"the result of {self.verb}", seconds).__await__()
+        yield from arrival(self.over, f"the result of {self.verb}", self.patience).__await__()
         return self
 
     def __getitem__(self, name):
@@ -227,6 +227,7 @@ class Client:
 
     def __init__(self, program, note=lambda text: None):
         self.program, self.note, self.name = program, note, program.name()
+        self.label = f"{program.driver.name}-{self.name}"  # unique among the clients of all drivers
         self.is_open, self.last_call = False, None
 
     def call(self, verb, **fields):

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Fault injection test. All clients contend for the same keys in a real cluster while its nodes are killed, frozen,
-stopped and disconnected. The history checker (tests/judge) must find no violation in the results that the clients
-reported.
+"""Fault injection test. All clients contend for the same keys, key sets and election in a real cluster while its nodes
+are killed, frozen, stopped and disconnected. The history checker (tests/judge) must find no violation in the results and
+events that the clients reported.
 
     tests/conformance/run_under_faults.py [DRIVER...] [--seed N]
 
@@ -29,14 +29,16 @@ from proxy import Proxy
 from case_fixture import together, until
 from stall_monitor import StallMonitor
 from fault_free_time import STALL_S, Schedule, Unexcused
-from simulated_users import User
+from simulated_elections import ElectionUser, Observer
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
 # the same limits as for libloquet in tests/client/test_faults.py
 LIMITS = Limits(busy=False, grace_ms=3000, late_ms=5000)
 CLIENTS = 2  # per driver
-WORKLOADS = (User.hurry, User.hurry, User.linger)  # one simulated user per entry, for each client
-WORK = ("acquired", "released", "renewed", "kept", "held")  # Every driver must produce each of these outcomes.
+# one simulated user per entry, for each client
+WORKLOADS = (ElectionUser.hurry, ElectionUser.hurry, ElectionUser.linger, ElectionUser.elect, ElectionUser.gather)
+WORK = ("acquired", "released", "renewed", "kept", "held", "elected", "read", "sets")  # Every driver must produce each of these.
+MIN_OBSERVED = 20  # events per driver
 
 
 class FaultInjector:
@@ -101,11 +103,19 @@ async def all_work(done, when):
         await until(f"{name} has {', '.join(WORK)} {when}", lambda: all(counts[what] > before[name][what] for what in WORK), 60)
 
 
-async def direct(injector, schedule, done):
+async def converge(observers):
+    """Waits until every observer has caught up with an event that one of them reports from now on."""
+    before = max(observer.revision() for observer in observers)
+    for observer in observers:
+        await until(f"the observer {observer.name} passes revision {before}", lambda: observer.revision() > before)
+
+
+async def direct(injector, schedule, done, observers):
     await all_work(done, "before the faults")
     for deadline in schedule.burst_deadlines():
         await injector.inject_burst(deadline)
         await asyncio.to_thread(schedule.wait_quiet)
+        await converge(observers)
     injector.put("calm", within_s=6)
     await all_work(done, "after the faults")
 
@@ -121,7 +131,7 @@ async def connect(client):
 
 async def record(cluster, chosen, schedule, seed):
     """Runs the workload. Returns the history and the outcome counts of each driver."""
-    events, users, seeds = [], [], random.Random(seed)
+    events, users, observers, seeds = [], [], [], random.Random(seed)
     done = {driver.name: collections.Counter() for driver in chosen}
     async with contextlib.AsyncExitStack() as stack:
         proxies = [await stack.enter_async_context(Proxy(node.client)) for node in cluster.nodes.values()]
@@ -129,12 +139,15 @@ async def record(cluster, chosen, schedule, seed):
         schedule.monitor.watch_event_loop()
         for program in programs:
             for _ in range(CLIENTS):
-                client = await Client(program).open([proxy.address for proxy in proxies], **suite_paths.tls_files())
+                client, counts = Client(program), done[program.driver.name]
+                await client.open([proxy.address for proxy in proxies], name=client.label, **suite_paths.tls_files())
                 await connect(client)
-                users += [(User(client, events, done[program.driver.name], random.Random(seeds.random())), workload)
-                          for workload in WORKLOADS]
-        directing = asyncio.create_task(direct(FaultInjector(cluster, proxies, events, seed), schedule, done))
+                users += [(ElectionUser(client, events, counts, random.Random(seeds.random())), workload) for workload in WORKLOADS]
+                observers.append(Observer(client, events, counts, None).start())
+        directing = asyncio.create_task(direct(FaultInjector(cluster, proxies, events, seed), schedule, done, observers))
         await together([directing, *(user.live(workload, directing.done) for user, workload in users)])
+        for observer in observers:
+            observer.record()
     events += schedule.stall_events()
     return sorted(events, key=lambda event: event["t"]), done
 
@@ -148,6 +161,7 @@ def would_be_caught(events, name):
     def is_its(event):
         return event.get("client", "").startswith(name + "/")
 
+    events = [event for event in events if "watch" not in event]
     forged = [event for event in events[:20_000] if not (is_its(event) and event.get("op") == "R")]
     is_alone = all(is_its(event) for event in forged if "client" in event)
     return any(each.rule == "certain leases" and (is_alone or not all(map(is_its, each.events)))
@@ -169,7 +183,7 @@ def count_failures(events, schedule, done):
     failed = int(bool(case.violations or problems))
     for name, counts in done.items():
         print(f"{name}: " + ", ".join(f"{count} {what}" for what, count in sorted(counts.items())))
-        if counts["acquired"] < SECONDS / 2 or not would_be_caught(events, name):
+        if counts["acquired"] < SECONDS / 2 or counts["observed"] < MIN_OBSERVED or not would_be_caught(events, name):
             print(f"FAILED: {name} did too little work to expose a violation")
             failed += 1
     return failed

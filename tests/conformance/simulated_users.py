@@ -16,7 +16,7 @@ LEASE = 2
 KEYS = (("hot0", 1), ("hot1", 1), ("hot2", 1), ("hot3", 1), ("two", 2), ("book", 1), ("book", 65535), ("book", 65535))
 ANSWERS = {"held": "T", "busy": "B", "unavailable": "B"}
 
-_numbers = itertools.count(1)
+next_number = itertools.count(1).__next__
 
 
 def nanoseconds(seconds):
@@ -28,7 +28,7 @@ class User:
 
     def __init__(self, client, events, done, random):
         self.client, self.events, self.done, self.random = client, events, done, random
-        self.name = f"{client.program.driver.name}/{next(_numbers)}"
+        self.name = f"{client.program.driver.name}/{next_number()}"
         self.open()
 
     # Recording the history
@@ -37,7 +37,7 @@ class User:
         self.events.append({"t": nanoseconds(moment), "e": kind, "conn": self.conn, "client": self.name, **fields})
 
     def open(self):
-        self.conn = next(_numbers)
+        self.conn = next_number()
         self.put(now(), "open", node=ANY_NODE)
 
     def undecided(self, why):
@@ -61,7 +61,7 @@ class User:
             await self.client.cancel(call)
         await call.gives("ok", "unknown", *ANSWERS, *["cancelled"] * gives_up)
         self.done["acquired" if call.word == "ok" else call.word] += 1
-        request = {"key": key, "owner": next(_numbers)}
+        request = {"key": key, "owner": next_number()}
         self.put(call.began, "send", op="S", wait_ms=round(wait * 1000), lease_ms=LEASE * 1000, limit=limit, **request)
         if call.word == "ok":
             until = await self.client.claimed_until(call)
@@ -75,16 +75,18 @@ class User:
             self.undecided("own" if gives_up or 0 < 0.99 * wait <= call.ended - call.began else "unknown")
         return call
 
-    async def release(self, lock):
+    async def release(self, lock, members=None):
+        """`members` are the keys of a set. If its release fails, some of them may have been released all the same."""
         was_claimed = await self.client.claimed_until(lock) > now() + LEASE / 4
         call = await self.client.release(lock).gives("ok", "lost", "unknown", "unavailable")
-        if call.word != "unavailable":
-            self.touch(call.began, "send", "R", lock)
+        for each in members or [lock] * (call.word != "unavailable"):
+            self.touch(call.began, "send", "R", each)
+            if call.word == "ok":
+                self.touch(call.ended, "recv", "R", each)
         if call.word == "ok":
             self.done["released"] += 1
-            self.touch(call.ended, "recv", "R", lock)
             return
-        if lock.asked["keep"]:
+        if lock.verb == "campaign" or lock.asked["keep"]:
             # Add an unanswered renewal to the history, because an automatic renewal may be in flight.
             self.touch(call.ended, "send", "K", lock)
         self.undecided(call.word if was_claimed else "own")  # A retried release may find the lock already released.
