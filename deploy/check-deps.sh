@@ -37,6 +37,10 @@ has_header() {
     ${CC:-cc} -E - <<<"#include <$1>"
 }
 
+has_llhttp() {
+    has_header llhttp.h || has_header llhttp/llhttp.h || [ -e /usr/share/llhttp/llhttp.c ] || [ -e /usr/local/share/llhttp/llhttp.c ]
+}
+
 with_tests=
 for group; do
     case $group in
@@ -51,6 +55,7 @@ need "a C compiler (gcc 12, clang 14 or later) and the C library's headers" has_
 need "CMake 3.25 or later" has_cmake 3.25
 need_programs make pkg-config python3
 need "libunistring, with headers" has_header unistr.h
+need "llhttp 8.1 or later, with headers (or the sources in Debian's node-llhttp)" has_llhttp
 need_library openssl 3
 while read -r module version; do
     need_library "$module" "$version"

@@ -15,6 +15,10 @@ set -euo pipefail
 build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-dev libconfig-dev libjansson-dev
     libunistring-dev liblz4-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev libgnutls28-dev openssl python3
     libsystemd-dev liburing-dev 'libraft-dev>=0.22.1')
+# Debian 12 and Ubuntu 24.04 have no llhttp library; see unpack_llhttp.
+has_llhttp_package=yes
+! grep -qsxE 'VERSION_CODENAME=(bookworm|noble)' /etc/os-release || has_llhttp_package=no
+[ "$has_llhttp_package" = no ] || build+=(libllhttp-dev)
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography
     strace socat curl xxd)
@@ -35,6 +39,7 @@ command -v npm >/dev/null || clients+=(npm)
 # For tests/apps: uWSGI is compiled from PyPI, Redis is Celery's broker, and pip and npm verify their registries.
 apps=("${clients[@]}" python3-dev redis-server ca-certificates git)
 packages=(build-essential debhelper dh-python pybuild-plugin-pyproject python3-setuptools python3-wheel)
+[ "$has_llhttp_package" = yes ] || packages+=(node-llhttp) # a build dependency of the Debian package
 site=(mkdocs mkdocs-material python3-markdown-it python3-pygments)
 # For testing packages and container images in clean root file systems.
 roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap btrfs-progs xfsprogs)
@@ -192,6 +197,25 @@ install_without_services() {
     return "$status"
 }
 
+# Succeeds if a requested group needs the sources of llhttp, and they are not there.
+lacks_llhttp() {
+    [[ $has_llhttp_package == no && " ${groups[*]} " =~ \ (build|arm64)\  ]] &&
+        [ ! -e /usr/share/llhttp/llhttp.c ] && [ ! -e /usr/local/share/llhttp/llhttp.c ]
+}
+
+# The package node-llhttp has the C sources of llhttp, but installing it would also install Node.js. This copies only the
+# sources and their license to /usr/local/share. apt verifies the download as usual.
+unpack_llhttp() {
+    local work status=0
+    work=$(mktemp -d)
+    (cd "$work" && apt-get download node-llhttp && dpkg-deb -x node-llhttp_*.deb . && cd usr/share &&
+        "${root[@]}" install -D -m 644 -t /usr/local/share/include/llhttp include/llhttp/llhttp.h &&
+        "${root[@]}" install -D -m 644 -t /usr/local/share/doc/node-llhttp doc/node-llhttp/copyright &&
+        "${root[@]}" install -D -m 644 -t /usr/local/share/llhttp llhttp/{api,http,llhttp}.c) >"$log" 2>&1 || status=$?
+    rm -rf "$work"
+    return "$status"
+}
+
 # disable_service NAME ALIAS...: disables a service and removes its aliases.
 disable_service() {
     local name=$1.service alias
@@ -234,21 +258,21 @@ if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
 fi
 
 mapfile -t missing < <(missing_of "${wanted[@]}")
-[ ${#missing[@]} -gt 0 ] || exit 0
+[ ${#missing[@]} -gt 0 ] || lacks_llhttp || exit 0
 
 root=()
 if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null ||
-        die "needs root or sudo to install ${missing[*]}"
+        die "needs root or sudo to install ${missing[*]:-llhttp}"
     root=(sudo)
     [ -t 0 ] || root=(sudo -n) # no terminal for a password prompt
     "${root[@]}" true ||
-        die "sudo failed. Run deploy/install-deps.sh by hand, or as root, to install ${missing[*]}"
+        die "sudo failed. Run deploy/install-deps.sh by hand, or as root, to install ${missing[*]:-llhttp}"
 fi
 
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-log "installing ${missing[*]}"
+log "installing ${missing[*]:-llhttp}"
 options=()
 if [[ ${missing[*]} == *:arm64* ]]; then
     "${root[@]}" dpkg --add-architecture arm64
@@ -261,6 +285,10 @@ choose_versions
 if ! install_without_services "${options[@]}" "${missing[@]}"; then
     tail -20 "$log" >&2
     die "apt-get could not install ${missing[*]}: see above. To install them by other means, see deploy/check-deps.sh"
+fi
+if lacks_llhttp && ! unpack_llhttp; then
+    tail -20 "$log" >&2
+    die "could not unpack the package node-llhttp: see above"
 fi
 for package in "${missing[@]}"; do
     case $package in

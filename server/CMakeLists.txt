@@ -2,8 +2,8 @@
 # tests can link parts of it: the shared base; then TLS, disk, peers and the admin API; the node that combines them; the server.
 add_library(lq_base STATIC
     lq_address.c lq_clock.c lq_clock_drift.c lq_eviction.c lq_eviction_log.c lq_handshake_scheduler.c lq_listen_socket.c
-    lq_log.c lq_log_rate_limit.c lq_loop_stats.c lq_privileges.c lq_stream.c lq_thread.c config/lq_config.c
-    config/lq_config_cluster.c config/lq_config_env.c config/lq_config_file.c config/lq_config_reload.c
+    lq_log.c lq_log_rate_limit.c lq_loop_stats.c lq_privileges.c lq_stream.c lq_thread.c lq_web_guard.c
+    config/lq_config.c config/lq_config_cluster.c config/lq_config_env.c config/lq_config_file.c config/lq_config_reload.c
     config/lq_option_parse.c
     config/lq_option_quota.c config/lq_option_table.c)
 target_include_directories(lq_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/config)
@@ -13,6 +13,7 @@ if(LOQUET_PLANTED)
     target_sources(lq_base PRIVATE lq_test_hooks.c)
 endif()
 
+add_subdirectory(http)
 add_subdirectory(tls)
 add_subdirectory(disk)
 add_subdirectory(peers)
@@ -20,8 +21,8 @@ add_subdirectory(admin)
 add_subdirectory(node)
 
 add_library(lq_server STATIC
-    lq_client_conn.c lq_client_listener.c lq_reload_request.c lq_sd_notify.c lq_server.c lq_server_reload.c
-    lq_server_admin_adapter.c lq_server_quota.c
+    lq_client_conn.c lq_client_listener.c lq_client_protocol.c lq_reload_request.c lq_sd_notify.c lq_server.c
+    lq_server_reload.c lq_server_admin_adapter.c lq_server_http_adapter.c lq_server_quota.c
     lq_server_start.c lq_server_stop.c lq_server_tls_config.c lq_token_reserve.c)
 target_link_libraries(lq_server PUBLIC lq_node PRIVATE PkgConfig::SYSTEMD)
 

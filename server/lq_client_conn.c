@@ -18,29 +18,29 @@ static void close_broken(struct lq_client_conn *conn);
 /* Maximum number of reads immediately after accepting a connection. */
 #define FIRST_READS 4
 
-/* Passes the client's identity to the session. Ends the session if the connection is plaintext and
- * TLS is required. */
-static void identify_client(struct lq_client_conn *conn)
+/* Starts the protocol, and returns false if the connection is over its quota. A client without a
+ * certificate can be evicted until it has sent a valid request. */
+static bool identify_client(struct lq_client_conn *conn)
 {
-    struct lq_security *security = conn->server->security;
     const struct lq_identity *identity = lq_tls_identity(&conn->stream);
     char address[LQ_STREAM_ADDRESS];
     lq_stream_address(conn->stream.fd, address);
-    if (identity != NULL) {
-        lq_session_set_names(conn->session, identity->names, address);
-        return;
+    if (identity == NULL) {
+        lq_eviction_add(&conn->server->unproven, &conn->in_unproven, address,
+                        conn->stream.tls != NULL
+                            ? lq_clock_ms()
+                            : lq_stream_last_send_ms(&conn->stream, lq_clock_ms()));
     }
-    lq_session_set_client(conn->session, address);
-    if (conn->stream.tls == NULL && !lq_security_allows_plain(security)) {
-        lq_security_refused(security, LQ_PORT_CLIENT, address, "", "the client did not use TLS");
-        lq_session_end(conn->session, LQ_WIRE_NEEDS_TLS);
-    }
+    return conn->protocol->open(conn, address, identity == NULL ? NULL : identity->names);
 }
 
-void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
+void lq_client_conn_open(struct lq_listener *listener, struct lq_stream stream)
 {
+    struct lq_server *server = listener->server;
     struct lq_client_conn *conn = lq_calloc(1, sizeof *conn);
     conn->server = server;
+    conn->listener = listener;
+    conn->protocol = listener->protocol;
     conn->stream = stream;
     if (uv_poll_init_socket(&server->loop, &conn->poll, stream.fd) != 0) {
         conn->stream.ops->close(&conn->stream); /* the kernel cannot poll any more descriptors */
@@ -52,10 +52,7 @@ void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
     lq_list_append(&server->conns, &conn->in_conns);
     server->n_conns++;
     server->n_plain_conns += stream.tls == NULL;
-    conn->session = lq_session_new(server->hub, conn);
-    lq_listener_on_open(&server->listener, conn);
-    identify_client(conn);
-    if (!lq_server_check_quota(server, conn)) {
+    if (!identify_client(conn) && !lq_server_keep_excess(server, conn)) {
         return;
     }
     lq_client_conn_serve(conn);
@@ -76,9 +73,9 @@ void lq_client_conn_close(struct lq_client_conn *conn)
     if (uv_is_closing((uv_handle_t *)&conn->poll)) {
         return;
     }
-    if (conn->session != NULL) {
-        lq_session_closed(conn->session);
-        conn->session = NULL;
+    if (conn->protocol != NULL) {
+        conn->protocol->closed(conn);
+        conn->protocol = NULL;
     }
     lq_list_remove(&conn->in_conns);
     lq_list_remove(&conn->in_lingering);
@@ -89,7 +86,8 @@ void lq_client_conn_close(struct lq_client_conn *conn)
     server->n_calls++;
     uv_close((uv_handle_t *)&conn->poll, on_closed);
     conn->stream.ops->close(&conn->stream);
-    lq_listener_on_close(&server->listener, conn);
+    lq_eviction_remove(&server->unproven, &conn->in_unproven);
+    lq_listeners_resume(server);
 }
 
 /* ---- Poll events. */
@@ -116,7 +114,7 @@ static void set_interest(struct lq_client_conn *conn, int interest)
 static void update_interest(struct lq_client_conn *conn, bool is_blocked)
 {
     int interest = is_blocked ? UV_WRITABLE : 0;
-    if (lq_session_wants_input(conn->session)) {
+    if (conn->protocol->wants_input(conn)) {
         interest |= UV_READABLE | UV_DISCONNECT | (conn->stream.has_input ? UV_WRITABLE : 0);
     } else if (!conn->is_half_closed) {
         interest |= UV_DISCONNECT;
@@ -128,8 +126,8 @@ static void update_interest(struct lq_client_conn *conn, bool is_blocked)
 
 static void linger(struct lq_client_conn *conn)
 {
-    lq_session_closed(conn->session);
-    conn->session = NULL;
+    conn->protocol->closed(conn);
+    conn->protocol = NULL;
     conn->stream.ops->shutdown(&conn->stream);
     if (!conn->is_excess) {
         conn->linger_until_ms = lq_clock_ms() + LQ_LINGER_MS;
@@ -152,20 +150,20 @@ static void expect_ack(struct lq_client_conn *conn)
 static enum lq_stream_result write_once(struct lq_client_conn *conn, bool *ret_has_more)
 {
     struct lq_view views[LQ_STREAM_VIEWS];
-    size_t n = lq_session_views(conn->session, views, LQ_STREAM_VIEWS), len = 0;
+    size_t n = conn->protocol->views(conn, views, LQ_STREAM_VIEWS), len = 0;
     enum lq_stream_result result = LQ_STREAM_OK;
     if (n > 0) {
         result = conn->stream.ops->write(&conn->stream, views, n, &len);
-        lq_session_wrote(conn->session, len);
+        conn->protocol->wrote(conn, len);
         expect_ack(conn);
     }
-    *ret_has_more = lq_session_views(conn->session, views, 1) > 0;
+    *ret_has_more = conn->protocol->views(conn, views, 1) > 0;
     return result;
 }
 
 void lq_client_conn_serve(struct lq_client_conn *conn)
 {
-    enum lq_session_action action = lq_session_action(conn->session);
+    enum lq_session_action action = conn->protocol->advance(conn);
     bool has_more = false;
     /* Every session action costs at least one system call, so count it toward the work limit of
      * this event loop iteration. */
@@ -199,22 +197,19 @@ static bool read_once(struct lq_client_conn *conn)
     switch (conn->stream.ops->read(&conn->stream, server->buffer, sizeof server->buffer, &len)) {
     case LQ_STREAM_OK:
         conn->is_unacked = false;
-        if (lq_eviction_is_member(&conn->in_unproven)) {
-            lq_listener_on_input(&server->listener, conn, server->buffer, len);
-        }
-        lq_session_input(conn->session, server->buffer, len);
+        conn->protocol->input(conn, server->buffer, len);
         break;
     case LQ_STREAM_BLOCKED:
         return false;
     case LQ_STREAM_EOF:
-        lq_session_eof(conn->session);
+        conn->protocol->on_end(conn, LQ_INPUT_EOF);
         break;
     case LQ_STREAM_BROKEN:
-        lq_security_broken(server->security, LQ_PORT_CLIENT, &conn->stream);
+        lq_security_broken(server->security, conn->protocol->port, &conn->stream);
         lq_client_conn_close(conn);
         return false;
     }
-    if (!lq_session_wants_input(conn->session) || conn->stream.has_input) {
+    if (!conn->protocol->wants_input(conn) || conn->stream.has_input) {
         update_interest(conn, (conn->interest & UV_WRITABLE) != 0);
     }
     return len > 0;
@@ -229,7 +224,7 @@ static bool read_once(struct lq_client_conn *conn)
  * iteration. */
 static void read_up_to(struct lq_client_conn *conn, int n_reads)
 {
-    for (int i = 0; i < n_reads && conn->session != NULL && lq_session_wants_input(conn->session);
+    for (int i = 0; i < n_reads && conn->protocol != NULL && conn->protocol->wants_input(conn);
          i++) {
         if (!read_once(conn)) {
             break;
@@ -241,11 +236,11 @@ static void read_up_to(struct lq_client_conn *conn, int n_reads)
 /* Closes a broken connection, after reading the requests that arrived before it broke. */
 static void close_broken(struct lq_client_conn *conn)
 {
-    bool has_more = conn->session != NULL;
+    bool has_more = conn->protocol != NULL;
     if (has_more) {
-        lq_session_broken(conn->session);
+        conn->protocol->on_end(conn, LQ_INPUT_BROKEN);
     }
-    for (int i = 0; i < LAST_READS && has_more && lq_session_wants_input(conn->session); i++) {
+    for (int i = 0; i < LAST_READS && has_more && conn->protocol->wants_input(conn); i++) {
         has_more = read_once(conn);
     }
     lq_client_conn_close(conn);
@@ -257,7 +252,7 @@ static void read_available(struct lq_client_conn *conn)
 {
     while (read_once(conn) && conn->stream.has_input) {
         lq_server_flush_if_full(conn->server);
-        if (conn->session == NULL || !lq_session_wants_input(conn->session)) {
+        if (conn->protocol == NULL || !conn->protocol->wants_input(conn)) {
             return;
         }
     }
@@ -285,6 +280,7 @@ static void on_disconnect(struct lq_client_conn *conn)
         return;
     }
     conn->is_half_closed = true;
+    conn->protocol->on_end(conn, LQ_INPUT_HANGUP);
     update_interest(conn, (conn->interest & UV_WRITABLE) != 0);
 }
 
@@ -293,14 +289,14 @@ static void on_ready(struct lq_client_conn *conn, int events)
     if ((events & UV_WRITABLE) != 0) {
         lq_client_conn_serve(conn);
     }
-    if (conn->session != NULL && ((events & UV_READABLE) != 0 || conn->stream.has_input) &&
-        lq_session_wants_input(conn->session)) {
+    if (conn->protocol != NULL && ((events & UV_READABLE) != 0 || conn->stream.has_input) &&
+        conn->protocol->wants_input(conn)) {
         if ((events & UV_DISCONNECT) != 0) {
             read_up_to(conn, LAST_READS);
         } else {
             read_available(conn);
         }
-    } else if (conn->session != NULL && (events & UV_DISCONNECT) != 0) {
+    } else if (conn->protocol != NULL && (events & UV_DISCONNECT) != 0) {
         on_disconnect(conn);
     }
 }
@@ -314,7 +310,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
     }
     if (status < 0) { /* usually a connection reset */
         close_broken(conn);
-    } else if (conn->session == NULL) {
+    } else if (conn->protocol == NULL) {
         drain(conn);
     } else {
         on_ready(conn, events);

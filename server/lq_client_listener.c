@@ -1,11 +1,10 @@
 /* Accepts client connections. At the connection limit, or when the process runs out of file
  * descriptors, new connections wait in the kernel's backlog instead of being rejected.
  *
- * A waiting connection replaces one that has neither presented a certificate nor sent a valid frame
- * (lq_eviction.h). Other connections are never evicted. */
+ * A waiting connection replaces one that has neither presented a certificate nor sent a valid request
+ * (lq_eviction.h), on either port. Other connections are never evicted. */
 #include "lq_check.h"
 #include "lq_clock.h"
-#include "lq_frame.h"
 #include "lq_listen_socket.h"
 #include "lq_log.h"
 #include "lq_server_impl.h"
@@ -31,7 +30,7 @@ static void pause_accepting(struct lq_listener *listener)
     LQ_CHECK(uv_poll_stop(&listener->poll) == 0);
 }
 
-void lq_listener_resume(struct lq_listener *listener)
+static void resume_accepting(struct lq_listener *listener)
 {
     if (listener->fd < 0 || !listener->is_paused) {
         return;
@@ -40,9 +39,16 @@ void lq_listener_resume(struct lq_listener *listener)
     LQ_CHECK(uv_poll_start(&listener->poll, UV_READABLE, on_ready) == 0);
 }
 
+void lq_listeners_resume(struct lq_server *server)
+{
+    for (size_t i = 0; i < LQ_LISTENERS; i++) {
+        resume_accepting(&server->listeners[i]);
+    }
+}
+
 static void on_retry(uv_timer_t *timer)
 {
-    lq_listener_resume(LQ_CONTAINER(timer, struct lq_listener, retry));
+    resume_accepting(LQ_CONTAINER(timer, struct lq_listener, retry));
 }
 
 /* Rate-limits warnings about a persistent problem to one every ten seconds. */
@@ -58,64 +64,47 @@ static bool may_warn(struct lq_listener *listener)
 
 /* ---- Eviction. */
 
-void lq_listener_on_open(struct lq_listener *listener, struct lq_client_conn *conn)
-{
-    char address[LQ_STREAM_ADDRESS];
-    lq_buffer_init(&conn->first_frame);
-    if (lq_tls_identity(&conn->stream) == NULL) {
-        lq_stream_address(conn->stream.fd, address);
-        lq_eviction_add(&listener->unproven, &conn->in_unproven, address,
-                        conn->stream.tls != NULL
-                            ? lq_clock_ms()
-                            : lq_stream_last_send_ms(&conn->stream, lq_clock_ms()));
-    }
-}
-
-void lq_listener_on_input(struct lq_listener *listener, struct lq_client_conn *conn,
-                          const uint8_t *bytes, size_t len)
-{
-    struct lq_buffer *first = &conn->first_frame;
-    struct lq_frame frame;
-    size_t used;
-    lq_buffer_add(first, bytes, lq_earlier(len, LQ_FRAME_MAX - first->len));
-    if (lq_request_decode(first->bytes, first->len, &frame, &used) == LQ_DECODED_FRAME) {
-        lq_eviction_authenticated(&listener->unproven, &conn->in_unproven);
-        lq_buffer_done(first);
-    }
-}
-
-void lq_listener_on_close(struct lq_listener *listener, struct lq_client_conn *conn)
-{
-    lq_eviction_remove(&listener->unproven, &conn->in_unproven);
-    lq_buffer_done(&conn->first_frame);
-    lq_listener_resume(listener);
-}
-
 /* Evicts one unproven connection. Returns false if none has used up its grace period. */
 static bool evict(struct lq_listener *listener)
 {
     uint64_t now_ms = lq_clock_ms();
-    struct lq_evictable *victim = lq_eviction_victim(&listener->unproven);
+    struct lq_evictable *victim = lq_eviction_victim(&listener->server->unproven);
     struct lq_client_conn *conn;
     char address[LQ_STREAM_ADDRESS];
-    if (lq_eviction_due_ms(&listener->unproven, now_ms) > now_ms) {
+    if (lq_eviction_due_ms(&listener->server->unproven, now_ms) > now_ms) {
         return false;
     }
     conn = LQ_CONTAINER(victim, struct lq_client_conn, in_unproven);
     lq_stream_address(conn->stream.fd, address);
-    lq_eviction_log_record(&listener->evictions, address);
-    lq_eviction_evict(&listener->unproven, victim, now_ms);
+    lq_eviction_log_record(&conn->listener->evictions, address);
+    lq_eviction_evict(&listener->server->unproven, victim, now_ms);
     lq_client_conn_close(conn);
     return true;
 }
 
+/* Asks the handshakers of both ports to evict up to `n` connections. */
+static void evict_handshakes(struct lq_server *server, size_t n)
+{
+    for (size_t i = 0; i < LQ_LISTENERS; i++) {
+        if (server->listeners[i].handshaker != NULL) {
+            lq_handshaker_make_room(server->listeners[i].handshaker, n);
+        }
+    }
+}
+
+static size_t count_all_handshakes(const struct lq_server *server)
+{
+    return lq_handshaker_count(server->listeners[LQ_LISTENER_BINARY].handshaker) +
+           lq_handshaker_count(server->listeners[LQ_LISTENER_HTTP].handshaker);
+}
+
 /* Stops accepting until a connection closes, but at most until `retry_at_ms`. Meanwhile the
- * handshaker evicts connections for those in the backlog. */
+ * handshakers evict connections for those in the backlog. */
 static void wait_for_room(struct lq_listener *listener, uint64_t retry_at_ms)
 {
     uint64_t now_ms = lq_clock_ms();
     if (listener->handshaker != NULL) {
-        lq_handshaker_make_room(listener->handshaker, lq_later(lq_listen_waiting(listener->fd), 1));
+        evict_handshakes(listener->server, lq_later(lq_listen_waiting(listener->fd), 1));
     }
     pause_accepting(listener);
     if (retry_at_ms != LQ_NEVER) {
@@ -129,7 +118,7 @@ static void wait_for_room(struct lq_listener *listener, uint64_t retry_at_ms)
 static bool make_room(struct lq_listener *listener, bool is_waiting)
 {
     struct lq_server *server = listener->server;
-    size_t n_handshakes = lq_handshaker_count(listener->handshaker);
+    size_t n_handshakes = count_all_handshakes(server);
     if (n_handshakes < LQ_CLIENT_HANDSHAKES_MAX &&
         server->n_conns + n_handshakes < server->max_conns) {
         return true;
@@ -147,7 +136,7 @@ static bool make_room(struct lq_listener *listener, bool is_waiting)
     if (may_warn(listener)) {
         lq_server_log_full(server);
     }
-    wait_for_room(listener, lq_eviction_due_ms(&listener->unproven, lq_clock_ms()));
+    wait_for_room(listener, lq_eviction_due_ms(&listener->server->unproven, lq_clock_ms()));
     return false;
 }
 
@@ -169,7 +158,7 @@ static void on_accept_failed(struct lq_listener *listener, int error)
     pause_accepting(listener);
     LQ_CHECK(uv_timer_start(&listener->retry, on_retry, RETRY_MS, 0) == 0);
     if (listener->handshaker != NULL) {
-        lq_handshaker_make_room(listener->handshaker, lq_listen_waiting(listener->fd));
+        evict_handshakes(listener->server, lq_listen_waiting(listener->fd));
     }
 }
 
@@ -178,7 +167,7 @@ static void admit(struct lq_listener *listener, int fd)
     if (listener->handshaker != NULL) {
         lq_handshaker_add(listener->handshaker, fd);
     } else {
-        lq_client_conn_open(listener->server, lq_stream_tcp(fd));
+        lq_client_conn_open(listener, lq_stream_tcp(fd));
     }
 }
 
@@ -187,10 +176,10 @@ static void on_handshake_done(void *context)
     struct lq_listener *listener = context;
     struct lq_stream stream;
     while (listener->handshaker != NULL && lq_handshaker_take(listener->handshaker, &stream)) {
-        lq_client_conn_open(listener->server, stream);
+        lq_client_conn_open(listener, stream);
         lq_server_flush_if_full(listener->server);
     }
-    lq_listener_resume(listener);
+    lq_listeners_resume(listener->server);
 }
 
 static void on_ready(uv_poll_t *poll, int status, int events)
@@ -220,29 +209,43 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     }
 }
 
-bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, const char *address)
+void lq_listeners_init(struct lq_server *server)
 {
-    listener->server = server;
+    for (size_t i = 0; i < LQ_LISTENERS; i++) {
+        struct lq_listener *listener = &server->listeners[i];
+        listener->server = server;
+        listener->protocol = i == LQ_LISTENER_HTTP ? &lq_http_protocol : &lq_binary_protocol;
+        listener->fd = -1;
+        listener->evictions.port = lq_port_name(listener->protocol->port);
+    }
+    lq_eviction_init(&server->unproven, LQ_GRACE_MS, lq_clock_wall_us());
+}
+
+bool lq_listener_start(struct lq_listener *listener, const char *address)
+{
+    struct lq_server *server = listener->server;
     if (server->security != NULL) {
-        listener->handshaker = lq_handshaker_start(
-            server->security, LQ_PORT_CLIENT, &listener->evictions, on_handshake_done, listener);
+        listener->handshaker =
+            lq_handshaker_start(server->security, listener->protocol->port, &listener->evictions,
+                                on_handshake_done, listener);
         if (listener->handshaker == NULL) {
             return false;
         }
     }
-    listener->fd = lq_listen_open(address, "--listen", SOMAXCONN);
+    listener->fd = lq_listen_open(address, listener->protocol->option, SOMAXCONN);
     if (listener->fd < 0) {
         return false;
     }
     LQ_CHECK(uv_timer_init(&server->loop, &listener->retry) == 0);
     LQ_CHECK(uv_poll_init_socket(&server->loop, &listener->poll, listener->fd) == 0);
     listener->is_paused = true;
-    lq_listener_resume(listener);
-    lq_listen_log(listener->fd, "listening");
+    resume_accepting(listener);
+    lq_listen_address(listener->fd, listener->address);
+    lq_listen_log(listener->fd, listener->protocol->log_msg);
     return true;
 }
 
-void lq_listener_stop(struct lq_listener *listener)
+static void stop_listener(struct lq_listener *listener)
 {
     lq_handshaker_stop(listener->handshaker);
     listener->handshaker = NULL;
@@ -253,4 +256,11 @@ void lq_listener_stop(struct lq_listener *listener)
     uv_close((uv_handle_t *)&listener->poll, NULL);
     (void)close(listener->fd);
     listener->fd = -1;
+}
+
+void lq_listeners_stop(struct lq_server *server)
+{
+    for (size_t i = 0; i < LQ_LISTENERS; i++) {
+        stop_listener(&server->listeners[i]);
+    }
 }

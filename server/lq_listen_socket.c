@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 /* Sockets bound before dropping privileges: one each for clients, peers and the admin API. */
-#define BOUND_MAX 3
+#define BOUND_MAX 4
 
 static struct {
     const char *address;
@@ -198,14 +198,21 @@ int lq_listen_try(const char *address, const char *setting, int backlog)
     return open_socket(address, setting, backlog, log_optional_failure);
 }
 
-void lq_listen_log(int fd, const char *msg)
+void lq_listen_address(int fd, char ret_text[LQ_ADDRESS_TEXT_SIZE])
 {
     struct sockaddr_storage address;
     socklen_t len = sizeof address;
-    char text[LQ_ADDRESS_TEXT_SIZE] = "unknown";
     if (getsockname(fd, (struct sockaddr *)&address, &len) == 0) {
-        lq_address_format((struct sockaddr *)&address, len, text);
+        lq_address_format((struct sockaddr *)&address, len, ret_text);
+    } else {
+        memcpy(ret_text, "unknown", sizeof "unknown");
     }
+}
+
+void lq_listen_log(int fd, const char *msg)
+{
+    char text[LQ_ADDRESS_TEXT_SIZE];
+    lq_listen_address(fd, text);
     lq_log(LQ_LOG_INFO, msg, LQ_TEXT("address", text));
 }
 

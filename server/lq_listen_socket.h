@@ -2,6 +2,8 @@
 #ifndef LQ_LISTEN_SOCKET_H
 #define LQ_LISTEN_SOCKET_H
 
+#include "lq_address.h"
+
 #include <stdbool.h>
 
 /* Resolves `address`, which must be a valid HOST:PORT, and listens on the first result that is
@@ -15,6 +17,9 @@ int lq_listen_try(const char *address, const char *setting, int backlog);
 /* Binds `address` before privileges are dropped. A later lq_listen_open with the same address
  * reuses the socket. Logs an error and returns false on failure. */
 bool lq_listen_bind(const char *address, const char *setting);
+
+/* Formats the address that `fd` is bound to. */
+void lq_listen_address(int fd, char ret_text[LQ_ADDRESS_TEXT_SIZE]);
 
 /* Logs `msg` with the address that `fd` is bound to. */
 void lq_listen_log(int fd, const char *msg);

@@ -148,6 +148,9 @@ static bool prepare(const struct lq_config *config, const struct lq_privileges *
     if (!lq_listen_bind(config->listen, "--listen")) {
         return false;
     }
+    if (config->http[0] != '\0' && !lq_listen_bind(config->http, "--http")) {
+        return false;
+    }
     if (config->node_id != 0 && !lq_listen_bind(peer, "--peer, or --peer-listen")) {
         return false;
     }

@@ -43,6 +43,9 @@ static void on_idle(uv_idle_t *idle);
 static void arm(struct lq_server *server, uint64_t now_ms)
 {
     uint64_t at_ms = lq_earlier(lq_hub_deadline(server->hub), server->stop_at_ms);
+    if (server->http != NULL) {
+        at_ms = lq_earlier(at_ms, lq_http_deadline(server->http));
+    }
     if (!lq_list_is_empty(&server->lingering)) {
         at_ms = lq_earlier(at_ms,
                            LQ_CONTAINER(server->lingering.next, struct lq_client_conn, in_lingering)
@@ -68,11 +71,27 @@ static bool has_failed(const struct lq_server *server)
     return server->node != NULL && lq_node_has_failed(server->node);
 }
 
+/* Serves the next connection of the hub and the next one of the HTTP lock API, so that neither can
+ * starve the other. Returns false if none needed attention. */
+static bool serve_touched(struct lq_server *server, uint64_t now_ms)
+{
+    struct lq_session *session = lq_hub_take_touched(server->hub);
+    struct lq_client_conn *conn;
+    if (session != NULL) {
+        lq_client_conn_serve(lq_session_link(session));
+    }
+    conn = server->http == NULL ? NULL : lq_http_take_touched(server->http, now_ms);
+    if (conn != NULL) {
+        lq_client_conn_serve(conn);
+    }
+    return session != NULL || conn != NULL;
+}
+
 /* Processes new input and due timers, then writes the responses. If the node fails along the way,
  * no more responses are written. */
 static void work(struct lq_server *server, uint64_t now_ms)
 {
-    struct lq_session *session;
+    bool has_more = true;
     if (server->node != NULL) {
         lq_node_begin(server->node, now_ms);
     }
@@ -84,9 +103,8 @@ static void work(struct lq_server *server, uint64_t now_ms)
         lq_token_reserve_refill(server->reserve, server->backend, now_ms);
     }
     server->n_calls = 0;
-    while (server->n_calls < LQ_ITERATION_CALLS && !has_failed(server) &&
-           (session = lq_hub_take_touched(server->hub)) != NULL) {
-        lq_client_conn_serve(lq_session_link(session));
+    while (has_more && server->n_calls < LQ_ITERATION_CALLS && !has_failed(server)) {
+        has_more = serve_touched(server, now_ms);
     }
 }
 
@@ -297,7 +315,7 @@ bool lq_server_init_loop(struct lq_server *server)
 
 void lq_server_close(struct lq_server *server)
 {
-    lq_listener_stop(&server->listener);
+    lq_listeners_stop(server);
     lq_admin_stop(server->admin);
     server->admin = NULL;
     if (server->security != NULL) {

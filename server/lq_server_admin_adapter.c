@@ -33,8 +33,15 @@ static struct lq_links *links_of(const struct lq_server *server)
 static void fill_ports(const struct lq_server *server, struct lq_node_view *view)
 {
     const struct lq_links *links = links_of(server);
-    view->evictions[LQ_PORT_CLIENT] = server->listener.evictions.count;
-    view->is_public[LQ_PORT_CLIENT] = lq_listen_is_public(server->listener.fd);
+    for (size_t i = 0; i < LQ_LISTENERS; i++) {
+        const struct lq_listener *listener = &server->listeners[i];
+        view->evictions[listener->protocol->port] = listener->evictions.count;
+        view->is_public[listener->protocol->port] = lq_listen_is_public(listener->fd);
+    }
+    if (server->http != NULL) {
+        view->http_address = server->listeners[LQ_LISTENER_HTTP].address;
+        view->http = lq_http_counters(server->http);
+    }
     if (links != NULL) {
         view->evictions[LQ_PORT_PEER] = lq_links_evictions(links);
         view->is_public[LQ_PORT_PEER] = lq_links_is_public(links);

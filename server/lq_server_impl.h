@@ -1,10 +1,12 @@
-/* Server internals, private to lq_server*.c, lq_client_listener.c and lq_client_conn.c. */
+/* Server internals, private to lq_server*.c and lq_client_*.c. */
 #ifndef LQ_SERVER_IMPL_H
 #define LQ_SERVER_IMPL_H
 
+#include "lq_address.h"
 #include "lq_clock_drift.h"
 #include "lq_eviction.h"
 #include "lq_handshaker.h"
+#include "lq_http.h"
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_log_rate_limit.h"
@@ -20,12 +22,50 @@
 #include <stdint.h>
 #include <uv.h>
 
+struct lq_client_conn;
+
+enum lq_input_end {
+    LQ_INPUT_HANGUP, /* the client has closed its sending side, but input may be left to read */
+    LQ_INPUT_EOF,
+    LQ_INPUT_BROKEN,
+};
+
+/* The protocol of a client port. Operations without a comment are like those of lq_session.h. */
+struct lq_client_protocol {
+    enum lq_port_kind port;
+    const char *option, *log_msg; /* for the listening address */
+    /* `names` are those of the client's certificate, or NULL. Returns false if the connection is
+     * over its quota. */
+    bool (*open)(struct lq_client_conn *conn, const char *address, const char *names);
+    bool (*wants_input)(const struct lq_client_conn *conn);
+    void (*input)(struct lq_client_conn *conn, const uint8_t *bytes, size_t len);
+    void (*on_end)(struct lq_client_conn *conn, enum lq_input_end end);
+    /* Prepares the output, and returns what to do with the connection. */
+    enum lq_session_action (*advance)(struct lq_client_conn *conn);
+    size_t (*views)(const struct lq_client_conn *conn, struct lq_view *ret_views, size_t n);
+    void (*wrote)(struct lq_client_conn *conn, size_t len);
+    bool (*drain)(struct lq_client_conn *conn);
+    /* Ends the connection because its certificate is no longer accepted. */
+    void (*revoke)(struct lq_client_conn *conn);
+    /* Returns the names that the ACL applies to, or NULL. */
+    const char *(*names)(const struct lq_client_conn *conn);
+    void (*closed)(struct lq_client_conn *conn);
+};
+
+extern const struct lq_client_protocol lq_binary_protocol, lq_http_protocol;
+
+enum {
+    LQ_LISTENER_BINARY,
+    LQ_LISTENER_HTTP,
+    LQ_LISTENERS,
+};
+
 struct lq_listener {
     struct lq_server *server;
+    const struct lq_client_protocol *protocol;
+    char address[LQ_ADDRESS_TEXT_SIZE]; /* as bound */
     uv_poll_t poll;
     struct lq_handshaker *handshaker; /* NULL without TLS */
-    /* connections without a certificate that have not sent a valid frame yet */
-    struct lq_eviction_set unproven;
     struct lq_eviction_log evictions;
     uv_timer_t retry; /* resumes accepting after descriptors ran out, or when an eviction is due */
     uint64_t next_warn_ms; /* earliest time for the next rate-limited warning */
@@ -61,7 +101,10 @@ struct lq_server {
     struct lq_token_reserve *reserve; /* only for a standalone server with a data directory */
     struct lq_hub *hub;
     struct lq_security *security; /* NULL without TLS */
-    struct lq_listener listener;
+    struct lq_http *http;         /* NULL if the HTTP lock API is disabled */
+    struct lq_listener listeners[LQ_LISTENERS];
+    /* client connections without a certificate that have not sent a valid request yet */
+    struct lq_eviction_set unproven;
     uv_check_t check; /* processes input and timers after each poll of the event loop */
     uv_idle_t idle;   /* active while work is pending, so that polling does not block */
     uv_timer_t timer; /* fires at the next deadline */
@@ -99,8 +142,13 @@ struct lq_client_conn {
     struct lq_server *server;
     struct lq_stream stream;
     uv_poll_t poll;
-    struct lq_session *session; /* NULL while lingering or closing */
-    int interest;               /* the events that `poll` waits for */
+    struct lq_listener *listener;
+    const struct lq_client_protocol *protocol; /* NULL while lingering or closing */
+    union {
+        struct lq_session *session;
+        struct lq_http_conn *http;
+    };
+    int interest; /* the events that `poll` waits for */
     /* the client has shut down its sending side, but we have not read the EOF yet */
     bool is_half_closed;
     bool is_excess; /* over the connection quota; in `server->lingering` from the start */
@@ -120,25 +168,21 @@ struct lq_client_conn {
 
 /* ---- lq_client_listener.c */
 
+/* Initializes the listeners, which share the connection limit and the eviction set. */
+void lq_listeners_init(struct lq_server *server);
+
 /* Starts listening on `address`. Logs an error and returns false on failure. */
-bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, const char *address);
+bool lq_listener_start(struct lq_listener *listener, const char *address);
 
-/* Resumes accepting if it was paused, for example after a connection has closed. */
-void lq_listener_resume(struct lq_listener *listener);
+/* Resumes accepting where it was paused, for example after a connection has closed. */
+void lq_listeners_resume(struct lq_server *server);
 
-void lq_listener_stop(struct lq_listener *listener);
-
-/* These functions track whether a connection may be evicted. They are called when it opens, with its
- * input while it is in `unproven`, and when it closes. */
-void lq_listener_on_open(struct lq_listener *listener, struct lq_client_conn *conn);
-void lq_listener_on_input(struct lq_listener *listener, struct lq_client_conn *conn,
-                          const uint8_t *bytes, size_t len);
-void lq_listener_on_close(struct lq_listener *listener, struct lq_client_conn *conn);
+void lq_listeners_stop(struct lq_server *server);
 
 /* ---- lq_client_conn.c */
 
 /* Starts serving an accepted connection and takes ownership of `stream`. */
-void lq_client_conn_open(struct lq_server *server, struct lq_stream stream);
+void lq_client_conn_open(struct lq_listener *listener, struct lq_stream stream);
 
 /* Writes pending output, closes the connection if its session asks for that, and updates the poll
  * events. Called at the end of an event loop iteration. */
@@ -149,8 +193,8 @@ void lq_client_conn_close(struct lq_client_conn *conn);
 
 /* ---- lq_server_quota.c */
 
-/* Applies the connection quota to a new connection. Returns false if it closed the connection. */
-bool lq_server_check_quota(struct lq_server *server, struct lq_client_conn *conn);
+/* Limits the life of a new connection that is over its quota. Returns false if it closed it. */
+bool lq_server_keep_excess(struct lq_server *server, struct lq_client_conn *conn);
 
 /* Logs a refusal by a quota. `context` is `server->notices`. */
 void lq_server_log_quota(void *context, enum lq_quota_kind kind, const uint8_t *identity,
@@ -205,6 +249,11 @@ size_t lq_server_admin_conns_max(void);
 
 /* Reports readiness to the service manager, if there is one. */
 void lq_server_start_notify(struct lq_server *server);
+
+/* ---- lq_server_http_adapter.c */
+
+/* Starts the HTTP lock API if it is configured. Logs an error and returns false on failure. */
+bool lq_server_start_http(struct lq_server *server);
 
 /* ---- lq_server.c */
 

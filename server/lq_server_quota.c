@@ -10,11 +10,8 @@
 /* An excess connection stays open for at most LQ_LINGER_MS, so that the server can read the first
  * frame and respond with the reason. If too many are open, a new one is closed at once. Otherwise
  * an identity that connects quickly enough could still occupy every connection. */
-bool lq_server_check_quota(struct lq_server *server, struct lq_client_conn *conn)
+bool lq_server_keep_excess(struct lq_server *server, struct lq_client_conn *conn)
 {
-    if (lq_session_check_quota(conn->session)) {
-        return true;
-    }
     if (server->n_excess_conns > server->max_conns / EXCESS_SHARE) {
         lq_client_conn_close(conn);
         return false;

@@ -20,6 +20,9 @@
  * files. */
 #define NODE_RESERVED_DESCRIPTORS 320
 
+/* For the socket and the handshake thread of the HTTP lock API. */
+#define HTTP_RESERVED_DESCRIPTORS 8
+
 /* Warn if the descriptor limit allows fewer connections than this. */
 #define CONNECTIONS_WANTED 10000
 
@@ -154,6 +157,7 @@ static void persist_last_token(struct lq_server *server)
 static void free_server(struct lq_server *server)
 {
 #ifdef LOQUET_FREES_ALL
+    lq_http_free(server->http);
     lq_hub_free(server->hub);
     if (server->node != NULL) {
         lq_node_free(server->node);
@@ -165,7 +169,7 @@ static void free_server(struct lq_server *server)
         lq_free(server->security);
     }
     lq_free(server->reload);
-    lq_eviction_done(&server->listener.unproven);
+    lq_eviction_done(&server->unproven);
     lq_monitor_done(&server->monitor);
     lq_free(server);
 #else
@@ -184,12 +188,13 @@ static struct lq_server *new_server(const struct lq_config *config)
     } else if (config->node_id == 0) {
         reserved += lq_server_admin_conns_max();
     }
+    if (config->http[0] != '\0') {
+        reserved += HTTP_RESERVED_DESCRIPTORS;
+    }
     lq_list_init(&server->conns);
     lq_list_init(&server->lingering);
     lq_list_init(&server->watched);
-    server->listener.fd = -1;
-    server->listener.evictions.port = lq_port_name(LQ_PORT_CLIENT);
-    lq_eviction_init(&server->listener.unproven, LQ_GRACE_MS, lq_clock_wall_us());
+    lq_listeners_init(server);
     server->stop_at_ms = LQ_NEVER;
     server->max_conns = raise_descriptor_limit(config->max_connections, reserved);
     server->config = config;
@@ -202,14 +207,14 @@ static struct lq_server *new_server(const struct lq_config *config)
     return server;
 }
 
-/* Opens the client and admin ports. If the admin address was configured, the admin port is opened
- * first, so that it is reachable once "listening" is logged. Otherwise the client port is opened
- * first, because --listen may name the default admin port and must take precedence. */
+/* Opens the HTTP, client and admin ports. Configured ports are opened before the client port, so
+ * that they are reachable once "listening" is logged. The default admin port is opened last,
+ * because another option may name it and must take precedence. */
 static bool open_ports(struct lq_server *server, const struct lq_config *config)
 {
     bool is_admin_first = lq_config_is_given(config, "admin");
-    return (!is_admin_first || lq_server_start_admin(server)) &&
-           lq_listener_start(&server->listener, server, config->listen) &&
+    return (!is_admin_first || lq_server_start_admin(server)) && lq_server_start_http(server) &&
+           lq_listener_start(&server->listeners[LQ_LISTENER_BINARY], config->listen) &&
            (is_admin_first || lq_server_start_admin(server));
 }
 

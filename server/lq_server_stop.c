@@ -58,8 +58,11 @@ static bool step_timed_out(struct lq_server *server, uint64_t now_ms)
 static void start_responding(struct lq_server *server, uint64_t now_ms)
 {
     begin_step(server, LQ_STOP_RESPONDING, now_ms, RESPOND_MS);
-    lq_listener_stop(&server->listener);
+    lq_listeners_stop(server);
     lq_hub_stop(server->hub);
+    if (server->http != NULL) {
+        lq_http_stop(server->http);
+    }
 }
 
 void lq_server_restart(struct lq_server *server)
@@ -151,7 +154,7 @@ void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms)
 {
     if (server->node != NULL && lq_node_has_failed(server->node)) {
         lq_sd_notify_close(&server->notify); /* a failed node has no status to report */
-        lq_listener_stop(&server->listener);
+        lq_listeners_stop(server);
         if (close_conns(server)) {
             lq_server_close(server);
         } else {

@@ -9,11 +9,12 @@
 static void recheck_client(struct lq_client_conn *conn)
 {
     struct lq_security *security = conn->server->security;
+    enum lq_port_kind port = conn->protocol->port;
     bool has_expired = false;
-    if (lq_security_recheck_client(security, &conn->stream, &has_expired) != NULL ||
-        (has_expired && !lq_session_drain(conn->session) &&
-         lq_security_recheck(security, LQ_PORT_CLIENT, &conn->stream) != NULL)) {
-        lq_session_end(conn->session, LQ_WIRE_CERTIFICATE);
+    if (lq_security_recheck_client(security, port, &conn->stream, &has_expired) != NULL ||
+        (has_expired && !conn->protocol->drain(conn) &&
+         lq_security_recheck(security, port, &conn->stream) != NULL)) {
+        conn->protocol->revoke(conn);
     }
 }
 
@@ -23,9 +24,12 @@ static void on_change(void *context)
 {
     struct lq_server *server = context;
     lq_hub_set_acl(server->hub, server->security->trust->rights);
+    if (server->http != NULL) {
+        lq_http_set_tokens(server->http, server->security->trust->http_tokens);
+    }
     for (struct lq_list *at = server->conns.next; at != &server->conns; at = at->next) {
         struct lq_client_conn *conn = LQ_CONTAINER(at, struct lq_client_conn, in_conns);
-        if (conn->session != NULL) {
+        if (conn->protocol != NULL) {
             recheck_client(conn);
         }
     }
@@ -63,9 +67,9 @@ size_t lq_server_handshakes_max(void)
 void lq_server_denied(void *connection, const struct lq_need *need)
 {
     const struct lq_client_conn *conn = connection;
-    const struct lq_identity *identity = lq_tls_identity(&conn->stream);
+    const char *names = conn->protocol->names(conn);
     char address[LQ_STREAM_ADDRESS];
-    LQ_CHECK(identity != NULL);
+    LQ_CHECK(names != NULL);
     lq_stream_address(conn->stream.fd, address);
-    lq_security_denied(conn->server->security, address, identity->names, need);
+    lq_security_denied(conn->server->security, address, names, need);
 }

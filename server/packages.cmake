@@ -23,6 +23,29 @@ if(LOQUET_CLIENT)
     loquet_require(CURL libcurl 7.87 libcurl4-openssl-dev)
 endif()
 
+# Debian 13 has llhttp as a library. Debian 12 has only its C sources, in the package node-llhttp, which
+# deploy/install-deps.sh unpacks under /usr/local.
+find_library(LLHTTP_LIBRARY llhttp)
+if(LLHTTP_LIBRARY)
+    find_path(LLHTTP_INCLUDE llhttp.h PATH_SUFFIXES llhttp REQUIRED)
+    add_library(lq_llhttp INTERFACE)
+    target_link_libraries(lq_llhttp INTERFACE ${LLHTTP_LIBRARY})
+    target_include_directories(lq_llhttp SYSTEM INTERFACE ${LLHTTP_INCLUDE})
+else()
+    find_path(LLHTTP_SHARE llhttp/llhttp.c PATHS /usr/share /usr/local/share NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH)
+    if(NOT LLHTTP_SHARE)
+        message(FATAL_ERROR "Loquet needs llhttp 8.1 or later (Debian package libllhttp-dev, or node-llhttp on Debian 12). "
+                            "Run ./deploy/install-deps.sh, or install llhttp by other means. "
+                            "-DLOQUET_SERVER=OFF builds only the client library, which does not need it.")
+    endif()
+    add_library(lq_llhttp STATIC ${LLHTTP_SHARE}/llhttp/api.c ${LLHTTP_SHARE}/llhttp/http.c ${LLHTTP_SHARE}/llhttp/llhttp.c)
+    target_include_directories(lq_llhttp SYSTEM PUBLIC ${LLHTTP_SHARE}/include/llhttp)
+    target_compile_definitions(lq_llhttp PUBLIC LLHTTP_STRICT_MODE=1)
+    # It gets the same sanitizers and hardening as Loquet's own code, but no warnings.
+    target_link_libraries(lq_llhttp PRIVATE lq_strict)
+    target_compile_options(lq_llhttp PRIVATE -w)
+endif()
+
 add_library(lq_libraft INTERFACE)
 if(LOQUET_RAFT_PREFIX)
     if(NOT EXISTS ${LOQUET_RAFT_PREFIX}/lib/libraft.a)

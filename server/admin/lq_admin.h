@@ -37,6 +37,7 @@
 #define LQ_ADMIN_H
 
 #include "lq_disk.h"
+#include "lq_http.h"
 #include "lq_links.h"
 #include "lq_loop_stats.h"
 #include "lq_quarantine.h"
@@ -127,8 +128,10 @@ struct lq_node_view {
     struct lq_table_counts table;
     struct lq_hub_counters hub;
     uint64_t connections, plain_connections, max_connections;
-    uint64_t evictions[LQ_PORTS];          /* unauthenticated connections evicted on each port */
-    bool is_public[LQ_PORTS];              /* the port listens on an address other than loopback */
+    uint64_t evictions[LQ_PORTS]; /* unauthenticated connections evicted on each port */
+    bool is_public[LQ_PORTS];     /* the port listens on an address other than loopback */
+    const char *http_address;     /* of the HTTP lock API, or NULL if it is disabled */
+    struct lq_http_counters http;
     uint64_t backup_wall_ms;               /* Unix time of the latest known backup, or 0 */
     const struct lq_security *security;    /* NULL without TLS */
     const struct lq_reload_status *reload; /* may be NULL */

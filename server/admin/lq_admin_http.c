@@ -160,8 +160,8 @@ static struct lq_admin_response handle_request(struct lq_admin *admin,
     /* Check the Host header to prevent DNS rebinding. Over TLS this is unnecessary, because the
      * browser has already checked the host against the certificate. */
     is_foreign = !conn_of(connection)->is_encrypted &&
-                 !lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
-                 !lq_admin_host_is_known(host, request->view->name, request->view->members);
+                 !lq_web_host_is_known(host, admin->address.host, request->view->members) &&
+                 !lq_web_host_is_known(host, request->view->name, request->view->members);
     if (is_foreign && !is_health_probe(request)) {
         return lq_admin_error(MHD_HTTP_FORBIDDEN, "host",
                               "this server is not known as '%s': use its IP address or the host in "

@@ -7,7 +7,6 @@
  *   lq_admin_authorization.c      access control
  *   lq_admin_http.c               libmicrohttpd's request and response callbacks
  *   lq_admin_input_limits.c       rejection of oversized requests
- *   lq_admin_host_header.c        validation of the Host header
  *   lq_admin_route.c              routing by method and path
  *   lq_admin_query_params.c       query parameters
  *   lq_admin_async_job.c          deferred responses
@@ -37,6 +36,7 @@
 #include "lq_list.h"
 #include "lq_listing.h"
 #include "lq_stream.h"
+#include "lq_web_guard.h"
 
 #include <jansson.h>
 #include <microhttpd.h>
@@ -206,13 +206,6 @@ void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connect
 
 /* Restarts the connection's timeout after the client has read part of a long response. */
 void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection);
-
-/* ---- lq_admin_host_header.c (no I/O) */
-
-/* Returns whether a request with this Host header may be served. The header must be absent or name
- * an IP address, localhost, `own` (this server's name) or the host of a member. This prevents DNS
- * rebinding: a foreign site whose name resolves to this server sends its own name as the host. */
-bool lq_admin_host_is_known(const char *header, const char *own, const struct lq_members *members);
 
 /* ---- lq_admin_route.c */
 

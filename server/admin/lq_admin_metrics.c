@@ -1,4 +1,5 @@
 /* GET /metrics, in the order of docs/metrics.md. No metric requires a scan of the lock table. */
+#include "lq_admin_http_api_stats.h"
 #include "lq_admin_limits.h"
 #include "lq_admin_reload_status.h"
 #include "lq_feature_level.h"
@@ -129,11 +130,16 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
                       "Watches at this server that were refused at a limit.");
 }
 
+static enum lq_port_kind last_port(const struct lq_node_view *view)
+{
+    return view->http_address != NULL ? LQ_PORT_HTTP : LQ_PORT_ADMIN;
+}
+
 static void expose_evictions(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     lq_expose(out, "counter", "loquet_evicted_connections_total",
               "Unauthenticated connections closed to make room for new connections.");
-    for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= LQ_PORT_ADMIN; port++) {
+    for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= last_port(view); port++) {
         lq_expose_sample(out, view->evictions[port], "port=\"%s\"", lq_port_name(port));
     }
 }
@@ -147,7 +153,7 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
                     "Open client connections without TLS.");
     lq_expose(out, "counter", "loquet_refused_connections_total",
               "Connections refused or closed because of a TLS or certificate error.");
-    for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= LQ_PORT_ADMIN; port++) {
+    for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= last_port(view); port++) {
         lq_expose_sample(out, security->n_refused[port], "port=\"%s\"", lq_port_name(port));
     }
     lq_expose(out, "counter", "loquet_denied_requests_total",
@@ -244,6 +250,7 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
     lq_admin_expose_usage(&out, view);
     expose_locks(&out, &view->monitor->counts);
     expose_clients(&out, &view->hub);
+    lq_admin_expose_http_api(&out, view);
     expose_evictions(&out, view);
     lq_admin_expose_reload(&out, view);
     if (view->security != NULL) {

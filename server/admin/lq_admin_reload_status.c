@@ -49,7 +49,7 @@ void lq_admin_set_tls_files(json_t *object, const struct lq_security *security)
             lq_admin_set(expiring, items[i].which, json_integer(items[i].expiry.ends_s - now_s));
         }
     }
-    for (enum lq_tls_file_kind kind = LQ_FILE_REVOKED; kind <= LQ_FILE_RIGHTS; kind++) {
+    for (enum lq_tls_file_kind kind = LQ_FILE_REVOKED; kind < LQ_TLS_FILES; kind++) {
         if (security->is_pending[kind]) {
             (void)json_array_append_new(pending, json_string(lq_tls_file_option(kind)));
         }
@@ -75,8 +75,11 @@ static void expose_tls_files(struct lq_prometheus_text *out, const struct lq_sec
     }
     lq_expose(out, "gauge", "loquet_pending_reload",
               "1 if the file has a change that needs an explicit reload.");
-    for (enum lq_tls_file_kind kind = LQ_FILE_REVOKED; kind <= LQ_FILE_RIGHTS; kind++) {
-        lq_expose_sample(out, security->is_pending[kind], "file=\"%s\"", lq_tls_file_option(kind));
+    for (enum lq_tls_file_kind kind = LQ_FILE_REVOKED; kind < LQ_TLS_FILES; kind++) {
+        if (kind != LQ_FILE_HTTP_TOKENS || security->trust->http_tokens != NULL) {
+            lq_expose_sample(out, security->is_pending[kind], "file=\"%s\"",
+                             lq_tls_file_option(kind));
+        }
     }
 }
 

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 /* In a pattern, '#' matches a node id. */
 static const struct route {
@@ -78,21 +77,6 @@ static bool matches(const struct route *route, const char *path, uint32_t *ret_n
     return *path == '\0';
 }
 
-/* Requiring JSON prevents cross-site request forgery: a foreign site can make a browser POST here,
- * but not with this content type. DELETE needs no check, because browsers send a CORS preflight
- * first, which this server never approves. */
-static bool is_json(const char *content_type)
-{
-    static const char wanted[] = "application/json";
-    const char *rest;
-    if (content_type == NULL || strncasecmp(content_type, wanted, strlen(wanted)) != 0) {
-        return false;
-    }
-    rest = content_type + strlen(wanted);
-    rest += strspn(rest, " \t");
-    return *rest == '\0' || *rest == ';';
-}
-
 static void allow(struct lq_admin_response *response, const char *method)
 {
     size_t len = strlen(response->allow);
@@ -130,7 +114,7 @@ static struct lq_admin_response call(const struct route *route,
     if (refusal.status != 0) {
         return refusal;
     }
-    if (strcmp(route->method, "POST") == 0 && !is_json(request->content_type)) {
+    if (strcmp(route->method, "POST") == 0 && !lq_web_is_json(request->content_type)) {
         return lq_admin_error(MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "content_type",
                               "a POST needs the header Content-Type: application/json");
     }

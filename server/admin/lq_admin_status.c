@@ -1,5 +1,6 @@
 /* Read-only handlers: the web UI, health probes, members and status. docs/operations.md lists every
  * field. */
+#include "lq_admin_http_api_stats.h"
 #include "lq_admin_limits.h"
 #include "lq_admin_reload_status.h"
 #include "lq_admin_warnings.h"
@@ -260,6 +261,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     lq_admin_set(object, "warnings", lq_admin_warnings(view));
     lq_admin_set(object, "table", table_of(view));
     lq_admin_set_limits(object, request);
+    lq_admin_set_http_api(object, view);
     lq_admin_set(object, "requests", requests_of(view));
     lq_admin_set(object, "watches", watches_of(view));
     if (lq_quota_is_set(&view->limits.lock_quota)) {

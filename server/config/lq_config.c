@@ -10,8 +10,8 @@
 /* The getopt_long value of the first option, chosen above all character codes. */
 #define FLAG_BASE 256
 
-/* Size of the getopt_long table; must exceed the number of options. */
-#define FLAGS_MAX 64
+/* Size of the getopt_long table; it ends with an empty row. */
+#define FLAGS_MAX (LQ_OPTIONS_MAX + 1)
 
 /* Buffer size for a flag name, including its dashes. */
 #define NAME_BYTES 64
@@ -28,7 +28,7 @@ static void set_defaults(struct lq_config *config)
         LQ_CHECK(options[i].initial[0] == '\0' ||
                  lq_option_set(config, &options[i], options[i].initial, "default", &error));
     }
-    config->given = 0;
+    memset(config->given, 0, sizeof config->given);
 }
 
 static void long_options(struct option ret_options[FLAGS_MAX])
@@ -109,6 +109,26 @@ static bool check_security(const struct lq_config *config, struct lq_config_erro
     return why == NULL || lq_config_fail(ret_error, "%s", why);
 }
 
+static bool check_http(const struct lq_config *config, struct lq_config_error *ret_error)
+{
+    bool has_tokens = config->http_tokens[0] != '\0';
+    const char *why = NULL;
+    if (config->http[0] == '\0' && (has_tokens || config->http_hosts[0] != '\0')) {
+        why = "--http-tokens and --http-hosts require --http HOST:PORT";
+    } else if (has_tokens && config->cert[0] == '\0') {
+        why = "--http-tokens requires --cert, --key and --ca, because bearer tokens must not be "
+              "sent in plaintext";
+    } else if (has_tokens && config->ca[0] == '\0') {
+        why = "--http-tokens requires --ca, because the other ports accept anyone without it";
+    } else if (has_tokens && config->plain) {
+        why = "--http-tokens cannot be combined with --plain, which gives full access to clients "
+              "without a token";
+    } else if (strpbrk(config->http_hosts, ":/*") != NULL) {
+        why = "--http-hosts: expected host names separated by commas, without ports or wildcards";
+    }
+    return why == NULL || lq_config_fail(ret_error, "%s", why);
+}
+
 bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
                     char *const environment[], struct lq_config_error *ret_error)
 {
@@ -132,7 +152,8 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
     }
     return lq_config_read_environment(ret_config, environment, ret_error) &&
            read_flags(ret_config, argc, argv, ret_error) && check_history(ret_config, ret_error) &&
-           lq_config_check_cluster(ret_config, ret_error) && check_security(ret_config, ret_error);
+           lq_config_check_cluster(ret_config, ret_error) &&
+           check_security(ret_config, ret_error) && check_http(ret_config, ret_error);
 }
 
 struct lq_table_limits lq_config_limits(const struct lq_config *config)

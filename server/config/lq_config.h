@@ -16,6 +16,9 @@
 #define LQ_CONFIG_ID    17
 #define LQ_CONFIG_ERROR 640
 
+/* The capacity of everything that has an element per option. */
+#define LQ_OPTIONS_MAX 96
+
 /* The value of a quota option, which owns the overrides of a struct lq_quota. */
 struct lq_config_quota {
     uint32_t limit;
@@ -27,6 +30,8 @@ struct lq_config {
     char listen[LQ_CONFIG_TEXT]; /* HOST:PORT */
     char config[LQ_CONFIG_TEXT]; /* path of the configuration file, or empty */
     char admin[LQ_CONFIG_TEXT];  /* empty disables the admin API */
+    char http[LQ_CONFIG_TEXT];   /* empty disables the HTTP lock API */
+    char http_hosts[LQ_CONFIG_TEXT];
     char name[LQ_CONFIG_TEXT];
     char log_level[LQ_CONFIG_TEXT];
     uint64_t sweep_ms;
@@ -51,7 +56,7 @@ struct lq_config {
 
     /* TLS and ACL files; empty if unset. The others cannot be set without `cert`. */
     char cert[LQ_CONFIG_TEXT], key[LQ_CONFIG_TEXT], ca[LQ_CONFIG_TEXT], peer_ca[LQ_CONFIG_TEXT];
-    char revoked[LQ_CONFIG_TEXT], rights[LQ_CONFIG_TEXT];
+    char revoked[LQ_CONFIG_TEXT], rights[LQ_CONFIG_TEXT], http_tokens[LQ_CONFIG_TEXT];
     char tls_min[LQ_CONFIG_TEXT]; /* "1.2" or "1.3" */
     bool plain;
 
@@ -80,7 +85,7 @@ struct lq_config {
     bool help;
     bool version;
 
-    uint64_t given; /* bit i is set if option i of the option table was set explicitly */
+    bool given[LQ_OPTIONS_MAX]; /* whether each row of the option table was set explicitly */
 
     /* The sources, which must outlive the configuration if it is reread. */
     int argc;
@@ -100,7 +105,7 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
 /* A set of options, by their keys in the configuration file. */
 struct lq_option_keys {
     size_t n;
-    char items[64][32];
+    char items[LQ_OPTIONS_MAX][32];
 };
 
 /* What the latest reload could not apply. */

@@ -15,7 +15,7 @@ static bool check_mode(const struct lq_config *config, struct lq_config_error *r
     const struct lq_option *options = lq_options(&n);
     bool is_offline = config->recover[0] != '\0' || config->restore[0] != '\0';
     for (size_t i = 0; i < n; i++) {
-        if ((config->given >> i & 1) == 0) {
+        if (!config->given[i]) {
             continue;
         }
         if (options[i].group == LQ_GROUP_CLUSTER && config->node_id == 0 && !is_offline) {

@@ -40,8 +40,8 @@ static bool is_same(const struct lq_option *option, const void *one, const void 
 
 static bool is_tls_option(const struct lq_option *option)
 {
-    static const char *const names[] = {"cert",    "key",    "ca",     "peer-ca",
-                                        "revoked", "rights", "tls-min"};
+    static const char *const names[] = {"cert",    "key",    "ca",      "peer-ca",
+                                        "revoked", "rights", "tls-min", "http-tokens"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(option->name, names[i]) == 0) {
             return true;
@@ -66,6 +66,8 @@ void lq_config_adopt(struct lq_config *running, const struct lq_config *read,
      * are, so it needs a restart. */
     bool can_apply_tls = running->cert[0] != '\0' && read->cert[0] != '\0' &&
                          (running->ca[0] == '\0') == (read->ca[0] == '\0');
+    /* Bearer tokens must not take effect while the server still accepts plaintext. */
+    bool can_add_tokens = !running->plain && running->http[0] != '\0';
     size_t n;
     const struct lq_option *options = lq_options(&n);
     ret_applied->n = ret_pending->n = 0;
@@ -75,7 +77,9 @@ void lq_config_adopt(struct lq_config *running, const struct lq_config *read,
         if (is_same(option, field, value)) {
             continue;
         }
-        if (option->kind == LQ_OPTION_LEVEL || (can_apply_tls && is_tls_option(option))) {
+        if (option->kind == LQ_OPTION_LEVEL ||
+            (can_apply_tls && is_tls_option(option) &&
+             (can_add_tokens || field != running->http_tokens))) {
             memcpy(field, value, LQ_CONFIG_TEXT);
             add_key(ret_applied, option->name);
         } else {

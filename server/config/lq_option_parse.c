@@ -189,21 +189,20 @@ static bool set_value(void *field, const struct lq_option *option, const char *v
     return false;
 }
 
-/* Returns the option's bit in `config->given`. */
-static uint64_t given_bit(const struct lq_option *option)
+static ptrdiff_t row_of(const struct lq_option *option)
 {
     size_t n;
-    return UINT64_C(1) << (option - lq_options(&n));
+    return option - lq_options(&n);
 }
 
 bool lq_option_is_given(const struct lq_config *config, const struct lq_option *option)
 {
-    return (config->given & given_bit(option)) != 0;
+    return config->given[row_of(option)];
 }
 
 bool lq_option_set(struct lq_config *config, const struct lq_option *option, const char *value,
                    const char *where, struct lq_config_error *ret_error)
 {
-    config->given |= given_bit(option);
+    config->given[row_of(option)] = true;
     return set_value((char *)config + option->offset, option, value, where, ret_error);
 }

@@ -39,9 +39,14 @@ static const struct lq_option options[] = {
          "address for client connections; port 0 picks a free port and logs it"),
     TEXT("admin", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7313", admin,
          "address of the HTTP admin API, web UI and Prometheus metrics; empty disables them"),
+    TEXT("http", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "", http,
+         "address of the HTTP lock API, such as 127.0.0.1:7314; disabled by default"),
+    TEXT("http-hosts", "LIST", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", http_hosts,
+         "additional host names, separated by commas, that plaintext requests to the HTTP lock API "
+         "may have in their Host header, such as the name of a reverse proxy"),
     TEXT("name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", name,
          "display name of this server, shown in its status; also accepted as a host name in "
-         "requests to the admin API"),
+         "requests to the admin API and the HTTP lock API"),
     FLAG("config", "FILE", LQ_GROUP_BOTH, config, "read options from this configuration file"),
     NUMBER("max-keys", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_KEYS_DEFAULT), 1, COUNT_MAX, max_keys,
            "maximum number of locked keys; an acquire of another key is rejected as busy"),
@@ -116,6 +121,9 @@ static const struct lq_option options[] = {
          "access control list (ACL) with one rule per line: a permission (see, lock, admin or "
          "backup), a "
          "client name and a key. Without it, every valid certificate has full access"),
+    TEXT("http-tokens", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", http_tokens,
+         "bearer tokens that the HTTP lock API accepts instead of a client certificate, one per "
+         "line: a client name and sha256:HEX, as `loquet token` prints them"),
     SWITCH("plain", LQ_GROUP_BOTH, false, plain,
            "also accept plaintext connections while migrating to TLS; they are not authenticated "
            "and have full access"),
@@ -204,6 +212,8 @@ static const struct lq_option options[] = {
     SWITCH("version", LQ_GROUP_OFFLINE, true, version, "print the version and exit"),
 };
 
+_Static_assert(sizeof options / sizeof *options <= LQ_OPTIONS_MAX, "raise LQ_OPTIONS_MAX");
+
 const struct lq_option *lq_options(size_t *ret_n)
 {
     *ret_n = sizeof options / sizeof *options;
@@ -235,5 +245,5 @@ const struct lq_option *lq_option_find(const char *key)
 bool lq_config_is_given(const struct lq_config *config, const char *key)
 {
     const struct lq_option *option = lq_option_find(key);
-    return option != NULL && (config->given >> (option - options) & 1) != 0;
+    return option != NULL && config->given[option - options];
 }

@@ -42,7 +42,7 @@ void lq_tls_refuse(struct lq_stream *stream);
 void lq_tls_abandon(struct lq_stream *stream, struct lq_buffer *ret_alert);
 
 /* Returns the peer's verified identity, which lives as long as the stream. Returns NULL if the
- * stream is plain, no certificate was requested, or an admin client presented none. */
+ * stream is plain, no certificate was requested, or an admin or HTTP client presented none. */
 const struct lq_identity *lq_tls_identity(const struct lq_stream *stream);
 
 /* Returns whether the peer's certificate matches `host`, or any host if that is NULL. */

@@ -13,15 +13,16 @@
 
 const char *lq_tls_file_option(enum lq_tls_file_kind kind)
 {
-    static const char *const options[LQ_TLS_FILES] = {"cert",    "key",     "ca",
-                                                      "peer-ca", "revoked", "rights"};
+    static const char *const options[LQ_TLS_FILES] = {"cert",    "key",    "ca",         "peer-ca",
+                                                      "revoked", "rights", "http-tokens"};
     return options[kind];
 }
 
 const char *lq_tls_file_path(const struct lq_config *config, enum lq_tls_file_kind kind)
 {
-    const char *paths[LQ_TLS_FILES] = {config->cert,    config->key,     config->ca,
-                                       config->peer_ca, config->revoked, config->rights};
+    const char *paths[LQ_TLS_FILES] = {config->cert,       config->key,     config->ca,
+                                       config->peer_ca,    config->revoked, config->rights,
+                                       config->http_tokens};
     return paths[kind];
 }
 
@@ -73,7 +74,7 @@ bool lq_tls_file_read(const struct lq_config *config, enum lq_tls_file_kind kind
 struct lq_cert_id lq_tls_files_stamp(const struct lq_config *config)
 {
     int64_t stamps[LQ_TLS_FILES][7] = {0};
-    for (enum lq_tls_file_kind kind = LQ_FILE_CERT; kind <= LQ_FILE_RIGHTS; kind++) {
+    for (enum lq_tls_file_kind kind = LQ_FILE_CERT; kind < LQ_TLS_FILES; kind++) {
         const char *path = lq_tls_file_path(config, kind);
         struct stat status;
         if (path[0] != '\0' && stat(path, &status) == 0) {

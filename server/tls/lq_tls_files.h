@@ -12,9 +12,10 @@ enum lq_tls_file_kind {
     LQ_FILE_PEER_CA,
     LQ_FILE_REVOKED,
     LQ_FILE_RIGHTS,
+    LQ_FILE_HTTP_TOKENS,
 };
 
-#define LQ_TLS_FILES 6
+#define LQ_TLS_FILES 7
 
 struct lq_tls_file {
     gnutls_datum_t text;

@@ -4,7 +4,7 @@
  * The files are polled, because inotify misses changes on network file systems and would have to
  * follow every symbolic link in their paths. A change is loaded once two consecutive polls have
  * seen the same metadata. A file that is half copied can still parse, so an automatic reload never
- * changes the ACL or lifts a revocation, and it removes a CA only after SETTLE_POLLS. */
+ * changes the ACL or the bearer tokens or lifts a revocation, and it removes a CA only after SETTLE_POLLS. */
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_revocation_record.h"
@@ -117,7 +117,7 @@ static void finish_automatic(struct lq_security *security, const struct job *job
     if (job->loaded != NULL) {
         lq_security_install(security, job->loaded, "loaded changed TLS files");
     }
-    for (enum lq_tls_file_kind kind = LQ_FILE_CERT; kind <= LQ_FILE_RIGHTS; kind++) {
+    for (enum lq_tls_file_kind kind = LQ_FILE_CERT; kind < LQ_TLS_FILES; kind++) {
         if (job->update.is_pending[kind] && !security->is_pending[kind]) {
             lq_log(LQ_LOG_WARN, "a changed file needs an explicit reload",
                    LQ_TEXT("option", lq_tls_file_option(kind)),

@@ -13,7 +13,7 @@
 
 const char *lq_port_name(enum lq_port_kind port)
 {
-    static const char *const words[LQ_PORTS] = {"client", "peer", "admin"};
+    static const char *const words[LQ_PORTS] = {"client", "peer", "admin", "http"};
     return words[port];
 }
 
@@ -84,7 +84,7 @@ static const char *recheck(struct lq_security *security, enum lq_port_kind port,
         if (identity->ends_s < security->recheck_after_s) {
             security->recheck_after_s = identity->ends_s;
         }
-        if (port != LQ_PORT_CLIENT) {
+        if (port == LQ_PORT_PEER || port == LQ_PORT_ADMIN) {
             recheck_after(security, lq_expiry_record(&security->holders, port, identity));
         }
         return NULL;
@@ -105,10 +105,10 @@ const char *lq_security_recheck(struct lq_security *security, enum lq_port_kind 
     return recheck(security, port, stream, NULL);
 }
 
-const char *lq_security_recheck_client(struct lq_security *security, const struct lq_stream *stream,
-                                       bool *ret_has_expired)
+const char *lq_security_recheck_client(struct lq_security *security, enum lq_port_kind port,
+                                       const struct lq_stream *stream, bool *ret_has_expired)
 {
-    return recheck(security, LQ_PORT_CLIENT, stream, ret_has_expired);
+    return recheck(security, port, stream, ret_has_expired);
 }
 
 /* ---- Certificate expiry. */

@@ -1,4 +1,4 @@
-/* The TLS state that a server's three ports share: the current trust store, reloading, and the
+/* The TLS state that a server's ports share: the current trust store, reloading, and the
  * logging and counting of refusals. Used only from the event loop. A server without a certificate
  * has no such state. */
 #ifndef LQ_TLS_SHARED_STATE_H
@@ -77,8 +77,8 @@ const char *lq_security_recheck(struct lq_security *security, enum lq_port_kind 
 
 /* Like lq_security_recheck for a client connection, but accepts a certificate whose only fault is
  * that it has expired. In that case, sets `*ret_has_expired`. */
-const char *lq_security_recheck_client(struct lq_security *security, const struct lq_stream *stream,
-                                       bool *ret_has_expired);
+const char *lq_security_recheck_client(struct lq_security *security, enum lq_port_kind port,
+                                       const struct lq_stream *stream, bool *ret_has_expired);
 
 /* These functions log and count a refused connection, and a request that the ACL denied. */
 void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,

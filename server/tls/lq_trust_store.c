@@ -164,5 +164,6 @@ void lq_trust_store_drop(struct lq_trust_store *trust)
     lq_free(trust->revoked);
     lq_acl_free(trust->rights);
     lq_free(trust->rights_text.data);
+    lq_bearer_tokens_free(trust->http_tokens);
     lq_free(trust);
 }

@@ -1,10 +1,10 @@
-/* A trust store holds the contents of the cert, key, ca, peer_ca, revoked and rights files at one
- * point in time, and verifies certificates against them. It is immutable, so threads can share it
+/* A trust store holds the contents of the cert, key, ca, peer_ca, revoked, rights and http_tokens files at one point in time, and verifies certificates against them. It is immutable, so threads can share it
  * and a reload only swaps a pointer. */
 #ifndef LQ_TRUST_STORE_H
 #define LQ_TRUST_STORE_H
 
 #include "lq_acl.h"
+#include "lq_bearer_tokens.h"
 #include "lq_certificate.h"
 #include "lq_config.h"
 #include "lq_pem.h"
@@ -22,9 +22,10 @@ enum lq_port_kind {
     LQ_PORT_CLIENT,
     LQ_PORT_PEER,
     LQ_PORT_ADMIN,
+    LQ_PORT_HTTP,
 };
 
-#define LQ_PORTS 3
+#define LQ_PORTS 4
 
 /* A trusted CA. Each CA has its own trust list, so that verification shows which CA a connection
  * depends on. */
@@ -58,6 +59,7 @@ struct lq_trust_store {
     bool is_revoked_empty;
     struct lq_acl *rights; /* the ACL; NULL allows everything */
     gnutls_datum_t rights_text;
+    struct lq_bearer_tokens *http_tokens;    /* NULL without the file */
     struct lq_expiry expiry;                 /* of this server's certificate and its chain */
     char names[LQ_CERTIFICATE_NAMES_SIZE];   /* in this server's certificate */
     struct lq_cert_id digests[LQ_TLS_FILES]; /* of the files' contents */
@@ -95,7 +97,7 @@ struct lq_trust_update {
     struct lq_config_error error; /* empty if all files are valid */
 };
 
-/* Like lq_trust_store_load, but the result keeps the ACL and all revocations of `current`, and its
+/* Like lq_trust_store_load, but the result keeps the ACL, bearer tokens and revocations of `current`, and its
  * CAs too if `keeps_cas` is set. An invalid ACL or revocation file is reported in `ret_update`, but
  * does not fail the load, so that it cannot block the renewal of the certificate. */
 struct lq_trust_store *lq_trust_store_update(const struct lq_config *config,

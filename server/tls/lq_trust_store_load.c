@@ -7,6 +7,7 @@
 #include "lq_revocation_record.h"
 #include "lq_trust_store.h"
 
+#include <gnutls/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -214,6 +215,23 @@ static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text
     return loading->why;
 }
 
+static const char *parse_http_tokens(struct loading *loading, const gnutls_datum_t *text)
+{
+    struct lq_bearer_digest salt;
+    struct lq_acl_fault fault;
+    if (text->size == 0) {
+        return "the file is empty; to accept no token, write a line that begins with #";
+    }
+    LQ_CHECK(gnutls_rnd(GNUTLS_RND_KEY, &salt, sizeof salt) == 0);
+    loading->trust->http_tokens =
+        lq_bearer_tokens_new((const char *)text->data, text->size, &salt, &fault);
+    if (loading->trust->http_tokens != NULL) {
+        return NULL;
+    }
+    (void)snprintf(loading->why, sizeof loading->why, "line %zu: %s", fault.line, fault.why);
+    return loading->why;
+}
+
 static bool load_file(struct loading *loading, enum lq_tls_file_kind kind, parse_fn *parse,
                       struct lq_config_error *ret_error)
 {
@@ -273,22 +291,40 @@ static bool keep_acl(struct loading *loading)
     return true;
 }
 
+/* Like keep_acl, for the bearer tokens. */
+static bool keep_http_tokens(struct loading *loading)
+{
+    struct lq_trust_store *trust = loading->trust;
+    const struct lq_trust_store *current = loading->current;
+    struct lq_cert_id *digest = &trust->digests[LQ_FILE_HTTP_TOKENS];
+    if (lq_cert_id_compare(digest, &current->digests[LQ_FILE_HTTP_TOKENS]) == 0) {
+        return false;
+    }
+    lq_bearer_tokens_free(trust->http_tokens);
+    trust->http_tokens = lq_bearer_tokens_copy(current->http_tokens);
+    *digest = current->digests[LQ_FILE_HTTP_TOKENS];
+    return true;
+}
+
 static bool load_access_rules(struct loading *loading, struct lq_config_error *ret_error)
 {
     struct lq_trust_update *update = loading->update;
     bool is_revoked_valid = load_file(loading, LQ_FILE_REVOKED, parse_revoked, ret_error);
     if (update == NULL) {
-        return is_revoked_valid && load_file(loading, LQ_FILE_RIGHTS, parse_acl, ret_error);
+        return is_revoked_valid && load_file(loading, LQ_FILE_RIGHTS, parse_acl, ret_error) &&
+               load_file(loading, LQ_FILE_HTTP_TOKENS, parse_http_tokens, ret_error);
     }
     if (is_revoked_valid) {
         (void)lq_revocation_record_check(loading->config, loading->trust,
                                          loading->current->n_revocations, ret_error);
     }
     (void)load_file(loading, LQ_FILE_RIGHTS, parse_acl, ret_error);
+    (void)load_file(loading, LQ_FILE_HTTP_TOKENS, parse_http_tokens, ret_error);
     update->is_pending[LQ_FILE_REVOKED] = lq_trust_store_keep_revocations(
         loading->trust, loading->current->revoked, loading->current->n_revoked,
         loading->current->n_revocations);
     update->is_pending[LQ_FILE_RIGHTS] = keep_acl(loading);
+    update->is_pending[LQ_FILE_HTTP_TOKENS] = keep_http_tokens(loading);
     return true;
 }
 

@@ -199,7 +199,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     body = lq_malloc(len + 1);
     memcpy(body, bytes, len);
     body[len] = '\0'; /* NUL-terminated, as in lq_admin_http.c */
-    (void)lq_admin_host_is_known(host, "loquet.example", &members);
+    (void)lq_web_host_is_known(host, "loquet.example", &members);
     request.method = method;
     request.path = path;
     request.content_type = type[0] == '\0' ? NULL : type;

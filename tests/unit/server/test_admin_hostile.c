@@ -44,7 +44,7 @@ START_TEST(only_own_host_names_are_accepted)
     struct lq_members members = {0};
     ck_assert(lq_members_add(&members, 1, "node1.example:7312", LQ_ROLE_VOTER));
     ck_assert(lq_members_add(&members, 2, "nonsense", LQ_ROLE_VOTER));
-    ck_assert_int_eq(lq_admin_host_is_known(host_rows[_i].host, "admin.example", &members),
+    ck_assert_int_eq(lq_web_host_is_known(host_rows[_i].host, "admin.example", &members),
                      host_rows[_i].is_known);
 }
 END_TEST
@@ -56,8 +56,8 @@ START_TEST(a_host_of_any_length_is_read)
     memset(host, 'a', sizeof host);
     for (size_t len = 250; len < sizeof host; len++) {
         host[len] = '\0';
-        ck_assert(!lq_admin_host_is_known(host, "own", &members));
-        ck_assert_int_eq(lq_admin_host_is_known(host, host, &members), len <= LQ_HOST_MAX);
+        ck_assert(!lq_web_host_is_known(host, "own", &members));
+        ck_assert_int_eq(lq_web_host_is_known(host, host, &members), len <= LQ_HOST_MAX);
         host[len] = 'a';
     }
 }

@@ -1,5 +1,4 @@
-/* Validates the Host header of admin requests, to prevent DNS rebinding. */
-#include "lq_admin_impl.h"
+#include "lq_web_guard.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -30,7 +29,7 @@ static bool is_ip(int family, const char *host)
     return inet_pton(family, host, address) == 1;
 }
 
-bool lq_admin_host_is_known(const char *header, const char *own, const struct lq_members *members)
+bool lq_web_host_is_known(const char *header, const char *own, const struct lq_members *members)
 {
     char host[LQ_HOST_MAX + 1];
     bool is_bracketed;
@@ -54,4 +53,33 @@ bool lq_admin_host_is_known(const char *header, const char *own, const struct lq
         }
     }
     return false;
+}
+
+bool lq_web_host_is_listed(const char *header, const char *list)
+{
+    char host[LQ_HOST_MAX + 1];
+    bool is_bracketed;
+    if (!parse_host(header, host, &is_bracketed)) {
+        return false;
+    }
+    for (list += strspn(list, ", "); *list != '\0'; list += strspn(list, ", ")) {
+        size_t len = strcspn(list, ", ");
+        if (len == strlen(host) && strncasecmp(list, host, len) == 0) {
+            return true;
+        }
+        list += len;
+    }
+    return false;
+}
+
+bool lq_web_is_json(const char *content_type)
+{
+    static const char wanted[] = "application/json";
+    const char *rest;
+    if (content_type == NULL || strncasecmp(content_type, wanted, strlen(wanted)) != 0) {
+        return false;
+    }
+    rest = content_type + strlen(wanted);
+    rest += strspn(rest, " \t");
+    return *rest == '\0' || *rest == ';';
 }

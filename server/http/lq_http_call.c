@@ -1,0 +1,353 @@
+#include "lq_http_call.h"
+
+#include "lq_check.h"
+#include "lq_key.h"
+
+#include <inttypes.h>
+#include <sodium/utils.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BOM        "\xef\xbb\xbf"
+#define HEX_DIGITS "0123456789abcdefABCDEF"
+#define BASE64     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
+
+/* Hexadecimal digits of the instance ID in an event ID. */
+#define INSTANCE_DIGITS 16
+
+/* ---- Values. */
+
+static bool parse_decimal(const char *text, size_t len, uint64_t *ret_number)
+{
+    uint64_t number = 0;
+    if (len == 0 || len >= sizeof "18446744073709551615") {
+        return false;
+    }
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, text[i] - '0', &number)) {
+            return false;
+        }
+    }
+    *ret_number = number;
+    return true;
+}
+
+/* As in JSON Schema, 30000.0 and 3e4 are integers. */
+static bool get_integer(const json_t *json, uint32_t min, uint32_t max, uint32_t *ret_number)
+{
+    double number = json_number_value(json);
+    if (!json_is_number(json) || number < min || number > max || number != (uint32_t)number) {
+        return false;
+    }
+    *ret_number = (uint32_t)number;
+    return true;
+}
+
+static bool get_text(const json_t *json, uint8_t *ret_bytes, size_t cap, uint16_t *ret_len)
+{
+    size_t len = json_string_length(json);
+    if (!json_is_string(json) || len > cap) {
+        return false;
+    }
+    memcpy(ret_bytes, json_string_value(json), len);
+    *ret_len = (uint16_t)len;
+    return true;
+}
+
+/* ---- Fields. A required field that is missing is read as NULL. */
+
+static bool reject_key(struct lq_http_error *ret_error)
+{
+    return lq_http_fail(ret_error, LQ_HTTP_INVALID, "key",
+                        "key must be a string of 1 to %d bytes of UTF-8 without a line feed",
+                        LQ_KEY_MAX);
+}
+
+bool lq_http_reject_lease(uint64_t max_lease_ms, struct lq_http_error *ret_error)
+{
+    return lq_http_fail(ret_error, LQ_HTTP_INVALID, "lease_ms",
+                        "lease_ms must be an integer from %d to the leader's max_lease, which is "
+                        "%" PRIu64 " on this server",
+                        LQ_LEASE_MIN_MS, max_lease_ms);
+}
+
+static bool read_key(struct lq_http_call *call, const json_t *json, struct lq_http_error *ret_error)
+{
+    return (get_text(json, call->key, sizeof call->key, &call->frame.key_len) &&
+            lq_key_is_valid(call->key, call->frame.key_len)) ||
+           reject_key(ret_error);
+}
+
+static bool read_lease(struct lq_http_call *call, const json_t *json,
+                       struct lq_http_error *ret_error)
+{
+    return get_integer(json, LQ_LEASE_MIN_MS, LQ_LEASE_MAX_MS, &call->frame.lease_ms) ||
+           lq_http_reject_lease(call->max_lease_ms, ret_error);
+}
+
+static bool read_wait(struct lq_http_call *call, const json_t *json,
+                      struct lq_http_error *ret_error)
+{
+    return get_integer(json, 0, LQ_WAIT_MAX_MS, &call->frame.wait_ms) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "wait_ms",
+                        "wait_ms must be an integer from 0 to %d", LQ_WAIT_MAX_MS);
+}
+
+static bool read_limit(struct lq_http_call *call, const json_t *json,
+                       struct lq_http_error *ret_error)
+{
+    uint32_t limit = 0;
+    if (!get_integer(json, 1, UINT16_MAX, &limit)) {
+        return lq_http_fail(ret_error, LQ_HTTP_INVALID, "limit",
+                            "limit must be an integer from 1 to %d", UINT16_MAX);
+    }
+    call->frame.limit = (uint16_t)limit;
+    return true;
+}
+
+static bool read_value(struct lq_http_call *call, const json_t *json,
+                       struct lq_http_error *ret_error)
+{
+    call->frame.value = call->value;
+    return get_text(json, call->value, sizeof call->value, &call->frame.value_len) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "value",
+                        "value must be a string of at most %d bytes", LQ_VALUE_MAX);
+}
+
+static bool read_value_base64(struct lq_http_call *call, const json_t *json,
+                              struct lq_http_error *ret_error)
+{
+    const char *text = json_string_value(json);
+    size_t text_len = json_string_length(json), len = 0;
+    if (call->frame.value != NULL) {
+        return lq_http_fail(ret_error, LQ_HTTP_INVALID, "value_base64",
+                            "send either value or value_base64, not both");
+    }
+    if (text == NULL || strspn(text, BASE64) != text_len ||
+        sodium_base642bin(call->value, sizeof call->value, text, text_len, NULL, &len, NULL,
+                          sodium_base64_VARIANT_ORIGINAL) != 0) {
+        return lq_http_fail(ret_error, LQ_HTTP_INVALID, "value_base64",
+                            "value_base64 must be at most %d bytes in padded base64 (RFC 4648)",
+                            LQ_VALUE_MAX);
+    }
+    call->frame.value = call->value;
+    call->frame.value_len = (uint16_t)len;
+    return true;
+}
+
+static bool read_name(struct lq_http_call *call, const json_t *json,
+                      struct lq_http_error *ret_error)
+{
+    return (get_text(json, call->name, sizeof call->name, &call->name_len) &&
+            memchr(call->name, '\n', call->name_len) == NULL) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "name",
+                        "name must be a string of at most %zu bytes without a line feed",
+                        sizeof call->name);
+}
+
+static bool read_token(struct lq_http_call *call, const json_t *json,
+                       struct lq_http_error *ret_error)
+{
+    return parse_decimal(json_string_value(json), json_string_length(json), &call->frame.token) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "token",
+                        "token must be the string of decimal digits that /v1/acquire returned, in "
+                        "quotes, because JSON numbers may be rounded");
+}
+
+static bool read_shorten(struct lq_http_call *call, const json_t *json,
+                         struct lq_http_error *ret_error)
+{
+    if (json_is_true(json)) {
+        call->frame.op = LQ_OP_EXTEND;
+    }
+    return json_is_boolean(json) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "shorten", "shorten must be true or false");
+}
+
+/* ---- Bodies. */
+
+struct field {
+    const char *name; /* NULL ends a list */
+    bool (*read)(struct lq_http_call *call, const json_t *json, struct lq_http_error *ret_error);
+    bool is_required;
+};
+
+static const struct field acquire_fields[] = {
+    {"key", read_key, true},       {"lease_ms", read_lease, true},
+    {"wait_ms", read_wait, false}, {"limit", read_limit, false},
+    {"value", read_value, false},  {"value_base64", read_value_base64, false},
+    {"name", read_name, false},    {NULL, NULL, false}};
+static const struct field renew_fields[] = {{"key", read_key, true},
+                                            {"token", read_token, true},
+                                            {"lease_ms", read_lease, false},
+                                            {"shorten", read_shorten, false},
+                                            {NULL, NULL, false}};
+static const struct field release_fields[] = {
+    {"key", read_key, true}, {"token", read_token, true}, {NULL, NULL, false}};
+
+/* `error` has the position after the second occurrence of the name. */
+static bool reject_syntax(const struct field *fields, const char *body, const json_error_t *error,
+                          struct lq_http_error *ret_error)
+{
+    size_t end = (size_t)error->position;
+    for (; json_error_code(error) == json_error_duplicate_key && fields->name != NULL; fields++) {
+        size_t len = strlen(fields->name);
+        if (end >= len + 2 && body[end - len - 2] == '"' &&
+            memcmp(body + end - len - 1, fields->name, len) == 0) {
+            return lq_http_fail(ret_error, LQ_HTTP_INVALID, fields->name,
+                                "%s occurs more than once", fields->name);
+        }
+    }
+    return lq_http_fail(ret_error, LQ_HTTP_INVALID, "body",
+                        "the body must be a JSON object: %s (line %d, column %d)", error->text,
+                        error->line, error->column);
+}
+
+static bool reject_unknown(const struct field *fields, const char *name,
+                           struct lq_http_error *ret_error)
+{
+    char known[128] = "";
+    for (size_t len = 0; fields->name != NULL; fields++, len = strlen(known)) {
+        (void)snprintf(known + len, sizeof known - len, "%s%s", len == 0 ? "" : ", ", fields->name);
+    }
+    return lq_http_fail(ret_error, LQ_HTTP_INVALID, name,
+                        "unknown field '%.64s'; the fields are %s", name, known);
+}
+
+static bool read_fields(struct lq_http_call *call, const struct field *fields, json_t *object,
+                        struct lq_http_error *ret_error)
+{
+    if (!json_is_object(object)) {
+        return lq_http_fail(ret_error, LQ_HTTP_INVALID, "body", "the body must be a JSON object");
+    }
+    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
+        const struct field *field = fields;
+        while (field->name != NULL && strcmp(field->name, json_object_iter_key(at)) != 0) {
+            field++;
+        }
+        if (field->name == NULL) {
+            return reject_unknown(fields, json_object_iter_key(at), ret_error);
+        }
+    }
+    for (; fields->name != NULL; fields++) {
+        const json_t *json = json_object_get(object, fields->name);
+        if ((json != NULL || fields->is_required) && !fields->read(call, json, ret_error)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Sets the defaults of the frame, and returns the fields of its body. */
+static const struct field *begin_body(struct lq_http_call *call)
+{
+    call->name_len = 0;
+    if (call->operation == LQ_HTTP_ACQUIRE) {
+        call->frame = (struct lq_frame){.op = LQ_OP_SHARE, .limit = 1, .key = call->key};
+        return acquire_fields;
+    }
+    if (call->operation == LQ_HTTP_RENEW) {
+        call->frame = (struct lq_frame){.op = call->level >= 3 ? LQ_OP_EXTEND_ONLY : LQ_OP_EXTEND,
+                                        .key = call->key};
+        return renew_fields;
+    }
+    LQ_CHECK(call->operation == LQ_HTTP_RELEASE);
+    call->frame = (struct lq_frame){.op = LQ_OP_RELEASE, .key = call->key};
+    return release_fields;
+}
+
+bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t len,
+                            struct lq_http_error *ret_error)
+{
+    const struct field *fields = begin_body(call);
+    size_t skip = len >= strlen(BOM) && memcmp(body, BOM, strlen(BOM)) == 0 ? strlen(BOM) : 0;
+    json_error_t error;
+    /* Integers are decoded as reals, so that one that overflows is reported with its field. */
+    json_t *object = json_loadb(body + skip, len - skip,
+                                JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_REJECT_DUPLICATES |
+                                    JSON_ALLOW_NUL,
+                                &error);
+    bool is_valid = object != NULL ? read_fields(call, fields, object, ret_error)
+                                   : reject_syntax(fields, body + skip, &error, ret_error);
+    json_decref(object);
+    if (call->frame.value_len > 0) {
+        call->frame.op = LQ_OP_VALUE;
+    }
+    return is_valid;
+}
+
+/* ---- Queries and headers. */
+
+/* Decodes a parameter as in an HTML form: with percent escapes, and + for a space. */
+static bool decode_key(struct lq_http_call *call, const char *text, size_t text_len,
+                       struct lq_http_error *ret_error)
+{
+    uint16_t len = 0;
+    for (size_t i = 0; i < text_len; i++, len++) {
+        if (len == sizeof call->key) {
+            return reject_key(ret_error);
+        }
+        if (text[i] != '%') {
+            call->key[len] = text[i] == '+' ? ' ' : (uint8_t)text[i];
+        } else if (text_len - i > 2 &&
+                   sodium_hex2bin(call->key + len, 1, text + i + 1, 2, NULL, NULL, NULL) == 0) {
+            i += 2;
+        } else {
+            return lq_http_fail(ret_error, LQ_HTTP_INVALID, "key",
+                                "key has an invalid percent escape; write %%25 for %%");
+        }
+    }
+    call->frame.key_len = len;
+    return lq_key_is_valid(call->key, len) || reject_key(ret_error);
+}
+
+bool lq_http_call_read_query(struct lq_http_call *call, const char *query,
+                             struct lq_http_error *ret_error)
+{
+    bool takes_key = call->operation == LQ_HTTP_HOLDERS || call->operation == LQ_HTTP_WATCH;
+    call->name_len = 0;
+    call->frame = (struct lq_frame){.op = LQ_OP_WATCH,
+                                    .mode = call->operation == LQ_HTTP_WATCH ? LQ_WATCH_CHANGES
+                                                                             : LQ_WATCH_ONCE,
+                                    .key = call->key};
+    for (query += strspn(query, "&"); *query != '\0'; query += strspn(query, "&")) {
+        size_t len = strcspn(query, "&"), name_len = strcspn(query, "=&");
+        size_t value_at = name_len + (name_len < len);
+        char name[LQ_HTTP_FIELD_SIZE];
+        (void)snprintf(name, sizeof name, "%.*s", (int)name_len, query);
+        if (!takes_key || strcmp(name, "key") != 0) {
+            return lq_http_fail(ret_error, LQ_HTTP_INVALID, name, "unknown parameter '%s'; %s",
+                                name,
+                                takes_key ? "the only one is key" : "send fields in the JSON body");
+        }
+        if (call->frame.key_len > 0) {
+            return lq_http_fail(ret_error, LQ_HTTP_INVALID, "key", "key occurs more than once");
+        }
+        if (!decode_key(call, query + value_at, len - value_at, ret_error)) {
+            return false;
+        }
+        query += len;
+    }
+    return !takes_key || call->frame.key_len > 0 ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "key", "the URL must end with ?key=KEY");
+}
+
+bool lq_http_read_event_id(const char *header, struct lq_http_event_id *ret_id,
+                           struct lq_http_error *ret_error)
+{
+    uint64_t revision = 0;
+    if (header == NULL || header[0] == '\0') {
+        *ret_id = (struct lq_http_event_id){0};
+        return true;
+    }
+    if (strspn(header, HEX_DIGITS) != INSTANCE_DIGITS || header[INSTANCE_DIGITS] != '-' ||
+        !parse_decimal(header + INSTANCE_DIGITS + 1, strlen(header + INSTANCE_DIGITS + 1),
+                       &revision)) {
+        return lq_http_fail(ret_error, LQ_HTTP_INVALID, "Last-Event-ID",
+                            "Last-Event-ID must be the id of an event: INSTANCE-REVISION");
+    }
+    *ret_id = (struct lq_http_event_id){strtoull(header, NULL, 16), revision};
+    return true;
+}

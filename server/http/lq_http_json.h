@@ -1,0 +1,29 @@
+/* Builds the JSON of responses and events. Like lq_mem.h, it aborts when memory runs out. */
+#ifndef LQ_HTTP_JSON_H
+#define LQ_HTTP_JSON_H
+
+#include "lq_buffer.h"
+#include "lq_frame.h"
+
+#include <jansson.h>
+
+/* Sets a member, and takes ownership of `value`. */
+void lq_http_json_set(json_t *object, const char *name, json_t *value);
+
+/* Returns a decimal string, because many JSON parsers round numbers above 2^53. */
+json_t *lq_http_json_u64(uint64_t number);
+
+/* Sets `key` to the key of a frame. */
+void lq_http_json_set_key(json_t *object, const struct lq_frame *frame);
+
+/* Sets `holders` and `holder` from a WATCH or WHO response. */
+void lq_http_json_set_holder(json_t *object, const struct lq_frame *frame);
+
+/* Returns the state of a key from a WATCH response. The caller owns it. */
+json_t *lq_http_json_state(const struct lq_frame *event);
+
+/* Appends `json` as one line of ASCII without its line feed, and frees it. Keys and values thus
+ * cannot break an event stream or control a terminal. */
+void lq_http_json_dump(json_t *json, struct lq_buffer *out);
+
+#endif

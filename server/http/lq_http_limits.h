@@ -1,0 +1,40 @@
+/* Limits of the HTTP lock API, each with its rationale (docs/http-api.md). */
+#ifndef LQ_HTTP_LIMITS_H
+#define LQ_HTTP_LIMITS_H
+
+/* Maximum length of a method, which exceeds that of any registered one. */
+#define LQ_HTTP_METHOD_MAX 20
+
+/* Maximum length of a request target: enough for the longest key, fully percent-encoded. */
+#define LQ_HTTP_TARGET_MAX 4096
+
+/* Maximum size of the request line and the headers: enough for the cookies and tracing headers that
+ * browsers and proxies add. */
+#define LQ_HTTP_HEAD_MAX 16384
+
+/* Maximum size of a body: enough for the longest key, value and name with every byte escaped. */
+#define LQ_HTTP_BODY_MAX 32768
+
+/* Maximum size of everything but the body's data: the head, chunk sizes and trailers. */
+#define LQ_HTTP_FRAMING_MAX 65536
+
+/* Time from the first byte of a request to its last. */
+#define LQ_HTTP_REQUEST_MS 10000
+
+/* An idle connection is closed after this long. Common proxies and connection pools close theirs
+ * sooner, so they do not send a request just as the server closes. */
+#define LQ_HTTP_IDLE_MS 120000
+
+/* How long the response to a failed acquire waits for the description of the holder. */
+#define LQ_HTTP_DESCRIBE_MS 1000
+
+/* Interval of the comments on a silent event stream, well below the read timeouts of proxies. */
+#define LQ_HTTP_HEARTBEAT_MS 15000
+
+/* The delay that clients are asked to observe before they retry or reconnect. */
+#define LQ_HTTP_RETRY_S 1
+
+/* Parsing this many bytes of JSON costs up to one unit of work (see LQ_ITERATION_WORK). */
+#define LQ_HTTP_BYTES_PER_WORK 16
+
+#endif

@@ -1,0 +1,233 @@
+/* Translates the frames of a session into HTTP responses. The session has at most one request, so
+ * every frame other than a status notification belongs to that request. */
+#include "lq_check.h"
+#include "lq_http_impl.h"
+#include "lq_http_json.h"
+
+/* ---- Refusals. */
+
+/* The options that reasons 7 to 13 refer to. */
+static const char *const limit_names[] = {[LQ_REASON_LOCK_QUOTA] = "lock_quota",
+                                          [LQ_REASON_MAX_KEYS] = "max_keys",
+                                          [LQ_REASON_MAX_WAITERS_PER_KEY] = "max_waiters_per_key",
+                                          [LQ_REASON_MAX_WAITERS] = "max_waiters",
+                                          [LQ_REASON_MAX_STATE_BYTES] = "max_state_bytes",
+                                          [LQ_REASON_MAX_REQUESTS] = "max_requests",
+                                          [LQ_REASON_MAX_WATCHES] = "max_watches"};
+
+static bool fail_busy(uint8_t reason, struct lq_http_error *ret_error)
+{
+    const char *limit =
+        reason < sizeof limit_names / sizeof *limit_names ? limit_names[reason] : NULL;
+    (void)lq_http_fail(ret_error, LQ_HTTP_BUSY, "", "the request would exceed %s and had no effect",
+                       limit != NULL ? limit : "a limit of the server");
+    ret_error->reason = limit;
+    return false;
+}
+
+static bool fail_unavailable(const char *reason, const char *text, struct lq_http_error *ret_error)
+{
+    (void)lq_http_fail(ret_error, LQ_HTTP_UNAVAILABLE, "", "%s; the request had no effect", text);
+    ret_error->reason = reason;
+    return false;
+}
+
+bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
+                      struct lq_http_error *ret_error)
+{
+    const struct lq_http *http = conn->http;
+    if (reason == LQ_REASON_LEVEL && !http->backend->is_ready) {
+        reason = LQ_REASON_NO_LEADER; /* such a node may not know the feature level yet */
+    }
+    if (reason == LQ_REASON_STOPPING && conn->is_revoked) {
+        return lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED, "",
+                            "the client's certificate or bearer token is no longer accepted");
+    }
+    switch (reason) {
+    case LQ_REASON_NO_RIGHT:
+        return lq_http_fail(ret_error, LQ_HTTP_DENIED, "",
+                            "the ACL does not give this client the permission '%s' on the key",
+                            conn->exchange.operation >= LQ_HTTP_HOLDERS ? "see" : "lock");
+    case LQ_REASON_RANGE: /* all other ranges were checked before */
+        return lq_http_reject_lease(http->options.max_lease_ms, ret_error);
+    case LQ_REASON_LEVEL:
+        return lq_http_fail(ret_error, LQ_HTTP_UNSUPPORTED, "",
+                            "the cluster's feature level %d is too low for this request: upgrade "
+                            "all nodes and raise it; see loquet status",
+                            http->backend->level);
+    case LQ_REASON_NO_LEADER:
+        return fail_unavailable("no_leader", "this node has no leader", ret_error);
+    case LQ_REASON_STOPPING:
+        return fail_unavailable("stopping", "this server is shutting down", ret_error);
+    case LQ_REASON_QUARANTINE:
+        return fail_unavailable(
+            "quarantine", "the server is in quarantine after a restart or restore", ret_error);
+    default:
+        return fail_busy(reason, ret_error);
+    }
+}
+
+static void respond_failed(struct lq_http_conn *conn, uint8_t reason)
+{
+    struct lq_http_error error;
+    (void)lq_http_fail_for(conn, reason, &error);
+    lq_http_respond_error(conn, &error);
+}
+
+/* ---- Outcomes. */
+
+void lq_http_respond_held(struct lq_http_conn *conn, const struct lq_frame *holder)
+{
+    struct lq_http_error error;
+    json_t *body;
+    (void)lq_http_fail(&error, LQ_HTTP_HELD, "", "%s",
+                       conn->exchange.may_wait && conn->is_half_closed
+                           ? "the key is held, and the client ended the wait by closing its side"
+                           : "the key is held");
+    body = lq_http_error_json(&error);
+    if (holder != NULL) {
+        lq_http_json_set_holder(body, holder);
+    }
+    lq_http_respond(conn, LQ_HTTP_HELD, body);
+}
+
+static void respond_done(struct lq_http_conn *conn, const struct lq_frame *frame)
+{
+    json_t *body = json_object();
+    lq_http_json_set(body, "token", lq_http_json_u64(frame->token));
+    lq_http_json_set_key(body, frame);
+    if (conn->exchange.lease_ms > 0) {
+        lq_http_json_set(body, "lease_ms", json_integer(conn->exchange.lease_ms));
+    }
+    lq_http_respond(conn, LQ_HTTP_OK, body);
+}
+
+static void respond_not_held(struct lq_http_conn *conn)
+{
+    struct lq_http_error error;
+    (void)lq_http_fail(&error, LQ_HTTP_NOT_HELD, "",
+                       "this token does not hold the key: the lock was released or has expired");
+    lq_http_respond_error(conn, &error);
+}
+
+/* The permission to lock a key includes the permission to see its holder. */
+static void describe_holder(struct lq_http_conn *conn, const struct lq_frame *timeout)
+{
+    bool has_values = conn->http->backend->level >= 3;
+    conn->phase = LQ_HTTP_DESCRIBING;
+    lq_http_session_send(conn, &(struct lq_frame){.op = has_values ? LQ_OP_WATCH : LQ_OP_WHO,
+                                                  .mode = has_values ? LQ_WATCH_ONCE : 0,
+                                                  .key = timeout->key,
+                                                  .key_len = timeout->key_len});
+}
+
+static void on_state(struct lq_http_conn *conn, const struct lq_frame *frame)
+{
+    if (conn->phase == LQ_HTTP_DESCRIBING) {
+        lq_http_respond_held(conn, frame);
+    } else if (conn->exchange.operation == LQ_HTTP_WATCH) {
+        lq_http_stream_state(conn, frame);
+    } else {
+        lq_http_respond(conn, LQ_HTTP_OK, lq_http_json_state(frame));
+    }
+}
+
+/* A standalone server in quarantine reports every key as held. Only the query reveals why. */
+static void on_failed(struct lq_http_conn *conn, uint8_t reason)
+{
+    if (conn->phase == LQ_HTTP_DESCRIBING && reason != LQ_REASON_QUARANTINE) {
+        lq_http_respond_held(conn, NULL);
+    } else {
+        respond_failed(conn, reason);
+    }
+}
+
+static void on_frame(struct lq_http_conn *conn, const struct lq_frame *frame)
+{
+    switch (frame->op) {
+    case LQ_OP_ACQUIRE:
+    case LQ_OP_RELEASE:
+    case LQ_OP_RENEW:
+    case LQ_OP_EXTEND_ONLY:
+        respond_done(conn, frame);
+        break;
+    case LQ_OP_NOT_HELD:
+        respond_not_held(conn);
+        break;
+    case LQ_OP_TIMEOUT:
+        describe_holder(conn, frame);
+        break;
+    case LQ_OP_BUSY:
+        respond_failed(conn, LQ_REASON_NONE);
+        break;
+    case LQ_OP_WATCH:
+    case LQ_OP_WHO:
+        on_state(conn, frame);
+        break;
+    case LQ_OP_FAILED:
+        on_failed(conn, frame->code);
+        break;
+    case LQ_OP_ERROR: /* a request without a response has had no effect */
+        conn->is_last = true;
+        on_failed(conn, LQ_REASON_STOPPING);
+        break;
+    default: /* the responses to the probe */
+        break;
+    }
+}
+
+/* Handles a session that has ended without a response, so that the outcome is unknown. Closing the
+ * session makes it release a grant that arrives later. */
+static void on_session_end(struct lq_http_conn *conn)
+{
+    enum lq_http_operation operation = conn->exchange.operation;
+    struct lq_http_error error;
+    lq_http_session_close(conn);
+    conn->is_last = true;
+    if (conn->phase == LQ_HTTP_DESCRIBING) {
+        lq_http_respond_held(conn, NULL);
+    } else if (conn->phase == LQ_HTTP_STREAMING && conn->is_half_closed) {
+        lq_http_stream_end(conn, NULL);
+    } else if (operation == LQ_HTTP_HOLDERS || operation == LQ_HTTP_WATCH) {
+        respond_failed(conn, LQ_REASON_NO_LEADER);
+    } else {
+        (void)lq_http_fail(&error, LQ_HTTP_UNKNOWN, "",
+                           "the server cannot tell whether the request took effect; %s",
+                           operation == LQ_HTTP_ACQUIRE ? "do not assume that you hold the lock"
+                                                        : "it is safe to send it again");
+        lq_http_respond_error(conn, &error);
+    }
+}
+
+static bool has_request(const struct lq_http_conn *conn)
+{
+    return conn->phase == LQ_HTTP_PENDING || conn->phase == LQ_HTTP_DESCRIBING ||
+           conn->phase == LQ_HTTP_STREAMING;
+}
+
+/* While output is pending, frames stay in the session, which then skips states for a watch. */
+void lq_http_take_outcome(struct lq_http_conn *conn)
+{
+    struct lq_frame frame;
+    size_t len;
+    while (conn->out.len == 0 && (len = lq_http_session_peek(conn, &frame)) > 0) {
+        LQ_CHECK(frame.op != LQ_OP_ACQUIRE || conn->phase == LQ_HTTP_PENDING);
+        if (has_request(conn)) {
+            on_frame(conn, &frame);
+        }
+        if (frame.op == LQ_OP_ACQUIRE) {
+            conn->grant_len = len;
+        } else {
+            lq_session_wrote(conn->session, len);
+        }
+    }
+    if (conn->out.len > 0 || conn->session == NULL ||
+        lq_session_action(conn->session) == LQ_SESSION_ACTION_SERVE) {
+        return;
+    }
+    if (has_request(conn)) {
+        on_session_end(conn);
+    } else {
+        lq_http_session_close(conn);
+    }
+}

@@ -1,0 +1,185 @@
+/* Formats responses and server-sent events into a connection's output. */
+#include "lq_check.h"
+#include "lq_http_impl.h"
+#include "lq_http_json.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define TO_TEXT(x) #x
+#define TEXT_OF(x) TO_TEXT(x)
+
+/* Room for any head, so that a response needs one allocation. */
+#define HEAD_BYTES 320
+
+static void add(struct lq_buffer *out, const char *text)
+{
+    lq_buffer_add(out, text, strlen(text));
+}
+
+__attribute__((format(printf, 2, 3))) static void add_format(struct lq_buffer *out,
+                                                             const char *format, ...)
+{
+    char text[HEAD_BYTES];
+    va_list arguments;
+    int len;
+    va_start(arguments, format);
+    len = vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    LQ_CHECK(len >= 0 && (size_t)len < sizeof text);
+    lq_buffer_add(out, text, (size_t)len);
+}
+
+/* Starts a head that `body_len` bytes will follow. */
+static void begin_head(struct lq_http_conn *conn, enum lq_http_code code, size_t body_len)
+{
+    const struct lq_http_status *status = lq_http_status_of(code);
+    LQ_CHECK(conn->out.len == 0);
+    (void)lq_buffer_extend(&conn->out, HEAD_BYTES + body_len);
+    conn->out.len = 0;
+    conn->http->counters.responses[code]++;
+    add_format(&conn->out, "HTTP/1.1 %u %s\r\n", status->number, status->phrase);
+    add(&conn->out, "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
+}
+
+/* ---- Responses with a JSON body. */
+
+static void send_response(struct lq_http_conn *conn, enum lq_http_code code, const char *allow,
+                          const struct lq_buffer *body)
+{
+    bool keeps_alive = conn->exchange.keeps_alive && !conn->is_last;
+    struct lq_buffer *out = &conn->out;
+    begin_head(conn, code, body->len);
+    add_format(out, "Content-Type: application/json\r\nContent-Length: %zu\r\n", body->len);
+    if (code == LQ_HTTP_BUSY || code == LQ_HTTP_UNAVAILABLE) {
+        add(out, "Retry-After: " TEXT_OF(LQ_HTTP_RETRY_S) "\r\n");
+    } else if (code == LQ_HTTP_UNAUTHENTICATED) {
+        add(out, "WWW-Authenticate: Bearer realm=\"loquet\"\r\n");
+    } else if (allow != NULL) {
+        add_format(out, "Allow: %s\r\n", allow);
+    }
+    add(out, !keeps_alive                 ? "Connection: close\r\n\r\n"
+             : conn->exchange.is_http_1_0 ? "Connection: keep-alive\r\n\r\n"
+                                          : "\r\n");
+    lq_buffer_add(out, body->bytes, conn->exchange.is_head ? 0 : body->len);
+    conn->phase = keeps_alive ? LQ_HTTP_READING : LQ_HTTP_CLOSING;
+}
+
+static void send_json(struct lq_http_conn *conn, enum lq_http_code code, const char *allow,
+                      json_t *json)
+{
+    struct lq_buffer *body = &conn->http->scratch;
+    body->len = 0;
+    lq_http_json_dump(json, body);
+    add(body, "\n");
+    send_response(conn, code, allow, body);
+}
+
+void lq_http_respond(struct lq_http_conn *conn, enum lq_http_code code, json_t *body)
+{
+    send_json(conn, code, NULL, body);
+}
+
+void lq_http_respond_openapi(struct lq_http_conn *conn)
+{
+    send_response(conn, LQ_HTTP_OK, NULL, &conn->http->openapi);
+}
+
+/* EventSource reconnects when a stream ends, but gives up for good after a status other than 200.
+ * A resumed watch therefore gets a transient error as an event. */
+void lq_http_respond_error(struct lq_http_conn *conn, const struct lq_http_error *error)
+{
+    bool is_transient = error->code == LQ_HTTP_UNAVAILABLE || error->code == LQ_HTTP_BUSY;
+    if (conn->phase == LQ_HTTP_STREAMING ||
+        (is_transient && conn->exchange.last_event.instance != 0 && !conn->exchange.is_head)) {
+        lq_http_stream_end(conn, error);
+    } else {
+        send_json(conn, error->code, error->allow, lq_http_error_json(error));
+    }
+}
+
+/* ---- Event streams. HTTP/1.0 has no chunks, so there the stream ends with the connection. */
+
+/* Returns the buffer for the text of the next chunk, after starting the stream if necessary. */
+static struct lq_buffer *begin_chunk(struct lq_http_conn *conn)
+{
+    struct lq_buffer *text = &conn->http->scratch;
+    text->len = 0;
+    if (conn->phase != LQ_HTTP_STREAMING) {
+        begin_head(conn, LQ_HTTP_OK, 0);
+        add(&conn->out, "Content-Type: text/event-stream\r\nX-Accel-Buffering: no\r\n");
+        add(&conn->out, conn->exchange.is_http_1_0 ? "" : "Transfer-Encoding: chunked\r\n");
+        add(&conn->out, "Connection: close\r\n\r\n");
+        add(text, "retry: " TEXT_OF(LQ_HTTP_RETRY_S) "000\n");
+        conn->phase = LQ_HTTP_STREAMING;
+        conn->http->counters.watches++;
+    }
+    return text;
+}
+
+static void end_chunk(struct lq_http_conn *conn)
+{
+    const struct lq_buffer *text = &conn->http->scratch;
+    if (text->len == 0 || conn->exchange.is_head) {
+        return;
+    }
+    if (!conn->exchange.is_http_1_0) {
+        add_format(&conn->out, "%zx\r\n", text->len);
+    }
+    lq_buffer_add(&conn->out, text->bytes, text->len);
+    add(&conn->out, conn->exchange.is_http_1_0 ? "" : "\r\n");
+}
+
+static void add_data(struct lq_buffer *text, json_t *json)
+{
+    add(text, "data: ");
+    lq_http_json_dump(json, text);
+    add(text, "\n\n");
+}
+
+static void add_id(struct lq_buffer *text, const struct lq_http_event_id *id)
+{
+    add_format(text, "id: %016" PRIx64 "-%" PRIu64 "\n", id->instance, id->revision);
+}
+
+void lq_http_stream_state(struct lq_http_conn *conn, const struct lq_frame *event)
+{
+    struct lq_http_event_id *last = &conn->exchange.last_event;
+    struct lq_buffer *text = begin_chunk(conn);
+    if (event->instance != last->instance || event->revision > last->revision) {
+        json_t *state = lq_http_json_state(event);
+        lq_http_json_set(state, "reset",
+                         json_boolean(last->instance != 0 && event->instance != last->instance));
+        *last = (struct lq_http_event_id){event->instance, event->revision};
+        add_id(text, last);
+        add_data(text, state);
+    }
+    end_chunk(conn);
+    if (conn->exchange.is_head) {
+        lq_http_stream_end(conn, NULL);
+    }
+}
+
+/* No empty line follows the comment. It would end an event without an ID, for which some clients
+ * forget the last one. */
+void lq_http_stream_heartbeat(struct lq_http_conn *conn)
+{
+    add(begin_chunk(conn), ": heartbeat\n");
+    end_chunk(conn);
+}
+
+void lq_http_stream_end(struct lq_http_conn *conn, const struct lq_http_error *error)
+{
+    struct lq_buffer *text = begin_chunk(conn);
+    if (error != NULL) {
+        add(text, "event: error\n");
+        add_id(text, &conn->exchange.last_event);
+        add_data(text, lq_http_error_json(error));
+    }
+    end_chunk(conn);
+    add(&conn->out, conn->exchange.is_http_1_0 || conn->exchange.is_head ? "" : "0\r\n\r\n");
+    conn->http->counters.watches--;
+    conn->phase = LQ_HTTP_CLOSING;
+}

@@ -1,0 +1,57 @@
+/* Connects the server to the HTTP lock API (server/http). Its connections are client connections
+ * like those of the binary protocol; see lq_client_protocol.c. */
+#include "lq_clock.h"
+#include "lq_local_backend.h"
+#include "lq_server_impl.h"
+#include "lq_web_guard.h"
+
+static bool is_ready(void *context)
+{
+    const struct lq_server *server = context;
+    if (server->stop != LQ_STOP_SERVING) {
+        return false;
+    }
+    return server->node != NULL ? server->backend->is_ready
+                                : lq_local_not_ready(server->backend, lq_clock_ms()) == NULL;
+}
+
+static bool is_known_host(void *context, const char *host)
+{
+    static const struct lq_members no_members;
+    const struct lq_server *server = context;
+    const struct lq_config *config = server->config;
+    const struct lq_members *members = server->node == NULL || lq_node_has_failed(server->node)
+                                           ? &no_members
+                                           : lq_replica_members(lq_node_replica(server->node));
+    struct lq_address own;
+    return lq_web_host_is_known(host, config->name, members) ||
+           lq_web_host_is_listed(host, config->http_hosts) ||
+           (lq_address_parse(config->http, &own) && lq_web_host_is_listed(host, own.host));
+}
+
+static void on_refused(void *context, const char *address, const char *why)
+{
+    const struct lq_server *server = context;
+    lq_security_refused(server->security, LQ_PORT_HTTP, address, "", why);
+}
+
+bool lq_server_start_http(struct lq_server *server)
+{
+    const struct lq_config *config = server->config;
+    struct lq_http_options options = {.requires_tls = !lq_security_allows_plain(server->security),
+                                      .requires_identity = config->ca[0] != '\0',
+                                      .max_lease_ms = 1000 * config->max_lease_s,
+                                      .unread_timeout_ms = 1000 * config->unread_timeout_s,
+                                      .context = server,
+                                      .is_ready = is_ready,
+                                      .is_known_host = is_known_host,
+                                      .on_refused = on_refused};
+    if (config->http[0] == '\0') {
+        return true;
+    }
+    server->http = lq_http_new(&options, server->hub, server->backend);
+    if (server->security != NULL) {
+        lq_http_set_tokens(server->http, server->security->trust->http_tokens);
+    }
+    return lq_listener_start(&server->listeners[LQ_LISTENER_HTTP], config->http);
+}
